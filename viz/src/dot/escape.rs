@@ -104,7 +104,7 @@ mod tests {
     fn record_fields_come_back() {
         for text in HOSTILE {
             let raw = label_of(&format!("\"{}|<p> {}\"", record_field(text), record_field("x")));
-            let cell = record::cells(&raw, &Names::default(), true);
+            let cell = record::cells(&raw, &Names::default(), true, &[]);
             let [first, second] = &cell.grid[..] else { panic!("{text}: {cell:?}") };
             assert_eq!(joined(&first.cell.lines, " "), *text);
             assert_eq!(second.cell.port.as_deref(), Some("p"));

@@ -127,6 +127,25 @@ pub(crate) struct Document {
 }
 
 impl Document {
+    /// Returns, for each node, the sorted names of the ports that edges name at it.
+    pub(crate) fn used_ports(&self) -> Vec<Vec<&str>> {
+        let mut used = vec![Vec::new(); self.nodes.len()];
+        for edge in &self.edges {
+            for (end, attribute) in [(&edge.tail, "tailport"), (&edge.head, "headport")] {
+                let stated = || edge.attributes.get(attribute).map(|value| &*value.text);
+                let Some(port) = end.port.as_deref().or_else(stated) else { continue };
+                used[end.node].push(port);
+                // A compass point may follow the name.
+                used[end.node].extend(port.rsplit_once(':').map(|(name, _)| name));
+            }
+        }
+        for ports in &mut used {
+            ports.sort_unstable();
+            ports.dedup();
+        }
+        used
+    }
+
     pub(super) fn new(is_strict: bool, is_directed: bool, name: Option<Rc<str>>) -> Document {
         let is_anonymous = name.is_none();
         let root = Subgraph {

@@ -20,8 +20,8 @@ pub(super) fn chart(document: &Document) -> Result<Chart, ChartError> {
     let mut chart = Chart { name, title, ..Chart::default() };
     let clusters = Clusters::new(document);
     let mut fields = Vec::with_capacity(document.nodes.len());
-    for index in 0..document.nodes.len() {
-        let (chart_box, rows) = chart_box(document, index, &clusters);
+    for (index, used_ports) in document.used_ports().iter().enumerate() {
+        let (chart_box, rows) = chart_box(document, index, &clusters, used_ports);
         chart.boxes.push(chart_box);
         fields.push(rows);
     }
@@ -31,7 +31,12 @@ pub(super) fn chart(document: &Document) -> Result<Chart, ChartError> {
     Ok(chart)
 }
 
-fn chart_box(document: &Document, index: usize, clusters: &Clusters) -> (ChartBox, Vec<Field>) {
+fn chart_box(
+    document: &Document,
+    index: usize,
+    clusters: &Clusters,
+    used_ports: &[&str],
+) -> (ChartBox, Vec<Field>) {
     let node = &document.nodes[index];
     let names = Names { node: &node.name, graph: &document.subgraphs[0].name, ..Names::default() };
     let value = |key: &str| node.attributes.get(key).map(|value| line(value, &names));
@@ -48,7 +53,7 @@ fn chart_box(document: &Document, index: usize, clusters: &Clusters) -> (ChartBo
     let is_record = matches!(value("shape").as_deref(), Some("record" | "Mrecord"));
     let mut rows: Vec<Field> = Vec::new();
     if is_record && let Some(label) = node.attributes.get("label") {
-        leaves(&record::cells(&label.text, &names, true), &mut rows);
+        leaves(&record::cells(&label.text, &names, true, used_ports), &mut rows);
     }
     let shown = match rows.first() {
         Some((_, title)) => title.clone(),

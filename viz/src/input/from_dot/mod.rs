@@ -80,8 +80,8 @@ fn graph(document: &Document) -> FlowGraph {
     count_simplified(document, &mut graph.left_out);
     let clusters = Clusters::new(document);
     let direction = direction(get("rankdir").as_deref());
-    let boxes: Vec<BoxId> = (0..document.nodes.len())
-        .map(|index| graph.add_box(flow_box(document, index, &clusters, direction)))
+    let boxes: Vec<BoxId> = (document.used_ports().iter().enumerate())
+        .map(|(index, ports)| graph.add_box(flow_box(document, index, &clusters, direction, ports)))
         .collect();
     for edge in &document.edges {
         let arrow = arrow(document, edge, &clusters, &graph);
@@ -131,6 +131,7 @@ fn flow_box(
     index: usize,
     clusters: &Clusters,
     direction: Direction,
+    used_ports: &[&str],
 ) -> FlowBox {
     let node = &document.nodes[index];
     let get = |name: &str| node.attributes.get(name).map(|value| value.text.to_string());
@@ -143,7 +144,7 @@ fn flow_box(
     let is_column = matches!(direction, Direction::LeftRight | Direction::RightLeft);
     let cell = match (label.is_html, is_record) {
         (true, _) => html::cells(&label.text, &names),
-        (false, true) => record::cells(&label.text, &names, is_column),
+        (false, true) => record::cells(&label.text, &names, is_column, used_ports),
         (false, false) => Cell { lines: label::lines(&label.text, &names), ..Cell::default() },
     };
     let mut texts = Vec::new();

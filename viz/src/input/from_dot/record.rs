@@ -1,6 +1,8 @@
 //! Record labels: fields between bars, braces turn the direction, `<name>` is a port.
 //!
-//! Where Graphviz gives up ("bad label format"), a mark that has no place is taken as text.
+//! Where Graphviz gives up ("bad label format"), a mark that has no place is taken as text. Angle
+//! brackets that are part of the text, as in `Vec<u8>` or `a < b > c`, are a port only if an edge
+//! names that port; Graphviz hides them in any case.
 
 use super::label::{Lines, Names};
 use crate::graph::authored::{Cell, GridCell};
@@ -28,7 +30,8 @@ struct Field {
 }
 
 /// The cells of a record; `is_column` says that its outermost fields stand below each other.
-pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool) -> Cell {
+/// `used_ports` are the ports of this node that edges name, sorted.
+pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &[&str]) -> Cell {
     let mut open = vec![Open::default()];
     let mut count = 0usize;
     let mut characters = raw.chars();
@@ -56,7 +59,7 @@ pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool) -> Cell {
                     outer.field.inside = Some(inner);
                 }
             }
-            '<' if field.port.is_none() => match ending(characters.as_str()) {
+            '<' if field.port.is_none() => match field.port_end(characters.as_str(), used_ports) {
                 Some(end) => {
                     field.port = Some(port_name(&characters.as_str()[..end]));
                     characters = characters.as_str()[end + 1..].chars();
@@ -114,6 +117,17 @@ impl Open {
 }
 
 impl Field {
+    /// Returns the byte offset of the `>` in `rest` if the `<` before `rest` opens a port.
+    fn port_end(&self, rest: &str, used_ports: &[&str]) -> Option<usize> {
+        let end = ending(rest)?;
+        let name = &rest[..end];
+        let is_one_word = !name.is_empty() && !name.contains(char::is_whitespace);
+        let stands_apart = self.lines.is_empty() || (self.lines.ends_in_blank() && is_one_word);
+        let is_port = (stands_apart && !name.contains('\\'))
+            || used_ports.binary_search(&port_name(name).as_str()).is_ok();
+        is_port.then_some(end)
+    }
+
     fn finish(self, _is_column: bool) -> Cell {
         match self.inside {
             Some(inside) => Cell { port: self.port, has_border: true, ..inside },
@@ -152,21 +166,28 @@ mod tests {
             ("", "()"),
             ("{a|b}", "((a|b))"),
             // What Graphviz refuses is text here.
-            ("fn{x}|a > b|v<T><U>", "(fn{x}/a > b/<T>v<U>)"),
+            ("fn{x}|a > b|v<T><U>", "(fn{x}/a > b/v<T><U>)"),
+            (
+                r"put(rows: Vec<Row>) -> Option<u8>|a < b > c",
+                "(put(rows: Vec<Row>) -> Option<u8>/a < b > c)",
+            ),
+            (r"<(x)\l<=(x)\l>(x)\l", "(<(x)¶<=(x)¶>(x))"),
+            // A port may follow its text.
+            ("left <l>|right<used>", "(<l>left/<used>right)"),
             ("{a|{b", "((a|(b)))"),
             ("a}|b", "(a}/b)"),
         ];
         for (raw, expected) in table {
-            assert_eq!(shown(&cells(raw, &names, true)), expected, "{raw}");
+            assert_eq!(shown(&cells(raw, &names, true, &["used"])), expected, "{raw}");
         }
-        assert_eq!(shown(&cells("a|{b|c}", &names, false)), "(a|(b/c))");
+        assert_eq!(shown(&cells("a|{b|c}", &names, false, &[])), "(a|(b/c))");
     }
 
     #[test]
     fn hostile_labels_stay_small() {
         let names = Names::default();
         for raw in ["{".repeat(100_000), "|".repeat(1_000_000), "<".repeat(100_000)] {
-            let cell = cells(&raw, &names, true);
+            let cell = cells(&raw, &names, true, &[]);
             assert!(cell.grid.len() <= MAX_FIELDS);
         }
     }
