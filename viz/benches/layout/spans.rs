@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use raftlens_tracer::model::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet};
-use raftlens_viz::{DrawOptions, FlowGraph, Options as TraceOptions, draw};
+use raftlens_viz::{DrawOptions, FlowGraph, FoldOptions, Options as TraceOptions, draw};
 
 use crate::Options;
 use crate::corpus::Random;
@@ -14,6 +14,8 @@ const SPANS: usize = 1_000_000;
 const TRACE: usize = 20;
 /// Functions that they are spans of.
 const FUNCTIONS: usize = 60;
+/// Distinct names in the smaller input of the growth measurement.
+const WIDE_NAMES: usize = 20_000;
 const ROUNDS: usize = 3;
 
 pub(crate) fn measure(_: &Options, table: &mut Table) {
@@ -31,6 +33,37 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
         |case, ours| Row { case, ours, peer: f64::NAN, peer_name: "none", unit: "s", runs: ROUNDS };
     table.row(&row("spans: a million spans to a chart", median(whole)));
     table.row(&row("spans: of that, drawing", median(drawing)));
+    let [small, large] = [WIDE_NAMES, 10 * WIDE_NAMES].map(|names| wide_seconds(&traces, names));
+    table.row(&Row {
+        peer: small,
+        peer_name: "a tenth of the names",
+        ..row("spans: one caller of 200,000 distinct names", large)
+    });
+}
+
+/// Median seconds to collapse and draw one span that calls `names` differently named ones.
+fn wide_seconds(template: &TraceSet, names: usize) -> f64 {
+    let root = &template.spans[0];
+    let callee = |index: usize| {
+        // Letters only: names that differ in digits would be merged into one operation.
+        let name: String = index.to_string().bytes().map(|digit| char::from(digit + 55)).collect();
+        Span {
+            span_id: SpanId(index as u64 + 2),
+            parent_span_id: Some(root.span_id),
+            name: name.into(),
+            ..root.clone()
+        }
+    };
+    let spans = std::iter::once(root.clone()).chain((0..names).map(callee)).collect();
+    let traces = TraceSet { resources: template.resources.clone(), spans };
+    let round = |_| {
+        let start = Instant::now();
+        let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
+        let folded = graph.folded_to_read(&FoldOptions::default()).expect("nothing is opened");
+        draw(&folded, &DrawOptions::default()).expect("a chart");
+        start.elapsed().as_secs_f64()
+    };
+    median((0..ROUNDS).map(round).collect())
 }
 
 /// Traces in which functions call each other in a few ways.

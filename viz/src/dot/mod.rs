@@ -11,7 +11,7 @@ pub(crate) mod preprocess;
 pub(crate) mod read;
 pub(crate) mod syntax;
 
-use crate::graph::flow_graph::{Arrow, ArrowId, BoxId, Cluster, FlowGraph};
+use crate::graph::flow_graph::{Arrow, ArrowId, BoxId, Cluster, ClusterMembers, FlowGraph};
 use crate::graph::style;
 
 pub(crate) use names::box_names;
@@ -23,6 +23,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         return authored::write(graph, said, &box_names(graph));
     }
     let (clusters, of_box) = graph.clusters();
+    let members = FlowGraph::cluster_members(&clusters, &of_box);
     let cluster_names = names::cluster_names(&clusters);
     let writer = Writer { graph, source_url, names: box_names(graph), cluster_names };
     let mut stmts = vec![
@@ -30,7 +31,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         syntax::node_defaults(attributes::of_nodes()),
         syntax::edge_defaults(attributes::of_edges()),
     ];
-    stmts.extend(writer.inside(None, &clusters, &of_box));
+    stmts.extend(writer.inside(clusters.len(), &clusters, &members));
     stmts.extend(writer.arrows());
     let name = if graph.title.is_empty() { "flow" } else { &graph.title };
     syntax::print(name, stmts)
@@ -48,23 +49,20 @@ impl Writer<'_> {
     /// Boxes and clusters directly inside `parent`.
     fn inside(
         &self,
-        parent: Option<usize>,
+        parent: usize,
         clusters: &[Cluster],
-        of_box: &[Option<usize>],
+        members: &[ClusterMembers],
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
-        for (id, flow_box) in self.graph.boxes() {
-            if of_box[id.index()] == parent {
-                let attributes = attributes::of_box(flow_box, self.source_url);
-                stmts.push(syntax::node(&self.names[id.index()], attributes));
-            }
+        for id in &members[parent].boxes {
+            let attributes = attributes::of_box(self.graph.flow_box(*id), self.source_url);
+            stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
-        for (index, cluster) in clusters.iter().enumerate() {
-            if cluster.parent == parent {
-                let attributes = attributes::of_cluster(&cluster.path, cluster.path.len() - 1);
-                let inner = self.inside(Some(index), clusters, of_box);
-                stmts.push(syntax::cluster(&self.cluster_names[index], attributes, inner));
-            }
+        for index in &members[parent].clusters {
+            let path = &clusters[*index].path;
+            let attributes = attributes::of_cluster(path, path.len() - 1);
+            let inner = self.inside(*index, clusters, members);
+            stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }
         stmts
     }

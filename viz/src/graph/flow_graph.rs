@@ -8,7 +8,6 @@
 use std::collections::HashMap;
 
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
-use petgraph::visit::EdgeRef;
 
 pub use crate::graph::arrow::{Arrow, ArrowKind};
 use crate::graph::authored::{AuthoredBox, AuthoredGraph};
@@ -99,6 +98,13 @@ pub struct Cluster {
     pub parent: Option<usize>,
 }
 
+/// The direct members of a cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClusterMembers {
+    pub(crate) boxes: Vec<BoxId>,
+    pub(crate) clusters: Vec<usize>,
+}
+
 /// What of the input could not be drawn. Nothing is left out silently.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LeftOut {
@@ -138,10 +144,15 @@ pub struct FlowGraph {
     graph: DiGraph<FlowBox, Arrow>,
     // Owner and identity together: `inspect` of `Lease` and of `Peer` are two boxes.
     by_key: HashMap<(Vec<String>, String), BoxId>,
+    // The newest arrow between two boxes, and for each arrow the one before it between the same two.
+    // petgraph would scan all arrows of the tail, which is quadratic for a box with many callees.
+    newest_between: foldhash::HashMap<(BoxId, BoxId), ArrowId>,
+    older_parallel: Vec<Option<ArrowId>>,
     // Beside the boxes and arrows, since programs fill those field by field.
     failures: HashMap<BoxId, u64>,
     arrow_failures: HashMap<ArrowId, u64>,
     folds: Vec<Fold>,
+    fold_index: HashMap<BoxId, usize>,
 }
 
 impl FlowGraph {
@@ -183,19 +194,21 @@ impl FlowGraph {
 
     /// Adds an arrow, or adds its counts to the one with the same ends, kind, hand-over and ports.
     pub fn add_arrow(&mut self, from: BoxId, to: BoxId, arrow: Arrow) -> ArrowId {
-        let same = self.graph.edges_connecting(from, to).find(|edge| edge.weight().is_same(&arrow));
-        if let Some(id) = same.map(|edge| edge.id()) {
+        let same = self.arrows_between(from, to).find(|id| self.graph[*id].is_same(&arrow));
+        if let Some(id) = same {
             let known = &mut self.graph[id];
             known.count += arrow.count;
             known.latency.merge(&arrow.latency);
             return id;
         }
-        self.graph.add_edge(from, to, arrow)
+        self.add_parallel(from, to, arrow)
     }
 
     /// Adds an arrow beside any other of the same ends: each arrow of a file is drawn.
     pub fn add_parallel(&mut self, from: BoxId, to: BoxId, arrow: Arrow) -> ArrowId {
-        self.graph.add_edge(from, to, arrow)
+        let id = self.graph.add_edge(from, to, arrow);
+        self.older_parallel.push(self.newest_between.insert((from, to), id));
+        id
     }
 
     /// The box with this owner and identity.
@@ -265,10 +278,11 @@ impl FlowGraph {
 
     /// What a box stands for, if it is a fold.
     pub fn fold(&self, id: BoxId) -> Option<&Fold> {
-        self.folds.iter().find(|fold| fold.at == id)
+        self.fold_index.get(&id).map(|index| &self.folds[*index])
     }
 
     pub(crate) fn add_fold(&mut self, fold: Fold) {
+        self.fold_index.insert(fold.at, self.folds.len());
         self.folds.push(fold);
     }
 
@@ -279,7 +293,8 @@ impl FlowGraph {
 
     /// All arrows from one box to another, in no order.
     pub fn arrows_between(&self, from: BoxId, to: BoxId) -> impl Iterator<Item = ArrowId> {
-        self.graph.edges_connecting(from, to).map(|edge| edge.id())
+        let newest = self.newest_between.get(&(from, to)).copied();
+        std::iter::successors(newest, |id| self.older_parallel[id.index()])
     }
 
     /// One arrow, to count on.
@@ -329,7 +344,7 @@ impl FlowGraph {
         }
         for fold in &self.folds {
             if let Some(at) = places[fold.at.index()] {
-                selected.folds.push(Fold { at, ..fold.clone() });
+                selected.add_fold(Fold { at, ..fold.clone() });
             }
         }
         selected.keep_ranks(&places);
@@ -386,6 +401,23 @@ impl FlowGraph {
 }
 
 impl FlowGraph {
+    /// Returns the boxes and the clusters directly inside each of `clusters`; the last entry is the
+    /// top level. The arguments are those that [`FlowGraph::clusters`] returns.
+    pub(crate) fn cluster_members(
+        clusters: &[Cluster],
+        of_box: &[Option<usize>],
+    ) -> Vec<ClusterMembers> {
+        let top = clusters.len();
+        let mut members = vec![ClusterMembers::default(); top + 1];
+        for (index, cluster) in of_box.iter().enumerate() {
+            members[cluster.unwrap_or(top)].boxes.push(BoxId::new(index));
+        }
+        for (index, cluster) in clusters.iter().enumerate() {
+            members[cluster.parent.unwrap_or(top)].clusters.push(index);
+        }
+        members
+    }
+
     /// What stands above a cluster: what its author wrote, else the name of the owner.
     pub(crate) fn cluster_title(&self, cluster: &Cluster) -> String {
         let authored = self.authored.as_ref().and_then(|it| it.clusters.get(&cluster.path));

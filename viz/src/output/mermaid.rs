@@ -6,7 +6,7 @@
 
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    Arrow, ArrowKind, BoxId, BoxKind, Cluster, FlowBox, FlowGraph, Reading,
+    Arrow, ArrowKind, BoxId, BoxKind, Cluster, ClusterMembers, FlowBox, FlowGraph, Reading,
 };
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
@@ -23,7 +23,8 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         out.push_str(&format!("---\ntitle: {title}\n---\n"));
     }
     out.push_str(&format!("flowchart {}\n", direction(graph)));
-    inside(graph, None, 1, &clusters, &of_box, &mut out);
+    let members = FlowGraph::cluster_members(&clusters, &of_box);
+    inside(graph, clusters.len(), 1, &clusters, &members, &mut out);
     for (_, from, to, arrow) in graph.arrows() {
         out.push_str(&format!("  {}\n", line(from, to, arrow)));
     }
@@ -52,28 +53,25 @@ fn direction(graph: &FlowGraph) -> &'static str {
 /// Boxes and clusters directly inside `parent`, `depth` steps in.
 fn inside(
     graph: &FlowGraph,
-    parent: Option<usize>,
+    parent: usize,
     depth: usize,
     clusters: &[Cluster],
-    of_box: &[Option<usize>],
+    members: &[ClusterMembers],
     out: &mut String,
 ) {
     // Names of owners nest as deep as somebody writes them, and a file need not show it.
     let indent = " ".repeat(2 * depth.min(20));
-    for (id, flow_box) in graph.boxes() {
-        if of_box[id.index()] == parent {
-            let (open, close) = shape(&flow_box.kind);
-            let label = label(flow_box);
-            out.push_str(&format!("{indent}b{}{open}{label}{close}\n", id.index()));
-        }
+    for id in &members[parent].boxes {
+        let flow_box = graph.flow_box(*id);
+        let (open, close) = shape(&flow_box.kind);
+        let label = label(flow_box);
+        out.push_str(&format!("{indent}b{}{open}{label}{close}\n", id.index()));
     }
-    for (index, cluster) in clusters.iter().enumerate() {
-        if cluster.parent == parent {
-            let title = quoted(&graph.cluster_title(cluster));
-            out.push_str(&format!("{indent}subgraph c{index}[{title}]\n"));
-            inside(graph, Some(index), depth + 1, clusters, of_box, out);
-            out.push_str(&format!("{indent}end\n"));
-        }
+    for index in &members[parent].clusters {
+        let title = quoted(&graph.cluster_title(&clusters[*index]));
+        out.push_str(&format!("{indent}subgraph c{index}[{title}]\n"));
+        inside(graph, *index, depth + 1, clusters, members, out);
+        out.push_str(&format!("{indent}end\n"));
     }
 }
 

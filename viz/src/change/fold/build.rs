@@ -175,11 +175,14 @@ impl Knots {
             }
         }
         // A fold hangs on nothing else only if none of its boxes does.
-        for at in 0..groups.folds.len() {
-            let of_fold = || (0..hangs_on.len()).filter(|it| groups.of_box[*it] == Some(at));
-            if of_fold().any(|it| !hangs_on[it]) {
-                of_fold().collect::<Vec<_>>().into_iter().for_each(|it| hangs_on[it] = false);
+        let mut is_connected = vec![false; groups.folds.len()];
+        for (fold, hangs_on) in groups.of_box.iter().zip(&hangs_on) {
+            if let Some(fold) = fold {
+                is_connected[*fold] |= !hangs_on;
             }
+        }
+        for (fold, hangs_on) in groups.of_box.iter().zip(&mut hangs_on) {
+            *hangs_on &= !fold.is_some_and(|fold| is_connected[fold]);
         }
         Knots { is_knot, hangs_on }
     }

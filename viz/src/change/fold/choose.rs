@@ -52,7 +52,7 @@ pub(super) fn opened<'a>(graph: &FlowGraph, names: &'a [String]) -> Result<Vec<b
         for (id, _) in owned {
             (opened[id.index()], is_found) = (true, true);
         }
-        let named: Vec<usize> = graph
+        let named: HashSet<usize> = graph
             .boxes()
             .filter(|(_, it)| it.identity == *name || it.title == *name)
             .map(|(id, _)| id.index())

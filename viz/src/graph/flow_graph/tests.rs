@@ -60,3 +60,16 @@ fn clusters_come_outer_first_and_selection_keeps_order() {
         clusters.iter().filter(|it| it.parent.is_none()).map(|it| it.path[0].as_str()).collect();
     assert_eq!((tops, of_box), (vec!["S", "R"], vec![Some(2), Some(1), None, Some(0)]));
 }
+
+#[test]
+fn parallel_arrows_are_found_and_only_equal_ones_merge() {
+    let mut graph = FlowGraph::new("");
+    let [a, b, c] = ["a", "b", "c"]
+        .map(|name| graph.add_box(FlowBox { identity: name.to_owned(), ..FlowBox::default() }));
+    let call = graph.add_arrow(a, b, Arrow::new(ArrowKind::Call));
+    graph.add_arrow(a, c, Arrow::new(ArrowKind::Call));
+    let data = graph.add_arrow(a, b, Arrow::new(ArrowKind::Data));
+    assert_eq!(graph.add_arrow(a, b, Arrow::new(ArrowKind::Call)), call);
+    assert_eq!(graph.arrows_between(a, b).collect::<Vec<_>>(), [data, call]);
+    assert_eq!(graph.arrows_between(b, a).count(), 0);
+}
