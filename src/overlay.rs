@@ -19,6 +19,8 @@ pub(crate) struct Asked<'a> {
     pub(crate) precise: Option<&'a Path>,
     /// What a run did.
     pub(crate) run: Option<&'a str>,
+    /// Whether to list what could not be read of the source.
+    pub(crate) verbose: bool,
     /// In place of the charts' own.
     pub(crate) title: Option<&'a str>,
 }
@@ -28,7 +30,7 @@ pub(crate) fn merged(asked: &Asked<'_>) -> Result<FlowGraph> {
     let documented = read_charts(asked.charts)?;
     let source = match asked.source {
         [] => None,
-        paths => Some(source::read(paths, asked.precise)?),
+        paths => Some(source::read(paths, asked.precise, asked.verbose)?),
     };
     let run = asked.run.map(|run| measured(run, &documented)).transpose()?;
     let title = match (asked.title, documented.as_slice()) {

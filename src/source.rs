@@ -4,25 +4,61 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_viz::from_source::{ScipIndex, SourceError, SourceGraph, SourceLeftOut};
+use raftlens_viz::from_source::{ScipIndex, SourceError, SourceGraph, SourceLeftOut, SourceModel};
 
 use crate::usage::Usage;
 
 /// How many things of one kind are named one by one.
 const NAMED: usize = 10;
 
-/// Reads the source in `paths`, corrects it by the index at `precise` if there is one, and says on
-/// standard error what of it could not be told.
-pub(crate) fn read(paths: &[PathBuf], precise: Option<&Path>) -> Result<SourceGraph> {
+/// Reads the call graph of the source in `paths`, corrects it by the index at `precise` if there is
+/// one, and reports on standard error what could not be read or resolved.
+pub(crate) fn read(
+    paths: &[PathBuf],
+    precise: Option<&Path>,
+    verbose: bool,
+) -> Result<SourceGraph> {
+    let graph = read_model(paths, precise)?.into_graph();
+    report(&graph, verbose, None);
+    Ok(graph)
+}
+
+/// Reads the source for a call-flow chart. The caller must [`report`] on it.
+pub(crate) fn read_model(paths: &[PathBuf], precise: Option<&Path>) -> Result<SourceModel> {
     // First, since a wrong name is sooner found out than a source is read.
     let index = precise.map(read_index).transpose()?;
-    let mut read = SourceGraph::read(paths).map_err(|error| match error {
+    let mut model = SourceModel::read(paths).map_err(|error| match error {
         SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
         other => other.into(),
     })?;
     if let Some((name, index)) = &index {
-        correct(&mut read, name, index);
+        correct(&mut model, name, index);
     }
+    Ok(model)
+}
+
+/// Reports what could not be read or resolved, followed by `remark`: in one line unless `verbose`.
+pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) {
+    if verbose {
+        report_details(read);
+        remark.inspect(|remark| eprintln!("raftlens: {remark}"));
+        return;
+    }
+    let mut parts = vec![format!("{} lines, {} functions", read.lines, read.functions.len())];
+    if !read.unresolved.is_empty() {
+        parts.push(format!("unresolved calls: {}", read.unresolved.len()));
+    }
+    match &read.left_out[..] {
+        [] => {}
+        [only] => parts.push(format!("not read: {only}")),
+        all => parts.push(format!("not read: {} places", all.len())),
+    }
+    let hint = if parts.len() > 1 { " (details: --verbose)" } else { "" };
+    let remark = remark.map(|remark| format!("; {remark}")).unwrap_or_default();
+    eprintln!("raftlens: {}{hint}{remark}", parts.join("; "));
+}
+
+fn report_details(read: &SourceGraph) {
     tell_left_out(&read.left_out);
     let by_name = read.calls.iter().filter(|call| call.is_by_name).count();
     let mut whys: BTreeMap<String, usize> = BTreeMap::new();
@@ -41,9 +77,8 @@ pub(crate) fn read(paths: &[PathBuf], precise: Option<&Path>) -> Result<SourceGr
         read.lines
     );
     for (why, count) in whys {
-        eprintln!("raftlens: {count} calls are not told: {why}");
+        eprintln!("raftlens: {count} calls are unresolved: {why}");
     }
-    Ok(read)
 }
 
 /// What could not be read, each reason once, with its first place.
@@ -76,7 +111,7 @@ fn read_index(path: &Path) -> Result<(String, ScipIndex)> {
     Ok((name, index))
 }
 
-fn correct(read: &mut SourceGraph, name: &str, index: &ScipIndex) {
+fn correct(read: &mut SourceModel, name: &str, index: &ScipIndex) {
     let precise = read.correct(index);
     if precise.functions == 0 {
         eprintln!("raftlens: {name}: the index has no file of this source, so it corrects nothing");

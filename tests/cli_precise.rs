@@ -32,7 +32,7 @@ fn drawn(more: &[&str]) -> (String, String) {
 #[test]
 fn an_index_draws_what_syntax_cannot_tell() {
     let (by_syntax, _) = drawn(&[]);
-    assert!(!by_syntax.contains("weight"), "{by_syntax}");
+    assert!(!by_syntax.contains("Cart::weight"), "{by_syntax}");
     let (corrected, told) = drawn(&["--precise", "index.scip"]);
     assert!(corrected.contains("Cart::weight"), "{corrected}");
     assert!(told.contains("knows 17 of 17 functions"), "{told}");

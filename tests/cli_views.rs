@@ -101,3 +101,27 @@ fn what_is_meant_otherwise_is_refused() {
         assert!(text.contains(message), "{text}");
     }
 }
+
+#[test]
+fn a_source_chart_takes_a_trace_without_a_chart_and_warns_in_one_line() {
+    let folder = tempfile::tempdir().unwrap();
+    let source = "/// Feeds the animals.\npub fn feed(barn: Barn) { barn.open_gate(); hay(); make!(); }\n\
+                  fn hay() {}\nunknown!(x);\nother!(y);\n";
+    fs::write(folder.path().join("lib.rs"), source).unwrap();
+    let spans = r#"[{"traceId":"1","id":"1","name":"feed","timestamp":1000000,"duration":9000},
+        {"traceId":"1","id":"2","parentId":"1","name":"hay","timestamp":1001000,"duration":7000}]"#;
+    fs::write(folder.path().join("run.json"), spans).unwrap();
+    let run = |more: &[&str]| {
+        let output = draw(&[&["--source", ".", "-f", "dot"], more].concat(), folder.path());
+        [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap())
+    };
+    let [dot, said] = run(&["--trace", "run.json"]);
+    for expected in ["Feeds the animals.", "Barn::open_gate", "7.00 / 7.00 ms"] {
+        assert!(dot.contains(expected), "{expected}: {dot}{said}");
+    }
+    assert_eq!(run(&["--root", "feed"])[1].lines().count(), 1);
+    assert!(run(&["--root", "feed", "--verbose"])[1].contains("`other!`"));
+    let [plain, _] = run(&["--root", "feed", "--all-calls"]);
+    assert!(plain.contains("hay") && !plain.contains("open_gate"), "{plain}");
+    assert!(run(&["--root", "feed", "--all-calls", "--hide", "hay"])[1].contains("--hide applies"));
+}

@@ -29,6 +29,9 @@ pub(crate) struct CheckArgs {
     /// `rust-analyzer scip .` writes into `index.scip`: what syntax alone cannot tell is told then.
     #[arg(long, value_name = "INDEX.scip", help_heading = help::READ)]
     precise: Option<PathBuf>,
+    /// List what could not be read or resolved in the source, instead of one summary line.
+    #[arg(long)]
+    verbose: bool,
     /// What a run did, in any format that is read: every arrow that it took must be in the chart.
     #[arg(long, value_name = "INPUT", help_heading = help::READ)]
     trace: Option<String>,
@@ -60,7 +63,7 @@ struct Outcome {
 
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     let paths = files(&args.charts)?;
-    let source = source::read(&args.source, args.precise.as_deref())?;
+    let source = source::read(&args.source, args.precise.as_deref(), args.verbose)?;
     let run = args.trace.as_deref().map(measured).transpose()?;
     let options = CheckOptions { through: args.through, complete: !args.allow_undrawn };
     let mut outcomes = Vec::new();

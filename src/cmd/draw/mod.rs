@@ -1,18 +1,18 @@
 //! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file a picture.
 
 mod from_log;
+mod from_source;
 mod operations;
 pub(crate) mod source_parts;
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use anyhow::{Context as _, Result, bail};
+use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::from_source::{FlowOptions, callers_graph, flow_graph};
-use raftlens_viz::{BOXES_MAX, FlowGraph, FoldOptions, Heat, Options, Previous, name_points};
+use raftlens_viz::{BOXES_MAX, FlowGraph, FoldOptions, Heat, Options, Previous};
 
 use crate::cmd::Usage;
 use crate::help;
@@ -20,16 +20,8 @@ use crate::input::read_all;
 use crate::input_names::{short_name, source_name};
 use crate::picture::PictureArgs;
 pub(crate) use crate::trace_id::parse as parse_trace_id;
-use crate::{charts, overlay, source, trace_id};
+use crate::{charts, overlay, trace_id};
 
-/// Of a source, what is so many calls away from the root is drawn.
-const SOURCE_DEPTH: usize = 6;
-/// At least so much is drawn, however small it gets.
-const SOURCE_DEPTH_MIN: usize = 2;
-/// The smallest names that are read without zooming in, in points.
-const READABLE_POINTS: f64 = 8.0;
-/// And so many boxes.
-const SOURCE_BOXES_MAX: usize = 150;
 /// A DOT file with more boxes is folded; with fewer it is drawn as its author wants it.
 const DOT_BOXES_MAX: usize = 400;
 
@@ -50,21 +42,33 @@ pub(crate) struct DrawArgs {
     /// A crate, a folder of crates, or a file to draw; may be repeated.
     #[arg(long, value_name = "PATH", help_heading = help::IN_SOURCE)]
     source: Vec<PathBuf>,
-    /// Correct the calls of the source by an index, as `rust-analyzer scip .` writes it. What syntax alone
+    /// Correct the calls by a SCIP index. `rust-analyzer scip .` writes one. What syntax alone
     /// cannot tell is told then.
     #[arg(long, value_name = "INDEX.scip", requires = "source", help_heading = help::IN_SOURCE)]
     precise: Option<PathBuf>,
-    /// How many calls away from the root a box may be; of a source up to 6, of a trace as many as fit.
+    /// Maximum number of calls between the root and a node.
     #[arg(long, value_name = "CALLS", help_heading = help::IN_BOTH)]
     depth: Option<usize>,
-    /// Most boxes that are drawn: of a source 150, of a trace 40. A DOT file is folded as a trace if it has over
-    /// 400. What is beyond that in a trace or a DOT file is folded into boxes that count it.
-    #[arg(long, value_name = "BOXES", help_heading = help::IN_BOTH)]
+    /// Maximum number of nodes. The default is 40 for a trace, 35 for a source with --root or --to, otherwise 150. The rest is
+    /// collapsed and counted. A DOT file is collapsed like a trace if it has over 400 nodes.
+    #[arg(long = "max-nodes", alias = "most", value_name = "N", help_heading = help::IN_BOTH)]
     most: Option<usize>,
-    /// Show what is folded: a fold or a service by its name, or a box with what it calls; may be
-    /// repeated.
-    #[arg(long, value_name = "NAME", conflicts_with = "source", help_heading = help::IN_TRACE)]
+    /// Show what is collapsed; may be repeated. For a trace: a group, a service, or a node with its callees. For a
+    /// source: a function with its callees, or getters, conversions, logging, metrics, errors or test-doubles.
+    #[arg(long = "expand", alias = "open", value_name = "NAME", help_heading = help::IN_BOTH)]
     open: Vec<String>,
+    /// Do not draw this function, type or module; may be repeated.
+    #[arg(long, value_name = "NAME", requires = "source", help_heading = help::IN_SOURCE)]
+    hide: Vec<String>,
+    /// Comments in the nodes: off, short (default) or full.
+    #[arg(long, value_name = "AMOUNT", hide_possible_values = true, requires = "source", help_heading = help::IN_SOURCE)]
+    notes: Option<from_source::NotesArg>,
+    /// Draw the plain call graph, grouped by type. It has every call, and no notes, branches, data or hand-offs.
+    #[arg(long, requires = "source", help_heading = help::IN_SOURCE)]
+    all_calls: bool,
+    /// List what could not be read or resolved. The default is one summary line.
+    #[arg(long, help_heading = help::IN_SOURCE)]
+    verbose: bool,
     /// A folder in which files that a DOT file includes are looked for, after its own.
     #[arg(short = 'I', value_name = "DIR", help_heading = help::READ)]
     include: Vec<PathBuf>,
@@ -74,7 +78,7 @@ pub(crate) struct DrawArgs {
     /// Draw only what starts at spans with this name, or at this function.
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::IN_BOTH)]
     root: Option<String>,
-    /// Draw who leads to this function of the source; with --root, only the ways from there.
+    /// Draw the callers of this function, or the paths from --root to it.
     #[arg(long, value_name = "FUNCTION", requires = "source", conflicts_with_all = ["by", "chart"], help_heading = help::IN_SOURCE)]
     to: Option<String>,
     /// Draw which parts of the source use which, and where they do so in a circle. Of a source
@@ -84,19 +88,19 @@ pub(crate) struct DrawArgs {
     /// Print these parts as JSON, with files and lines.
     #[arg(long, requires = "by", help_heading = help::IN_SOURCE)]
     json: bool,
-    /// Draw only the boxes of a chart: a DOT file, a folder of them, or a documented one by its name. These are
+    /// Draw only the nodes of a chart. It is a DOT file, a folder of them, or a documented one by its name. These are
     /// async_snapshot, router_send, inspect, read_local, read_index, apply_reads, lease_life, delegates,
     /// snapshot_cache, raft_read_index, follower_read, renew_lease and write. It may be repeated. With
     /// --source or --trace, the chart itself is drawn, and what the others say of it.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
-    /// What a run did, in any format that is read, laid over the charts.
-    #[arg(long, value_name = "INPUT", requires = "chart", conflicts_with_all = ["input", "from"], help_heading = help::IN_TRACE)]
+    /// A trace whose times are laid over the source or the charts.
+    #[arg(long, value_name = "INPUT", conflicts_with_all = ["input", "from"], help_heading = help::IN_TRACE)]
     trace: Option<String>,
     /// An earlier picture, whose boxes stay about where they were. It is written with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::LOOKS)]
     previous: Option<PathBuf>,
-    /// What the colours of boxes and arrows tell: how often, p50, p99, or the share of the time.
+    /// What the colours of boxes and arrows tell: how often, p50, p99, or the share of the time. Nodes are coloured by self time.
     #[arg(long, value_name = "MEASURE", default_value = "none", help_heading = help::IN_TRACE)]
     heat: HeatArg,
     #[command(flatten)]
@@ -146,7 +150,12 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         return draw_merged(args);
     }
     if !args.source.is_empty() {
-        return draw_source(args);
+        return from_source::draw(args);
+    }
+    if args.trace.is_some() {
+        let reason =
+            "it is laid over --source or --chart; to draw a trace alone, give it as the input";
+        return Err(Usage(format!("--trace: {reason}")).into());
     }
     let charts = overlay::read_charts(&args.chart)?;
     if charts::is_dot(args.input()) {
@@ -200,12 +209,12 @@ pub(crate) fn fold(args: &DrawArgs, graph: FlowGraph, boxes_max: usize) -> Resul
         true => graph.folded(&options),
         false => graph.folded_to_read(&options),
     };
-    let folded = folded.map_err(|error| Usage(format!("--open: {error}")))?;
+    let folded = folded.map_err(|error| Usage(format!("--expand: {error}")))?;
     if let Some(fold) = folded.folds().iter().max_by_key(|fold| fold.members.len()) {
         let stay = folded.box_count() - folded.folds().len();
         eprintln!(
             "raftlens: {} boxes: {stay} are drawn, the others are folded into {} that count them \
-             (--open {:?} shows one, --most {} all)",
+             (--expand {:?} shows one, --max-nodes {} all)",
             graph.box_count(),
             folded.folds().len(),
             fold.name,
@@ -267,77 +276,15 @@ fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
         let reason = "the charts say what is drawn; a run is laid over them with --trace";
         return Err(Usage(format!("{option}: {reason}")).into());
     }
+    from_source::reject_chart_options(args, "--chart")?;
     let graph = overlay::merged(&overlay::Asked {
         charts: &args.chart,
         source: &args.source,
         precise: args.precise.as_deref(),
         run: args.trace.as_deref(),
+        verbose: args.verbose,
         title: args.picture.title.as_deref(),
     })?;
-    write_picture(args, &graph)
-}
-
-/// Who calls whom in Rust source.
-fn draw_source(args: &DrawArgs) -> Result<ExitCode> {
-    let for_traces = [
-        ("an input", !args.input().is_empty()),
-        ("--trace-id", args.trace_id.is_some()),
-        ("--chart", !args.chart.is_empty()),
-        ("--heat", args.heat != HeatArg::None),
-    ];
-    if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
-        return Err(
-            Usage(format!("{option}: source has no measurements; give a trace, too")).into()
-        );
-    }
-    let read = source::read(&args.source, args.precise.as_deref())?;
-    if let Some(parts) = source_parts::asked(args, &read) {
-        return source_parts::draw(args, &parts);
-    }
-    let title = args.picture.title.clone().unwrap_or_else(|| {
-        let name = source::short_name(&args.source);
-        match (&args.root, &args.to) {
-            (None, None) => name,
-            (Some(root), None) => format!("{root} in {name}"),
-            (None, Some(to)) => format!("Who calls {to} in {name}"),
-            (Some(root), Some(to)) => format!("From {root} to {to} in {name}"),
-        }
-    });
-    let mut options = FlowOptions {
-        title,
-        root: args.root.clone(),
-        depth: args.depth.unwrap_or(SOURCE_DEPTH),
-        most: args.most.unwrap_or(SOURCE_BOXES_MAX),
-    };
-    let drawn = |options: &FlowOptions| match &args.to {
-        None => flow_graph(&read, options),
-        Some(to) => callers_graph(&read, to, options),
-    };
-    let mut graph = drawn(&options)?;
-    let is_part = args.root.is_some() || args.to.is_some();
-    if is_part && args.depth.is_none() && args.most.is_none() {
-        while options.depth > SOURCE_DEPTH_MIN && name_points(&graph)? < READABLE_POINTS {
-            options.depth -= 1;
-            graph = drawn(&options)?;
-        }
-        if options.depth < SOURCE_DEPTH {
-            let depth = options.depth;
-            eprintln!(
-                "raftlens: drawn is what is up to {depth} calls away, which can be read on a laptop \
-                 (--depth {SOURCE_DEPTH} shows more)"
-            );
-        }
-    }
-    if graph.arrow_count() == 0 {
-        match (&args.root, &args.to) {
-            (Some(root), Some(to)) => {
-                bail!("nothing that {root} calls leads to {to}, as far as the source tells")
-            }
-            (None, Some(to)) => eprintln!("raftlens: nothing in this source calls {to}"),
-            (Some(root), None) => eprintln!("raftlens: {root} calls nothing of this source"),
-            (None, None) => {}
-        }
-    }
     write_picture(args, &graph)
 }
 

@@ -6,7 +6,8 @@ use anyhow::Result;
 use clap::ValueEnum;
 use raftlens_viz::from_source::{PartKind, Parts, SourceGraph};
 
-use super::{DrawArgs, SOURCE_BOXES_MAX, write_picture};
+use super::from_source::SOURCE_BOXES_MAX;
+use super::{DrawArgs, write_picture};
 use crate::output::say;
 use crate::source;
 
@@ -60,7 +61,7 @@ pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
     }
     eprintln!(
         "raftlens: {functions} functions are too many for one picture, so it is drawn by {word} (--root \
-         FUNCTION, --to FUNCTION, --by file or --most {SOURCE_BOXES_MAX} show functions or files)"
+         FUNCTION, --to FUNCTION, --by file or --max-nodes {SOURCE_BOXES_MAX} show functions or files)"
     );
     Some(parts)
 }
@@ -86,7 +87,7 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
     let brief = parts.without_shortcuts();
     eprintln!(
         "raftlens: {} of {} arrows are left out, from parts to what they also use through others (--by with \
-         --most {} draws all)",
+         --max-nodes {} draws all)",
         parts.uses.len() - brief.uses.len(),
         parts.uses.len(),
         parts.parts.len()

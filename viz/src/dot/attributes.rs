@@ -15,7 +15,7 @@ pub(super) fn of_graph(graph: &FlowGraph) -> Attributes {
         Reading::Flow => graph.direction().unwrap_or_default().rankdir(),
         Reading::Time => "TB",
     };
-    vec![
+    let mut attributes = vec![
         ("rankdir", quoted(rankdir)),
         ("newrank", quoted("true")),
         ("compound", quoted("true")),
@@ -26,7 +26,10 @@ pub(super) fn of_graph(graph: &FlowGraph) -> Attributes {
         ("labelloc", quoted("t")),
         ("label", quoted(title)),
         ("tooltip", quoted(title)),
-    ]
+    ];
+    // Asks Graphviz to keep callees in source order.
+    attributes.extend(graph.annotations.is_call_tree.then(|| ("ordering", quoted("out"))));
+    attributes
 }
 
 /// Defaults of boxes.
@@ -52,8 +55,8 @@ pub(super) fn of_edges() -> Attributes {
 }
 
 /// A cluster with its title.
-pub(super) fn of_cluster(path: &[String], depth: usize) -> Attributes {
-    let title = path.last().map_or("", String::as_str);
+pub(super) fn of_cluster(title: &str, path: &[String]) -> Attributes {
+    let depth = path.len() - 1;
     vec![
         ("label", quoted(title)),
         ("tooltip", quoted(&path.join(" / "))),
@@ -68,9 +71,18 @@ pub(super) fn of_cluster(path: &[String], depth: usize) -> Attributes {
 }
 
 /// A box: identity, link and look by its kind.
-pub(super) fn of_box(flow_box: &FlowBox, source_url: Option<&str>) -> Attributes {
-    let look = style::look_of(flow_box);
+pub(super) fn of_box(
+    graph: &FlowGraph,
+    flow_box: &FlowBox,
+    source_url: Option<&str>,
+) -> Attributes {
+    let is_target = graph.annotations.targets.contains(&flow_box.identity);
+    let look = if is_target { style::TARGET } else { style::look_of(flow_box) };
     let (class, shape, style) = match &flow_box.kind {
+        BoxKind::Function if is_target => ("function target", "box", "rounded,bold,filled"),
+        BoxKind::Function if graph.annotations.external.contains(&flow_box.identity) => {
+            ("function external", "box", "rounded,dashed,filled")
+        }
         BoxKind::Function => ("function", "box", "rounded,filled"),
         BoxKind::Variable => ("variable", "note", "filled"),
         BoxKind::Struct { .. } => ("struct", "record", "filled"),

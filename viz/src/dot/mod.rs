@@ -55,12 +55,14 @@ impl Writer<'_> {
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
         for id in &members[parent].boxes {
-            let attributes = attributes::of_box(self.graph.flow_box(*id), self.source_url);
+            let attributes =
+                attributes::of_box(self.graph, self.graph.flow_box(*id), self.source_url);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
-            let attributes = attributes::of_cluster(path, path.len() - 1);
+            let attributes =
+                attributes::of_cluster(&self.graph.cluster_title(&clusters[*index]), path);
             let inner = self.inside(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }

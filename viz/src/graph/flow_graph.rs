@@ -9,6 +9,7 @@ use std::collections::HashMap;
 
 use petgraph::graph::{DiGraph, EdgeIndex, NodeIndex};
 
+use crate::graph::annotations::Annotations;
 pub use crate::graph::arrow::{Arrow, ArrowKind};
 use crate::graph::authored::{AuthoredBox, AuthoredGraph};
 use crate::graph::folded_box::Fold;
@@ -139,6 +140,7 @@ pub struct FlowGraph {
     pub left_out: LeftOut,
     /// What the author of a DOT file said of the whole.
     pub authored: Option<Box<AuthoredGraph>>,
+    pub(crate) annotations: Annotations,
     /// Which way it is read, if somebody chose that; see [`FlowGraph::turn`].
     direction: Option<Direction>,
     graph: DiGraph<FlowBox, Arrow>,
@@ -151,6 +153,7 @@ pub struct FlowGraph {
     // Beside the boxes and arrows, since programs fill those field by field.
     failures: HashMap<BoxId, u64>,
     arrow_failures: HashMap<ArrowId, u64>,
+    self_times: HashMap<BoxId, Latency>,
     folds: Vec<Fold>,
     fold_index: HashMap<BoxId, usize>,
 }
@@ -173,6 +176,22 @@ impl FlowGraph {
     /// Which way it is read, if somebody chose that: its author, or whoever turned it.
     pub(crate) fn direction(&self) -> Option<Direction> {
         self.direction.or(self.authored.as_ref().map(|authored| authored.direction))
+    }
+
+    /// Whether it is drawn as a call tree: from left to right, with siblings in their order.
+    pub(crate) fn is_call_tree(&self) -> bool {
+        self.annotations.is_call_tree
+            && self.direction().unwrap_or_default() == Direction::LeftRight
+    }
+
+    /// Returns, for each arrow, whether it is a call of a box that a call tree draws below another caller.
+    pub(crate) fn repeated_calls(&self) -> Vec<bool> {
+        let mut is_called = vec![false; self.box_count()];
+        let is_repeated = |(_, from, to, arrow): (ArrowId, BoxId, BoxId, &Arrow)| {
+            let is_first = from < to && !std::mem::replace(&mut is_called[to.index()], true);
+            self.annotations.is_call_tree && !is_first && arrow.kind == ArrowKind::Call
+        };
+        self.arrows().map(is_repeated).collect()
     }
 
     /// Adds a box, or finds the one with the same owner and identity.
@@ -271,6 +290,24 @@ impl FlowGraph {
         }
     }
 
+    /// Returns the self time of each run of a box: its duration minus the time covered by its
+    /// children. None if the graph was not made from spans.
+    pub fn self_time(&self, id: BoxId) -> Option<&Latency> {
+        self.self_times.get(&id)
+    }
+
+    /// Merges self times into those of a box.
+    pub(crate) fn add_self_time(&mut self, id: BoxId, times: Option<&Latency>) {
+        if let Some(times) = times {
+            self.self_times.entry(id).or_default().merge(times);
+        }
+    }
+
+    /// Returns the problems in the input that did not prevent drawing it, one sentence each.
+    pub fn warnings(&self) -> &[String] {
+        &self.annotations.warnings
+    }
+
     /// The boxes that stand for several.
     pub fn folds(&self) -> &[Fold] {
         &self.folds
@@ -333,6 +370,7 @@ impl FlowGraph {
             if keep(flow_box) {
                 let place = selected.add_box(flow_box.clone());
                 selected.count_failures(place, self.failures(id));
+                selected.add_self_time(place, self.self_time(id));
                 places[id.index()] = Some(place);
             }
         }
@@ -359,6 +397,7 @@ impl FlowGraph {
             first_owners: self.first_owners.clone(),
             left_out: self.left_out,
             authored: self.authored.clone(),
+            annotations: self.annotations.clone(),
             direction: self.direction,
             ..FlowGraph::default()
         }
@@ -426,7 +465,10 @@ impl FlowGraph {
                 let lines: Vec<&str> = authored.title.iter().map(|line| line.text.trim()).collect();
                 lines.join(" ").trim().to_owned()
             }
-            None => cluster.path.last().cloned().unwrap_or_default(),
+            None => {
+                let title = self.annotations.cluster_titles.get(&cluster.path);
+                title.or(cluster.path.last()).cloned().unwrap_or_default()
+            }
         }
     }
 }

@@ -1,5 +1,6 @@
 //! The one graph in the middle: boxes, arrows and clusters, what is known of them, and how it is said.
 
+pub(crate) mod annotations;
 pub(crate) mod arrow;
 pub(crate) mod authored;
 pub(crate) mod describe;

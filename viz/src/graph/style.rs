@@ -118,6 +118,9 @@ pub(crate) const SLOWER: BoxStyle = BoxStyle {
     line: color("#d95f02", "#f09a4a"),
 };
 
+/// Of the function that a chart leads to.
+pub(crate) const TARGET: BoxStyle = BoxStyle { class: "target", name: "target", ..UNDOCUMENTED };
+
 /// The looks that provenances have of their own.
 pub(crate) const PROVENANCE_STYLES: [BoxStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];
 

@@ -3,6 +3,7 @@
 //! Every engine takes a [`SizedGraph`] and answers with a [`Placed`]; sizes are measured before and
 //! drawing comes after, so engines can be exchanged and measured against each other.
 
+mod call_tree;
 mod embedded;
 mod fit;
 mod graphviz;
@@ -19,6 +20,7 @@ use thiserror::Error;
 
 use crate::graph::geometry;
 
+pub(crate) use call_tree::CallTree;
 pub use embedded::Embedded;
 pub(crate) use fit::{place_to_fit, place_to_fit_room};
 pub use geometry::{

@@ -6,7 +6,8 @@ use crate::dot;
 use crate::graph::failures;
 use crate::graph::flow_graph::{FlowGraph, Reading};
 use crate::layout::{
-    self, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph, place_to_fit,
+    self, CallTree, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph,
+    place_to_fit,
 };
 pub use crate::output::draw_options::{DrawOptions, Engine, Format};
 use crate::output::measure::measure;
@@ -27,6 +28,9 @@ pub enum DrawError {
 /// When the layout fails: `dot` is asked for and missing, or an engine cannot cope with the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
     match (options.engine, graph.reading) {
+        (Engine::Embedded, Reading::Flow) if graph.is_call_tree() && options.previous.is_none() => {
+            draw_with(graph, options, &CallTree)
+        }
         // Who wrote a chart, turned it, or drew it before, has chosen how it is read.
         (Engine::Embedded, Reading::Flow)
             if graph.direction().is_none() && options.previous.is_none() =>

@@ -3,7 +3,7 @@
 use crate::change::fold::{FoldOptions, NothingToOpen};
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::style::TITLE_SIZE;
-use crate::layout::{Embedded, Layout as _, LayoutError, Size, place_to_fit};
+use crate::layout::{CallTree, Embedded, Layout as _, LayoutError, Size, place_to_fit};
 use crate::output::measure::measure;
 use crate::output::svg;
 
@@ -22,6 +22,7 @@ const PERCENT_TRIED: [usize; 5] = [90, 75, 55, 40, 30];
 pub fn name_points(graph: &FlowGraph) -> Result<f64, LayoutError> {
     let mut scene = measure(graph);
     let placed = match graph.direction() {
+        _ if graph.is_call_tree() => CallTree.place(&scene.sized)?,
         Some(_) => Embedded.place(&scene.sized)?,
         None => place_to_fit(&Embedded, &mut scene.sized)?,
     };

@@ -33,6 +33,8 @@ pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
 /// Longest line in a box; longer titles are broken.
 const BOX_ROOM: f64 = 250.0;
+/// The same in a call tree, whose titles are qualified names and whose height is the limit.
+const TREE_ROOM: f64 = 340.0;
 /// The same where boxes stand in columns, several beside each other.
 const LANE_ROOM: f64 = 176.0;
 /// Longest title of a cluster.
@@ -86,6 +88,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.clusters.push(title);
     }
     let room = match graph.reading {
+        Reading::Flow if graph.is_call_tree() => TREE_ROOM,
         Reading::Flow => BOX_ROOM,
         Reading::Time => LANE_ROOM,
     };

@@ -122,6 +122,11 @@ fn looks(graph: &FlowGraph, out: &mut String) {
             out.push_str(&format!("  class {ids} {}\n", kind.class));
         }
     }
+    let targets = list(&|flow_box| graph.annotations.targets.contains(&flow_box.identity));
+    if !targets.is_empty() {
+        out.push_str(&look(style::TARGET.class, style::TARGET));
+        out.push_str(&format!("  class {targets} {}\n", style::TARGET.class));
+    }
     for provenance in Provenance::SAID {
         let ids = list(&|it| it.provenance == provenance);
         if ids.is_empty() {

@@ -319,7 +319,8 @@ impl<'a> Collector<'a, '_> {
                 _ => None,
             });
             // Patterns and what they become take turns.
-            while let (Some(_), Some(body)) = (arms.next(), arms.next()) {
+            while let (Some(matcher), Some(body)) = (arms.next(), arms.next()) {
+                made.rules.push((matcher, body.clone()));
                 macro_body(body, &mut made);
             }
             let index = self.tables.macros.len();

@@ -25,6 +25,7 @@ const MAX_MODULES: usize = 16;
 pub(super) struct File {
     pub(super) path: Arc<str>,
     pub(super) syntax: syn::File,
+    pub(super) text: String,
 }
 
 /// A `mod x;`: the file that it stands in, the inline modules around it there, and its name.
@@ -178,7 +179,7 @@ impl Files {
         match parse::file(&text) {
             Ok(syntax) => {
                 self.lines += text.lines().count();
-                self.files.push(File { path: name, syntax });
+                self.files.push(File { path: name, syntax, text });
                 Some(self.files.len() - 1)
             }
             Err(fault) => {

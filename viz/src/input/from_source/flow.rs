@@ -108,14 +108,19 @@ fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usi
 }
 
 /// The functions that `root` names: by its whole name, else by the part behind the type.
-pub(crate) fn roots(source: &SourceGraph, root: &str) -> Result<Vec<usize>, SourceError> {
+pub(super) fn named(source: &SourceGraph, root: &str) -> Vec<usize> {
     let with = |is: &dyn Fn(&Function) -> bool| -> Vec<usize> {
         let found = source.functions.iter().enumerate().filter(|(_, function)| is(function));
         found.map(|(index, _)| index).collect()
     };
     let whole = with(&|function| function.name == root);
     let tail = |function: &Function| function.name.rsplit("::").next() == Some(root);
-    let found = if whole.is_empty() { with(&tail) } else { whole };
+    if whole.is_empty() { with(&tail) } else { whole }
+}
+
+/// As [`named`], but an error with similar names if there is none.
+pub(crate) fn roots(source: &SourceGraph, root: &str) -> Result<Vec<usize>, SourceError> {
+    let found = named(source, root);
     if found.is_empty() {
         let known = source.functions.iter().map(|function| function.name.as_str());
         return Err(SourceError::RootNotFound {

@@ -64,12 +64,49 @@ impl Tables<'_> {
             Owner::Trait(of) => Some(of),
             Owner::Module => None,
         };
-        match of_trait {
-            Some(it) if !matches!(of, Ty::Local(..)) && !self.is_in_scope(it, module) => {
-                Found::Outside(ty.clone())
+        match (of_trait, of) {
+            (Some(it), Ty::Local(local, _)) => {
+                self.shadowed_method(module, (*local, of), name, it).unwrap_or(found)
             }
+            (Some(it), _) if !self.is_in_scope(it, module) => Found::Outside(ty.clone()),
             _ => found,
         }
+    }
+
+    /// Returns the method that a call means if `found_trait`, which also gives the type a method of
+    /// this name, is not in scope: that of another trait, or that of the `Deref` target.
+    fn shadowed_method(
+        &self,
+        module: usize,
+        (local, ty): (usize, &Ty),
+        name: &str,
+        found_trait: usize,
+    ) -> Option<Found> {
+        let mut traits = self.trait_methods(local, name).filter(|(of, _)| *of != found_trait);
+        let other = match traits.find(|(of, _)| self.is_in_scope(*of, module)) {
+            Some((_, function)) => Found::Function(function, ty.clone()),
+            None => match self.assoc(ty, "Target", 0) {
+                Ty::Assoc(..) => return None,
+                target => self.method_at(&target, name, 1),
+            },
+        };
+        (matches!(other, Found::Function(..)) && !self.is_in_scope(found_trait, module))
+            .then_some(other)
+    }
+
+    /// Iterates over the traits that implement a method `name` for a type, each with its function.
+    pub(super) fn trait_methods(
+        &self,
+        local: usize,
+        name: &str,
+    ) -> impl Iterator<Item = (usize, usize)> {
+        let functions = self.methods.get(&Key::Local(local)).and_then(|methods| methods.get(name));
+        functions.into_iter().flatten().filter_map(|function| {
+            match self.functions[*function].owner {
+                Owner::Impl(of) => Some((self.impls[of].of_trait?, *function)),
+                Owner::Module | Owner::Trait(_) => None,
+            }
+        })
     }
 
     /// Whether a trait stands in a module, or is brought into it. Names decide, since a path may lead through

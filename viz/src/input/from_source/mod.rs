@@ -10,6 +10,9 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
+//! [`flow_graph`] draws every call. [`SourceModel::call_flow`] draws a selective chart with notes,
+//! branches, data and hand-offs.
+//!
 //! What a call means is decided by the types that the syntax tells: annotations, constructors, fields,
 //! signatures, bounds of generics. Where those do not suffice nothing is guessed silently: a call to
 //! the only function of its name says so ([`Call::is_by_name`]), every other one is in
@@ -30,6 +33,7 @@
 //!   called.
 //! - Conditions of the build (`cfg(feature)`, `cfg(unix)`) are all taken to hold, but for those of tests.
 
+mod call_flow;
 mod cfg;
 mod circles;
 mod collect;
@@ -38,11 +42,14 @@ mod files;
 mod flow;
 mod lookup;
 mod lower;
+mod naming;
+mod outline;
 mod parse;
 mod parts;
 mod precise;
 mod read;
 mod resolve;
+mod signatures;
 mod std_names;
 mod std_types;
 mod tables;
@@ -55,6 +62,7 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel};
 pub use flow::{callers_graph, flow_graph};
 pub use parts::{Circle, Part, PartKind, Parts, Place, Use};
 pub use precise::{Precise, ScipError, ScipIndex};
@@ -313,6 +321,6 @@ impl SourceGraph {
     /// When a path cannot be opened, or holds no Rust. A file that does not parse is no error: it is
     /// in [`SourceGraph::left_out`].
     pub fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
-        read::read(paths)
+        read::read(paths).map(|(graph, _)| graph)
     }
 }

@@ -9,6 +9,8 @@ use raftlens_tracer::sorting::Order as _;
 use super::collect::collect;
 use super::declare::declare;
 use super::files::Files;
+use super::outline::{Outlines, StepKind};
+use super::signatures::add_data_types;
 use super::tables::{Owner, Tables};
 use super::ty::Ty;
 use super::walk::{self, Noted};
@@ -17,7 +19,7 @@ use super::{SourceError, SourceGraph};
 /// Only what is used of it is ever taken.
 const STACK_BYTES: usize = 1 << 30;
 
-pub(super) fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
+pub(super) fn read(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
     let paths = paths.to_vec();
     let first = paths.first().cloned().unwrap_or_default();
     let thread = std::thread::Builder::new().name("source".to_owned()).stack_size(STACK_BYTES);
@@ -32,7 +34,7 @@ pub(super) fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
     }
 }
 
-fn on_a_large_stack(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
+fn on_a_large_stack(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
     let mut files = Files::read(paths)?;
     let mut left_out = std::mem::take(&mut files.left_out);
     let mut tables = collect(&files, &mut left_out);
@@ -42,7 +44,10 @@ fn on_a_large_stack(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
     for index in 0..tables.functions.len() {
         walk::function(&tables, index, &mut noted);
     }
-    Ok(graph(tables, noted, left_out, files.lines))
+    add_data_types(&tables, &mut noted.outlines);
+    let (graph, mut outlines) = graph(tables, noted, left_out, files.lines);
+    outlines.texts = files.files.into_iter().map(|file| (file.path, file.text)).collect();
+    Ok((graph, outlines))
 }
 
 /// Gives each function the name and the clusters that it is shown with.
@@ -126,7 +131,7 @@ fn graph(
     mut noted: Noted,
     left_out: Vec<super::SourceLeftOut>,
     lines: usize,
-) -> SourceGraph {
+) -> (SourceGraph, Outlines) {
     let shown = std::mem::take(&mut tables.shown);
     let mut order: Vec<usize> = (0..shown.len()).collect();
     order.order_by(|a, b| {
@@ -142,6 +147,19 @@ fn graph(
     noted.mentions.iter_mut().for_each(|mention| mention.from = place[mention.from]);
     noted.external.iter_mut().for_each(|external| external.from = place[external.from]);
     noted.unresolved.iter_mut().for_each(|unresolved| unresolved.from = place[unresolved.from]);
+    let mut outlines = noted.outlines;
+    outlines.functions =
+        order.iter().map(|index| std::mem::take(&mut outlines.functions[*index])).collect();
+    for outline in &mut outlines.functions {
+        for step in &mut outline.steps {
+            if let StepKind::Call { to, declared, .. } = &mut step.kind {
+                (*to, *declared) = (place[*to], declared.map(|declared| place[declared]));
+            }
+        }
+        for block in &mut outline.blocks {
+            block.passed_to = block.passed_to.map(|to| place[to]);
+        }
+    }
     let mut shown: Vec<Option<super::Function>> = shown.into_iter().map(Some).collect();
     let mut graph = SourceGraph {
         functions: order.iter().filter_map(|index| shown[*index].take()).collect(),
@@ -154,7 +172,7 @@ fn graph(
         lines,
     };
     graph.put_in_order();
-    graph
+    (graph, outlines)
 }
 
 impl SourceGraph {

@@ -156,6 +156,8 @@ pub(super) struct MacroDef {
     pub(super) module: usize,
     pub(super) calls: Vec<Vec<String>>,
     pub(super) macros: Vec<Vec<String>>,
+    /// Matcher and body of each rule.
+    pub(super) rules: Vec<(proc_macro2::TokenStream, proc_macro2::TokenStream)>,
 }
 
 /// A path in a module.

@@ -35,13 +35,14 @@ pub(super) fn write(
     tint: &Tint,
 ) {
     let shares = style::time_shares(graph);
+    let repeats = graph.repeated_calls();
     for (id, from, to, arrow) in graph.arrows() {
         let points = &placed.arrows[id.index()].points;
         if arrow.authored.as_ref().is_some_and(|it| it.look.is_invisible) {
             continue;
         }
         let heat = tint.heated.of_arrow(id.index());
-        let faint = tint.not_executed.has_arrow(id);
+        let faint = tint.not_executed.has_arrow(id) || repeats[id.index()];
         let more = classes(arrow.tone, arrow.provenance, heat, faint);
         let class = format!("arrow {}{more}", class(arrow.kind));
         let ends = [from, to].map(|end| ids.of_box(end.index()));

@@ -52,7 +52,17 @@ pub(super) fn write(
         let more = classes(flow_box.tone, flow_box.provenance, heat, faint);
         let fold = graph.fold(id);
         let folded = if fold.is_some() { " fold" } else { "" };
-        let class = format!("box {}{folded}{more}", look.class);
+        let is_target = graph.annotations.targets.contains(&flow_box.identity);
+        let is_external = graph.annotations.external.contains(&flow_box.identity);
+        if is_target && heat.is_none() {
+            look = BoxStyle { fill: style::TARGET.fill, line: style::TARGET.line, ..look };
+        }
+        let mark = match (is_target, is_external) {
+            (true, _) => " target",
+            (false, true) => " external",
+            (false, false) => "",
+        };
+        let class = format!("box {}{folded}{mark}{more}", look.class);
         let told = told(flow_box);
         let label = told.first().map_or("", |(_, identity)| identity.as_str());
         let mut attributes = vec![
@@ -68,7 +78,8 @@ pub(super) fn write(
         // A link takes the focus by itself.
         attributes.extend(link.is_none().then_some(("tabindex", "0")));
         attributes.extend(faint.then_some(("opacity", "0.45")));
-        if flow_box.provenance.is_dashed() {
+        attributes.extend(is_target.then_some(("stroke-width", "2.5")));
+        if flow_box.provenance.is_dashed() || is_external {
             attributes.push(("stroke-dasharray", "3 3"));
         }
         out.open("g", &attributes);

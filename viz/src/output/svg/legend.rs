@@ -31,6 +31,8 @@ enum Sample {
     Box(BoxKind),
     Arrow((ArrowKind, Tone), f64),
     Wrong,
+    Target,
+    External,
     Provenance(Provenance),
     Faint,
     Heat,
@@ -122,6 +124,17 @@ impl Entry {
                 boxes::shape(out, &rect, kind, look);
                 out.close("g");
             }
+            Sample::Target | Sample::External => {
+                let function = style::box_style(&BoxKind::Function);
+                let (look, stroke) = match self.sample {
+                    Sample::Target => (style::TARGET, ("stroke-width", "2.5")),
+                    _ => (function, ("stroke-dasharray", "3 3")),
+                };
+                let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
+                out.open("g", &[("class", look.class), stroke]);
+                boxes::shape(out, &rect, &BoxKind::Function, look);
+                out.close("g");
+            }
             Sample::Wrong => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow data wrong")]);
@@ -198,6 +211,12 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
             entries.push(Entry::new(Sample::Box(kind), words));
         }
     }
+    if !graph.annotations.targets.is_empty() {
+        entries.push(Entry::new(Sample::Target, style::TARGET.name));
+    }
+    if !graph.annotations.external.is_empty() {
+        entries.push(Entry::new(Sample::External, "outside the source"));
+    }
     let arrows = match graph.reading {
         Reading::Flow => [(ArrowKind::Call, "call"), (ArrowKind::Data, "data, hand-over")],
         Reading::Time => [(ArrowKind::Call, "next in this place"), (ArrowKind::Data, "message")],
@@ -236,6 +255,10 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
     if tint.not_executed.any() && !graph.is_merged() {
         entries.push(Entry::new(Sample::Faint, "faint: never taken in this run"));
     }
+    if graph.repeated_calls().contains(&true) {
+        entries.push(Entry::new(Sample::Faint, "another caller"));
+    }
+    entries.extend(graph.annotations.legend.iter().map(|words| Entry::new(Sample::None, words)));
     entries.extend(left_out(graph.left_out).map(|words| Entry::new(Sample::None, &words)));
     entries
 }

@@ -31,7 +31,13 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         "@media (prefers-color-scheme:dark){{.raftlens-chart{{{}}}}}\n",
         list(true)
     ));
-    for rule in rules(has_wrong).into_iter().chain(more_rules(&provenances)) {
+    // A target borrows the blue of undocumented parts; the two never occur together.
+    let target = (!graph.annotations.targets.is_empty()).then(|| {
+        ".box.target .shape{stroke:var(--undocumented-line)}\n\
+         .target .shape{fill:var(--undocumented-fill)}"
+            .to_owned()
+    });
+    for rule in rules(has_wrong).into_iter().chain(target).chain(more_rules(&provenances)) {
         out.push_str(&rule);
         out.push('\n');
     }

@@ -4,9 +4,11 @@ use syn::{Expr, ExprCall, ExprMethodCall, GenericArgument};
 
 use super::path::Named;
 use super::pattern::merge;
+use super::record::CallRole;
 use super::{At, Walker, line, path_line};
 use crate::input::from_source::collect::text;
 use crate::input::from_source::lookup::Found;
+use crate::input::from_source::outline::StepKind;
 use crate::input::from_source::std_names::is_std;
 use crate::input::from_source::std_types;
 use crate::input::from_source::tables::{Key, Owner};
@@ -26,13 +28,21 @@ impl Walker<'_, '_> {
             let at = At { line: line(call.paren_token.span.open()), kind: CallKind::Direct };
             let ty = self.expr(callee);
             let args = self.arguments(&call.args, &self.inputs_of(&ty));
+            self.call_step(StepKind::Invoke, at.line);
             return self.value_call(&ty, &args, "a value", at);
         };
         let at = At { line: path_line(&path.path), kind: CallKind::Direct };
+        self.announce_call(&path.path);
+        let uses = self.recorder.parameter_uses;
         match self.named(path) {
             Named::Variable(ty) => {
                 let name = path.path.get_ident().map(|it| it.to_string()).unwrap_or_default();
                 let args = self.arguments(&call.args, &self.inputs_of(&ty));
+                if self.is_parameter(&name) {
+                    self.call_step(StepKind::InvokeParameter, at.line);
+                } else if !matches!(&ty, Ty::Function(made) if made.is_known) {
+                    self.call_step(StepKind::Invoke, at.line);
+                }
                 self.value_call(&ty, &args, &name, at)
             }
             Named::Function(index) => {
@@ -48,7 +58,22 @@ impl Walker<'_, '_> {
                     let this = &self.tables.functions[declared];
                     let receiver = args.first().filter(|_| this.has_self);
                     match receiver.map(|ty| self.tables.method(self.module, ty, &name)) {
-                        Some(Found::Function(index, _)) => self.edge(index, at, None, false),
+                        Some(Found::Function(index, ty)) => {
+                            // The path names the trait, whichever others have such a method.
+                            let named = match ty {
+                                Ty::Local(local, _) => self
+                                    .tables
+                                    .trait_methods(local, &name)
+                                    .find(|(candidate, _)| *candidate == of),
+                                _ => None,
+                            };
+                            self.edge(
+                                named.map_or(index, |(_, function)| function),
+                                at,
+                                None,
+                                false,
+                            );
+                        }
                         _ => self.dispatch(declared, at),
                     }
                     self.returned(declared, receiver.cloned().as_ref(), &args)
@@ -62,12 +87,19 @@ impl Walker<'_, '_> {
             Named::Struct(index) => {
                 self.mention(index, "", at.line);
                 let fields = self.tables.types[index].fields.clone();
-                self.made(index, &fields, &call.args)
+                self.announce_role(CallRole::Store(None));
+                let made = self.made(index, &fields, &call.args);
+                self.build_step(index, "", at.line, uses);
+                made
             }
             Named::Variant(index, variant) => {
                 self.mention(index, &variant, at.line);
                 let fields = self.tables.types[index].variants.get(&variant).cloned();
-                self.made(index, &fields.unwrap_or_default(), &call.args)
+                let slot = self.touch_slot(index, &variant);
+                self.announce_role(CallRole::Store(slot));
+                let made = self.made(index, &fields.unwrap_or_default(), &call.args);
+                self.build_step(index, &variant, at.line, uses);
+                made
             }
             Named::Constant(index) => {
                 let ty = self.tables.constants[index].2.clone();
@@ -142,6 +174,7 @@ impl Walker<'_, '_> {
             Found::Outside(_) | Found::Unknown => {
                 let args = self.arguments(args, &[]);
                 self.outside(name, at.line);
+                self.boundary_step(self.owner_name(ty), name, at.line, false);
                 match (ty, name) {
                     (Ty::Local(..), "default" | "from" | "clone" | "from_iter") => ty.clone(),
                     (Ty::Local(..), "try_from" | "from_str") => {
@@ -228,6 +261,7 @@ impl Walker<'_, '_> {
             _ => {}
         }
         self.outside(name, at.line);
+        self.boundary_step(above.map(str::to_owned), name, at.line, false);
         match (above, name) {
             (_, "replace" | "take" | "identity" | "black_box" | "min" | "max") => first(),
             (_, "from_fn" | "repeat_with") => match (name, &first()) {
@@ -262,10 +296,13 @@ impl Walker<'_, '_> {
 
     /// `x.f(..)`.
     pub(super) fn method_call(&mut self, call: &ExprMethodCall) -> Ty {
+        let (slots, pending) = (self.recorder.outline.slots.len(), self.recorder.closures.len());
         let receiver = self.expr(&call.receiver);
+        self.recorder.closures.truncate(pending);
         let receiver = self.tables.normal(&receiver);
         let name = text(&call.method);
         let at = At { line: line(call.method.span()), kind: CallKind::Method };
+        self.announce_method(call, &name, &receiver, slots);
         match self.tables.method(self.module, &receiver, &name) {
             Found::Function(index, of) => {
                 let known = self.known_of(index, &of);
@@ -299,6 +336,7 @@ impl Walker<'_, '_> {
         let args =
             self.arguments_with(&call.args, |at| std_types::closure_inputs(&outer, name, at));
         self.outside(name, line(call.method.span()));
+        self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
         // What is put into a list tells what is in it.
         if let Expr::Path(path) = &*call.receiver
             && let Some(variable) = path.path.get_ident()
@@ -345,11 +383,13 @@ impl Walker<'_, '_> {
             .collect();
         if candidates.is_empty() {
             self.outside(name, at.line);
+            self.boundary_step(None, name, at.line, false);
             let unknown = std_types::result(&Ty::Unknown, name, &args);
             return unknown;
         }
         if is_std(name) {
             self.unresolved(format!(".{name}()"), at.line, WhyUnresolved::StdName);
+            self.boundary_step(None, name, at.line, true);
             return Ty::Unknown;
         }
         // All of one trait are one function too.
@@ -373,6 +413,7 @@ impl Walker<'_, '_> {
             several => {
                 let why = WhyUnresolved::Receiver { candidates: several.len() };
                 self.unresolved(format!(".{name}()"), at.line, why);
+                self.boundary_step(None, name, at.line, true);
                 Ty::Unknown
             }
         }
@@ -397,15 +438,14 @@ impl Walker<'_, '_> {
     }
 
     fn arguments_with(&mut self, args: &Args, inputs: impl Fn(usize) -> Vec<Ty>) -> Vec<Ty> {
-        let mut types = Vec::with_capacity(args.len());
-        for (at, arg) in args.iter().enumerate() {
-            types.push(match arg {
-                Expr::Closure(closure) => self.closure(closure, &inputs(at)),
-                Expr::Path(path) => self.path_value(path, CallKind::Callback),
-                arg => self.expr(arg),
-            });
-        }
-        types
+        self.with_call_site(|walker| {
+            let argument = |(at, arg): (usize, &Expr)| match arg {
+                Expr::Closure(closure) => walker.closure(closure, &inputs(at)),
+                Expr::Path(path) => walker.path_value(path, CallKind::Callback),
+                arg => walker.expr(arg),
+            };
+            args.iter().enumerate().map(argument).collect()
+        })
     }
 
     /// What the parameters around a method stand for, where it is called on `receiver`.

@@ -10,6 +10,7 @@ use crate::input::from_source::CallKind;
 use crate::input::from_source::cfg;
 use crate::input::from_source::collect::text;
 use crate::input::from_source::lower::segments;
+use crate::input::from_source::outline::BlockKind;
 use crate::input::from_source::std_types;
 use crate::input::from_source::ty::{Known, Signature, Ty, unify};
 
@@ -22,6 +23,7 @@ impl Walker<'_, '_> {
     pub(super) fn statements(&mut self, statements: &[Stmt]) -> Ty {
         let mut last = Ty::Tuple(Rc::new([]));
         for statement in statements {
+            let pending = self.recorder.closures.len();
             last = match statement {
                 Stmt::Local(local) if cfg::is_left_out(&local.attrs) => continue,
                 Stmt::Local(local) => {
@@ -35,7 +37,12 @@ impl Walker<'_, '_> {
                         }
                         None => Ty::Unknown,
                     };
+                    let bound = self.variables.len();
                     self.bind(&local.pat, &found);
+                    let closure = self.recorder.closures.get(pending).copied();
+                    if let (Some(closure), Some((name, _))) = (closure, self.variables.get(bound)) {
+                        self.recorder.closure_variables.push((name.clone(), closure));
+                    }
                     Ty::Tuple(Rc::new([]))
                 }
                 Stmt::Item(_) => Ty::Tuple(Rc::new([])),
@@ -47,6 +54,9 @@ impl Walker<'_, '_> {
                 Stmt::Macro(statement) if cfg::is_left_out(&statement.attrs) => continue,
                 Stmt::Macro(statement) => self.macro_call(&statement.mac),
             };
+            if !matches!(statement, Stmt::Expr(_, None)) {
+                self.recorder.closures.truncate(pending);
+            }
         }
         last
     }
@@ -79,7 +89,12 @@ impl Walker<'_, '_> {
             Expr::Unsafe(expr) => self.block(&expr.block),
             Expr::Const(expr) => self.block(&expr.block),
             Expr::TryBlock(expr) => Ty::foreign("Result", [self.block(&expr.block)]),
-            Expr::Async(expr) => Ty::foreign("Future", [self.block(&expr.block)]),
+            Expr::Async(expr) => {
+                let at = line(expr.async_token.span);
+                let output =
+                    self.in_closure(BlockKind::Inline, at, |walker| walker.block(&expr.block));
+                Ty::foreign("Future", [output])
+            }
             Expr::Await(expr) => {
                 let base = self.expr(&expr.base);
                 match self.as_outside(&base) {
@@ -109,37 +124,21 @@ impl Walker<'_, '_> {
                 }
             }
             Expr::Closure(expr) => self.closure(expr, &[]),
-            Expr::If(expr) => self.scoped(|walker| {
-                walker.expr(&expr.cond);
-                let then = walker.block(&expr.then_branch);
-                let otherwise = expr.else_branch.as_ref().map(|(_, it)| it);
-                let otherwise = otherwise.map(|it| walker.expr(it));
-                either(then, otherwise)
-            }),
+            Expr::If(expr) => self.if_expr(expr, false),
             Expr::Let(expr) => {
                 let value = self.expr(&expr.expr);
                 self.bind(&expr.pat, &value);
                 Ty::foreign("bool", [])
             }
-            Expr::Match(expr) => {
-                let value = self.expr(&expr.expr);
-                let mut result = Ty::Unknown;
-                for arm in expr.arms.iter().filter(|arm| !cfg::is_left_out(&arm.attrs)) {
-                    let ty = self.scoped(|walker| {
-                        walker.bind(&arm.pat, &value);
-                        walker.expr(&arm.body)
-                    });
-                    result = either(result, Some(ty));
-                }
-                result
-            }
+            Expr::Match(expr) => self.match_expr(expr),
             Expr::While(expr) => self.scoped(|walker| {
-                walker.expr(&expr.cond);
+                walker.condition(&expr.cond);
                 walker.block(&expr.body);
                 Ty::opaque()
             }),
             Expr::ForLoop(expr) => {
                 let of = self.expr(&expr.expr);
+                self.receive_from(&of);
                 let item = std_types::item(&self.as_outside(&of));
                 self.scoped(|walker| {
                     walker.bind(&expr.pat, &item);
@@ -152,13 +151,18 @@ impl Walker<'_, '_> {
                 Ty::Unknown
             }
             Expr::Assign(expr) => {
+                let pending = self.recorder.closures.len();
                 let right = self.expr(&expr.right);
                 if let Expr::Path(path) = &*expr.left
                     && let Some(name) = path.path.get_ident()
                 {
                     self.learn(&text(name), &right);
                 }
+                let slots = self.recorder.outline.slots.len();
                 self.expr(&expr.left);
+                if let Some(slot) = self.recorder.outline.slots[slots..].last().copied() {
+                    self.store_closures(pending, Some(slot));
+                }
                 Ty::opaque()
             }
             Expr::Binary(expr) => {
@@ -322,8 +326,14 @@ impl Walker<'_, '_> {
     fn struct_value(&mut self, expr: &syn::ExprStruct) -> Ty {
         let names = segments(&expr.path);
         let found = self.struct_or_variant(&names, path_line(&expr.path));
+        // The variant, if the path names one; otherwise the struct itself.
+        let variant = found.as_ref().zip(names.last()).and_then(|((index, _), last)| {
+            self.tables.types[*index].variants.contains_key(last.as_str()).then_some(last.as_str())
+        });
+        let uses = self.recorder.parameter_uses;
         let mut known = Known::new();
         for field in &expr.fields {
+            let pending = self.recorder.closures.len();
             let name = match &field.member {
                 Member::Named(name) => text(name),
                 Member::Unnamed(index) => index.index.to_string().as_str().into(),
@@ -338,7 +348,12 @@ impl Walker<'_, '_> {
                 }
                 (value, _) => self.expr(value),
             };
-            if let Some(wanted) = wanted {
+            if let (Some((index, _)), Some(wanted)) = (&found, wanted) {
+                if self.tables.holds_function(&wanted) {
+                    let slot = self.touch_slot(*index, variant.unwrap_or(&format!(".{name}")));
+                    self.store_closures(pending, slot);
+                }
+                self.recorder.closures.truncate(pending);
                 unify(&wanted, &given, &mut known);
             }
         }
@@ -347,6 +362,7 @@ impl Walker<'_, '_> {
         }
         match found {
             Some((index, _)) => {
+                self.build_step(index, variant.unwrap_or(""), path_line(&expr.path), uses);
                 if names.first().is_some_and(|name| name == "Self")
                     && let Some(self_ty) = &self.self_ty
                 {
@@ -384,7 +400,8 @@ impl Walker<'_, '_> {
                 walker.bind(pat, &ty);
                 bound.push(ty);
             }
-            (bound, walker.expr(&closure.body))
+            let at = line(closure.inputs_begin.spans[0]);
+            (bound, walker.in_closure(BlockKind::Closure, at, |walker| walker.expr(&closure.body)))
         });
         self.closures -= 1;
         let output = match &closure.output {
@@ -396,15 +413,5 @@ impl Walker<'_, '_> {
             None => output,
         };
         Ty::Function(Rc::new(Signature { inputs: bound, output, is_known: true }))
-    }
-}
-
-/// The type of a branching: that of the first branch that tells one.
-fn either(first: Ty, second: Option<Ty>) -> Ty {
-    match (first, second) {
-        (Ty::Unknown, Some(second)) => second,
-        // An empty list or `None` in one branch says less than the other.
-        (first, Some(second)) => merge(&first, &second),
-        (first, None) => first,
     }
 }

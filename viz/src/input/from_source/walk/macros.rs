@@ -12,7 +12,7 @@ use super::{At, Walker, path_line};
 use crate::input::from_source::lower::segments;
 use crate::input::from_source::tables::{Def, Space};
 use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{CallKind, WhyUnresolved};
+use crate::input::from_source::{CallKind, WhyUnresolved, naming};
 
 impl Walker<'_, '_> {
     pub(super) fn macro_call(&mut self, call: &Macro) -> Ty {
@@ -29,9 +29,24 @@ impl Walker<'_, '_> {
         let names = segments(&call.path);
         let at = path_line(&call.path);
         let name = names.last().map(String::as_str).unwrap_or_default();
+        let was_logging = self.recorder.context.is_logging;
+        self.recorder.context.is_logging |= naming::is_diagnostic_macro(name);
+        let ty = self.macro_arguments(call, &names, at);
+        if !self.recorder.context.is_logging
+            && let Some((Def::Macro(index), [])) =
+                self.tables.resolve(self.module, &names, Space::Macro)
+        {
+            self.expand(index, &call.tokens, at);
+        }
+        self.recorder.context.is_logging = was_logging;
+        ty
+    }
+
+    fn macro_arguments(&mut self, call: &Macro, names: &[String], at: u32) -> Ty {
+        let name = names.last().map(String::as_str).unwrap_or_default();
         let records = usize::from(is_recording(name));
         self.records += records;
-        let is_own = self.expansion(self.module, &names, at, &mut HashSet::new());
+        let is_own = self.expansion(self.module, names, at, &mut HashSet::new());
         if !is_own {
             self.outside(&format!("{name}!"), at);
         }
@@ -124,7 +139,7 @@ impl Walker<'_, '_> {
     }
 
     /// Arguments between commas; what of them is no expression is looked into for some.
-    fn pieces(&mut self, tokens: &TokenStream, name: &str, at: u32) {
+    pub(super) fn pieces(&mut self, tokens: &TokenStream, name: &str, at: u32) {
         let parser = Punctuated::<Expr, Token![,]>::parse_terminated;
         if let Ok(all) = parser.parse2(tokens.clone()) {
             for expr in &all {
@@ -202,7 +217,7 @@ fn is_recording(name: &str) -> bool {
 }
 
 /// Tokens between commas, semicolons and `=>`.
-fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
+pub(super) fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
     let mut pieces = vec![Vec::new()];
     let mut tokens = tokens.into_iter().peekable();
     while let Some(token) = tokens.next() {

@@ -1,19 +1,25 @@
 //! The third pass: through every body, with the types of its variables, noting each call.
 
+mod branches;
 mod calls;
+mod expand;
 mod expr;
 mod macros;
 mod path;
 mod pattern;
+mod record;
 
 use std::rc::Rc;
 use std::sync::Arc;
 
 use super::declare::surroundings;
 use super::lower::Scope;
+use super::outline::{Outlines, StepContext, StepKind};
+use super::signatures::signature;
 use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
 use super::{Call, CallKind, External, Mention, Unresolved, WhyUnresolved};
+use record::Recorder;
 
 /// Deepest body that is followed.
 const MAX_DEPTH: usize = 4_000;
@@ -25,15 +31,21 @@ pub(super) struct Noted {
     pub(super) mentions: Vec<Mention>,
     pub(super) external: Vec<External>,
     pub(super) unresolved: Vec<Unresolved>,
+    pub(super) outlines: Outlines,
 }
 
 /// Walks the body of one function.
 pub(super) fn function(tables: &Tables<'_>, index: usize, noted: &mut Noted) {
     let this = &tables.functions[index];
-    let Some(body) = this.body else { return };
     let module = tables.blocks.get(&index).copied().unwrap_or(this.module);
     let (self_ty, _) = surroundings(tables, this.owner);
+    let mut recorder = Recorder::default();
+    recorder.outline = signature(tables, this, self_ty.as_ref());
+    let Some(body) = this.body else { return noted.outlines.functions.push(recorder.outline) };
     let mut walker = Walker {
+        recorder,
+        expansions: 0,
+        expanding: Vec::new(),
         tables,
         noted,
         function: index,
@@ -58,7 +70,11 @@ pub(super) fn function(tables: &Tables<'_>, index: usize, noted: &mut Noted) {
     for (input, ty) in typed.zip(&this.inputs) {
         walker.bind(&input.pat, ty);
     }
+    walker.recorder.parameters = walker.variables.len();
     walker.block(body);
+    let mut outline = walker.recorder.outline;
+    outline.blocks[0].steps = 0..outline.steps.len();
+    noted.outlines.functions.push(outline);
 }
 
 /// A walk through one body.
@@ -77,6 +93,10 @@ pub(super) struct Walker<'t, 'a> {
     /// How many macros that record something are around.
     records: usize,
     depth: usize,
+    recorder: Recorder,
+    /// How many macros were expanded in this body, and those that are being expanded.
+    expansions: usize,
+    expanding: Vec<usize>,
 }
 
 /// A call that is being noted.
@@ -97,6 +117,13 @@ impl<'t> Walker<'t, '_> {
 
     /// Notes a call.
     fn edge(&mut self, to: usize, at: At, declared: Option<usize>, is_by_name: bool) {
+        let step = StepKind::Call { to, declared, is_by_name };
+        match at.kind {
+            CallKind::Callback | CallKind::Value | CallKind::Macro => {
+                self.step(step, at.line, StepContext::default())
+            }
+            _ => self.call_step(step, at.line),
+        }
         // In a closure it runs when that does; what may run is still told by `declared`.
         let kind = match at.kind {
             CallKind::Direct | CallKind::Method if self.records > 0 => CallKind::Macro,
@@ -115,6 +142,7 @@ impl<'t> Walker<'t, '_> {
     }
 
     fn mention(&mut self, ty: usize, name: &str, line: u32) {
+        self.touch_slot(ty, name);
         if let Some(to) = self.tables.types[ty].names.get(name) {
             self.noted.mentions.push(Mention { from: self.function, to: *to, line });
         }

@@ -6,6 +6,7 @@ use syn::ExprPath;
 
 use super::{At, Walker, path_line};
 use crate::input::from_source::CallKind;
+use crate::input::from_source::collect::text;
 use crate::input::from_source::lookup::Found;
 use crate::input::from_source::lower::segments;
 use crate::input::from_source::tables::{Def, Space};
@@ -120,7 +121,12 @@ impl Walker<'_, '_> {
     pub(super) fn path_value(&mut self, expr: &ExprPath, kind: CallKind) -> Ty {
         let at = At { line: path_line(&expr.path), kind };
         match self.named(expr) {
-            Named::Variable(ty) => ty,
+            Named::Variable(ty) => {
+                if let Some(name) = expr.path.get_ident() {
+                    self.variable_used(&text(name));
+                }
+                ty
+            }
             Named::Function(index) => {
                 self.edge(index, at, None, false);
                 self.function_value(index, &Known::new())
@@ -164,6 +170,7 @@ impl Walker<'_, '_> {
             }
             Named::Variant(of, variant) => {
                 self.mention(of, &variant, at.line);
+                self.build_step(of, &variant, at.line, usize::MAX);
                 let made = self.tables.type_of(of, &[]);
                 match self.tables.types[of].variants.get(&variant) {
                     Some(fields) if !fields.is_empty() => {
@@ -182,6 +189,9 @@ impl Walker<'_, '_> {
             }
             Named::Outside(None, name) if name == "None" => Ty::option(Ty::Unknown),
             Named::Outside(above, name) => {
+                if kind == CallKind::Callback {
+                    self.function_argument_step(above.clone(), &name, at.line);
+                }
                 // `Some` and `Vec::new` as values are functions.
                 let output = match (&above, name.as_str()) {
                     (None, "Some") => Ty::option(Ty::Unknown),

@@ -1,0 +1,177 @@
+//! `raftlens draw --source`: a call-flow chart, the plain call graph, or the parts of a source.
+
+use std::process::ExitCode;
+
+use anyhow::{Context as _, Result, bail};
+use clap::ValueEnum;
+use raftlens_viz::from_source::{
+    CallFlowOptions, Collapsed, FlowOptions, Notes, SourceGraph, SourceModel, callers_graph,
+    flow_graph,
+};
+use raftlens_viz::{FlowGraph, Options, name_points};
+
+use super::{DrawArgs, HeatArg, source_parts, write_picture};
+use crate::cmd::Usage;
+use crate::input_names::source_name;
+use crate::{input, source};
+
+/// Default depth of the plain call graph, and the depth down to which it is reduced to stay legible.
+const SOURCE_DEPTH: usize = 6;
+const SOURCE_DEPTH_MIN: usize = 2;
+/// Smallest font size that is legible without zooming, in points.
+const READABLE_POINTS: f64 = 8.0;
+/// Default node limit of the plain call graph.
+pub(super) const SOURCE_BOXES_MAX: usize = 150;
+
+/// The values of `--notes`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum NotesArg {
+    /// No comments.
+    Off,
+    /// The first sentence of the doc comment, or else of the comment above the call.
+    Short,
+    /// The first paragraph of both, and all fields of a record.
+    Full,
+}
+
+pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
+    let for_traces = [
+        ("an input", !args.input().is_empty()),
+        ("--trace-id", args.trace_id.is_some()),
+        ("--heat", args.heat != HeatArg::None && args.trace.is_none()),
+    ];
+    if let Some((option, _)) = for_traces.iter().find(|(_, is_given)| *is_given) {
+        bail!(Usage(format!("{option}: source has no measurements; add a trace with --trace")));
+    }
+    if args.by.is_some() && args.trace.is_some() {
+        bail!(Usage(
+            "--trace: times are laid over functions, not over the parts of --by".to_owned()
+        ));
+    }
+    let has_start = args.root.is_some() || args.to.is_some() || args.trace.is_some();
+    if args.all_calls || !has_start {
+        reject_chart_options(args, if args.all_calls { "--all-calls" } else { "a whole source" })?;
+    }
+    let run = args.trace.as_deref().map(read_run).transpose()?;
+    let model = source::read_model(&args.source, args.precise.as_deref())?;
+    let root = match (&run, &args.root, &args.to) {
+        (Some(run), None, None) => Some(model.measured_root(run).context(
+            "--trace: no span is named after a function of the source; name the function to start at with --root",
+        )?),
+        _ => args.root.clone(),
+    };
+    let mut graph = if has_start && !args.all_calls {
+        call_flow(args, &model, root)?
+    } else {
+        source::report(model.graph(), args.verbose, None);
+        if let Some(parts) = source_parts::asked(args, model.graph()).filter(|_| !has_start) {
+            return source_parts::draw(args, &parts);
+        }
+        call_graph(args, model.graph(), root)?
+    };
+    if run.is_some_and(|run| graph.add_measurements(&run) == 0) {
+        eprintln!(
+            "raftlens: --trace: no span is named after a function in this chart, so it shows no times"
+        );
+    }
+    write_picture(args, &graph)
+}
+
+/// Fails if an option of call-flow charts is given for `drawn`, which would ignore it.
+pub(super) fn reject_chart_options(args: &DrawArgs, drawn: &str) -> Result<()> {
+    let options = [
+        ("--notes", args.notes.is_some()),
+        ("--hide", !args.hide.is_empty()),
+        ("--expand", !args.open.is_empty()),
+    ];
+    match options.iter().find(|(_, is_given)| *is_given) {
+        Some((option, _)) => {
+            bail!(Usage(format!("{option} applies to a chart of --root or --to, not to {drawn}")))
+        }
+        None => Ok(()),
+    }
+}
+
+fn read_run(name: &str) -> Result<FlowGraph> {
+    FlowGraph::from_trace(&input::read(name)?, &Options::default())
+        .with_context(|| source_name(name))
+}
+
+fn title(args: &DrawArgs, root: Option<&str>) -> String {
+    let name = source::short_name(&args.source);
+    args.picture.title.clone().unwrap_or_else(|| match (root, &args.to) {
+        (None, None) => name,
+        (Some(root), None) => format!("{root} in {name}"),
+        (None, Some(to)) => format!("Who calls {to} in {name}"),
+        (Some(root), Some(to)) => format!("From {root} to {to} in {name}"),
+    })
+}
+
+fn call_flow(args: &DrawArgs, model: &SourceModel, root: Option<String>) -> Result<FlowGraph> {
+    let mut options = CallFlowOptions::default();
+    options.title = title(args, root.as_deref());
+    options.root = root;
+    options.to.clone_from(&args.to);
+    options.max_nodes = args.most.unwrap_or(options.max_nodes);
+    options.max_depth = args.depth;
+    options.hide.clone_from(&args.hide);
+    options.expand.clone_from(&args.open);
+    options.notes = match args.notes {
+        Some(NotesArg::Off) => Notes::Off,
+        Some(NotesArg::Short) | None => Notes::Short,
+        Some(NotesArg::Full) => Notes::Full,
+    };
+    let chart = model.call_flow(&options);
+    let remark = chart.as_ref().ok().and_then(|chart| match (&options.root, &options.to) {
+        _ if chart.collapsed != Collapsed::default() => {
+            Some(format!("not drawn: {} (see --expand and --max-nodes)", chart.collapsed))
+        }
+        _ if chart.graph.arrow_count() > 0 => None,
+        (None, Some(to)) => Some(format!("found no caller of {to}")),
+        (root, _) => Some(format!("found no call in {}", root.as_deref().unwrap_or_default())),
+    });
+    source::report(model.graph(), args.verbose, remark);
+    Ok(chart?.graph)
+}
+
+/// Returns the plain call graph, as deep as stays legible unless a limit was given.
+fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Result<FlowGraph> {
+    let mut options = FlowOptions {
+        title: title(args, root.as_deref()),
+        root,
+        depth: args.depth.unwrap_or(SOURCE_DEPTH),
+        most: args.most.unwrap_or(SOURCE_BOXES_MAX),
+    };
+    let drawn = |options: &FlowOptions| match &args.to {
+        None => flow_graph(read, options),
+        Some(to) => callers_graph(read, to, options),
+    };
+    let mut graph = drawn(&options)?;
+    let is_part = options.root.is_some() || args.to.is_some();
+    if is_part && args.depth.is_none() && args.most.is_none() {
+        while options.depth > SOURCE_DEPTH_MIN && name_points(&graph)? < READABLE_POINTS {
+            options.depth -= 1;
+            graph = drawn(&options)?;
+        }
+        if options.depth < SOURCE_DEPTH {
+            let depth = options.depth;
+            eprintln!(
+                "raftlens: drawn to depth {depth}, to stay legible (--depth {SOURCE_DEPTH} shows more)"
+            );
+        }
+    }
+    if graph.arrow_count() == 0 {
+        let hint = "without --all-calls, macro bodies and hand-offs are followed too";
+        match (&options.root, &args.to) {
+            (Some(root), Some(to)) => {
+                bail!("no chain of direct calls leads from {root} to {to}; {hint}")
+            }
+            (None, Some(to)) => eprintln!("raftlens: no function calls {to} directly; {hint}"),
+            (Some(root), None) => {
+                eprintln!("raftlens: {root} calls no function of this source directly; {hint}")
+            }
+            (None, None) => {}
+        }
+    }
+    Ok(graph)
+}

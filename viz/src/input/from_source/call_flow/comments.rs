@@ -1,0 +1,145 @@
+//! Text taken from a source file: comments, conditions and field declarations.
+
+use crate::input::from_source::naming::words;
+use crate::input::from_source::outline::TextRange;
+
+/// Most lines of one attribute, or of a statement before a call, that are skipped to find a comment.
+const MAX_SKIPPED_LINES: usize = 12;
+
+/// The lines of a source file.
+pub(super) struct SourceText<'a> {
+    lines: Vec<&'a str>,
+}
+
+/// The first paragraph of a comment.
+pub(super) struct Comment {
+    /// The line on which the comment ends, from 1.
+    pub(super) line: usize,
+    pub(super) text: String,
+}
+
+impl<'a> SourceText<'a> {
+    pub(super) fn new(text: &'a str) -> SourceText<'a> {
+        SourceText { lines: text.strip_prefix('\u{feff}').unwrap_or(text).lines().collect() }
+    }
+
+    /// Returns the trimmed line with this number, from 1.
+    fn line(&self, number: usize) -> &'a str {
+        number.checked_sub(1).and_then(|index| self.lines.get(index)).map_or("", |line| line.trim())
+    }
+
+    /// Returns the code in `range` on one line, without comments, attributes and visibility.
+    pub(super) fn code(&self, range: TextRange) -> String {
+        let mut code = String::new();
+        let mut attribute_depth = 0;
+        for number in range.start.0..=range.end.0 {
+            let line = self.lines.get((number as usize).wrapping_sub(1)).copied().unwrap_or("");
+            let end = if number == range.end.0 { range.end.1 as usize } else { usize::MAX };
+            let start = if number == range.start.0 { range.start.1 as usize } else { 0 };
+            let part: String = line.chars().take(end).skip(start).collect();
+            let mut part = without_comment(&part).trim();
+            while attribute_depth > 0 || part.starts_with("#[") {
+                let end = part.find(|character| {
+                    attribute_depth += i32::from(character == '[') - i32::from(character == ']');
+                    character == ']' && attribute_depth == 0
+                });
+                let Some(end) = end else {
+                    part = "";
+                    break;
+                };
+                part = part[end + 1..].trim_start();
+            }
+            let is_glued = part.starts_with(['.', ')', '?']) || code.ends_with('(');
+            if !part.is_empty() && !code.is_empty() && !is_glued {
+                code.push(' ');
+            }
+            code.push_str(part);
+        }
+        let visible = code.strip_prefix("pub(").and_then(|rest| Some(rest.split_once(')')?.1));
+        visible.or(code.strip_prefix("pub ")).unwrap_or(&code).trim().to_owned()
+    }
+
+    /// Returns the comment above the item whose name is on `line`, skipping its attributes.
+    pub(super) fn item_comment(&self, line: u32) -> Option<Comment> {
+        let mut above = (line as usize).checked_sub(1)?;
+        while !self.line(above).starts_with("//") && self.line(above).ends_with(']') {
+            let start = (above.saturating_sub(MAX_SKIPPED_LINES)..=above)
+                .rfind(|at| self.line(*at).starts_with("#["))?;
+            above = start.checked_sub(1)?;
+        }
+        self.comment_ending_on(above)
+    }
+
+    /// Returns the comment above the statement that includes `line`.
+    pub(super) fn statement_comment(&self, line: u32) -> Option<Comment> {
+        let line = line as usize;
+        let is_boundary = |at: &usize| {
+            let text = self.line(*at);
+            text.is_empty()
+                || text.starts_with("//")
+                || without_comment(text).trim_end().ends_with([';', '{', '}', ','])
+        };
+        self.comment_ending_on((line.saturating_sub(MAX_SKIPPED_LINES)..line).rfind(is_boundary)?)
+    }
+
+    fn comment_ending_on(&self, last: usize) -> Option<Comment> {
+        let first = if self.line(last).starts_with("//") {
+            (1..=last).rev().take_while(|at| self.line(*at).starts_with("//")).last()?
+        } else if self.line(last).ends_with("*/") {
+            (1..=last)
+                .rfind(|at| self.line(*at).contains("/*"))
+                .filter(|at| self.line(*at).starts_with("/*"))?
+        } else {
+            return None;
+        };
+        let lines = (first..=last).map(|at| {
+            self.line(at).trim_end_matches("*/").trim_start_matches(['/', '*', '!']).trim()
+        });
+        let mut text = String::new();
+        for line in lines.skip_while(|line| line.is_empty()).take_while(|line| !line.is_empty()) {
+            // Chinese and Japanese put no space between lines.
+            let is_wide =
+                |character: char| unicode_width::UnicodeWidthChar::width(character) == Some(2);
+            if !text.is_empty() && !(text.ends_with(is_wide) && line.starts_with(is_wide)) {
+                text.push(' ');
+            }
+            text.extend(
+                line.replace("[`", "")
+                    .replace("`]", "")
+                    .chars()
+                    .filter(|character| *character != '`'),
+            );
+        }
+        let is_task = ["TODO", "FIXME", "XXX"].iter().any(|marker| text.starts_with(marker));
+        (text.contains(char::is_alphabetic) && !is_task).then_some(Comment { line: last, text })
+    }
+}
+
+/// Returns `line` up to a `//` that is not inside a string.
+fn without_comment(line: &str) -> &str {
+    let outside =
+        line.match_indices("//").find(|(at, _)| line[..*at].matches('"').count().is_multiple_of(2));
+    outside.map_or(line, |(at, _)| &line[..at])
+}
+
+/// Returns the first sentence of `text`, with its final punctuation.
+pub(super) fn first_sentence(text: &str) -> &str {
+    let ends_sentence = |&(at, mark): &(usize, &str)| {
+        let is_abbreviation =
+            ["e.g", "i.e", "etc", " vs"].iter().any(|word| text[..at].ends_with(word));
+        !mark.is_ascii() || (text[at + 1..].starts_with(' ') && !is_abbreviation)
+    };
+    let end = text.match_indices(['.', '!', '?', '。', '！', '？']).find(ends_sentence);
+    end.map_or(text, |(at, mark)| &text[..at + mark.len()])
+}
+
+/// Whether `comment` says no more than `name`, as "Checks the term." does for `check_term`.
+pub(super) fn repeats_name(comment: &str, name: &str) -> bool {
+    let known = words(name);
+    words(comment).iter().all(|word| {
+        matches!(word.as_str(), "a" | "an" | "the" | "its")
+            || known
+                .iter()
+                .any(|known| known == word || Some(known.as_str()) == word.strip_suffix('s'))
+    })
+}

@@ -1,0 +1,149 @@
+//! Hand-offs: which code receives a message, and which closures a stored callback can be.
+//!
+//! Both are inferred from types, not from the flow of values. A *message* is a variant of an enum that
+//! is sent somewhere, and its receiver is a `match` arm for that variant; or it is a struct that is
+//! sent, and its receiver takes that type from a channel or implements a handler trait for it. A
+//! *callback* is a closure stored in a field or variant, and its invoker calls a value from there.
+
+use std::collections::{BTreeSet, HashMap};
+
+use super::SourceModel;
+use crate::input::from_source::naming;
+use crate::input::from_source::outline::{BlockKind, NameId, Outline, StepKind};
+
+/// A block of a function.
+pub(super) type Site = (usize, usize);
+
+/// The receivers of messages and the closures in slots.
+#[derive(Default)]
+pub(super) struct HandOffs {
+    /// By variant or struct. Block 0 stands for the whole function.
+    pub(super) receivers: HashMap<NameId, Vec<Site>>,
+    /// By the field or variant that they are stored in.
+    pub(super) callbacks: HashMap<NameId, Vec<Site>>,
+    /// Callbacks by the function that they are passed to.
+    pub(super) arguments: HashMap<usize, Vec<Site>>,
+    /// Enums whose variants are messages.
+    pub(super) message_enums: BTreeSet<NameId>,
+    /// Closures that run later than the call that they are passed to.
+    pub(super) deferred: BTreeSet<Site>,
+}
+
+impl HandOffs {
+    pub(super) fn new(model: &SourceModel) -> HandOffs {
+        let mut found = HandOffs { message_enums: message_enums(model), ..HandOffs::default() };
+        for (function, outline) in model.outlines.functions.iter().enumerate() {
+            found.add_callbacks(model, function, outline);
+            let declared = &model.graph.functions[function];
+            if !declared.of_trait.as_deref().is_some_and(naming::is_conversion_trait) {
+                found.add_receivers(model, function, outline);
+            }
+        }
+        found.keep_dispatchers(model);
+        found
+    }
+
+    fn add_callbacks(&mut self, model: &SourceModel, function: usize, outline: &Outline) {
+        for (index, block) in outline.blocks.iter().enumerate() {
+            // A callee that touches a slot and invokes nothing from it is taken to store the closure.
+            let callee = block.passed_to.map(|callee| &model.outlines.functions[callee]);
+            let storing = callee.filter(|callee| {
+                !callee.slots.is_empty()
+                    && !callee.steps.iter().any(|step| {
+                        matches!(step.kind, StepKind::Invoke | StepKind::InvokeParameter)
+                    })
+            });
+            if block.kind != BlockKind::Callback
+                && !(block.kind == BlockKind::Closure && storing.is_some())
+            {
+                continue;
+            }
+            self.deferred.insert((function, index));
+            if let Some(callee) = block.passed_to {
+                self.arguments.entry(callee).or_default().push((function, index));
+            }
+            let slots = match storing {
+                Some(callee) if block.slots.is_empty() => &callee.slots,
+                _ => &block.slots,
+            };
+            for slot in slots.iter().collect::<BTreeSet<_>>() {
+                self.callbacks.entry(*slot).or_default().push((function, index));
+            }
+        }
+    }
+
+    fn add_receivers(&mut self, model: &SourceModel, function: usize, outline: &Outline) {
+        let declared = &model.graph.functions[function];
+        let is_handler = declared.of_trait.is_some()
+            && declared.name.rsplit("::").next().is_some_and(naming::is_handler);
+        let handled = outline.first_input.filter(|_| is_handler);
+        for item in outline.receives.iter().copied().chain(handled).collect::<BTreeSet<_>>() {
+            let is_struct =
+                model.outlines.data.get(&item).is_some_and(|data| data.variants.is_empty());
+            if is_struct && model.outlines.sent.contains(&item) {
+                self.receivers.entry(item).or_default().push((function, 0));
+            }
+        }
+        // A pattern under `Err` takes back a message that could not be sent.
+        for (index, block) in
+            outline.blocks.iter().enumerate().filter(|(_, block)| !block.is_error_path)
+        {
+            let calls = outline.steps[block.steps.clone()].iter().any(|step| {
+                matches!(step.kind, StepKind::Call { .. } | StepKind::Boundary(_))
+                    && !step.context.is_logging
+            });
+            for variant in block
+                .variants
+                .iter()
+                .filter(|variant| calls && self.is_message(model, **variant))
+                .copied()
+                .collect::<BTreeSet<_>>()
+            {
+                self.receivers.entry(variant).or_default().push((function, index));
+            }
+        }
+    }
+
+    /// Of several functions that match a variant, keeps those that handle at least half as many
+    /// variants of its enum as the one that handles most. The others only peek at the message.
+    fn keep_dispatchers(&mut self, model: &SourceModel) {
+        let enum_of =
+            |variant: &NameId| model.outlines.data.get(variant).and_then(|data| data.enum_id);
+        let mut handled: HashMap<(Option<NameId>, usize), BTreeSet<NameId>> = HashMap::new();
+        for (variant, sites) in &self.receivers {
+            for (function, _) in sites {
+                handled.entry((enum_of(variant), *function)).or_default().insert(*variant);
+            }
+        }
+        for (variant, sites) in self.receivers.iter_mut().filter(|(id, _)| enum_of(id).is_some()) {
+            let count = |site: &Site| handled[&(enum_of(variant), site.0)].len();
+            let most = sites.iter().map(count).max().unwrap_or(0);
+            sites.retain(|site| 2 * count(site) >= most);
+        }
+    }
+
+    /// Whether `variant` belongs to a message enum.
+    pub(super) fn is_message(&self, model: &SourceModel, variant: NameId) -> bool {
+        let enum_id = model.outlines.data.get(&variant).and_then(|data| data.enum_id);
+        enum_id.is_some_and(|id| self.message_enums.contains(&id))
+    }
+}
+
+/// Returns the enums that are sent, and those that are the sole payload of their variants.
+fn message_enums(model: &SourceModel) -> BTreeSet<NameId> {
+    let data = &model.outlines.data;
+    let mut found = BTreeSet::new();
+    let mut open: Vec<NameId> = model.outlines.sent.iter().copied().collect();
+    while let Some(id) = open.pop() {
+        let variants = || {
+            data.get(&id).into_iter().flat_map(|data| &data.variants).filter_map(|id| data.get(id))
+        };
+        // An enum of closures is a callback type, and an error is a reply.
+        let is_callback =
+            2 * variants().filter(|variant| variant.holds_function).count() >= variants().count();
+        if !is_callback && !naming::is_error_type(&model.graph.names[id].name) && found.insert(id) {
+            open.extend(variants().filter_map(|variant| variant.payload));
+        }
+    }
+    found
+}

@@ -1,0 +1,69 @@
+//! Lays the measurements of a trace over a chart of the source.
+//!
+//! A span matches a function by its qualified name, or by its last segment if only one node has that
+//! name. A node without a span stays as it is: the function may simply not be instrumented.
+
+use std::collections::HashMap;
+
+use super::SourceModel;
+use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
+use crate::input::from_source::flow;
+
+impl SourceModel {
+    /// Returns the name of the function with the most total time in `run`, if any span of `run` names
+    /// exactly one function of the source.
+    pub fn measured_root(&self, run: &FlowGraph) -> Option<String> {
+        let mut boxes: Vec<_> = run.boxes().map(|(_, measured)| measured).collect();
+        boxes.sort_by_key(|measured| std::cmp::Reverse(measured.latency.sum_ns()));
+        boxes.into_iter().find_map(|measured| {
+            let name = function_name(&measured.identity);
+            match flow::named(&self.graph, name)[..] {
+                [only] => Some(self.graph.functions[only].name.clone()),
+                _ => None,
+            }
+        })
+    }
+}
+
+impl FlowGraph {
+    /// Adds the call counts and latencies of `run`, a graph of a trace, to the functions of the same
+    /// name in this graph. Returns the number of nodes that were measured.
+    pub fn add_measurements(&mut self, run: &FlowGraph) -> usize {
+        let mut by_name: HashMap<String, Vec<BoxId>> = HashMap::new();
+        for (id, flow_box) in
+            self.boxes().filter(|(_, flow_box)| flow_box.kind == BoxKind::Function)
+        {
+            by_name.entry(flow_box.identity.clone()).or_default().push(id);
+            if let Some((_, short)) = flow_box.identity.rsplit_once("::") {
+                by_name.entry(short.to_owned()).or_default().push(id);
+            }
+        }
+        for (id, measured) in run.boxes().filter(|(_, measured)| measured.kind == BoxKind::Function)
+        {
+            if let Some([place]) = by_name.get(function_name(&measured.identity)).map(Vec::as_slice)
+            {
+                let flow_box = self.flow_box_mut(*place);
+                flow_box.calls += measured.calls;
+                flow_box.latency.merge(&measured.latency);
+                self.count_failures(*place, run.failures(id));
+                self.add_self_time(*place, run.self_time(id));
+            }
+        }
+        let measured = self.boxes().filter(|(_, flow_box)| flow_box.calls > 0).count();
+        if measured > 0 {
+            self.annotations.legend.push("n× · p50 / p99: from the trace".to_owned());
+        }
+        measured
+    }
+}
+
+/// Strips the module path: `Type::method` of a method, `function` of a free function.
+fn function_name(identity: &str) -> &str {
+    let Some((path, short)) = identity.rsplit_once("::") else { return identity };
+    let owner = path.rsplit("::").next().unwrap_or(path);
+    if owner.starts_with(char::is_uppercase) {
+        &identity[path.len() - owner.len()..]
+    } else {
+        short
+    }
+}

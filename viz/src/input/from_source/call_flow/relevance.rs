@@ -1,0 +1,260 @@
+//! Rates a call: whether it is noise, and how much it matters to the function that makes it.
+//!
+//! A weight is a product of factors between 0 and 1. The factors are set by hand; only their order of
+//! magnitude is meant. They encode that a reader follows the request (calls that are passed the
+//! caller's parameters), prefers the success path, and skips small or ubiquitous helpers.
+
+use std::collections::{HashMap, HashSet};
+
+use super::SourceModel;
+use super::hand_offs::Site;
+use crate::input::from_source::naming;
+use crate::input::from_source::outline::{BlockKind, Boundary, NameId, Outline, Step, StepKind};
+use crate::input::from_source::std_names::is_std;
+
+/// Factor for each branch around a call.
+const BRANCH: f64 = 0.93;
+/// Factor for a call that runs only after a failure.
+const ERROR_PATH: f64 = 0.4;
+/// Factor for a call that neither takes a parameter of its caller nor works on `self`.
+const UNRELATED: f64 = 0.75;
+/// Factor for a call on `self` that takes no parameter of its caller.
+const ON_SELF: f64 = 0.9;
+/// Weight of a function that calls nothing; it grows to 1 at `LARGE_BODY` calls.
+const LEAF: f64 = 0.7;
+const LARGE_BODY: f64 = 6.0;
+/// A function with more callers than this is a utility, and its weight falls with their number.
+const UTILITY_CALLERS: f64 = 8.0;
+/// Weight of a record or a returned variant.
+const DATA: f64 = 0.8;
+/// Weight of a call into another crate.
+const BOUNDARY: f64 = 0.75;
+/// Weight of an inferred hand-off with a single candidate.
+const INFERRED: f64 = 0.7;
+/// A constructor with more calls than this is drawn as a function, not as its record.
+const CONSTRUCTOR_CALLS: usize = 2;
+
+/// Why a call is collapsed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Noise {
+    Getter,
+    Conversion,
+    Logging,
+    Metric,
+    Error,
+    TestDouble,
+    Hidden,
+}
+
+impl Noise {
+    /// Returns the kind that [`CallFlowOptions::expand`](super::CallFlowOptions::expand) calls `name`.
+    pub(super) fn from_name(name: &str) -> Option<Noise> {
+        Some(match name {
+            "getters" => Noise::Getter,
+            "conversions" => Noise::Conversion,
+            "logging" => Noise::Logging,
+            "metrics" => Noise::Metric,
+            "errors" => Noise::Error,
+            "test-doubles" => Noise::TestDouble,
+            _ => return None,
+        })
+    }
+}
+
+/// A weight, and the reason to collapse the edge if there is one.
+pub(super) type Rating = (f64, Option<Noise>);
+
+/// Facts about all functions from which calls are rated.
+pub(super) struct Relevance<'a> {
+    model: &'a SourceModel,
+    /// Number of distinct callers of each function.
+    callers: Vec<usize>,
+    /// Implementations of each trait method that is called dynamically.
+    implementations: HashMap<usize, HashSet<usize>>,
+    /// Types without fields whose trait methods all do nothing.
+    null_objects: HashSet<NameId>,
+}
+
+impl<'a> Relevance<'a> {
+    pub(super) fn new(model: &'a SourceModel) -> Relevance<'a> {
+        let mut callers = vec![0; model.graph.functions.len()];
+        let mut implementations: HashMap<usize, HashSet<usize>> = HashMap::new();
+        let mut pairs = HashSet::new();
+        for call in &model.graph.calls {
+            callers[call.to] += usize::from(pairs.insert((call.from, call.to)));
+            if let Some(declared) = call.declared {
+                implementations.entry(declared).or_default().insert(call.to);
+            }
+        }
+        let mut is_idle: HashMap<NameId, bool> = HashMap::new();
+        for (function, outline) in model.graph.functions.iter().zip(&model.outlines.functions) {
+            if let (Some(id), Some(_)) = (outline.self_type, &function.of_trait) {
+                let data = model.outlines.data.get(&id);
+                let is_unit =
+                    data.is_some_and(|data| data.fields.is_empty() && data.variants.is_empty());
+                *is_idle.entry(id).or_insert(is_unit) &= outline.steps.is_empty();
+            }
+        }
+        let null_objects =
+            is_idle.into_iter().filter_map(|(id, is_idle)| is_idle.then_some(id)).collect();
+        Relevance { model, callers, implementations, null_objects }
+    }
+
+    /// Whether a function belongs to a mock, a fake or a null object, or to a module of test support.
+    pub(super) fn is_test_double(&self, function: usize) -> bool {
+        let declared = &self.model.graph.functions[function];
+        let self_type = self.model.outlines.functions[function].self_type;
+        declared.name.rsplit_once("::").is_some_and(|(owner, _)| naming::is_test_double(owner))
+            || naming::is_test_double(&declared.module)
+            || (declared.of_trait.is_some()
+                && self_type.is_some_and(|id| self.null_objects.contains(&id)))
+    }
+
+    /// Returns the number of implementations of a trait method, without test doubles.
+    pub(super) fn implementations(&self, declared: usize) -> usize {
+        let all = self.implementations.get(&declared).into_iter().flatten();
+        all.filter(|function| !self.is_test_double(**function)).count().max(1)
+    }
+
+    /// Rates a call of `to` by `from`, which is one of `alternatives` that may run.
+    pub(super) fn call(&self, from: usize, step: &Step, to: usize, alternatives: usize) -> Rating {
+        let fan_in = (UTILITY_CALLERS / self.callers[to].max(1) as f64).min(1.0).powf(0.25);
+        let weight = self.size_weight((to, 0)) * fan_in / (alternatives as f64).sqrt();
+        let (declared, outline) =
+            (&self.model.graph.functions[to], &self.model.outlines.functions[to]);
+        let short_name = declared.name.rsplit("::").next().unwrap_or(&declared.name);
+        // A predicate that decides a branch explains the flow, however small it is.
+        let decides = outline.is_predicate
+            && (step.context.decides || self.model.outlines.functions[from].is_predicate);
+        let noise = if self.is_test_double(to) && !self.is_test_double(from) {
+            Some(Noise::TestDouble)
+        } else if naming::is_metric(&declared.name) || naming::is_metric(&declared.module) {
+            Some(Noise::Metric)
+        } else if outline.returns_error || naming::is_error_function(short_name) {
+            Some(Noise::Error)
+        } else if declared.of_trait.as_deref().is_some_and(naming::is_conversion_trait)
+            || self.built_by(to).is_some()
+        {
+            Some(Noise::Conversion)
+        } else {
+            (self.is_getter(to) && !decides).then_some(Noise::Getter)
+        };
+        (weight, noise)
+    }
+
+    /// Returns the struct that a function builds, if it is a simple constructor.
+    pub(super) fn built_by(&self, function: usize) -> Option<NameId> {
+        let id = self.model.outlines.functions[function].constructs?;
+        let is_struct =
+            self.model.outlines.data.get(&id).is_some_and(|data| data.variants.is_empty());
+        (is_struct && self.size((function, 0)) <= CONSTRUCTOR_CALLS).then_some(id)
+    }
+
+    /// Rates the construction of a struct or a variant.
+    pub(super) fn data(&self, id: NameId) -> Rating {
+        let name = &self.model.graph.names[id].name;
+        let type_name = name.split("::").next().unwrap_or(name);
+        let data = self.model.outlines.data.get(&id);
+        let is_newtype = data.is_some_and(|data| data.enum_id.is_none() && data.fields.len() < 2);
+        let noise = if naming::is_error_type(type_name) {
+            Some(Noise::Error)
+        } else if naming::is_metric(type_name) {
+            Some(Noise::Metric)
+        } else {
+            (is_newtype && !self.model.outlines.sent.contains(&id)).then_some(Noise::Conversion)
+        };
+        (DATA, noise)
+    }
+
+    /// Rates a call that leaves the source; none for plumbing such as `clone` and `unwrap`.
+    pub(super) fn boundary(boundary: &Boundary, step: &Step) -> Option<Rating> {
+        let name = boundary.name.as_str();
+        let is_plumbing = name.starts_with(char::is_uppercase)
+            || name.starts_with("__")
+            // A method of a constant, such as the bits of a flag.
+            || (!boundary.has_arguments && boundary.receiver.as_ref().is_some_and(|receiver| receiver.starts_with(char::is_uppercase)))
+            || name.split('_').any(|word| word == "spawn")
+            || boundary.owner.as_deref().is_some_and(naming::is_plain_std)
+            || (is_std(name) && !naming::is_io(name))
+            // A method at the end of a chain of foreign calls is a builder or an adapter.
+            || (boundary.is_method && boundary.owner.is_none() && boundary.receiver.is_none() && !step.context.is_on_self);
+        if is_plumbing {
+            return None;
+        }
+        let noise = if naming::is_error_function(name) {
+            Some(Noise::Error)
+        } else if naming::is_metric(name)
+            || boundary.owner.as_deref().is_some_and(naming::is_metric)
+        {
+            Some(Noise::Metric)
+        } else {
+            naming::is_accessor(name, boundary.has_arguments).then_some(Noise::Getter)
+        };
+        Some((BOUNDARY, noise))
+    }
+
+    /// Returns the weight of an inferred edge that is one of `candidates`.
+    pub(super) fn inferred_weight(candidates: usize) -> f64 {
+        INFERRED / candidates.max(1) as f64
+    }
+
+    /// Returns the factor for the place of a step, which lies in `blocks`.
+    pub(super) fn context_weight(outline: &Outline, step: &Step, blocks: &[usize]) -> f64 {
+        let blocks = || blocks.iter().map(|block| &outline.blocks[*block]);
+        let is_branch =
+            |kind| !matches!(kind, BlockKind::Inline | BlockKind::Closure | BlockKind::Spawn);
+        let branches = blocks().filter(|block| is_branch(block.kind)).count();
+        let error_path = if blocks().any(|block| block.is_error_path) { ERROR_PATH } else { 1.0 };
+        let relation = match (step.context.passes_input, step.context.is_on_self) {
+            (true, _) => 1.0,
+            (false, true) => ON_SELF,
+            (false, false) => UNRELATED,
+        };
+        BRANCH.powi(branches as i32) * error_path * relation
+    }
+
+    /// Returns the noise that the place of a step implies.
+    pub(super) fn context_noise(step: &Step) -> Option<Noise> {
+        match (step.context.is_logging, step.context.is_metric) {
+            (true, _) => Some(Noise::Logging),
+            (false, true) => Some(Noise::Metric),
+            (false, false) => None,
+        }
+    }
+
+    /// Returns the weight of a function or closure by the amount of work in it.
+    pub(super) fn size_weight(&self, site: Site) -> f64 {
+        let size = self.size(site) as f64;
+        // A function that only forwards is part of the path to whatever it forwards to.
+        let outline = &self.model.outlines.functions[site.0];
+        let forwards = outline.steps[outline.blocks[site.1].steps.clone()].iter().any(|step| {
+            matches!(step.kind, StepKind::Call { .. })
+                && step.context.passes_input
+                && step.context.is_on_self
+        });
+        if forwards { 1.0 } else { LEAF + (1.0 - LEAF) * (size / LARGE_BODY).min(1.0) }
+    }
+
+    /// Returns the number of calls in a block that are neither plumbing nor accessors.
+    fn size(&self, (function, block): Site) -> usize {
+        let outlines = &self.model.outlines.functions;
+        let counts = |step: &&Step| match &step.kind {
+            _ if Relevance::context_noise(step).is_some() => false,
+            StepKind::Call { to, .. } => {
+                !outlines[*to].has_accessor_shape && outlines[*to].constructs.is_none()
+            }
+            StepKind::Boundary(boundary) => {
+                (boundary.has_arguments || !boundary.is_method)
+                    && matches!(Relevance::boundary(boundary, step), Some((_, None)))
+            }
+            StepKind::Invoke | StepKind::InvokeParameter | StepKind::Send(_) => true,
+            StepKind::Build(_) | StepKind::Closure(_) | StepKind::Retracted => false,
+        };
+        let outline = &outlines[function];
+        outline.steps[outline.blocks[block].steps.clone()].iter().filter(counts).count()
+    }
+
+    fn is_getter(&self, function: usize) -> bool {
+        self.model.outlines.functions[function].has_accessor_shape && self.size((function, 0)) == 0
+    }
+}

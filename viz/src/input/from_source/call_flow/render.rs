@@ -1,0 +1,433 @@
+//! Turns a selection into a [`FlowGraph`]: callees in source order, in frames for their branches, with
+//! notes from the comments.
+
+use std::collections::{HashMap, HashSet};
+
+use raftlens_tracer::sorting::Order as _;
+
+use super::comments::{Comment, SourceText, first_sentence, repeats_name};
+use super::program::{Edge, EdgeKind, Node, Program};
+use super::select::Selection;
+use super::{CallFlowOptions, Collapsed, Notes};
+use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph};
+use crate::graph::style::{CLUSTER_SIZE, NOTE_SIZE};
+use crate::graph::text::{Line, wrap};
+use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
+
+/// Deepest nesting of frames; the conditions of deeper branches are not shown.
+const MAX_FRAMES: usize = 3;
+/// Width of a note and of a frame's condition, in points of the widest font.
+const NOTE_ROOM: f64 = 270.0;
+const CONDITION_ROOM: f64 = 400.0;
+/// Most lines of a short and of a full note.
+const SHORT_LINES: usize = 3;
+const FULL_LINES: usize = 10;
+/// Most fields of a record, unless notes are full.
+const SHORT_FIELDS: usize = 6;
+
+/// A box below its parent, with the place of the call.
+struct Child {
+    node: Node,
+    /// The branches around all of its calls, outermost first.
+    frames: Vec<usize>,
+    /// Index of the first of these calls in the parent's outline.
+    step: Option<usize>,
+    kind: EdgeKind,
+    /// The comment above that call.
+    comment: Option<Comment>,
+}
+
+struct Renderer<'a> {
+    program: &'a Program<'a>,
+    selection: &'a Selection,
+    notes: Notes,
+    graph: FlowGraph,
+    /// The edges of all selected nodes, by the box that they leave.
+    edges: HashMap<Node, Vec<Edge>>,
+    texts: HashMap<&'a str, SourceText<'a>>,
+    places: HashMap<Node, BoxId>,
+    identities: HashSet<String>,
+}
+
+pub(super) fn render(
+    program: &Program<'_>,
+    selection: &Selection,
+    options: &CallFlowOptions,
+) -> FlowGraph {
+    let mut renderer = Renderer::new(program, selection, options);
+    let mut children: HashMap<Node, Vec<Node>> = HashMap::new();
+    let mut open: Vec<(Child, Option<Node>)> = Vec::new();
+    let mut placed = HashSet::new();
+    for (node, parent) in selection.nodes.iter().filter(|(node, _)| placed.insert(node.drawn_as()))
+    {
+        match parent {
+            Some(parent) => children.entry(parent.drawn_as()).or_default().push(node.drawn_as()),
+            None => {
+                let root = Child {
+                    node: node.drawn_as(),
+                    frames: Vec::new(),
+                    step: None,
+                    kind: EdgeKind::Call,
+                    comment: None,
+                };
+                open.push((root, None));
+            }
+        }
+    }
+    // Depth first, so that the order of the boxes is the order of the source.
+    open.reverse();
+    let mut order = Vec::new();
+    while let Some((child, parent)) = open.pop() {
+        renderer.add_box(&child, parent.as_ref());
+        let below =
+            renderer.children(&child.node, children.remove(&child.node).unwrap_or_default());
+        open.extend(below.into_iter().rev().map(|below| (below, Some(child.node.clone()))));
+        order.push(child.node);
+    }
+    order.iter().for_each(|node| renderer.add_other_edges(node));
+    let annotations = &mut renderer.graph.annotations;
+    annotations.is_call_tree = selection.targets.is_empty();
+    if selection.collapsed != Collapsed::default() {
+        annotations.legend.push(format!("not drawn: {}", selection.collapsed));
+    }
+    renderer.graph
+}
+
+impl<'a> Renderer<'a> {
+    fn new(
+        program: &'a Program<'a>,
+        selection: &'a Selection,
+        options: &CallFlowOptions,
+    ) -> Renderer<'a> {
+        let mut edges: HashMap<Node, Vec<Edge>> = HashMap::new();
+        for (node, _) in &selection.nodes {
+            edges.entry(node.drawn_as()).or_default().extend(program.edges(node).iter().cloned());
+        }
+        let graph = FlowGraph::new(options.title.clone());
+        let (texts, places, identities) = Default::default();
+        Renderer {
+            program,
+            selection,
+            notes: options.notes,
+            graph,
+            edges,
+            texts,
+            places,
+            identities,
+        }
+    }
+
+    fn text(&mut self, file: &'a str) -> &SourceText<'a> {
+        let texts = &self.program.model.outlines.texts;
+        self.texts
+            .entry(file)
+            .or_insert_with(|| SourceText::new(texts.get(file).map_or("", String::as_str)))
+    }
+
+    fn file(&self, function: usize) -> &'a str {
+        &self.program.model.graph.functions[function].file
+    }
+
+    /// Places the children of `parent`: in source order, each in the frames that all its calls share.
+    fn children(&mut self, parent: &Node, nodes: Vec<Node>) -> Vec<Child> {
+        let mut children: Vec<Child> =
+            nodes.into_iter().map(|node| self.child(parent, node)).collect();
+        let Some((function, _)) = parent.body() else { return children };
+        let outline = self.program.outline(function);
+        children.order_by_key(|child| {
+            let frames =
+                child.frames.iter().map(|block| (outline.blocks[*block].steps.start, *block));
+            frames.chain(child.step.map(|step| (step, usize::MAX))).collect::<Vec<_>>()
+        });
+        // A comment belongs to the outermost call of its statement, which is evaluated last. The
+        // comment above a branch goes to its first node unless the condition has a node.
+        let text = self.text(self.file(function));
+        let mut used = HashSet::new();
+        for child in children.iter_mut().rev() {
+            let comment =
+                child.step.and_then(|step| text.statement_comment(outline.steps[step].line));
+            child.comment = comment.filter(|comment| used.insert(comment.line));
+        }
+        for child in children.iter_mut().filter(|child| child.comment.is_none()) {
+            let comment = child
+                .frames
+                .last()
+                .and_then(|block| text.statement_comment(outline.blocks[*block].line));
+            child.comment = comment.filter(|comment| used.insert(comment.line));
+        }
+        children
+    }
+
+    fn child(&self, parent: &Node, node: Node) -> Child {
+        let mut calls: Vec<&Edge> =
+            self.edges[parent].iter().filter(|edge| edge.to.drawn_as() == node).collect();
+        if calls.iter().any(|edge| edge.noise.is_none()) {
+            calls.retain(|edge| edge.noise.is_none());
+        }
+        let first = calls.iter().min_by_key(|edge| edge.step);
+        let (step, kind) = first.map_or((None, EdgeKind::Call), |edge| (edge.step, edge.kind));
+        let frames =
+            calls.iter().map(|edge| self.frames(parent, edge)).reduce(|mut shared, other| {
+                shared.truncate(shared.iter().zip(&other).take_while(|(a, b)| a == b).count());
+                shared
+            });
+        Child { node, frames: frames.unwrap_or_default(), step, kind, comment: None }
+    }
+
+    /// Returns the branches between the body of `parent` and the step of `edge`, outermost first.
+    fn frames(&self, parent: &Node, edge: &Edge) -> Vec<usize> {
+        let (Some((function, body)), Some(step)) = (parent.body(), edge.step) else {
+            return Vec::new();
+        };
+        let outline = self.program.outline(function);
+        let blocks =
+            outline.ancestors(outline.steps[step].block).take_while(|block| *block != body);
+        let has_frame = |block: &usize| {
+            !matches!(
+                outline.blocks[*block].kind,
+                BlockKind::Inline | BlockKind::Closure | BlockKind::Callback
+            )
+        };
+        let mut frames: Vec<usize> = blocks.filter(has_frame).collect();
+        frames.reverse();
+        frames.truncate(MAX_FRAMES);
+        frames
+    }
+
+    /// Returns the cluster path of nested frames of `function`, and records their titles.
+    fn cluster_path(&mut self, function: usize, frames: &[usize]) -> Vec<String> {
+        let mut path = Vec::new();
+        for index in frames {
+            let block = &self.program.outline(function).blocks[*index];
+            let text = self.text(self.file(function));
+            let code = |range| text.code(range).replace("self.", "");
+            let condition = match block.kind {
+                BlockKind::If(range) => format!("if {}", code(range)),
+                BlockKind::ElseIf(range) => format!("else if {}", code(range)),
+                BlockKind::Else(range) => format!("else (not {})", code(range)),
+                BlockKind::Arm(range) => format!("{} =>", code(range)),
+                BlockKind::Spawn | BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => {
+                    "spawned task".to_owned()
+                }
+            };
+            let suffix = if block.returns_early { " · returns" } else { "" };
+            let room = CONDITION_ROOM - Line::new(suffix, CLUSTER_SIZE).room;
+            let title = format!("{}{suffix}", Line::shortened(&condition, CLUSTER_SIZE, room).text);
+            // The numbers keep equal conditions apart; the tooltip shows the whole condition.
+            path.push(format!("{condition} (line {}, block {function}.{index})", block.line));
+            self.graph.annotations.cluster_titles.insert(path.clone(), title);
+        }
+        path
+    }
+
+    fn add_box(&mut self, child: &Child, parent: Option<&Node>) {
+        let caller = parent.and_then(Node::body).map(|(function, _)| function);
+        let step =
+            caller.zip(child.step).map(|(caller, step)| &self.program.outline(caller).steps[step]);
+        let mut flow_box = self.describe(&child.node, caller, step);
+        flow_box.identity = self.unique_identity(&child.node);
+        flow_box.owner =
+            caller.map(|caller| self.cluster_path(caller, &child.frames)).unwrap_or_default();
+        flow_box.note = self.note(&child.node, &flow_box, step, child.comment.as_ref());
+        let annotations = &mut self.graph.annotations;
+        match &child.node {
+            Node::Boundary(..) => drop(annotations.external.insert(flow_box.identity.clone())),
+            Node::Function(function) if self.selection.targets.contains(function) => {
+                annotations.targets.insert(flow_box.identity.clone());
+            }
+            _ => {}
+        }
+        let place = self.graph.add_box(flow_box);
+        self.places.insert(child.node.clone(), place);
+        if let Some(parent) = parent {
+            self.graph.add_arrow(self.places[parent], place, arrow(child.kind));
+        }
+    }
+
+    /// Returns the box of `node` without identity, frames and note.
+    fn describe(&mut self, node: &Node, caller: Option<usize>, step: Option<&Step>) -> FlowBox {
+        let graph = &self.program.model.graph;
+        let name = self.program.name(node);
+        let at = |file: &str, line| FlowBox {
+            file: Some(file.to_owned()),
+            line: Some(line),
+            ..FlowBox::default()
+        };
+        let at_call = || {
+            caller
+                .zip(step)
+                .map(|(caller, step)| at(&graph.functions[caller].file, step.line))
+                .unwrap_or_default()
+        };
+        match node {
+            Node::Function(function) | Node::Handler((function, _)) => {
+                let declared = &graph.functions[*function];
+                // The type is named where it changes.
+                let same_owner =
+                    caller.is_some_and(|caller| graph.functions[caller].owner == declared.owner);
+                let short = name.rsplit("::").next().filter(|_| same_owner).unwrap_or(&name);
+                FlowBox {
+                    title: format!("{short}{}", self.more(node)),
+                    ..at(&declared.file, declared.line)
+                }
+            }
+            Node::Callback((function, block)) => {
+                let declared = &graph.functions[*function];
+                let short = declared.name.rsplit("::").next().unwrap_or(&declared.name);
+                let line = self.program.outline(*function).blocks[*block].line;
+                FlowBox {
+                    title: format!("closure in {short}{}", self.more(node)),
+                    ..at(&declared.file, line)
+                }
+            }
+            Node::Data(id) => {
+                let kind = BoxKind::Struct { fields: self.fields(*id) };
+                let declared = &graph.names[*id];
+                FlowBox {
+                    title: format!("{name}{}", self.more(node)),
+                    kind,
+                    ..at(&declared.file, declared.line)
+                }
+            }
+            Node::Returned(..) => FlowBox { title: name, kind: BoxKind::Variable, ..at_call() },
+            Node::Boundary(owner, method) => {
+                let receiver = step.and_then(|step| match &step.kind {
+                    StepKind::Boundary(boundary) if owner.is_none() => boundary.receiver.as_ref(),
+                    _ => None,
+                });
+                FlowBox {
+                    title: receiver.map_or(name, |receiver| format!("{receiver}.{method}")),
+                    ..at_call()
+                }
+            }
+        }
+    }
+
+    /// Returns ` +N` if a call tree omits N callees of `node` that are not noise.
+    fn more(&mut self, node: &Node) -> String {
+        let is_omitted = |edge: &&Edge| {
+            edge.noise.is_none()
+                && edge.kind != EdgeKind::Invoke
+                && !self.selection.boxes.contains(&edge.to.drawn_as())
+        };
+        let omitted: HashSet<&Node> =
+            self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
+        if omitted.is_empty() || !self.selection.targets.is_empty() {
+            return String::new();
+        }
+        let legend = &mut self.graph.annotations.legend;
+        if legend.is_empty() {
+            legend.push("+n: more callees".to_owned());
+        }
+        format!(" +{}", omitted.len())
+    }
+
+    /// Returns the field declarations of a struct or a variant. A variant that only wraps a struct
+    /// shows the fields of that struct, unless the struct has a box of its own.
+    fn fields(&mut self, id: NameId) -> Vec<String> {
+        let model = self.program.model;
+        let data = &model.outlines.data;
+        let is_inlined = |payload: &NameId| {
+            data.get(payload).is_some_and(|data| data.fields.len() > 1)
+                && !self.selection.boxes.contains(&Node::Data(*payload))
+        };
+        let id = data.get(&id).and_then(|data| data.payload).filter(is_inlined).unwrap_or(id);
+        let ranges = data.get(&id).map_or(&[][..], |data| &data.fields);
+        let shown = match self.notes {
+            Notes::Off | Notes::Short if ranges.len() > SHORT_FIELDS => SHORT_FIELDS - 1,
+            _ => ranges.len(),
+        };
+        let text = self.text(&model.graph.names[id].file);
+        let mut fields: Vec<String> =
+            ranges[..shown].iter().map(|range| text.code(*range)).collect();
+        fields.extend(
+            (shown < ranges.len()).then(|| format!("{} more fields", ranges.len() - shown)),
+        );
+        fields
+    }
+
+    fn unique_identity(&mut self, node: &Node) -> String {
+        let name = self.program.name(node);
+        let numbered = (2..).map(|number| format!("{name} #{number}"));
+        let mut candidates = std::iter::once(name.clone()).chain(numbered);
+        candidates.find(|candidate| self.identities.insert(candidate.clone())).unwrap_or_default()
+    }
+
+    fn note(
+        &mut self,
+        node: &Node,
+        flow_box: &FlowBox,
+        step: Option<&Step>,
+        at_call: Option<&Comment>,
+    ) -> Option<String> {
+        let graph = &self.program.model.graph;
+        let (declared, is_unresolved) = match step.map(|step| &step.kind) {
+            Some(StepKind::Call { declared, .. }) => (*declared, false),
+            Some(StepKind::Boundary(boundary)) => (None, boundary.is_unresolved),
+            _ => (None, false),
+        };
+        let doc = match node {
+            // An implementation without a comment is described by its trait.
+            Node::Function(function) => {
+                std::iter::once(*function).chain(declared).find_map(|function| {
+                    self.text(self.file(function)).item_comment(graph.functions[function].line)
+                })
+            }
+            Node::Data(id) => self.text(&graph.names[*id].file).item_comment(flow_box.line?),
+            _ => None,
+        };
+        // A question above a call is the author's doubt, not a description.
+        let at_call = at_call.filter(|comment| !comment.text.ends_with('?'));
+        let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
+        let mut comments = comments.filter(|text| !repeats_name(text, &flow_box.identity));
+        let wrapped =
+            |text, lines| wrap(text, NOTE_SIZE, NOTE_ROOM, lines).into_iter().map(|line| line.text);
+        let mut lines: Vec<String> = match self.notes {
+            Notes::Off => Vec::new(),
+            Notes::Short => comments
+                .next()
+                .into_iter()
+                .flat_map(|text| wrapped(first_sentence(text), SHORT_LINES))
+                .collect(),
+            Notes::Full => comments.flat_map(|text| wrapped(text, FULL_LINES)).collect(),
+        };
+        lines.extend(is_unresolved.then(|| "(receiver type unknown)".to_owned()));
+        (!lines.is_empty()).then(|| lines.join("\n"))
+    }
+
+    /// Adds the edges from `node` to boxes that are drawn below another node.
+    fn add_other_edges(&mut self, node: &Node) {
+        let from = self.places[node];
+        let is_drawn = |edge: &&Edge| {
+            // Two calls of `Sender::send`, or two values of one struct, have nothing else in common.
+            let is_shared = match &edge.to {
+                Node::Boundary(..) => false,
+                Node::Data(_) => !self.program.edges(&edge.to).is_empty(),
+                _ => true,
+            };
+            // Noise counts only where it is the way to a target.
+            let is_relevant = edge.noise.is_none() || !self.selection.targets.is_empty();
+            self.selection.draws(edge) && is_shared && is_relevant
+        };
+        for edge in self.edges[node].iter().filter(is_drawn) {
+            let to = self.places[&edge.to.drawn_as()];
+            if from != to && self.graph.arrows_between(from, to).next().is_none() {
+                self.graph.add_arrow(from, to, arrow(edge.kind));
+            }
+        }
+    }
+}
+
+fn arrow(kind: EdgeKind) -> Arrow {
+    let (kind, via, words): (_, _, &[&str]) = match kind {
+        EdgeKind::Call | EdgeKind::Build => (ArrowKind::Call, None, &[]),
+        EdgeKind::Dispatch => (ArrowKind::Call, None, &["trait"]),
+        EdgeKind::ByName => (ArrowKind::Call, None, &["by name"]),
+        EdgeKind::Spawn => (ArrowKind::Data, Some("spawn"), &[]),
+        EdgeKind::Store => (ArrowKind::Data, Some("callback"), &["callback"]),
+        EdgeKind::Receive => (ArrowKind::Data, Some("message"), &["message", "(inferred)"]),
+        EdgeKind::Invoke => (ArrowKind::Data, Some("callback"), &["invokes", "(inferred)"]),
+    };
+    let words = words.iter().map(|word| (*word).to_owned()).collect();
+    Arrow { via: via.map(str::to_owned), words, ..Arrow::new(kind) }
+}

@@ -1,0 +1,299 @@
+//! Selects the nodes of a chart.
+//!
+//! Below a root, importance flows down the calls as in personalised PageRank (Haveliwala, 2002), but
+//! along the single best path: a callee's score is its caller's score times the edge weight, damped by
+//! the caller's total outgoing weight. A thin wrapper thus passes on nearly all of its score, and a
+//! large dispatcher little. Nodes are taken best first, so the selection is a tree. Paths and callers
+//! are found with Dijkstra's algorithm.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
+
+use raftlens_tracer::sorting::Order as _;
+
+use super::program::{Edge, EdgeKind, Node, Program};
+use super::relevance::Noise;
+use super::{CallFlowError, CallFlowOptions, Collapsed};
+use crate::input::from_source::flow;
+
+/// Exponent of the damping: 0 would favour depth without limit, 1 would be PageRank's even split.
+const DAMPING: f64 = 0.3;
+/// Largest share of its caller's score that a callee gets, so that chains of wrappers end.
+const MAX_SHARE: f64 = 0.97;
+/// The root's own calls are the subject of the chart; this factor is not passed on to their callees.
+const ROOT_BONUS: f64 = 1.5;
+/// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
+const CALL_COST: u32 = 2;
+const INFERRED_COST: u32 = 5;
+const NOISE_COST: u32 = 20;
+/// Paths that cost at most this much more than the cheapest one are drawn too: two more calls.
+const PATH_SLACK: u32 = 2 * CALL_COST;
+
+/// The nodes of a chart.
+#[derive(Default)]
+pub(super) struct Selection {
+    /// Each node with the node that it is drawn below; a parent precedes its children.
+    pub(super) nodes: Vec<(Node, Option<Node>)>,
+    /// The functions to highlight.
+    pub(super) targets: Vec<usize>,
+    pub(super) collapsed: Collapsed,
+    /// The selected nodes, and the boxes that they are drawn in.
+    selected: BTreeSet<Node>,
+    pub(super) boxes: BTreeSet<Node>,
+}
+
+impl Selection {
+    fn add(&mut self, node: &Node, parent: Option<&Node>) -> bool {
+        let is_new = self.selected.insert(node.clone());
+        if is_new {
+            self.boxes.insert(node.drawn_as());
+            self.nodes.push((node.clone(), parent.cloned()));
+        }
+        is_new
+    }
+
+    /// Whether `edge` is drawn where its tail is.
+    pub(super) fn draws(&self, edge: &Edge) -> bool {
+        self.selected.contains(&edge.to) && edge.noise != Some(Noise::Hidden)
+    }
+}
+
+/// Selects the most important nodes below `roots`.
+pub(super) fn callees(
+    program: &Program<'_>,
+    roots: &[usize],
+    options: &CallFlowOptions,
+) -> Result<Selection, CallFlowError> {
+    let mut selection = Selection::default();
+    let roots: Vec<Node> = roots.iter().copied().map(Node::Function).collect();
+    let mut expanded = BTreeSet::new();
+    for root in roots.iter().take(options.max_nodes.max(1)) {
+        selection.add(root, None);
+        // A root that calls nothing but getters would otherwise stand alone.
+        if program.edges(root).iter().all(|edge| edge.noise.is_some()) {
+            expanded.insert(root.clone());
+        }
+    }
+    for name in options.expand.iter().filter(|name| Noise::from_name(name).is_none()) {
+        let reached = search(&roots, |node| successors(program, node));
+        let functions = flow::roots(&program.model.graph, name)?.into_iter().map(Node::Function);
+        let nearest = functions
+            .filter(|node| reached.contains_key(node))
+            .min_by_key(|node| reached[node].cost);
+        let node = nearest.ok_or_else(|| CallFlowError::NothingToExpand { name: name.clone() })?;
+        for step in path_to(&reached, &node) {
+            selection.add(step, reached[step].previous.as_ref());
+        }
+        expanded.insert(node);
+    }
+    // Scores are positive, so their bits order them. Ties go to the earlier candidate.
+    let mut queue: BinaryHeap<(u64, Reverse<usize>)> = BinaryHeap::new();
+    let mut candidates: Vec<(Node, Node, f64, usize)> = Vec::new();
+    let mut next: Vec<(Node, f64, usize)> = Vec::new();
+    let mut depths: HashMap<Node, usize> = HashMap::new();
+    for (node, parent) in &selection.nodes {
+        let depth = parent.as_ref().map_or(0, |parent| depths[parent] + 1);
+        depths.insert(node.clone(), depth);
+        let is_subject = parent.is_none() || expanded.contains(node);
+        next.push((node.clone(), if is_subject { 1.0 } else { 0.5 }, depth));
+    }
+    while selection.boxes.len() < options.max_nodes {
+        for (node, score, depth) in next.drain(..) {
+            let is_expanded = expanded.contains(&node);
+            if options.max_depth.is_some_and(|limit| depth >= limit) && !is_expanded {
+                continue;
+            }
+            let weights = callee_weights(&program.edges(&node), is_expanded);
+            let total: f64 = weights.iter().map(|(_, weight)| weight).sum();
+            let share = total.powf(-DAMPING).min(MAX_SHARE);
+            for (callee, weight) in weights {
+                let score = score * weight * share;
+                let priority = match (is_expanded, depth) {
+                    (true, _) => 2.0 + score,
+                    (false, 0) => ROOT_BONUS * score,
+                    (false, _) => score,
+                };
+                queue.push((priority.to_bits(), Reverse(candidates.len())));
+                candidates.push((callee, node.clone(), score, depth + 1));
+            }
+        }
+        let Some((_, Reverse(best))) = queue.pop() else { break };
+        let (node, parent, score, depth) = &candidates[best];
+        if selection.add(node, Some(parent)) {
+            next.push((node.clone(), *score, *depth));
+        }
+    }
+    selection.collapsed = count_collapsed(program, &selection);
+    Ok(selection)
+}
+
+/// Returns each callee once, in order, with the largest weight of its edges.
+fn callee_weights(edges: &[Edge], is_expanded: bool) -> Vec<(Node, f64)> {
+    let mut weights: Vec<(Node, f64)> = Vec::new();
+    let mut positions: HashMap<&Node, usize> = HashMap::new();
+    let is_candidate = |edge: &&Edge| match edge.noise {
+        None => true,
+        Some(Noise::Hidden | Noise::Logging) => false,
+        Some(_) => is_expanded && !matches!(edge.to, Node::Boundary(..)),
+    };
+    for edge in edges.iter().filter(is_candidate) {
+        let position = *positions.entry(&edge.to).or_insert_with(|| {
+            weights.push((edge.to.clone(), 0.0));
+            weights.len() - 1
+        });
+        weights[position].1 = weights[position].1.max(edge.weight);
+    }
+    weights
+}
+
+fn count_collapsed(program: &Program<'_>, selection: &Selection) -> Collapsed {
+    let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
+    for (node, _) in &selection.nodes {
+        for edge in program.edges(node).iter().filter(|edge| edge.kind != EdgeKind::Invoke) {
+            if !selection.boxes.contains(&edge.to.drawn_as()) {
+                let reason = reasons.entry(edge.to.drawn_as()).or_insert(edge.noise);
+                *reason = reason.and(edge.noise);
+            }
+        }
+    }
+    let mut collapsed = Collapsed::default();
+    reasons.into_values().for_each(|reason| collapsed.add(reason));
+    collapsed
+}
+
+/// Selects the cheapest path from `roots` to `targets`, whatever its length, and then those that cost
+/// little more. Returns none if there is no path.
+pub(super) fn paths(
+    program: &Program<'_>,
+    roots: &[usize],
+    targets: &[usize],
+    options: &CallFlowOptions,
+) -> Option<Selection> {
+    let nodes =
+        |functions: &[usize]| functions.iter().copied().map(Node::Function).collect::<Vec<_>>();
+    let is_target = |node: &Node| matches!(node.drawn_as(), Node::Function(function) if targets.contains(&function));
+    let forward =
+        search(
+            &nodes(roots),
+            |node| if is_target(node) { Vec::new() } else { successors(program, node) },
+        );
+    let ends: Vec<Node> = forward.keys().filter(|node| is_target(node)).cloned().collect();
+    let before = predecessors(program, forward.keys().filter(|node| !is_target(node)));
+    let backward = search(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let mut through: Vec<(u32, &Node)> =
+        backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
+    through.order();
+    let cheapest = through.first()?.0;
+    let mut selection = Selection { targets: targets.to_vec(), ..Selection::default() };
+    for (_, node) in through.iter().take_while(|(cost, _)| *cost <= cheapest + PATH_SLACK) {
+        let mut path = path_to(&forward, node);
+        path.extend(path_to(&backward, node).into_iter().rev().skip(1));
+        let added = path.iter().filter(|node| !selection.boxes.contains(&node.drawn_as())).count();
+        let is_simple =
+            path.iter().map(|node| node.drawn_as()).collect::<BTreeSet<_>>().len() == path.len();
+        if selection.nodes.is_empty()
+            || (is_simple && selection.boxes.len() + added <= options.max_nodes)
+        {
+            for (index, node) in path.iter().enumerate() {
+                selection.add(node, index.checked_sub(1).map(|previous| path[previous]));
+            }
+        }
+    }
+    let on_paths: BTreeSet<Node> = backward.keys().map(Node::drawn_as).collect();
+    selection.collapsed.others = on_paths.len() - selection.boxes.len();
+    Some(selection)
+}
+
+/// Selects the nearest callers of `targets`.
+pub(super) fn callers(
+    program: &Program<'_>,
+    targets: &[usize],
+    options: &CallFlowOptions,
+) -> Selection {
+    let functions: Vec<Node> =
+        (0..program.model.graph.functions.len()).map(Node::Function).collect();
+    let all = search(&functions, |node| successors(program, node));
+    let before = predecessors(program, all.keys());
+    let is_target = |node: &&Node| matches!(node.drawn_as(), Node::Function(function) if targets.contains(&function));
+    let ends: Vec<Node> = all.keys().filter(is_target).cloned().collect();
+    let backward = search(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let mut nearest: Vec<(u32, &Node)> =
+        backward.iter().map(|(node, found)| (found.cost, node)).collect();
+    nearest.order();
+    let mut selection = Selection { targets: targets.to_vec(), ..Selection::default() };
+    for (_, node) in nearest {
+        let has_room = selection.boxes.len() < options.max_nodes.max(1)
+            || selection.boxes.contains(&node.drawn_as());
+        let found = &backward[node];
+        let is_connected =
+            found.previous.as_ref().is_none_or(|callee| selection.selected.contains(callee));
+        if has_room && is_connected && options.max_depth.is_none_or(|limit| found.depth <= limit) {
+            selection.add(node, None);
+        }
+    }
+    let leading: BTreeSet<Node> = backward.keys().map(Node::drawn_as).collect();
+    selection.collapsed.others = leading.len() - selection.boxes.len();
+    selection
+}
+
+/// Returns the nodes that `node` leads to, with the cost of each edge.
+fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
+    let cost = |edge: &Edge| match (edge.noise, edge.kind) {
+        (Some(Noise::Hidden), _) => None,
+        (Some(Noise::TestDouble | Noise::Logging), _) | (_, EdgeKind::Invoke) => Some(NOISE_COST),
+        (_, EdgeKind::Receive | EdgeKind::ByName) => Some(INFERRED_COST),
+        _ => Some(CALL_COST),
+    };
+    program.edges(node).iter().filter_map(|edge| Some((edge.to.clone(), cost(edge)?))).collect()
+}
+
+/// Returns the reversed edges of `nodes`.
+fn predecessors<'n>(
+    program: &Program<'_>,
+    nodes: impl Iterator<Item = &'n Node>,
+) -> HashMap<Node, Vec<(Node, u32)>> {
+    let mut before: HashMap<Node, Vec<(Node, u32)>> = HashMap::new();
+    for node in nodes {
+        for (next, cost) in successors(program, node) {
+            before.entry(next).or_default().push((node.clone(), cost));
+        }
+    }
+    before
+}
+
+/// The cheapest path to a node.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Reached {
+    cost: u32,
+    depth: usize,
+    previous: Option<Node>,
+}
+
+fn search(starts: &[Node], next: impl Fn(&Node) -> Vec<(Node, u32)>) -> BTreeMap<Node, Reached> {
+    let start =
+        |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
+    let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();
+    let mut reached = BTreeMap::new();
+    while let Some(Reverse((found, node))) = queue.pop() {
+        if reached.contains_key(&node) {
+            continue;
+        }
+        for (to, cost) in next(&node).into_iter().filter(|(to, _)| !reached.contains_key(to)) {
+            let previous = Some(node.clone());
+            queue.push(Reverse((
+                Reached { cost: found.cost + cost, depth: found.depth + 1, previous },
+                to,
+            )));
+        }
+        reached.insert(node, found);
+    }
+    reached
+}
+
+/// Returns the path from a start of the search to `node`.
+fn path_to<'r>(reached: &'r BTreeMap<Node, Reached>, node: &'r Node) -> Vec<&'r Node> {
+    let mut path: Vec<&Node> =
+        std::iter::successors(Some(node), |node| reached[*node].previous.as_ref()).collect();
+    path.reverse();
+    path
+}

@@ -1,0 +1,319 @@
+//! Call-flow charts of small programs.
+
+use super::*;
+use crate::graph::flow_graph::{ArrowKind, BoxKind, FlowBox};
+use crate::layout::{CallTree, Layout as _, faults};
+use crate::{DrawOptions, Format, draw, sized};
+
+const BAKERY: &str = r#"
+use std::sync::mpsc::{Receiver, Sender};
+use ledger::Book;
+
+pub struct Order {
+    /// Grams, without the tin.
+    pub weight: u32,
+    #[allow(unused)]
+    pub(crate) toppings: Vec<(String, u8)>,
+}
+pub enum Job { Bake(Order), Clean { oven: u8 } }
+pub enum Verdict { Accepted, TooHeavy }
+pub struct ShopError;
+fn sold_out() -> ShopError { ShopError }
+
+pub trait Till { fn charge(&self, cents: u32); }
+pub struct Register { book: Book }
+impl Till for Register { fn charge(&self, cents: u32) { self.book.append_entry(cents); } }
+pub struct MockTill { book: Book }
+impl Till for MockTill { fn charge(&self, cents: u32) { self.book.append_entry(cents); } }
+pub struct Void;
+impl Till for Void { fn charge(&self, _: u32) {} }
+
+pub struct Shop { jobs: Sender<Job>, open: bool, price: u32, metrics: Counters, bell: Option<Box<dyn Fn()>> }
+impl Shop {
+    /// Takes an order, e.g. a loaf. Nothing else happens here.
+    #[inline]
+    pub fn take(&self, weight: u32, till: &dyn Till) -> Verdict {
+        self.metrics.orders.add_one();
+        log::info!("{}", describe(weight));
+        if !self.is_open() {
+            sold_out();
+            return Verdict::TooHeavy;
+        }
+        // 先收钱，
+        // 再烤面包。其余不提。
+        till.charge(self.price().clone());
+        let order = Order { weight, toppings: Vec::new() };
+        self.jobs.send(Job::Bake(order)).unwrap();
+        Verdict::Accepted
+    }
+    fn is_open(&self) -> bool { self.open }
+    fn price(&self) -> u32 { self.price }
+    pub fn on_ring(&mut self, bell: impl Fn() + 'static) { self.bell = Some(Box::new(bell)); }
+    pub fn ring(&self) { if let Some(bell) = &self.bell { bell(); } }
+}
+fn describe(weight: u32) -> String { weight.to_string() }
+pub fn install(shop: &mut Shop) { shop.on_ring(|| greet()); }
+fn greet() {}
+
+pub fn start(jobs: Receiver<Job>) {
+    let baker = move || work(jobs);
+    std::thread::spawn(baker);
+}
+fn work(jobs: Receiver<Job>) {
+    for job in jobs {
+        match job {
+            Job::Bake(order) => bake(order),
+            Job::Clean { oven } => scrub(oven),
+        }
+    }
+}
+macro_rules! both_sides { ($tray:expr) => { $tray.turn(); brown() }; }
+struct Tray;
+impl Tray { fn turn(&self) {} }
+fn bake(_: Order) { let tray = Tray; both_sides!(tray); }
+fn brown() {}
+fn scrub(_: u8) {}
+"#;
+
+fn model(source: &str) -> SourceModel {
+    let directory = tempfile::tempdir().unwrap();
+    std::fs::write(directory.path().join("lib.rs"), source).unwrap();
+    SourceModel::read(&[directory.path().to_owned()]).unwrap()
+}
+
+fn options(root: &str, to: &str) -> CallFlowOptions {
+    let given = |name: &str| (!name.is_empty()).then(|| name.to_owned());
+    CallFlowOptions { root: given(root), to: given(to), ..CallFlowOptions::default() }
+}
+
+fn chart(source: &str, root: &str, to: &str) -> FlowGraph {
+    model(source).call_flow(&options(root, to)).unwrap().graph
+}
+
+fn names(graph: &FlowGraph) -> Vec<&str> {
+    graph.boxes().map(|(_, node)| node.identity.as_str()).collect()
+}
+
+fn node<'a>(graph: &'a FlowGraph, identity: &str) -> &'a FlowBox {
+    graph.flow_box(graph.find_identity(identity).unwrap())
+}
+
+/// Returns the hand-offs as `tail -> head: label`.
+fn hand_offs(graph: &FlowGraph) -> Vec<String> {
+    let name = |id| &graph.flow_box(id).identity;
+    let dashed = graph.arrows().filter(|(.., arrow)| arrow.kind == ArrowKind::Data);
+    dashed
+        .map(|(_, from, to, arrow)| {
+            format!("{} -> {}: {}", name(from), name(to), arrow.words.join(" "))
+        })
+        .collect()
+}
+
+fn frames(graph: &FlowGraph, identity: &str) -> Vec<String> {
+    let owner = &node(graph, identity).owner;
+    (1..=owner.len())
+        .map(|depth| graph.annotations.cluster_titles[&owner[..depth]].clone())
+        .collect()
+}
+
+#[test]
+fn callees_are_in_source_order_and_noise_is_counted() {
+    let flow = model(BAKERY).call_flow(&options("Shop::take", "")).unwrap();
+    let expected = [
+        "Shop::take",
+        "Shop::is_open",
+        "Verdict::TooHeavy",
+        "Register::charge",
+        "Book::append_entry",
+        "Order",
+        "Job::Bake",
+        "work",
+        "bake",
+        "Tray::turn",
+        "brown",
+        "Sender::send",
+        "Verdict::Accepted",
+    ];
+    assert_eq!(names(&flow.graph), expected);
+    let counts = Collapsed {
+        getters: 1,
+        logging: 1,
+        metrics: 1,
+        errors: 1,
+        test_doubles: 2,
+        ..Collapsed::default()
+    };
+    assert_eq!(flow.collapsed, counts);
+}
+
+#[test]
+fn branches_are_frames_and_structs_are_records() {
+    let graph = chart(BAKERY, "Shop::take", "");
+    assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
+    assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
+    let fields = ["weight: u32", "toppings: Vec<(String, u8)>"].map(str::to_owned).to_vec();
+    assert_eq!(node(&graph, "Order").kind, BoxKind::Struct { fields });
+}
+
+#[test]
+fn a_callee_of_two_branches_is_in_neither_frame() {
+    let source =
+        "fn a(x: u8) { if x > 0 { if x > 1 { b(); c() } else { b() } } } fn b() {} fn c() {}";
+    let graph = chart(source, "a", "");
+    assert_eq!(frames(&graph, "b"), ["if x > 0"]);
+    assert_eq!(frames(&graph, "c"), ["if x > 0", "if x > 1"]);
+}
+
+#[test]
+fn notes_come_from_doc_comments_and_call_sites() {
+    let model = model(BAKERY);
+    let note = |notes, identity| {
+        let flow =
+            model.call_flow(&CallFlowOptions { notes, ..options("Shop::take", "") }).unwrap();
+        node(&flow.graph, identity).note.clone().map(|note| note.replace('\n', " "))
+    };
+    assert_eq!(note(Notes::Short, "Shop::take").unwrap(), "Takes an order, e.g. a loaf.");
+    assert_eq!(note(Notes::Short, "Register::charge").unwrap(), "先收钱，再烤面包。");
+    assert!(note(Notes::Full, "Shop::take").unwrap().ends_with("happens here."));
+    assert_eq!(note(Notes::Off, "Shop::take"), None);
+}
+
+#[test]
+fn a_path_crosses_a_channel_into_the_matching_arm_only() {
+    let graph = chart(BAKERY, "Shop::take", "brown");
+    assert_eq!(names(&graph), ["Shop::take", "Job::Bake", "work", "bake", "brown"]);
+    assert_eq!(hand_offs(&graph), ["Job::Bake -> work: message (inferred)"]);
+    assert!(
+        draw(&graph, &DrawOptions::default()).unwrap().contains("class=\"box function target\"")
+    );
+    let other_arm = model(BAKERY).call_flow(&options("Shop::take", "scrub"));
+    assert!(matches!(other_arm, Err(CallFlowError::NoPath { .. })));
+    assert!(names(&chart(BAKERY, "", "brown")).contains(&"Shop::take"));
+}
+
+#[test]
+fn callbacks_and_spawned_tasks_are_hand_offs() {
+    assert_eq!(
+        hand_offs(&chart(BAKERY, "install", "")),
+        ["install -> install::{closure}: callback"]
+    );
+    let invoked = chart(BAKERY, "Shop::ring", "greet");
+    assert_eq!(hand_offs(&invoked), ["Shop::ring -> install::{closure}: invokes (inferred)"]);
+    let spawned = chart(BAKERY, "start", "");
+    assert_eq!(hand_offs(&spawned), ["start -> work: "]);
+    assert_eq!(frames(&spawned, "work"), ["spawned task"]);
+}
+
+#[test]
+fn a_struct_reaches_its_channel_receiver_and_its_actor() {
+    let source = "
+        pub struct Ping { id: u8, hops: u8 }
+        fn post(to: &Addr<Pong>) { to.do_send(Ping { id: 1, hops: 0 }); }
+        pub struct Pong;
+        impl Handler<Ping> for Pong { fn handle(&mut self, _: Ping) { bounce() } }
+        async fn drain(mut inbox: Receiver<Ping>) { while let Some(_) = inbox.recv().await { count() } }
+        fn bounce() {}
+        fn count() {}";
+    assert_eq!(names(&chart(source, "post", "bounce")), ["post", "Ping", "Pong::handle", "bounce"]);
+    assert_eq!(names(&chart(source, "post", "count")), ["post", "Ping", "drain", "count"]);
+}
+
+#[test]
+fn a_trait_that_is_out_of_scope_does_not_shadow_deref() {
+    let source = "
+        pub struct Inner;
+        impl Inner { pub fn put(&self, _: u8) {} }
+        pub struct Outer(Inner);
+        impl std::ops::Deref for Outer { type Target = Inner; fn deref(&self) -> &Inner { &self.0 } }
+        mod ports {
+            pub trait Slow { fn put(&self, x: u8); }
+            pub trait Fast { fn put(&self, x: u8); }
+            impl Slow for super::Outer { fn put(&self, _: u8) { crawl() } }
+            impl Fast for super::Outer { fn put(&self, _: u8) { sprint() } }
+            fn crawl() {}
+            fn sprint() {}
+            fn by_trait(outer: &super::Outer) { Fast::put(outer, 1) }
+        }
+        fn by_method(outer: &Outer) { outer.put(1) }";
+    assert_eq!(names(&chart(source, "by_method", "")), ["by_method", "Inner::put"]);
+    assert_eq!(names(&chart(source, "by_trait", "")), ["by_trait", "Outer::put", "sprint"]);
+}
+
+#[test]
+fn hide_expand_and_the_limits_adjust_the_selection() {
+    let model = model(BAKERY);
+    let with = |change: &dyn Fn(&mut CallFlowOptions)| {
+        let mut options = options("Shop::take", "");
+        change(&mut options);
+        model.call_flow(&options)
+    };
+    let has = |flow: &CallFlow, name| flow.graph.find_identity(name).is_some();
+    let hidden = with(&|options| options.hide = vec!["Register".to_owned()]).unwrap();
+    assert!(!has(&hidden, "Register::charge") && !has(&hidden, "Book::append_entry"));
+    assert_eq!(hidden.collapsed.hidden, 1);
+    assert!(has(
+        &with(&|options| options.expand = vec!["getters".to_owned()]).unwrap(),
+        "Shop::price"
+    ));
+    let small = with(&|options| options.max_nodes = 6).unwrap();
+    assert!(small.graph.box_count() == 6 && small.collapsed.others > 0 && !has(&small, "brown"));
+    let expanded =
+        with(&|options| (options.max_nodes, options.expand) = (6, vec!["bake".to_owned()]));
+    assert!(has(&expanded.unwrap(), "brown"));
+    assert!(!has(&with(&|options| options.max_depth = Some(1)).unwrap(), "work"));
+    let misspelt = with(&|options| options.hide = vec!["Regster".to_owned()]);
+    assert!(matches!(misspelt, Err(CallFlowError::NothingToHide { .. })));
+}
+
+#[test]
+fn recursive_macros_and_functions_end() {
+    let source = "
+        macro_rules! ping { ($($x:tt)*) => { pong!($($x)* $($x)*); pong!(); a() }; }
+        macro_rules! pong { ($($x:tt)*) => { ping!($($x)*); ping!(); b() }; }
+        fn a() { ping!(1); }
+        fn b() { a() }";
+    assert_eq!(names(&chart(source, "a", "")), ["a", "b"]);
+}
+
+#[test]
+fn call_trees_keep_their_order_and_nothing_overlaps() {
+    // Each function calls three others, so most edges are not tree edges.
+    let function = |at: usize| {
+        let [a, b, c] = [2, 3, 7].map(|factor| (at * factor + 1) % 40);
+        format!(
+            "fn f{at}(x: u8) {{ f{a}(x); if x > {at} {{ f{b}(x); if x == 9 {{ f{c}(x) }} }} }}\n"
+        )
+    };
+    let tangle: String = (0..40).map(function).collect();
+    for graph in
+        [chart(BAKERY, "Shop::take", ""), chart(&tangle, "f0", ""), chart(&tangle, "f13", "")]
+    {
+        let sized = sized(&graph);
+        let placed = CallTree.place(&sized).unwrap();
+        assert_eq!(faults(&sized, &placed), Vec::<String>::new());
+        let tree = &sized.arrows[..sized.boxes.len() - 1];
+        for (upper, lower) in tree.iter().flat_map(|a| tree.iter().map(move |b| (a, b))) {
+            let are_siblings = upper.from == lower.from && upper.to < lower.to;
+            assert!(!are_siblings || placed.boxes[upper.to].bottom() < placed.boxes[lower.to].y);
+        }
+        let dot =
+            draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();
+        let read_back = FlowGraph::from_dot(dot.as_bytes(), &Default::default()).unwrap();
+        assert_eq!(read_back.box_count(), graph.box_count());
+    }
+}
+
+#[test]
+fn spans_measure_the_functions_of_the_same_name() {
+    let mut run = FlowGraph::new("");
+    for (identity, duration_ns) in [("bakery::Shop::take", 900), ("turn", 20), ("GET /", 5_000)] {
+        let mut measured =
+            FlowBox { identity: identity.to_owned(), calls: 1, ..FlowBox::default() };
+        measured.latency.record(duration_ns);
+        run.add_box(measured);
+    }
+    assert_eq!(model(BAKERY).measured_root(&run).as_deref(), Some("Shop::take"));
+    let mut graph = chart(BAKERY, "Shop::take", "");
+    assert_eq!(graph.add_measurements(&run), 2);
+    assert_eq!(node(&graph, "Tray::turn").latency.p50_ns(), Some(20));
+}

@@ -1,0 +1,211 @@
+//! Rust naming conventions that reveal the role of a function or a type.
+//!
+//! The word lists come from the standard library and from common crates (tokio, crossbeam, actix,
+//! prometheus, log). They hold no name that is specific to one code base.
+
+/// Splits a `snake_case` or `CamelCase` name into lowercase words.
+pub(super) fn words(name: &str) -> Vec<String> {
+    let mut words: Vec<String> = Vec::new();
+    let mut previous = '_';
+    for character in name.chars() {
+        let starts =
+            !previous.is_alphanumeric() || (character.is_uppercase() && !previous.is_uppercase());
+        if character.is_alphanumeric() {
+            match words.last_mut().filter(|_| !starts) {
+                Some(word) => word.extend(character.to_lowercase()),
+                None => words.push(character.to_lowercase().collect()),
+            }
+        }
+        previous = character;
+    }
+    words
+}
+
+fn has_word(name: &str, list: &[&str]) -> bool {
+    words(name).iter().any(|word| list.contains(&word.as_str()))
+}
+
+/// Whether a function of this name passes a message to another task.
+pub(super) fn is_send(function: &str) -> bool {
+    const VERBS: [&str; 11] = [
+        "send",
+        "schedule",
+        "post",
+        "submit",
+        "enqueue",
+        "dispatch",
+        "notify",
+        "publish",
+        "tell",
+        "cast",
+        "broadcast",
+    ];
+    function.split('_').any(|word| VERBS.contains(&word))
+}
+
+/// Whether a trait method of this name is the entry point of an actor or a worker.
+pub(super) fn is_handler(function: &str) -> bool {
+    matches!(function, "handle" | "run" | "receive" | "handle_message" | "on_message")
+}
+
+/// Whether a type of this name is one end of a channel.
+pub(super) fn is_channel(type_name: &str) -> bool {
+    type_name.contains("Sender") || type_name.contains("Receiver")
+}
+
+/// Whether a type of this name is an error.
+pub(super) fn is_error_type(name: &str) -> bool {
+    name.contains("Err") && has_word(name, &["error", "err"])
+}
+
+/// Whether a function of this name builds, converts or attaches an error.
+pub(super) fn is_error_function(name: &str) -> bool {
+    matches!(name.rsplit('_').next(), Some("error" | "err")) || name.starts_with("err_")
+}
+
+/// Whether a variable, type, module or function of this name belongs to metrics.
+pub(super) fn is_metric(name: &str) -> bool {
+    const NOUNS: [&str; 7] =
+        ["metric", "metrics", "histogram", "gauge", "counter", "stats", "statistics"];
+    name.split(['_', ':']).any(|word| NOUNS.iter().any(|noun| word.eq_ignore_ascii_case(noun)))
+        || ["Metric", "Histogram", "Gauge", "Statistics"].iter().any(|noun| name.contains(noun))
+}
+
+/// Whether a type or module of this name is a test double.
+pub(super) fn is_test_double(name: &str) -> bool {
+    has_word(name, &["test", "tests", "testing", "mock", "fake", "dummy", "stub", "noop"])
+}
+
+/// Whether a macro of this name logs, formats, asserts or builds an error.
+pub(super) fn is_diagnostic_macro(name: &str) -> bool {
+    const WORDS: [&str; 26] = [
+        "trace",
+        "debug",
+        "info",
+        "warn",
+        "error",
+        "err",
+        "crit",
+        "event",
+        "span",
+        "log",
+        "assert",
+        "panic",
+        "unreachable",
+        "unimplemented",
+        "todo",
+        "format",
+        "print",
+        "println",
+        "eprint",
+        "eprintln",
+        "write",
+        "writeln",
+        "dbg",
+        "bail",
+        "anyhow",
+        "fail",
+    ];
+    // `try` macros evaluate their argument for its value, whatever else their name says.
+    !name.contains("try") && name.split('_').any(|word| WORDS.contains(&word))
+}
+
+/// Whether a trait of this name only converts, copies, compares or formats.
+pub(super) fn is_conversion_trait(name: &str) -> bool {
+    const TRAITS: [&str; 19] = [
+        "From",
+        "Into",
+        "TryFrom",
+        "AsRef",
+        "AsMut",
+        "Borrow",
+        "Clone",
+        "Default",
+        "Deref",
+        "DerefMut",
+        "Debug",
+        "Display",
+        "PartialEq",
+        "PartialOrd",
+        "Ord",
+        "Hash",
+        "IntoIterator",
+        "ToString",
+        "Index",
+    ];
+    TRAITS.contains(&name)
+}
+
+/// Whether a foreign function of this name reads or sets a field, converts, or builds a plain value.
+pub(super) fn is_accessor(name: &str, has_arguments: bool) -> bool {
+    match name.split('_').next().unwrap_or(name) {
+        "set" | "mut" | "has" | "is" | "as" | "to" | "into" | "with" | "from" | "clear" => true,
+        "get" | "take" => !has_arguments,
+        _ => matches!(name, "new" | "default" | "builder" | "build" | "now" | "len" | "clone"),
+    }
+}
+
+/// Whether a type or module of this name is a value type or a utility of the standard library, or a
+/// drop-in replacement for one. I/O, threads and channels are not: calls to them do work.
+pub(super) fn is_plain_std(owner: &str) -> bool {
+    const NAMES: [&str; 30] = [
+        "String",
+        "str",
+        "bool",
+        "char",
+        "literal",
+        "usize",
+        "isize",
+        "Duration",
+        "Instant",
+        "SystemTime",
+        "Path",
+        "PathBuf",
+        "Bytes",
+        "BytesMut",
+        "Weak",
+        "Entry",
+        "Ordering",
+        "Default",
+        "From",
+        "Into",
+        "Clone",
+        "Formatter",
+        "Poll",
+        "mem",
+        "cmp",
+        "iter",
+        "ptr",
+        "fmt",
+        "slice",
+        "convert",
+    ];
+    let is_number =
+        owner.strip_prefix(['u', 'i', 'f']).is_some_and(|bits| bits.parse::<u8>().is_ok());
+    NAMES.contains(&owner)
+        || is_number
+        || owner.starts_with("Atomic")
+        || super::std_types::is_known(owner)
+        || super::lookup::is_wrapper(owner)
+}
+
+/// Whether a method that the standard library also has does I/O or passes a message.
+pub(super) fn is_io(method: &str) -> bool {
+    let verb = method.strip_prefix("try_").unwrap_or(method).split('_').next();
+    matches!(verb, Some("send" | "recv" | "read" | "write" | "flush" | "seek" | "open" | "wait"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn conventions_match_whole_words() {
+        assert_eq!(words("MockHTTP_client2"), ["mock", "http", "client2"]);
+        assert!(is_test_double("FakeClock") && !is_test_double("LatestValue"));
+        assert!(is_error_type("ParseError") && !is_error_type("Errand"));
+        assert!(is_send("try_send") && !is_send("sender"));
+        assert!(is_accessor("get_id", false) && !is_accessor("get_row", true));
+        assert!(is_plain_std("u64") && !is_plain_std("File"));
+    }
+}

@@ -1,0 +1,159 @@
+//! The parts of an outline that come from declarations: signatures, fields and channel types.
+
+use proc_macro2::LineColumn;
+use syn::{Expr, Stmt};
+
+use super::naming;
+use super::outline::{Block, DataType, NameId, Outline, Outlines, TextRange};
+use super::tables::{FnDef, Tables, TypeSyntax};
+use super::ty::{TraitRef, Ty};
+
+impl Tables<'_> {
+    /// Returns the name of the type with this index.
+    pub(super) fn type_id(&self, index: usize) -> Option<NameId> {
+        self.types[index].names.get("").copied()
+    }
+
+    /// Returns the types of the source that a value of `ty` consists of, looking through tuples and
+    /// foreign containers but not at the error type of a `Result`.
+    pub(super) fn carried_types(&self, ty: &Ty) -> Vec<NameId> {
+        match ty {
+            Ty::Local(index, _) => self.type_id(*index).into_iter().collect(),
+            Ty::Foreign(name, _) if &**name == "Result" => self.carried_types(&ty.argument(0)),
+            Ty::Foreign(name, _) if naming::is_channel(name) => Vec::new(),
+            Ty::Foreign(_, parts) | Ty::Tuple(parts) => {
+                parts.iter().flat_map(|part| self.carried_types(part)).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+
+    /// Returns the item types of the channels in `ty`.
+    pub(super) fn channel_items(&self, ty: &Ty) -> Vec<NameId> {
+        let (name, args) = match ty {
+            Ty::Foreign(name, args) => (name, args),
+            Ty::Local(index, args) => (&self.types[*index].name, args),
+            _ => return Vec::new(),
+        };
+        let items = |arg| match naming::is_channel(name) {
+            true => self.carried_types(arg),
+            false => self.channel_items(arg),
+        };
+        args.iter().flat_map(items).collect()
+    }
+
+    /// Whether a value of `ty` is a closure or a function pointer, or a container of them.
+    pub(super) fn holds_function(&self, ty: &Ty) -> bool {
+        let is_callable =
+            |bounds: &[TraitRef]| bounds.iter().any(|bound| matches!(bound, TraitRef::Call(_)));
+        match ty {
+            Ty::Function(_) => true,
+            Ty::Bound(bounds) => is_callable(bounds),
+            Ty::Param(index) => is_callable(&self.params[*index].bounds),
+            Ty::Foreign(_, parts) | Ty::Tuple(parts) => {
+                parts.iter().any(|part| self.holds_function(part))
+            }
+            Ty::Unknown | Ty::Local(..) | Ty::Assoc(..) => false,
+        }
+    }
+}
+
+/// Returns the outline of a function without its steps.
+pub(super) fn signature(
+    tables: &Tables<'_>,
+    function: &FnDef<'_>,
+    self_ty: Option<&Ty>,
+) -> Outline {
+    let local = |ty: &Ty| match ty {
+        Ty::Local(index, _) => tables.type_id(*index),
+        _ => None,
+    };
+    let self_type = self_ty.and_then(local);
+    let output_name = match &function.output {
+        Ty::Local(index, _) => &*tables.types[*index].name,
+        Ty::Foreign(name, _) => name,
+        _ => "",
+    };
+    let is_one_expression = function.body.is_some_and(|body| match &body.stmts[..] {
+        [Stmt::Expr(expr, _)] => !matches!(
+            expr,
+            Expr::Match(_) | Expr::If(_) | Expr::ForLoop(_) | Expr::While(_) | Expr::Loop(_)
+        ),
+        _ => false,
+    });
+    let name = function.signature.ident.to_string();
+    let is_named_accessor = name.starts_with("get_") || name.starts_with("set_");
+    Outline {
+        blocks: vec![Block::default()],
+        returns: tables.carried_types(&function.output),
+        constructs: local(&function.output)
+            .filter(|id| !function.has_self && Some(*id) == self_type),
+        self_type,
+        first_input: function.inputs.first().and_then(local),
+        is_predicate: matches!(output_name, "bool" | "Option"),
+        returns_error: naming::is_error_type(output_name),
+        has_accessor_shape: function.has_self
+            && is_one_expression
+            && function.signature.asyncness.is_none()
+            && (function.inputs.is_empty() || is_named_accessor),
+        ..Outline::default()
+    }
+}
+
+/// Adds the structs, enums and variants of the source, and the item types of declared channels.
+pub(super) fn add_data_types(tables: &Tables<'_>, outlines: &mut Outlines) {
+    for (index, declared) in tables.types.iter().enumerate() {
+        let Some(id) = tables.type_id(index) else { continue };
+        let mut data = DataType::default();
+        match declared.syntax {
+            TypeSyntax::Struct(item) => data.fields = field_ranges(&item.fields),
+            TypeSyntax::Enum(item) => {
+                for variant in &item.variants {
+                    let name = super::collect::text(&variant.ident);
+                    let (Some(variant_id), Some(fields)) =
+                        (declared.names.get(&name), declared.variants.get(&name))
+                    else {
+                        continue;
+                    };
+                    let payload = match &fields[..] {
+                        [(_, only)] => tables.carried_types(only).first().copied(),
+                        _ => None,
+                    };
+                    let variant = DataType {
+                        fields: field_ranges(&variant.fields),
+                        enum_id: Some(id),
+                        payload,
+                        holds_function: fields.iter().any(|(_, ty)| tables.holds_function(ty)),
+                        ..DataType::default()
+                    };
+                    outlines.data.insert(*variant_id, variant);
+                    data.variants.push(*variant_id);
+                }
+            }
+            TypeSyntax::Union(_) | TypeSyntax::Alias(_) => continue,
+        }
+        outlines.data.insert(id, data);
+        outlines.sent.extend(declared.fields.iter().flat_map(|(_, ty)| tables.channel_items(ty)));
+    }
+    let inputs = tables.functions.iter().flat_map(|function| &function.inputs);
+    outlines.sent.extend(inputs.flat_map(|ty| tables.channel_items(ty)));
+}
+
+/// Returns the text between the separators of a field list.
+fn field_ranges(fields: &syn::Fields) -> Vec<TextRange> {
+    let (delimiters, list) = match fields {
+        syn::Fields::Named(fields) => (&fields.brace_token.span, &fields.named),
+        syn::Fields::Unnamed(fields) => (&fields.paren_token.span, &fields.unnamed),
+        syn::Fields::Unit => return Vec::new(),
+    };
+    let mut start: LineColumn = delimiters.open().end();
+    let mut ranges = Vec::with_capacity(list.len());
+    for pair in list.pairs() {
+        let separator = pair.punct().map_or(delimiters.close(), |comma| comma.spans[0]);
+        if !super::cfg::is_left_out(&pair.value().attrs) {
+            ranges.push(TextRange::new(start, separator.start()));
+        }
+        start = separator.end();
+    }
+    ranges
+}

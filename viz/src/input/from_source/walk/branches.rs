@@ -1,0 +1,156 @@
+//! `if` and `match`: their types, and the blocks that they add to the outline.
+
+use proc_macro2::LineColumn;
+use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
+
+use super::pattern::merge;
+use super::{Walker, line};
+use crate::input::from_source::outline::{Block, BlockKind, NameId, TextRange};
+use crate::input::from_source::ty::Ty;
+use crate::input::from_source::{NameKind, cfg};
+
+impl Walker<'_, '_> {
+    /// Walks an `if`; `is_else_if` says that it continues another one.
+    pub(super) fn if_expr(&mut self, expr: &ExprIf, is_else_if: bool) -> Ty {
+        let condition = TextRange::new(
+            expr.if_token.span.end(),
+            expr.then_branch.brace_token.span.open().start(),
+        );
+        let pattern = match &*expr.cond {
+            Expr::Let(binding) => Some(&*binding.pat),
+            _ => None,
+        };
+        self.scoped(|walker| {
+            let mentions = walker.noted.mentions.len();
+            walker.condition(&expr.cond);
+            let block = Block {
+                kind: match (pattern.is_some_and(only_unwraps), is_else_if) {
+                    (true, _) => BlockKind::Inline,
+                    (false, true) => BlockKind::ElseIf(condition),
+                    (false, false) => BlockKind::If(condition),
+                },
+                line: line(expr.if_token.span),
+                variants: pattern.map(|_| walker.variants_since(mentions)).unwrap_or_default(),
+                is_error_path: pattern.is_some_and(matches_error),
+                returns_early: ends_with_return(&expr.then_branch),
+                ..Block::default()
+            };
+            let (_, then) = walker.in_block(block, |walker| walker.block(&expr.then_branch));
+            let otherwise = expr.else_branch.as_ref().map(|(token, branch)| match &**branch {
+                Expr::If(next) if walker.depth < super::MAX_DEPTH => {
+                    walker.depth += 1;
+                    let ty = walker.if_expr(next, true);
+                    walker.depth -= 1;
+                    ty
+                }
+                branch => {
+                    let kind = BlockKind::Else(condition);
+                    let block = Block { kind, line: line(token.span), ..Block::default() };
+                    walker.in_block(block, |walker| walker.expr(branch)).1
+                }
+            });
+            either(then, otherwise)
+        })
+    }
+
+    /// Walks a `match`.
+    pub(super) fn match_expr(&mut self, expr: &ExprMatch) -> Ty {
+        let value = self.condition(&expr.expr);
+        let mut result = Ty::Unknown;
+        // syn is built without `Spanned`, so a pattern's text is what lies between the arms.
+        let mut previous_end = Some(expr.brace_token.span.open().end());
+        for arm in &expr.arms {
+            let arrow = arm.fat_arrow_token.spans[0].start();
+            let start = previous_end.unwrap_or(LineColumn { column: 0, ..arrow });
+            let body = match &*arm.body {
+                Expr::Block(body) => Some(&body.block),
+                _ => None,
+            };
+            let closing = body.map(|body| body.brace_token.span.close());
+            previous_end =
+                arm.comma.as_ref().map(|comma| comma.spans[0]).or(closing).map(|end| end.end());
+            if cfg::is_left_out(&arm.attrs) {
+                continue;
+            }
+            let block = Block {
+                kind: match only_unwraps(&arm.pat) {
+                    true => BlockKind::Inline,
+                    false => BlockKind::Arm(TextRange::new(start, arrow)),
+                },
+                line: arrow.line as u32,
+                is_error_path: matches_error(&arm.pat),
+                returns_early: body.is_some_and(ends_with_return),
+                ..Block::default()
+            };
+            let (_, ty) = self.in_block(block, |walker| {
+                walker.scoped(|walker| {
+                    let mentions = walker.noted.mentions.len();
+                    walker.bind(&arm.pat, &value);
+                    let (block, variants) =
+                        (walker.recorder.block, walker.variants_since(mentions));
+                    walker.recorder.outline.blocks[block].variants = variants;
+                    walker.expr(&arm.body)
+                })
+            });
+            result = either(result, Some(ty));
+        }
+        result
+    }
+
+    /// Walks an expression that decides a branch.
+    pub(super) fn condition(&mut self, expr: &Expr) -> Ty {
+        let outer = std::mem::replace(&mut self.recorder.context.decides, true);
+        let ty = self.expr(expr);
+        self.recorder.context.decides = outer;
+        ty
+    }
+
+    /// Returns the variants that were mentioned since there were `mentions` mentions.
+    fn variants_since(&self, mentions: usize) -> Vec<NameId> {
+        let mentioned = self.noted.mentions[mentions..].iter().map(|mention| mention.to);
+        mentioned.filter(|id| self.tables.names[*id].kind == NameKind::Variant).collect()
+    }
+}
+
+/// Whether a pattern matches `Err(..)`, directly or inside `Some`, `Ok` or a binding.
+fn matches_error(pattern: &Pat) -> bool {
+    match pattern {
+        Pat::TupleStruct(pattern) => {
+            pattern.path.is_ident("Err") || pattern.elems.iter().any(matches_error)
+        }
+        Pat::Ident(pattern) => {
+            pattern.subpat.as_ref().is_some_and(|(_, inner)| matches_error(inner))
+        }
+        Pat::Guard(pattern) => matches_error(&pattern.pat),
+        Pat::Or(pattern) => pattern.cases.iter().all(matches_error),
+        _ => false,
+    }
+}
+
+/// Whether a pattern only takes a value out of `Ok` or `Some`, which is not worth a frame.
+fn only_unwraps(pattern: &Pat) -> bool {
+    fn only_binds(pattern: &Pat) -> bool {
+        match pattern {
+            Pat::Ident(binding) => !binding.ident.to_string().starts_with(char::is_uppercase),
+            Pat::Tuple(tuple) => tuple.elems.iter().all(only_binds),
+            Pat::Wild(_) | Pat::Rest(_) | Pat::Reference(_) => true,
+            other => only_unwraps(other),
+        }
+    }
+    matches!(pattern, Pat::TupleStruct(wrapper)
+        if (wrapper.path.is_ident("Ok") || wrapper.path.is_ident("Some")) && wrapper.elems.iter().all(only_binds))
+}
+
+fn ends_with_return(block: &syn::Block) -> bool {
+    matches!(block.stmts.last(), Some(Stmt::Expr(Expr::Return(_), _)))
+}
+
+/// Returns the type of a branching: that of the first branch whose type is known.
+fn either(first: Ty, second: Option<Ty>) -> Ty {
+    match (first, second) {
+        (Ty::Unknown, Some(second)) => second,
+        // An empty list or `None` in one branch says less than the other.
+        (first, Some(second)) => merge(&first, &second),
+        (first, None) => first,
+    }
+}

@@ -1,0 +1,403 @@
+//! Records the outline of a body while the walker infers its types.
+
+use std::rc::Rc;
+
+use syn::{Expr, ExprMethodCall, Member};
+
+use super::Walker;
+use crate::input::from_source::collect::text;
+use crate::input::from_source::naming;
+use crate::input::from_source::outline::{
+    Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind,
+};
+use crate::input::from_source::tables::Space;
+use crate::input::from_source::ty::{TraitRef, Ty};
+
+/// Longest chain of fields and calls that is searched for the origin of a receiver.
+const RECEIVER_HOPS: usize = 8;
+
+/// The outline of the current body, and the state needed to extend it.
+#[derive(Default)]
+pub(super) struct Recorder {
+    pub(super) outline: Outline,
+    /// The innermost open block.
+    pub(super) block: usize,
+    /// Flags of the enclosing expressions: `decides`, `is_logging`, `is_metric` and `is_expanded`.
+    pub(super) context: StepContext,
+    /// The line of the macro invocation that is being expanded.
+    pub(super) macro_line: Option<u32>,
+    /// How many of the walker's variables are `self` and the parameters.
+    pub(super) parameters: usize,
+    /// How often a parameter was mentioned so far.
+    pub(super) parameter_uses: usize,
+    /// The call whose arguments are evaluated next.
+    next_call: CallSite,
+    /// The call whose arguments were evaluated last.
+    last_call: CallSite,
+    /// Closures and async blocks that were evaluated and not yet consumed by a call or a statement.
+    pub(super) closures: Vec<usize>,
+    /// Variables that hold a closure or an async block, with its block.
+    pub(super) closure_variables: Vec<(Rc<str>, usize)>,
+}
+
+/// What is known of a call apart from its callee.
+#[derive(Default)]
+struct CallSite {
+    role: CallRole,
+    context: StepContext,
+    receiver: Option<String>,
+    has_arguments: bool,
+    /// The closures among its arguments.
+    closures: Vec<usize>,
+    /// The types of the source that a sending call is given.
+    sent: Vec<NameId>,
+}
+
+/// What a callee does with its arguments.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum CallRole {
+    #[default]
+    Plain,
+    /// Runs them in another task.
+    Spawn,
+    /// Passes them to another task.
+    Send,
+    /// Evaluates them only after a failure.
+    OnError,
+    /// Wraps them: `Some`, `Ok`.
+    Wrap,
+    /// Keeps them for later, in this field or variant if it is known.
+    Store(Option<NameId>),
+}
+
+impl CallRole {
+    fn new(owner: Option<&str>, name: &str) -> CallRole {
+        match (owner, name) {
+            (Some("Box" | "Arc" | "Rc"), "new") => CallRole::Store(None),
+            (_, "Some" | "Ok") => CallRole::Wrap,
+            (_, "Err" | "map_err" | "inspect_err" | "ok_or" | "ok_or_else") => CallRole::OnError,
+            _ if name.split('_').any(|word| word == "spawn") => CallRole::Spawn,
+            _ if naming::is_send(name) => CallRole::Send,
+            _ => CallRole::Plain,
+        }
+    }
+}
+
+impl Walker<'_, '_> {
+    /// Adds a step to the innermost block.
+    pub(super) fn step(&mut self, kind: StepKind, line: u32, site: StepContext) {
+        let recorder = &mut self.recorder;
+        let context = StepContext {
+            passes_input: site.passes_input,
+            is_on_self: site.is_on_self,
+            is_metric: site.is_metric || recorder.context.is_metric,
+            ..recorder.context
+        };
+        let line = recorder.macro_line.unwrap_or(line);
+        recorder.outline.steps.push(Step { kind, block: recorder.block, line, context });
+    }
+
+    /// Adds the step of the call whose arguments were just evaluated.
+    pub(super) fn call_step(&mut self, kind: StepKind, line: u32) {
+        if let StepKind::Call { to, .. } = kind {
+            for closure in &self.recorder.last_call.closures {
+                self.recorder.outline.blocks[*closure].passed_to = Some(to);
+            }
+        }
+        self.step(kind, line, self.recorder.last_call.context);
+    }
+
+    /// Adds the step of a call that leaves the source.
+    pub(super) fn boundary_step(
+        &mut self,
+        owner: Option<String>,
+        name: &str,
+        line: u32,
+        is_unresolved: bool,
+    ) {
+        let site = &self.recorder.last_call;
+        let boundary = Boundary {
+            owner,
+            is_method: site.receiver.is_some(),
+            receiver: site.receiver.clone().filter(|receiver| !receiver.is_empty()),
+            name: name.to_owned(),
+            has_arguments: site.has_arguments,
+            is_unresolved,
+        };
+        for sent in site.sent.clone() {
+            self.call_step(StepKind::Send(sent), line);
+        }
+        self.call_step(StepKind::Boundary(Box::new(boundary)), line);
+    }
+
+    /// Adds the step of a foreign function that is passed as an argument.
+    pub(super) fn function_argument_step(&mut self, owner: Option<String>, name: &str, line: u32) {
+        // A bare name that is not imported is a variable that some macro has bound.
+        let is_imported =
+            || self.tables.resolve(self.module, &[name.to_owned()], Space::Value).is_some();
+        if owner.is_some() || is_imported() {
+            let boundary = Boundary { owner, name: name.to_owned(), ..Boundary::default() };
+            self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
+        }
+    }
+
+    /// Returns the name of the foreign type or trait that a method of `ty` belongs to.
+    pub(super) fn owner_name(&self, ty: &Ty) -> Option<String> {
+        let first_foreign = |bounds: &[TraitRef]| {
+            bounds.iter().find_map(|bound| match bound {
+                TraitRef::Foreign(name, _) => Some(name.to_string())
+                    .filter(|name| !matches!(name.as_str(), "Send" | "Sync" | "Clone" | "Sized")),
+                TraitRef::Local(..) | TraitRef::Call(_) => None,
+            })
+        };
+        match &self.looked_through(ty) {
+            Ty::Foreign(name, _) => Some(name.to_string()).filter(|name| name != "?"),
+            Ty::Local(index, _) => Some(self.tables.types[*index].name.to_string()),
+            Ty::Param(index) => first_foreign(&self.tables.params[*index].bounds),
+            Ty::Bound(bounds) => first_foreign(bounds),
+            Ty::Assoc(_, name) => Some(name.to_string()),
+            Ty::Unknown | Ty::Tuple(_) | Ty::Function(_) => None,
+        }
+    }
+
+    /// Runs `inner` inside a new block, and returns the block's index too.
+    pub(super) fn in_block<T>(
+        &mut self,
+        block: Block,
+        inner: impl FnOnce(&mut Self) -> T,
+    ) -> (usize, T) {
+        let recorder = &mut self.recorder;
+        let (index, parent) = (recorder.outline.blocks.len(), recorder.block);
+        let first = recorder.outline.steps.len();
+        // Text ranges inside a macro body refer to the macro's file, not to this one.
+        let has_text = !matches!(block.kind, BlockKind::Closure | BlockKind::Spawn);
+        let kind =
+            if has_text && recorder.macro_line.is_some() { BlockKind::Inline } else { block.kind };
+        let line = recorder.macro_line.unwrap_or(block.line);
+        recorder.outline.blocks.push(Block { parent, kind, line, ..block });
+        recorder.block = index;
+        let decides = std::mem::take(&mut recorder.context.decides);
+        let result = inner(self);
+        let recorder = &mut self.recorder;
+        (recorder.block, recorder.context.decides) = (parent, decides);
+        recorder.outline.blocks[index].steps = first..recorder.outline.steps.len();
+        (index, result)
+    }
+
+    /// Runs `inner` as the body of a closure, or of an async block if `kind` is inline.
+    pub(super) fn in_closure<T>(
+        &mut self,
+        kind: BlockKind,
+        line: u32,
+        inner: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let (pending, uses) = (self.recorder.closures.len(), self.recorder.parameter_uses);
+        // A closure that a timer measures holds real work.
+        let was_metric = std::mem::take(&mut self.recorder.context.is_metric);
+        let (block, result) = self.in_block(Block { kind, line, ..Block::default() }, inner);
+        self.recorder.context.is_metric = was_metric;
+        self.recorder.closures.truncate(pending);
+        self.recorder.closures.push(block);
+        let passes_input = self.recorder.parameter_uses > uses;
+        self.step(
+            StepKind::Closure(block),
+            line,
+            StepContext { passes_input, ..StepContext::default() },
+        );
+        result
+    }
+
+    /// Records a mention of a variable.
+    pub(super) fn variable_used(&mut self, name: &str) {
+        if name != "self" && self.is_parameter(name) {
+            self.recorder.parameter_uses += 1;
+        }
+        let held = self.recorder.closure_variables.iter().rev().find(|(known, _)| &**known == name);
+        self.recorder.closures.extend(held.map(|(_, block)| *block));
+    }
+
+    /// Whether the variable `name` is a parameter that no `let` shadows.
+    pub(super) fn is_parameter(&self, name: &str) -> bool {
+        let position = self.variables.iter().rposition(|(known, _)| &**known == name);
+        position.is_some_and(|position| position < self.recorder.parameters)
+    }
+
+    /// Announces a call by path, before its arguments are evaluated.
+    pub(super) fn announce_call(&mut self, path: &syn::Path) {
+        let mut names = path.segments.iter().rev().map(|segment| text(&segment.ident));
+        let (name, owner) = (names.next().unwrap_or_default(), names.next());
+        self.announce_role(CallRole::new(owner.as_deref(), &name));
+    }
+
+    /// Announces a call with a known role, before its arguments are evaluated.
+    pub(super) fn announce_role(&mut self, role: CallRole) {
+        self.recorder.next_call = CallSite { role, ..CallSite::default() };
+    }
+
+    /// Announces a method call after its receiver was evaluated; `slots_before` is the number of
+    /// slots that the body had touched before that.
+    pub(super) fn announce_method(
+        &mut self,
+        call: &ExprMethodCall,
+        name: &str,
+        receiver: &Ty,
+        slots_before: usize,
+    ) {
+        let slot = self.recorder.outline.slots[slots_before..].last().copied();
+        let role = match slot {
+            Some(_) if name.starts_with("push") || matches!(name, "insert" | "replace" | "set") => {
+                CallRole::Store(slot)
+            }
+            _ => CallRole::new(None, name),
+        };
+        if name.split('_').any(|word| word == "recv")
+            || matches!(name, "next" | "iter" | "try_iter")
+        {
+            self.receive_from(receiver);
+        }
+        let mut site = CallSite { role, receiver: Some(String::new()), ..CallSite::default() };
+        let (mut origin, mut is_named) = (&*call.receiver, true);
+        for _ in 0..RECEIVER_HOPS {
+            let (ident, inner) = match origin {
+                Expr::Field(field) => match &field.member {
+                    Member::Named(ident) => (Some(ident), Some(&*field.base)),
+                    Member::Unnamed(_) => (None, Some(&*field.base)),
+                },
+                Expr::Path(path) => (path.path.segments.last().map(|last| &last.ident), None),
+                Expr::MethodCall(inner) => {
+                    is_named = false;
+                    (None, Some(&*inner.receiver))
+                }
+                Expr::Paren(inner) => (None, Some(&*inner.expr)),
+                Expr::Reference(inner) => (None, Some(&*inner.expr)),
+                _ => break,
+            };
+            if let Some(ident) = ident.map(text) {
+                site.context.is_metric |= naming::is_metric(&ident);
+                site.context.is_on_self |= &*ident == "self";
+                if std::mem::take(&mut is_named) {
+                    site.receiver = Some(ident.to_string());
+                }
+            }
+            let Some(inner) = inner else { break };
+            origin = inner;
+        }
+        site.context.is_metric |=
+            matches!(name, "inc" | "inc_by" | "observe" | "with_label_values");
+        self.recorder.next_call = site;
+    }
+
+    /// Records that the body receives from a value of type `channel`, if that is a channel.
+    pub(super) fn receive_from(&mut self, channel: &Ty) {
+        self.recorder.outline.receives.extend(self.tables.channel_items(channel));
+    }
+
+    /// Evaluates the arguments of the announced call with `evaluate`.
+    pub(super) fn with_call_site(
+        &mut self,
+        evaluate: impl FnOnce(&mut Self) -> Vec<Ty>,
+    ) -> Vec<Ty> {
+        let mut site = std::mem::take(&mut self.recorder.next_call);
+        let (pending, uses) = (self.recorder.closures.len(), self.recorder.parameter_uses);
+        let was_metric = self.recorder.context.is_metric;
+        self.recorder.context.is_metric |= site.context.is_metric;
+        let types = match site.role {
+            CallRole::OnError => {
+                self.in_block(Block { is_error_path: true, ..Block::default() }, evaluate).1
+            }
+            CallRole::Spawn => {
+                let first = self.recorder.outline.blocks.len();
+                let (block, types) = self.in_block(Block::default(), evaluate);
+                self.mark_spawned(block, first, pending, &types);
+                types
+            }
+            _ => evaluate(self),
+        };
+        self.recorder.context.is_metric = was_metric;
+        site.has_arguments = !types.is_empty();
+        site.context.passes_input = self.recorder.parameter_uses > uses;
+        match site.role {
+            CallRole::Store(slot) => self.store_closures(pending, slot),
+            CallRole::Wrap => {}
+            _ => {
+                site.closures =
+                    self.recorder.closures.split_off(pending.min(self.recorder.closures.len()))
+            }
+        }
+        if site.role == CallRole::Send {
+            site.sent = types.iter().flat_map(|ty| self.tables.carried_types(ty)).collect();
+            self.noted.outlines.sent.extend(&site.sent);
+        }
+        self.recorder.last_call = site;
+        types
+    }
+
+    /// Marks the arguments of a spawning call as a task, if they are a closure or a future.
+    fn mark_spawned(
+        &mut self,
+        arguments: usize,
+        first_new_block: usize,
+        pending: usize,
+        types: &[Ty],
+    ) {
+        let is_task = |ty: &Ty| match ty {
+            Ty::Foreign(name, _) => &**name == "Future",
+            Ty::Function(_) => true,
+            _ => false,
+        };
+        let recorder = &mut self.recorder;
+        let closures = recorder.closures.get(pending..).unwrap_or_default();
+        if types.len() == 1 || types.iter().any(is_task) || !closures.is_empty() {
+            recorder.outline.blocks[arguments].kind = BlockKind::Spawn;
+        }
+        // A task that was built earlier and held in a variable.
+        for earlier in closures.iter().filter(|block| **block < first_new_block) {
+            recorder.outline.blocks[*earlier].kind = BlockKind::Spawn;
+        }
+    }
+
+    /// Marks the closures evaluated since there were `pending` ones as callbacks kept in `slot`.
+    pub(super) fn store_closures(&mut self, pending: usize, slot: Option<NameId>) {
+        for closure in self.recorder.closures.iter().skip(pending) {
+            let block = &mut self.recorder.outline.blocks[*closure];
+            if matches!(block.kind, BlockKind::Closure | BlockKind::Callback) {
+                block.kind = BlockKind::Callback;
+                block.slots.extend(slot);
+            }
+        }
+    }
+
+    /// Records an access to a field (`.name`) or a variant of a type, and returns it if it holds a
+    /// function.
+    pub(super) fn touch_slot(&mut self, type_index: usize, name: &str) -> Option<NameId> {
+        let declared = &self.tables.types[type_index];
+        let holds = |(_, ty): &(Rc<str>, Ty)| self.tables.holds_function(ty);
+        let is_slot = match name.strip_prefix('.') {
+            Some(field) => {
+                declared.fields.iter().find(|(known, _)| &**known == field).is_some_and(holds)
+            }
+            None => declared.variants.get(name).is_some_and(|fields| fields.iter().any(holds)),
+        };
+        let slot = *declared.names.get(name).filter(|_| is_slot)?;
+        self.recorder.outline.slots.push(slot);
+        Some(slot)
+    }
+
+    /// Adds the step that builds a struct (`name` is empty) or a variant.
+    pub(super) fn build_step(
+        &mut self,
+        type_index: usize,
+        name: &str,
+        line: u32,
+        uses_before: usize,
+    ) {
+        if let Some(id) = self.tables.types[type_index].names.get(name) {
+            let passes_input = self.recorder.parameter_uses > uses_before;
+            self.step(
+                StepKind::Build(*id),
+                line,
+                StepContext { passes_input, ..StepContext::default() },
+            );
+        }
+    }
+}
