@@ -17,6 +17,7 @@ const THREADS_MAX: usize = 16;
 #[derive(Clone, Debug, Default)]
 pub struct Threads {
     idle: Arc<AtomicIsize>,
+    section_bytes: Option<usize>,
 }
 
 /// The right of one more thread to work, until it is dropped.
@@ -32,7 +33,20 @@ impl Threads {
     /// So many threads, and 16 at most.
     pub fn new(count: NonZeroUsize) -> Self {
         let others = count.get().min(THREADS_MAX) - 1;
-        Threads { idle: Arc::new(AtomicIsize::new(others as isize)) }
+        Threads { idle: Arc::new(AtomicIsize::new(others as isize)), section_bytes: None }
+    }
+
+    /// Overrides the size of the input sections that are parsed in parallel, in bytes, so that tests
+    /// cross many section boundaries with small inputs.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_section_bytes(self, bytes: usize) -> Self {
+        Threads { section_bytes: Some(bytes.max(1)), ..self }
+    }
+
+    /// Returns the size of a section in bytes: `default`, unless it was overridden.
+    pub(crate) fn section_bytes(&self, default: usize) -> usize {
+        self.section_bytes.unwrap_or(default)
     }
 
     /// One for each processor.

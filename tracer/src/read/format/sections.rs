@@ -51,7 +51,8 @@ impl Sections {
         builder: &mut Builder,
         batch_spans: usize,
     ) -> Option<Vec<TraceSet>> {
-        let ranges = ranges(window, reader, self.threads.items_at_once(SECTIONS_A_THREAD));
+        let count = self.threads.items_at_once(SECTIONS_A_THREAD);
+        let ranges = ranges(window, reader, count, self.threads.section_bytes(SECTION_BYTES));
         let sections = self.read_all(window.rest(), &ranges, batch_spans);
         let taken = ranges.get(sections.len().checked_sub(1)?)?.end;
         window.take(taken);
@@ -101,10 +102,11 @@ fn ranges<R: Input>(
     window: &mut Window<R>,
     reader: &dyn Reader,
     count: usize,
+    section_bytes: usize,
 ) -> Vec<Range<usize>> {
     let (mut ranges, mut start) = (Vec::new(), 0);
     while ranges.len() < count && start < BYTES_MAX {
-        let (least, most) = (start + SECTION_BYTES, start + BYTES_MAX);
+        let (least, most) = (start + section_bytes, start + BYTES_MAX);
         let seen = window.rest_bytes().min(most);
         match window.rest().get(least..seen).and_then(|it| reader.item_end(it)) {
             Some(end) => {

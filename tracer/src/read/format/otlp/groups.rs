@@ -14,6 +14,9 @@ pub(super) const TOO_LATE: &str = "a resource or scope stands behind more spans 
 /// The resource and the scope that are being read.
 #[derive(Default)]
 pub(super) struct Groups {
+    /// Whether a resource has begun and not ended. Outside of one, the spans in the builder belong to
+    /// earlier resources or to other readers, and must not be touched.
+    is_open: bool,
     /// Attributes that no span has asked for yet.
     resource: Option<Vec<Attribute>>,
     /// Where they are in the set, once a span has.
@@ -33,8 +36,12 @@ impl Groups {
     /// A new resource begins.
     pub(super) fn begin_resource(&mut self, builder: &Builder) {
         let first_of_resource = builder.traces.spans.len();
-        *self =
-            Groups { first_of_resource, first_of_scope: first_of_resource, ..Groups::default() };
+        *self = Groups {
+            is_open: true,
+            first_of_resource,
+            first_of_scope: first_of_resource,
+            ..Groups::default()
+        };
     }
 
     /// A new scope of the same resource begins.
@@ -128,7 +135,14 @@ impl Groups {
 
     /// The resource has ended, or nothing more will be read.
     pub(super) fn end_resource(&mut self, builder: &mut Builder) {
-        if self.index.is_none() && builder.traces.spans.len() > self.first_of_resource {
+        self.assign_pending(builder);
+        self.is_open = false;
+    }
+
+    /// Gives the open resource to its spans, if none of them has it yet.
+    fn assign_pending(&mut self, builder: &mut Builder) {
+        let has_spans = builder.traces.spans.len() > self.first_of_resource;
+        if self.is_open && has_spans && self.index.is_none() {
             self.place_resource(builder);
         }
     }
@@ -139,7 +153,7 @@ impl Groups {
         self.is_resource_missed |= has_spans && self.index.is_none();
         self.is_scope_missed |=
             builder.traces.spans.len() > self.first_of_scope && !self.is_scope_known;
-        self.end_resource(builder);
+        self.assign_pending(builder);
         let batch = builder.take_batch();
         (self.first_of_resource, self.first_of_scope) = (0, 0);
         if let Some(resource) =

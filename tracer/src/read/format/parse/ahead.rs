@@ -52,12 +52,13 @@ impl<T: Send + Sync> Ahead<T> {
         parse: Parse<T, K>,
     ) {
         let end = piece.before + piece.bytes.len();
-        if end < self.until.max(piece.before) + 2 * SECTION_BYTES || !threads.has_idle() {
+        let section_bytes = threads.section_bytes(SECTION_BYTES);
+        if end < self.until.max(piece.before) + 2 * section_bytes || !threads.has_idle() {
             return;
         }
         self.until = end;
         let section = |range: &Range<usize>| self.section(piece, range, parse);
-        self.sections = threads.map(&sections(piece.bytes), section).into();
+        self.sections = threads.map(&sections(piece.bytes, section_bytes), section).into();
     }
 
     /// The objects that begin in `range`, up to the first that cannot be parsed.
@@ -112,14 +113,14 @@ impl<T: Send + Sync> Ahead<T> {
 }
 
 /// Sections of `bytes`, each of which begins as the first object does.
-fn sections(bytes: &[u8]) -> Vec<Range<usize>> {
+fn sections(bytes: &[u8], section_bytes: usize) -> Vec<Range<usize>> {
     let Some(mut start) = memchr(b'{', bytes) else { return Vec::new() };
     let first = &bytes[start..bytes.len().min(start + BEGINNING_BYTES)];
     let Some(colon) = memchr(b':', first) else { return Vec::new() };
     let beginning = memmem::Finder::new(&first[..=colon]);
     let mut sections = Vec::new();
     while start < bytes.len() {
-        let least = bytes.len().min(start + SECTION_BYTES);
+        let least = bytes.len().min(start + section_bytes);
         let end = beginning.find(&bytes[least..]).map_or(bytes.len(), |at| least + at);
         sections.push(start..end);
         start = end;
