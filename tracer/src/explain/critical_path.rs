@@ -9,8 +9,8 @@
 //! What spans leave open is settled so:
 //!
 //! - A child that ends just when its sibling starts comes before it. (Jaeger's user interface drops
-//!   such stages.) So does one that ends a microsecond later, where times are whole microseconds:
-//!   rounding makes stages that follow one another overlap by as much.
+//!   such stages.) So does one that ends up to one clock tick later, where start times are whole
+//!   microseconds or milliseconds: rounding makes sequential calls overlap by that much.
 //! - A link to a span that started earlier is why the span started; the time between both belongs to
 //!   the hand-over. A link to a span that started later is something that the span waited for. Links
 //!   within the trace go before those to other traces.
@@ -26,6 +26,7 @@
 //! Clocks are taken as they are: between processes whose clocks differ, steps are cut, not moved.
 
 use std::collections::{HashMap, HashSet};
+use std::ops::Range;
 
 use foldhash::fast::RandomState;
 
@@ -184,9 +185,22 @@ fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> 
     CriticalPath { root, steps: walk.steps }
 }
 
-/// By how much two times may be wrong to one another if both are whole microseconds.
-fn rounding_ns(one_ns: u64, other_ns: u64) -> u64 {
-    if one_ns.is_multiple_of(1_000) && other_ns.is_multiple_of(1_000) { 1_000 } else { 0 }
+/// Whether a call that ran during `call_ns` had ended when the next one started, but for rounding.
+///
+/// Jaeger and Zipkin round all times to microseconds. Node.js and older Java agents take the start from a
+/// millisecond wall clock and the duration from a precise monotonic one. That resolution shows in the
+/// next start itself or, after a clock correction, in the distance between both starts.
+pub(crate) fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
+    const MICROSECOND: u64 = 1_000;
+    const MILLISECOND: u64 = 1_000_000;
+    let overlap_ns = call_ns.end.saturating_sub(next_start_ns);
+    let has_millisecond_starts = || {
+        next_start_ns.is_multiple_of(MILLISECOND)
+            || next_start_ns.abs_diff(call_ns.start).is_multiple_of(MILLISECOND)
+    };
+    let is_rounding =
+        || overlap_ns == MICROSECOND || overlap_ns <= MILLISECOND && has_millisecond_starts();
+    overlap_ns == 0 || call_ns.start < next_start_ns && is_rounding()
 }
 
 impl<S: SpanSet> Walk<'_, '_, S> {
@@ -254,7 +268,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         let is_fresh = self.met.get(&at).is_some_and(|met| met.is_fresh);
         let mut found = None;
         while let Some(inner) = inside.pop() {
-            let ran_before = self.end(inner) <= self.now + rounding_ns(self.end(inner), self.now);
+            let ran_before = ends_before(self.start(inner)..self.end(inner), self.now);
             let ran_now = is_fresh && self.start(inner) < self.now;
             if (ran_before || ran_now) && !self.met.contains_key(&inner) {
                 found = Some(inner);

@@ -18,7 +18,7 @@ use serde::Serialize;
 
 use super::acknowledgements::DELAY_NS;
 use super::request::{Request, handed_over_ns, running_ns, within_ns};
-use crate::explain::critical_path::CriticalPath;
+use crate::explain::critical_path::{CriticalPath, ends_before};
 use crate::model::assemble::Assembly;
 use crate::model::view::{Gap, SpanSet, SpanView};
 use crate::model::{ArcStr, SpanKind};
@@ -361,9 +361,12 @@ impl<S: SpanSet> Look<'_, '_, S> {
     }
 }
 
-/// Whether the second of two calls began when the first was over, but for rounding to microseconds.
+/// Whether the second of two calls began when the first was over, but for the rounding of start times.
 fn follows(pair: &[Call]) -> bool {
-    matches!(pair, [one, other] if other.start_ns.saturating_add(1_000) >= one.end_ns && other.start_ns > one.start_ns)
+    let [one, other] = pair else { return false };
+    let is_within_microsecond = other.start_ns.saturating_add(1_000) >= one.end_ns;
+    other.start_ns > one.start_ns
+        && (is_within_microsecond || ends_before(one.start_ns..one.end_ns, other.start_ns))
 }
 
 fn median<'a>(calls: impl Iterator<Item = &'a Call>) -> u64 {
