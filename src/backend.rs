@@ -10,6 +10,7 @@ use raftlens_tracer::live::{
 use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::input_names::{backend, source_name};
+use crate::output::note;
 use crate::usage::Usage;
 
 /// Whether an input is a running backend, and not a file.
@@ -64,9 +65,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         if let Some(requests) = fetched.of_requests {
             let roots = fetched.report.traces.spans.iter().filter(|it| it.parent_span_id.is_none());
             let some = roots.count();
-            eprintln!(
-                "raftlens: ClickHouse: {some} of {requests} requests, from twelve parts of the period"
-            );
+            note!("ClickHouse: {some} of {requests} requests, from twelve parts of the period");
         }
         return Ok(fetched.report);
     }
@@ -78,7 +77,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         let query: TempoQuery = input.parse().map_err(usage)?;
         let fetched = query.fetch_told().map_err(usage)?;
         for id in &fetched.missing {
-            eprintln!("raftlens: Tempo: there is no trace {id}");
+            note!("Tempo: there is no trace {id}");
         }
         tell_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
         return Ok(fetched.report);
@@ -87,7 +86,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     let fetched = query.fetch().map_err(usage)?;
     for id in query.trace_ids() {
         if !fetched.report.traces.spans.iter().any(|span| span.trace_id == *id) {
-            eprintln!("raftlens: Jaeger: there is no trace {id}");
+            note!("Jaeger: there is no trace {id}");
         }
     }
     tell_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
@@ -97,9 +96,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
 fn tell_limit(name: &str, is_reached: bool, limit: u64) {
     if is_reached {
         let more = limit.saturating_mul(10);
-        eprintln!(
-            "raftlens: {name}: {limit} traces, as many as asked for; there may be more: add limit={more}"
-        );
+        note!("{name}: {limit} traces, as many as asked for; there may be more: add limit={more}");
     }
 }
 
@@ -122,9 +119,7 @@ pub(crate) fn read_faster(input: &str, selected: &TraceSet) -> Option<TraceSet> 
     let ids: HashSet<TraceId> = faster.spans.iter().map(|span| span.trace_id).collect();
     if !ids.is_empty() {
         let (name, count) = (source_name(input), ids.len());
-        eprintln!(
-            "raftlens: {name}: compared with {count} traces that were faster than minDuration"
-        );
+        note!("{name}: compared with {count} traces that were faster than minDuration");
     }
     Some(faster).filter(|faster| !faster.spans.is_empty())
 }

@@ -112,6 +112,9 @@ fn short_verb(verb: Command) -> Command {
     let verb = verb.mut_args(short_option);
     let verb = verb.disable_help_flag(true).arg(help.help("Print help"));
     if draws {
+        // Its help fills a screen without the options that all reports share; the man page has them.
+        let hide = |verb: Command, id| verb.mut_arg(id, |option| option.hide_short_help(true));
+        let verb = ["no_redact", "mask_sql"].into_iter().fold(verb, hide);
         return verb.help_template(format!(
             "{{about-with-newline}}\n{}{{usage-heading}} {{usage}}\n\n{{all-args}}",
             answers()

@@ -17,10 +17,11 @@ use crate::backend::{
     clickhouse, is_database, is_live, of_clickhouse, read_faster, read_live, with_trace,
 };
 use crate::input_names::{source_name, source_names};
-use crate::output::in_words;
+use crate::output::{in_words, note};
 use crate::progress::Progress;
+use crate::redaction;
 
-/// Reads traces, and says on standard error what of them is odd. A file that is cut off or damaged
+/// Reads and redacts traces, and says on standard error what of them is odd. A file that is cut off or damaged
 /// is refused, with what of it was whole.
 pub(crate) fn read(input: &str) -> Result<TraceSet> {
     let name = source_name(input);
@@ -29,9 +30,14 @@ pub(crate) fn read(input: &str) -> Result<TraceSet> {
         return Err(anyhow::Error::new(error).context(name));
     }
     for warning in &report.warnings {
-        eprintln!("raftlens: {name}: {warning}");
+        note!("{name}: {warning}");
     }
-    Ok(report.traces)
+    Ok(redacted(report.traces))
+}
+
+fn redacted(mut traces: TraceSet) -> TraceSet {
+    redaction::selected().apply(&mut traces);
+    traces
 }
 
 /// Reads the traces of several inputs, as [`read`] does.
@@ -52,18 +58,23 @@ pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
 pub(crate) fn read_to_explain(inputs: &[String], asked: Option<&str>) -> Result<TraceSet> {
     let [input] = inputs else { return read_all(inputs) };
     if !is_database(input) {
-        return with_trace(read_all(inputs)?, input, asked);
+        let traces = read_all(inputs)?;
+        return if is_live(input) {
+            with_trace(traces, input, asked).map(redacted)
+        } else {
+            Ok(traces)
+        };
     }
     let query = clickhouse(input)?;
     let query = match asked {
         Some(digits) => query.beginning(digits),
         None => query.slowest(),
     };
-    Ok(query.fetch().map_err(of_clickhouse)?.report.traces)
+    Ok(redacted(query.fetch().map_err(of_clickhouse)?.report.traces))
 }
 
 /// Reads as much of the traces as is whole; what is wrong with the rest is in the report. An input
-/// without any span is refused.
+/// without any span is refused. Nothing is redacted.
 pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
     if is_live(input) {
         return read_live(input);
@@ -100,7 +111,7 @@ fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Erro
 /// Says what was left out or taken for granted.
 fn tell(name: &str, notices: &[Notice]) {
     for notice in notices {
-        eprintln!("raftlens: {name}: {notice}");
+        note!("{name}: {notice}");
     }
 }
 
@@ -113,12 +124,12 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
             Ok(report) => report,
             // One file without spans costs no other.
             Err(error) => {
-                eprintln!("raftlens: {}", in_words(&error));
+                note!("{}", in_words(&error));
                 continue;
             }
         };
         if let Some(error) = report.error {
-            eprintln!("raftlens: {file}: {error}");
+            note!("{file}: {error}");
         }
         all.format = all.format.or(report.format);
         all.traces.append(report.traces);
@@ -167,7 +178,7 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
         bail!("{folder}: there is no trace among its {others} files");
     }
     if others > 0 {
-        eprintln!("raftlens: {folder}: {others} files that are no traces left out");
+        note!("{folder}: {others} files that are no traces left out");
     }
     files.order();
     Ok(files)
@@ -287,7 +298,7 @@ impl Inputs {
             files.retain(|file| {
                 let is_empty = is_empty(file);
                 if is_empty {
-                    eprintln!("raftlens: {file}: it is empty, and left out");
+                    note!("{file}: it is empty, and left out");
                 }
                 !is_empty
             });
@@ -335,7 +346,7 @@ impl Inputs {
                     let starts = batch.spans.iter().map(|span| span.start_ns);
                     next.reached_ns = starts.max().unwrap_or(0).max(next.reached_ns);
                     self.has_spans = true;
-                    return Ok(Some(batch));
+                    return Ok(Some(redacted(batch)));
                 }
                 Some(Err(error)) => {
                     return Err(anyhow::Error::new(error).context(next.name.clone()));
@@ -356,7 +367,7 @@ impl Inputs {
         if let Some(spans) = spans {
             let names: Vec<&str> = self.open.iter().map(|it| &*it.name).collect();
             for warning in format::oddities(spans) {
-                eprintln!("raftlens: {}: {warning}", source_names(&names));
+                note!("{}: {warning}", source_names(&names));
             }
         }
         let mut told = std::collections::BTreeMap::new();
@@ -364,7 +375,7 @@ impl Inputs {
             told.entry(said).or_insert_with(Vec::new).push(name);
         }
         for (said, names) in told {
-            eprintln!("raftlens: {}: {said}", source_names(&names));
+            note!("{}: {said}", source_names(&names));
         }
     }
 }

@@ -4,6 +4,8 @@ use std::path::Path;
 
 use raftlens_tracer::live;
 
+use crate::redaction;
+
 /// How many inputs are named one by one in a message.
 const MAX_NAMED: usize = 3;
 
@@ -42,6 +44,7 @@ pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
     }
     let quoted = |input: &T| {
         let input = input.as_ref();
+        let input = &*backend(input).map_or(input.into(), |_| redaction::selected().text(input));
         let is_plain = |it: char| it.is_alphanumeric() || "/._-+:=@%,".contains(it);
         match !input.is_empty() && input.chars().all(is_plain) {
             true => input.to_owned(),

@@ -19,10 +19,12 @@ mod picture;
 mod progress;
 mod propagation;
 mod record;
+mod redaction;
 mod score;
 mod sim;
 mod slow;
 mod source;
+mod terminal;
 mod trace_id;
 mod two_reads;
 mod usage;
@@ -31,6 +33,8 @@ mod view;
 use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
+
+use redaction::Redacted;
 
 /// Spans are made on one thread and let go of on another, which the system's allocator is slow at.
 #[global_allocator]
@@ -47,7 +51,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Verb {
     /// Check charts against the source that they document, and against a run.
-    Check(cmd::check::CheckArgs),
+    Check(Redacted<cmd::check::CheckArgs>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
     /// Turn a trace file into another format, and say what the format cannot hold.
@@ -55,45 +59,57 @@ enum Verb {
     /// Start a three-store cluster, read through every path, and draw what ran.
     Demo(cmd::demo::DemoArgs),
     /// Compare two runs, or two versions of a chart: what is new, gone, slower, faster.
-    Diff(cmd::diff::DiffArgs),
+    Diff(Redacted<cmd::diff::DiffArgs>),
     /// Draw who calls whom: in a trace, in Rust source, or in a chart.
-    Draw(Box<cmd::draw::DrawArgs>),
+    Draw(Box<Redacted<cmd::draw::DrawArgs>>),
     /// Explain one trace: where its time went, and why.
-    Explain(cmd::explain::ExplainArgs),
+    Explain(Redacted<cmd::explain::ExplainArgs>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
     /// Receive the spans of any OpenTelemetry program, over gRPC and HTTP, into a file.
-    Record(cmd::record::RecordArgs),
+    Record(Redacted<cmd::record::RecordArgs>),
     /// Run simulated clusters through faults, seed by seed, and explain what goes wrong.
     Sim(cmd::sim::SimArgs),
     /// Find slow and failed reads, and say why they were.
-    Slow(cmd::slow::SlowArgs),
+    Slow(Redacted<cmd::slow::SlowArgs>),
     /// Open requests as one page: latency, causes, call flow, timelines.
-    View(cmd::view::ViewArgs),
+    View(Redacted<cmd::view::ViewArgs>),
 }
 
 fn main() -> ExitCode {
-    let words = help::short(Cli::command()).get_matches();
+    let words =
+        help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
     let cli = Cli::from_arg_matches(&words).unwrap_or_else(|error| error.exit());
     let result = match cli.verb {
-        Verb::Check(args) => cmd::check::run(&args),
+        Verb::Check(args) => cmd::check::run(args.select()),
         Verb::Completions(args) => cmd::completions::completions(&args, Cli::command()),
         Verb::Convert(args) => cmd::convert::run(&args),
         Verb::Demo(args) => cmd::demo::run(&args),
-        Verb::Diff(args) => cmd::diff::run(&args),
-        Verb::Draw(args) => cmd::draw::run(&args),
-        Verb::Explain(args) => cmd::explain::run(&args),
+        Verb::Diff(args) => cmd::diff::run(args.select()),
+        Verb::Draw(args) => cmd::draw::run(args.select()),
+        Verb::Explain(args) => cmd::explain::run(args.select()),
         Verb::Man(args) => cmd::completions::man(&args, Cli::command()),
-        Verb::Record(args) => cmd::record::run(&args),
+        Verb::Record(args) => cmd::record::run(args.select()),
         Verb::Sim(args) => cmd::sim::run(&args),
-        Verb::Slow(args) => cmd::slow::run(&args),
-        Verb::View(args) => cmd::view::run(&args),
+        Verb::Slow(args) => cmd::slow::run(args.select()),
+        Verb::View(args) => cmd::view::run(args.select()),
     };
     match result {
         Ok(code) => code,
         Err(error) => {
-            eprintln!("raftlens: {}", output::in_words(&error));
+            output::error(&error);
             ExitCode::from(error.downcast_ref::<cmd::Usage>().map_or(1, |_| 2))
         }
     }
+}
+
+/// Prints help or a usage error and exits. A usage error repeats an argument, which may hold a secret.
+fn exit_with(error: &clap::Error) -> ! {
+    let message = error.to_string();
+    let redacted = redaction::selected().text(&message);
+    if !error.use_stderr() || redacted == message {
+        error.exit();
+    }
+    eprintln!("{}", terminal::error_message(&redacted));
+    std::process::exit(error.exit_code())
 }

@@ -1,28 +1,64 @@
-//! Files that are there whole or not at all, and lines on standard output.
+//! Files that are there whole or not at all, and lines on standard output and standard error.
 
-use std::fmt::Arguments;
+use std::fmt::{Arguments, Display};
 use std::io::{ErrorKind, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
 use raftlens_tracer::format::write_whole;
 
-/// A line on standard output, as `println!`, but for a reader who has read enough: `| head` ends the
-/// program quietly.
+use crate::{redaction, terminal};
+
+/// Prints one line of a report to standard output, as `println!` does.
+///
+/// Only the line breaks at the ends of the template are kept; the rest passes [`terminal::line`].
 macro_rules! say {
-    ($($words:tt)*) => {
-        $crate::output::line(format_args!($($words)*))
+    ($template:literal $($arguments:tt)*) => {
+        $crate::output::line($template, format_args!($template $($arguments)*))
     };
 }
 
-pub(crate) use say;
-
-/// What [`say`] does.
-pub(crate) fn line(words: Arguments<'_>) {
-    text(&format!("{words}\n"));
+/// Prints one line to standard error, after `raftlens: `. It is redacted and passes [`terminal::line`].
+macro_rules! note {
+    ($($words:tt)*) => {
+        $crate::output::diagnostic(format_args!($($words)*))
+    };
 }
 
-/// Writes a text to standard output, whose reader may have gone.
+pub(crate) use {note, say};
+
+/// The implementation of [`say`].
+pub(crate) fn line(template: &str, words: Arguments<'_>) {
+    let words = words.to_string();
+    let after_breaks = template.trim_start_matches('\n');
+    let (before, rest) = words.split_at(template.len() - after_breaks.len());
+    let trailing = after_breaks.len() - after_breaks.trim_end_matches('\n').len();
+    let (content, after) = rest.split_at(rest.len() - trailing);
+    text(&format!("{before}{}{after}\n", terminal::line(content)));
+}
+
+/// The implementation of [`note`].
+pub(crate) fn diagnostic(words: Arguments<'_>) {
+    eprintln!("raftlens: {}", terminal::line(&redaction::selected().text(&words.to_string())));
+}
+
+/// Prints the error that ends the program, redacted and safe for a terminal.
+pub(crate) fn error(error: &anyhow::Error) {
+    let message = in_words(error);
+    eprintln!("raftlens: {}", terminal::error_message(&redaction::selected().text(&message)));
+}
+
+/// Prints a JSON document to standard output, whatever its length.
+pub(crate) fn json(document: impl Display) {
+    text(&(terminal::json(&document.to_string()) + "\n"));
+}
+
+/// Prints an indented JSON document to standard output.
+pub(crate) fn pretty_json(document: &serde_json::Value) {
+    json(format_args!("{document:#}"));
+}
+
+/// Writes a text to standard output, unchanged. If the reader has gone, as with `| head`, exits quietly.
 pub(crate) fn text(text: &str) {
     let mut out = std::io::stdout().lock();
     if let Err(error) = out.write_all(text.as_bytes()).and_then(|()| out.flush()) {

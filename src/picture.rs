@@ -11,7 +11,7 @@ use raftlens_viz::{
 };
 
 use crate::help;
-use crate::output;
+use crate::output::{self, note};
 use crate::usage::Usage;
 
 /// Where a picture goes, and how it looks.
@@ -194,7 +194,7 @@ impl PictureArgs {
             }
         };
         for note in &drawn.notes {
-            eprintln!("raftlens: {note}");
+            note!("{note}");
         }
         output::write(output, &drawn.bytes)
     }

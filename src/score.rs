@@ -17,7 +17,7 @@ use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
 use crate::input::read;
-use crate::output::say;
+use crate::output::{self, say};
 
 /// The word of a clean run in the matrix.
 const NOTHING: &str = "nothing";
@@ -56,7 +56,7 @@ pub(crate) fn run(
         score.add(run, &found);
     }
     if json {
-        say!("{:#}", score.as_json());
+        output::pretty_json(&score.as_json());
     } else {
         score.print();
     }

@@ -90,7 +90,8 @@ fn only_read(traces: &TraceSet) -> Option<Told> {
     let mut explainer = Explainer::new(settings);
     explainer.add(traces.clone());
     let explained = explainer.finish();
-    if explained.reads.count() != 1 {
+    // One read among many other requests is not what the input is about.
+    if explained.reads.count() != 1 || explained.paths.reasons().requests > 1 {
         return None;
     }
     explained.reads.groups().first()?.1.slowest.first().cloned()

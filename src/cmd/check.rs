@@ -94,7 +94,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
         if parts.is_some() {
             report["circles"] = json!(circles);
         }
-        say!("{report:#}");
+        output::pretty_json(&report);
     } else {
         print(&outcomes, args.write);
         circles.iter().for_each(|circle| say!("a circle: {circle}"));

@@ -21,7 +21,7 @@ use crate::cmd::draw::parse_trace_id;
 use crate::help;
 use crate::input;
 use crate::input_names::source_name;
-use crate::output::say;
+use crate::output::{note, say};
 use crate::progress::Busy;
 
 /// What `raftlens convert` takes.
@@ -127,12 +127,12 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     write(&converted.written, &args.output, target)?;
     drop(busy);
     if let Some(damage) = &damage {
-        eprintln!("raftlens: {source}: {damage}");
+        note!("{source}: {damage}");
         let spans = if spans == 1 { "1 span".to_owned() } else { format!("{spans} spans") };
-        eprintln!("raftlens: {source}: {spans} taken, the rest is missing");
+        note!("{source}: {spans} taken, the rest is missing");
     }
     for warning in &report.warnings {
-        eprintln!("raftlens: {source}: {warning}");
+        note!("{source}: {warning}");
     }
     converted.tell(&args.output, target);
     if args.json {
@@ -191,14 +191,15 @@ impl Converted {
     fn tell(&self, output: &str, target: Format) {
         if self.waited_with > 0 {
             let count = self.waited_with;
-            eprintln!("raftlens: {count} more traces are taken, since slow reads waited with them");
+            note!("{count} more traces are taken, since slow reads waited with them");
         }
         if let Some(view) = &self.view {
             let (spans, shown) = (self.recorded_spans, self.written.spans.len());
-            eprintln!(
-                "raftlens: {output}: {} reads and {} other requests, shown as {shown} spans; the {spans} \
+            note!(
+                "{output}: {} reads and {} other requests, shown as {shown} spans; the {spans} \
                  recorded ones are packed inside, for raftlens (--full-record shows them)",
-                view.reads, view.requests
+                view.reads,
+                view.requests
             );
         }
         for fault in Fault::ALL {
@@ -209,10 +210,10 @@ impl Converted {
                 continue;
             }
             let (told, trace) = (fault.told(1 + found.count()), first.trace_id);
-            eprintln!("raftlens: {output}: {told}; see trace {trace}");
+            note!("{output}: {told}; see trace {trace}");
         }
         if !self.losses.is_none() {
-            eprintln!("raftlens: {output}: {}", self.losses);
+            note!("{output}: {}", self.losses);
         }
     }
 }

@@ -17,7 +17,7 @@ use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::demo::{Drive, Progress, report, results};
 use crate::help;
 use crate::interrupt::Interrupt;
-use crate::output::say;
+use crate::output::note;
 use crate::picture::LayoutArg;
 
 /// What `raftlens demo` takes.
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let jaeger = Destination::find(args.jaeger.as_deref()).context("tracing cannot be set up")?;
     let Some(traces) = drive(args, data, runtime, interrupt, &progress)? else {
         progress.finish();
-        eprintln!("raftlens: interrupted; nothing was written");
+        note!("interrupted; nothing was written");
         return Ok(ExitCode::from(130));
     };
     drop(temporary);
@@ -85,7 +85,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     progress.finish();
     let table = report::Table::of(&traces);
     if args.json {
-        say!("{}", table.json(&written, started.elapsed()));
+        crate::output::json(table.json(&written, started.elapsed()));
     } else {
         crate::output::text(&table.text(&written, started.elapsed()));
         if !IS_ON_DISK {
@@ -124,7 +124,7 @@ fn drive(
     // Memory fails nowhere.
     let counts = guard.shutdown()?;
     if counts.dropped > 0 {
-        eprintln!("raftlens: {} spans were dropped for want of room", counts.dropped);
+        note!("{} spans were dropped for want of room", counts.dropped);
     }
     Ok(Some(traces))
 }

@@ -22,7 +22,7 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input;
 use crate::input_names::{short_name, source_name};
-use crate::output::say;
+use crate::output::{self, say};
 use crate::picture::PictureArgs;
 use crate::two_reads::TwoReads;
 use crate::{charts, overlay};
@@ -77,7 +77,7 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
             if let Some(reads) = &reads {
                 report["reads"] = reads.report();
             }
-            say!("{report:#}");
+            output::pretty_json(&report);
         }
         // One of each: what their boxes took once says less than where their time went.
         (Some(reads), _) => reads.print(),

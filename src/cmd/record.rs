@@ -17,9 +17,10 @@ use raftlens_tracer::receiver::{Counts, Listen, Receiver, Settings};
 use crate::cmd::Usage;
 use crate::help;
 use crate::interrupt::{Interrupt, outlive_size_limit};
-use crate::output::say;
+use crate::output::{self, note};
 use crate::record::watch::Watch;
 use crate::record::{queue, told};
+use crate::redaction;
 
 /// What `raftlens record` takes.
 #[derive(Debug, Args)]
@@ -120,9 +121,11 @@ pub(crate) fn run(args: &RecordArgs) -> Result<ExitCode> {
     let (counts, forwarded) =
         runtime.block_on(receive(settings, forwarding, time, args.tell.clone()))?;
     if args.json {
-        say!("{}", told::in_json(&counts, forwarded.as_ref()));
+        output::json(told::in_json(&counts, forwarded.as_ref()));
     }
-    eprint!("{}", told::in_words(&counts, forwarded.as_ref()));
+    for line in told::summary(&counts, forwarded.as_ref()) {
+        note!("{line}");
+    }
     // Something is missing in the file, or beside it.
     Ok(if counts.last_fault.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
@@ -165,6 +168,7 @@ fn forwarding(args: &RecordArgs) -> Result<Option<Forwarding>> {
     forwarding.most_queue_bytes = args.queue_disk_bytes;
     forwarding.is_recorded = args.output.is_some();
     forwarding.explains = args.explain;
+    forwarding.redaction = redaction::selected();
     forwarding.keep = args.kept_requests();
     Ok(Some(forwarding))
 }
@@ -190,13 +194,13 @@ async fn receive(
     let places = places
         .iter()
         .filter_map(|(name, address)| address.map(|address| format!("{name} on {address}")));
-    eprintln!("raftlens: receiving {}", places.collect::<Vec<_>>().join(", "));
+    note!("receiving {}", places.collect::<Vec<_>>().join(", "));
     if let Some(bytes) = receiver.continued_bytes() {
-        eprintln!("raftlens: continuing {}, which has {bytes} bytes", output.display());
+        note!("continuing {}, which has {bytes} bytes", output.display());
     }
     if let (Some(forwarder), Some(queue)) = (&forwarder, queue) {
         let place = forwarder.place();
-        eprintln!("raftlens: forwarding to {place}; what waits is in {}", queue.display());
+        note!("forwarding to {place}; what waits is in {}", queue.display());
     }
     let mut watch = Watch::new(command);
     let elapsed = async {
@@ -217,7 +221,7 @@ async fn receive(
         watch.last_spans(&receiver, forwarder.as_ref()).await;
     }
     for words in watch.last_words(&receiver, is_awaited) {
-        eprintln!("raftlens: {words}");
+        note!("{words}");
     }
     let counts = receiver.stop().await;
     let forwarded = match forwarder {

@@ -19,7 +19,7 @@ use raftlens_core::{Consistency, Rule, Rules};
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::help;
 use crate::interrupt::Interrupt;
-use crate::output::say;
+use crate::output::{note, say};
 use crate::sim::search::{Course, Found, How, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{explain, parse, planted, planted_in_stores, proof, questions, scripted, words};
@@ -152,14 +152,16 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     bar.finish_and_clear();
     let (found, explained) = explained?;
     if !found.is_interrupted && stop.load(Ordering::Relaxed) {
-        eprintln!(
-            "raftlens: interrupted while a violation was being explained: its script may be longer than it need be"
+        note!(
+            "interrupted while a violation was being explained: its script may be longer than it need be"
         );
     }
     if args.json {
-        say!("{}", summary::json(&found, &explained, took));
+        crate::output::json(summary::json(&found, &explained, took));
     } else {
-        explained.iter().for_each(|explained| say!("{}", explained.text()));
+        explained
+            .iter()
+            .for_each(|explained| crate::output::text(&format!("{}\n", explained.text())));
         crate::output::text(&summary::text(&found, took));
         let is_strict = args.consistency == Some(ConsistencyArg::Strict);
         for rule in rules_off(args)?.into_iter().filter(|rule| rule.is_covered_by_strict()) {
@@ -171,7 +173,7 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     }
     Ok(match (found.is_interrupted, found.violated.is_empty()) {
         (true, _) => {
-            eprintln!("raftlens: interrupted after {} of {total} seeds", found.seeds);
+            note!("interrupted after {} of {total} seeds", found.seeds);
             ExitCode::from(130)
         }
         (false, true) => ExitCode::SUCCESS,
@@ -212,7 +214,9 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     bar.finish_and_clear();
     let shown = folder.display();
     if args.json {
-        say!("{}", serde_json::json!({ "runs": ran, "truth": format!("{shown}/truth.json") }));
+        crate::output::json(
+            serde_json::json!({ "runs": ran, "truth": format!("{shown}/truth.json") }),
+        );
     } else {
         say!("{ran} runs in {shown}; compare: raftlens slow {shown} --score {shown}/truth.json");
     }
@@ -231,7 +235,7 @@ fn answer(name: &str, args: &SimArgs) -> Result<ExitCode> {
         explain::write_graph(&folder.join(question.name), &graph, &mut written)?;
     }
     if args.json {
-        say!("{}", serde_json::json!({ "written": written }));
+        crate::output::json(serde_json::json!({ "written": written }));
     } else {
         written.iter().for_each(|path| say!("wrote {}", path.display()));
     }

@@ -22,7 +22,7 @@ use raftlens_tracer::{Threads, parse_duration};
 use crate::cmd::Usage;
 use crate::help;
 use crate::input::Inputs;
-use crate::output::say;
+use crate::output::{self, note, say};
 use crate::score;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::slow::{charts, database, gate, json, logs, picture, text};
@@ -209,33 +209,62 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
 }
 
 fn tell(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
-    if logs::are_read(explained) && args.format() != FormatArg::Folded {
-        match args.format() {
-            FormatArg::Json => say!("{:#}", logs::as_json(explained, args.top)),
-            _ => logs::tell(explained, inputs, args.top),
-        }
-        return Ok(());
-    }
+    let has_logs = logs::are_read(explained);
     let has_reads = explained.reads.count() > 0;
-    match (args.format(), has_reads) {
-        (FormatArg::Folded, _) => {
-            explained.paths.stacks().iter().for_each(|line| say!("{line}"));
+    match args.format() {
+        FormatArg::Folded => {
+            // The names in a stack have no control characters, and a stack may have any length.
+            output::text(
+                &explained.paths.stacks().iter().flat_map(|line| [line, "\n"]).collect::<String>(),
+            );
             return Ok(());
         }
-        (FormatArg::Json, true) => say!("{:#}", json::reads(explained, args.top)),
-        (FormatArg::Json, false) => say!("{:#}", json::requests(explained, args.top)),
-        (FormatArg::Text, true) => text::reads(explained, inputs, args.top, args.totals),
-        (FormatArg::Text, false) => {
-            let is_compared = !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty();
-            text::requests(explained, inputs, args.top, is_compared);
-        }
+        FormatArg::Json => output::pretty_json(&match (has_logs, has_reads) {
+            (true, _) => {
+                json::with_requests(logs::as_json(explained, args.top), explained, args.top)
+            }
+            (_, true) => json::with_requests(json::reads(explained, args.top), explained, args.top),
+            _ => json::requests(explained, args.top),
+        }),
+        FormatArg::Text => print_text(args, explained, inputs),
     }
     match &args.out {
-        Some(path) if !has_reads && picture::is_picture(path) => picture::draw(path, explained)?,
-        Some(folder) if has_reads => charts::draw(folder, explained, inputs)?,
+        Some(path) if has_requests(explained) && picture::is_picture(path) => {
+            picture::draw(path, explained)?;
+        }
+        Some(folder) if has_reads && !has_logs => charts::draw(folder, explained, inputs)?,
         _ => {}
     }
     Ok(())
+}
+
+/// Whether the input has requests that are not the work of a Raft store.
+fn has_requests(explained: &Explained) -> bool {
+    explained.paths.reasons().requests > 0
+}
+
+/// Prints the report on a store and the one on other requests. A store without slow reads comes last.
+fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
+    let has_logs = logs::are_read(explained);
+    let print_store = || match has_logs {
+        true => logs::tell(explained, inputs, args.top),
+        false => text::reads(explained, inputs, args.top, args.totals),
+    };
+    let is_compared = !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty();
+    let print_requests = || text::requests(explained, inputs, args.top, is_compared);
+    if !has_logs && explained.reads.count() == 0 {
+        print_requests();
+    } else if !has_requests(explained) {
+        print_store();
+    } else if explained.reads.judged() + explained.writes.judged() > 0 {
+        print_store();
+        say!("\nservice requests:");
+        print_requests();
+    } else {
+        print_requests();
+        say!("\nRaft store:");
+        print_store();
+    }
 }
 
 fn explain(
@@ -279,19 +308,16 @@ fn read_baseline(
 /// Says on standard error what could not be known, and why.
 fn warn(args: &SlowArgs, explained: &Explained) {
     for line in text::unfit(explained) {
-        eprintln!("raftlens: {line}");
+        note!("{line}");
     }
     let is_read = explained.reads.count() > 0;
     for what_if in &args.what_if {
         let is_state = WaitState::ALL.iter().any(|it| what_if.is_of(it.as_str()));
         let operations = explained.paths.operations();
-        let is_known = match is_read {
-            true => is_state,
-            false => operations.iter().any(|it| what_if.is_of(&it.name)),
-        };
+        let is_known = is_read && is_state || operations.iter().any(|it| what_if.is_of(&it.name));
         if !is_known {
             let what = if is_read { "wait state" } else { "operation on a critical path" };
-            eprintln!("raftlens: --what-if {}: there is no such {what}", what_if.name);
+            note!("--what-if {}: there is no such {what}", what_if.name);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input::read_all;
 use crate::input_names::short_name;
-use crate::output;
+use crate::output::{self, note};
 use crate::slow::database;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::view::{self, MAX_PAGE_BYTES, Place};
@@ -75,7 +75,7 @@ pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
             let file = page.file(MAX_PAGE_BYTES).context("the page")?;
             output::write(path, file.as_bytes())?;
             if path != "-" {
-                eprintln!("raftlens: wrote {path}");
+                note!("wrote {path}");
             }
         }
     }

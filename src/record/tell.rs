@@ -3,6 +3,8 @@
 use std::process::{Command, Stdio};
 use std::thread;
 
+use crate::output::note;
+
 /// Runs `command` by the system's shell; what there is to tell is in the variable `RAFTLENS_CAUSE`, which no
 /// text of a service can break out of.
 pub(crate) fn tell(command: &str, words: &str) {
@@ -16,6 +18,6 @@ pub(crate) fn tell(command: &str, words: &str) {
     match child {
         // Somebody has to wait for it, and nothing else is to.
         Ok(mut child) => drop(thread::spawn(move || child.wait())),
-        Err(error) => eprintln!("raftlens: --tell: {shell}: {error}"),
+        Err(error) => note!("--tell: {shell}: {error}"),
     }
 }

@@ -11,40 +11,38 @@ pub(crate) fn others(counts: &Counts) -> u64 {
     of_others.map(|(_, count)| count).sum()
 }
 
-pub(crate) fn in_words(counts: &Counts, forwarded: Option<&ForwardCounts>) -> String {
+/// Returns the lines of the summary that ends a recording.
+pub(crate) fn summary(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<String> {
     let files: Vec<_> = counts.files.iter().map(|file| file.display().to_string()).collect();
     let into = if files.is_empty() { String::new() } else { format!(": {}", files.join(", ")) };
-    let mut text = format!(
-        "raftlens: {} spans in {} requests, {} bytes{into}\n",
-        counts.spans, counts.requests, counts.bytes
-    );
+    let Counts { spans, requests, bytes, .. } = counts;
+    let mut lines = vec![format!("{spans} spans in {requests} requests, {bytes} bytes{into}")];
     if counts.rejected_spans > 0 {
-        text += &format!("raftlens: {} spans without ids were left out\n", counts.rejected_spans);
+        lines.push(format!("{} spans without ids were left out", counts.rejected_spans));
     }
     if others(counts) > 0 {
-        text += &format!("raftlens: {} requests were not for traces\n", others(counts));
+        lines.push(format!("{} requests were not for traces", others(counts)));
     }
     if counts.refused_total() > others(counts) {
         let refused = counts.refused.iter().filter(|(reason, _)| *reason != Reason::NotTraces);
         let reasons = refused.map(|(reason, count)| format!("{count} {reason}"));
-        text +=
-            &format!("raftlens: requests refused: {}\n", reasons.collect::<Vec<_>>().join(", "));
+        lines.push(format!("requests refused: {}", reasons.collect::<Vec<_>>().join(", ")));
     }
     if let Some(fault) = &counts.last_fault {
-        text += &format!("raftlens: {fault}\n");
+        lines.push(format!("{fault}"));
     }
     for (signal, counts) in forwarded.iter().flat_map(|it| &it.signals) {
-        text += &signal_in_words(*signal, counts);
+        lines.extend(signal_in_words(*signal, counts));
     }
     let let_go: u64 = forwarded.iter().flat_map(|it| &it.let_go).map(|it| it.requests).sum();
     if let_go > 0 {
-        text += &format!("raftlens: {let_go} usual requests were let go\n");
+        lines.push(format!("{let_go} usual requests were let go"));
     }
     for it in forwarded.iter().flat_map(|it| most(&it.causes)) {
         let CauseCount { verdict, operation, cause, requests, .. } = it;
-        text += &format!("raftlens: {requests} x {operation} {verdict}: {cause}\n");
+        lines.push(format!("{requests} x {operation} {verdict}: {cause}"));
     }
-    text
+    lines
 }
 
 /// The causes of most requests.
@@ -57,26 +55,26 @@ fn most(causes: &[CauseCount]) -> Vec<&CauseCount> {
 }
 
 /// What became of a signal; nothing if none came.
-fn signal_in_words(signal: Signal, counts: &SignalCounts) -> String {
+fn signal_in_words(signal: Signal, counts: &SignalCounts) -> Vec<String> {
     let is_of_spans = signal == Signal::Traces;
     let things = |spans: u64, requests: u64| match is_of_spans {
         true => format!("{spans} spans"),
         false => format!("{requests} requests for {}", signal.name()),
     };
-    let mut text = String::new();
+    let mut lines = Vec::new();
     if counts.requests > 0 || is_of_spans {
-        text += &format!("raftlens: forwarded {}\n", things(counts.spans, counts.requests));
+        lines.push(format!("forwarded {}", things(counts.spans, counts.requests)));
     }
     if counts.rejected_spans > 0 {
-        text += &format!("raftlens: the backend left {} spans out\n", counts.rejected_spans);
+        lines.push(format!("the backend left {} spans out", counts.rejected_spans));
     }
     if counts.refused_requests > 0 {
         let refused = things(counts.refused_spans, counts.refused_requests);
-        text += &format!("raftlens: the backend refused {refused}\n");
+        lines.push(format!("the backend refused {refused}"));
     }
     let refusal = counts.last_refusal.as_ref();
     if let Some(why) = refusal.filter(|_| counts.refused_requests + counts.rejected_spans > 0) {
-        text += &format!("raftlens: it said: {why}\n");
+        lines.push(format!("it said: {why}"));
     }
     if counts.waiting_bytes > 0 {
         let waiting = match is_of_spans {
@@ -84,12 +82,12 @@ fn signal_in_words(signal: Signal, counts: &SignalCounts) -> String {
             false => format!("{} bytes of {} wait", counts.waiting_bytes, signal.name()),
         };
         let why = counts.stopped_by.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-        text += &format!("raftlens: {waiting} on disk for the next start{why}\n");
+        lines.push(format!("{waiting} on disk for the next start{why}"));
     }
     if counts.damaged_bytes > 0 {
-        text += &format!("raftlens: {} bytes on disk were damaged\n", counts.damaged_bytes);
+        lines.push(format!("{} bytes on disk were damaged", counts.damaged_bytes));
     }
-    text
+    lines
 }
 
 pub(crate) fn in_json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Value {

@@ -9,6 +9,8 @@ use raftlens_tracer::receiver::{Counts, Receiver};
 use super::tell::tell;
 use super::told::others;
 use crate::interrupt::Interrupt;
+use crate::output::note;
+use crate::terminal;
 
 /// What was said so far.
 #[derive(Default)]
@@ -36,7 +38,8 @@ impl Watch {
             tokio::time::sleep(Duration::from_secs(1)).await;
             let counts = receiver.counts();
             for words in self.changes(receiver, &counts, forwarder.map(Forwarder::counts)) {
-                eprintln!("{clear}raftlens: {words}");
+                eprint!("{clear}");
+                note!("{words}");
             }
             if counts.spans != self.counts.spans {
                 self.grew = Some(Instant::now());
@@ -74,7 +77,7 @@ impl Watch {
             }
             for cause in self.ongoing.changes(&forwarded.ongoing, Instant::now()) {
                 if let Some(command) = &self.command {
-                    tell(command, &cause);
+                    tell(command, &terminal::line(&cause));
                 }
                 words.push(cause);
             }

@@ -13,7 +13,7 @@ use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_viz::{DrawOptions, FlowGraph, Heat, Options, draw as picture, interactive};
 
 use crate::input::Inputs;
-use crate::output;
+use crate::output::{self, note};
 use crate::usage::Usage;
 
 /// Of each group of a long input, so many reads are drawn.
@@ -50,7 +50,7 @@ pub(crate) fn draw(folder: &Path, explained: &Explained, inputs: &[&str]) -> Res
         let svg = picture(&graph, &DrawOptions { heat: Heat::P99, ..DrawOptions::default() })?;
         let path = folder.join(format!("{}.svg", name.replace(' ', "_")));
         output::write_file(&path, interactive(&svg))?;
-        eprintln!("raftlens: wrote {}", path.display());
+        note!("wrote {}", path.display());
     }
     Ok(())
 }
@@ -71,7 +71,7 @@ fn read_again(groups: &[(&str, &Group)], inputs: &[&str]) -> Result<TraceSet> {
             kept.append(batch);
         }
         if kept.spans.len() > MAX_SPANS {
-            eprintln!("raftlens: -o: only the first {MAX_SPANS} spans are drawn");
+            note!("-o: only the first {MAX_SPANS} spans are drawn");
             break;
         }
     }

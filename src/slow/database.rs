@@ -7,7 +7,8 @@ use raftlens_tracer::database::{self, Asked, FirstLook};
 use raftlens_tracer::explain::{Explained, Settings};
 
 use crate::backend::{clickhouse, is_database, of_clickhouse, tempo};
-use crate::output::say;
+use crate::output::{self, note};
+use crate::redaction;
 use crate::usage::Usage;
 
 /// What an input says that is a database and counts; of any other, what `read` makes of its traces.
@@ -21,28 +22,29 @@ pub(crate) fn explain(
     }
     let Some(query) = input.and_then(tempo) else { return read() };
     match database::explain_tempo(&query, settings, &mut |it| tell_first("Tempo", it)) {
-        Ok(Some(asked)) => {
+        Ok(Some(mut asked)) => {
+            asked.explained.redact(redaction::selected());
             tell_fetched("Tempo", &asked);
             Ok(asked.explained)
         }
         Ok(None) => read(),
         // Where there are no traces either, that is all there is to say.
         Err(error) => read().inspect(|_| {
-            eprintln!("raftlens: {error}, so counts are of the fetched traces alone");
+            note!("{error}, so counts are of the fetched traces alone");
         }),
     }
 }
 
 fn tell_first(name: &str, FirstLook { reason, fetched, requests, .. }: FirstLook<'_>) {
     let sentence = &reason.sentence;
-    eprintln!("raftlens: {name}: first look, at {fetched} of {requests} requests: {sentence}");
+    note!("{name}: first look, at {fetched} of {requests} requests: {sentence}");
 }
 
 fn tell_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &Asked) {
     let megabytes = *received_bytes as f64 / 1e6;
     let of = if fetched < requests { format!("{fetched} of ") } else { String::new() };
-    eprintln!(
-        "raftlens: {name}: {of}{requests} requests were fetched, {megabytes:.1} MB; reasons are \
+    note!(
+        "{name}: {of}{requests} requests were fetched, {megabytes:.1} MB; reasons are \
          counted over all"
     );
 }
@@ -50,13 +52,14 @@ fn tell_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &As
 /// What a ClickHouse says, with how many requests there are, and when.
 pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
     let query = clickhouse(input)?;
-    let asked =
+    let mut asked =
         database::explain_and_tell(&query, settings, &mut |it| tell_first("ClickHouse", it))
             .map_err(of_clickhouse)?;
+    asked.explained.redact(redaction::selected());
     tell_fetched("ClickHouse", &asked);
     if !asked.is_bounded {
-        eprintln!(
-            "raftlens: ClickHouse: this user may set no limits for its queries, so only those of the server \
+        note!(
+            "ClickHouse: this user may set no limits for its queries, so only those of the server \
              hold"
         );
     }
@@ -74,7 +77,7 @@ pub(crate) fn dry_run(inputs: &[&str], settings: &Settings) -> Result<ExitCode> 
         }
         let query = clickhouse(input)?;
         let queries = database::queries(&query, settings).map_err(of_clickhouse)?;
-        say!("{}", queries.join("\n\n"));
+        output::text(&(queries.join("\n\n") + "\n"));
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -5,6 +5,7 @@ use std::process::ExitCode;
 use anyhow::{Result, bail};
 use raftlens_tracer::explain::Explained;
 
+use crate::output::note;
 use crate::slow::logs;
 
 /// What the command ends with if requests got slower: no failure of its own has it.
@@ -29,10 +30,10 @@ pub(crate) fn judge(
         );
     }
     for worse in found.worse.iter().take(TOLD_MAX) {
-        eprintln!("raftlens: beside {baseline}: {worse}");
+        note!("beside {baseline}: {worse}");
     }
     if found.worse.len() > TOLD_MAX {
-        eprintln!("raftlens: and {} more kinds of requests", found.worse.len() - TOLD_MAX);
+        note!("and {} more kinds of requests", found.worse.len() - TOLD_MAX);
     }
     Ok(if found.worse.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(SLOWER) })
 }

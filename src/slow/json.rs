@@ -59,6 +59,23 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
     with_circumstances(with_times(found, reads.durations()), explained)
 }
 
+/// Adds the report on ordinary requests to that on a store, if the input has both.
+///
+/// Its fields keep their names. Those that the report on a store has too go into `other_requests`.
+pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize) -> Value {
+    if explained.paths.reasons().requests == 0 {
+        return report;
+    }
+    let mut others = requests(explained, top);
+    for key in ["requests", "slow", "reasons", "operations", "renamed"] {
+        report[key] = others[key].take();
+    }
+    for key in ["limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
+        report["other_requests"][key] = others[key].take();
+    }
+    report
+}
+
 /// Requests that are no reads.
 pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
     let paths = &explained.paths;

@@ -110,7 +110,9 @@ pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_co
         paths.operations().first().into_iter().for_each(|it| tell_most(it, paths));
     }
     say!("{} request{many}{slow}", found.requests);
-    clocks(explained);
+    if explained.reads.count() == 0 {
+        clocks(explained);
+    }
     tell_slow(found);
     let together = u64::try_from(whole.sum_ns()).unwrap_or(u64::MAX);
     say!("\ncritical path of {} requests, {} together:", whole.count(), write_duration(together));
@@ -302,9 +304,8 @@ pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
     let count = unfit.left_out_spans;
     add(count, format!("{count} spans of such traces were left out"));
     let count = explained.paths.without_root() as u64;
-    let are_requests = explained.reads.count() == 0;
     add(
-        if are_requests { count } else { 0 },
+        count,
         format!("{count} requests begin with a span whose caller is not there: they may be parts"),
     );
     let (count, ns) = explained.paths.outlasted();
@@ -312,7 +313,7 @@ pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
     let is_much = u128::from(ns) * OUTLASTED_PARTS >= explained.paths.durations().sum_ns();
     let time = write_duration(ns);
     add(
-        if are_requests && is_much { count } else { 0 },
+        if is_much { count } else { 0 },
         format!(
             "{count} requests caused work that went on when they had ended, for {time} together: it \
              is on no critical path here, `raftlens explain` shows it"

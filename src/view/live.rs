@@ -20,7 +20,9 @@ use tempfile::TempDir;
 use super::Shared;
 use super::open_traces::OpenTraces;
 use super::settled_traces::Joined;
+use crate::output::note;
 use crate::record::watch::tls_hint;
+use crate::redaction;
 
 /// How long the receiver writes to one file.
 const FILE_AGE: Duration = Duration::from_secs(1);
@@ -46,7 +48,7 @@ pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
     let receiver = Receiver::start(settings).await?;
     let addresses: Vec<String> =
         [receiver.grpc(), receiver.http()].iter().flatten().map(ToString::to_string).collect();
-    eprintln!("raftlens: receiving spans on {}", addresses.join(" and "));
+    note!("receiving spans on {}", addresses.join(" and "));
     let live = Live { addresses, ..Live::default() };
     let filling = Filling { page: Arc::clone(&page), live, open: OpenTraces::default() };
     let path = folder.path().to_owned();
@@ -64,7 +66,7 @@ impl Receiving {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
         let hint = tls_hint(&self.receiver);
-        eprintln!("raftlens: {hint}");
+        note!("{hint}");
         self.page.write().unwrap_or_else(PoisonError::into_inner).note(hint);
         pending().await
     }
@@ -114,7 +116,8 @@ impl Filling {
         }
     }
 
-    fn take(&mut self, traces: TraceSet) {
+    fn take(&mut self, mut traces: TraceSet) {
+        redaction::selected().apply(&mut traces);
         self.live.received += traces.spans.len() as u64;
         self.live.dropped += self.open.take(traces, Instant::now());
     }

@@ -20,7 +20,7 @@ use tokio::net::TcpListener;
 use tokio::runtime::Runtime;
 
 use crate::interrupt::Interrupt;
-use crate::output::say;
+use crate::output::{note, say};
 use guard::Guard;
 
 /// The most bytes of a file that can still be mailed.
@@ -77,7 +77,7 @@ async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
     let guard = Guard::new(address);
     let url = guard.url();
     say!("{url}");
-    eprintln!("raftlens: the page is there until you press Ctrl+C");
+    note!("the page is there until you press Ctrl+C");
     if place.opens_browser && std::io::stdout().is_terminal() {
         open_browser(&url);
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use super::encrypted::encrypted;
-use super::recorder::{Recorder, ids, post, raftlens};
+use super::recorder::{Recorder, ids, post, post_spans, raftlens};
 use super::spans::read;
 
 /// A recorder that forwards, killed again and again while programs send and the backend comes and goes.
@@ -96,5 +96,29 @@ fn a_certificate_that_is_missing_costs_no_spans_and_is_named() {
         let traces = &counts["forwarded"]["traces"];
         assert_eq!((&traces["spans"], &traces["refused_spans"]), (&0.into(), &0.into()), "{words}");
         assert!(words.contains(remedy), "{words}");
+    }
+}
+
+#[test]
+fn causes_are_redacted_and_forwarded_spans_are_not() {
+    let (near, far) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+    let mut backend = Recorder::start(far.path(), &[]);
+    let to = format!("http://{}", backend.http);
+    let mut recorder = Recorder::start(near.path(), &["--forward", &to, "--explain"]);
+    let name = "GET /cart?access_token=Zq7Lw2Xv";
+    let failed = serde_json::json!({
+        "traceId": format!("{:032x}", 1), "spanId": format!("{:016x}", 1), "name": name,
+        "startTimeUnixNano": "1000", "endTimeUnixNano": "2000", "status": {"code": 2},
+    });
+    assert_eq!(post_spans(recorder.http, &[failed]), Some(200));
+    recorder.signal("-TERM");
+    // The labels of `/metrics` are these counts.
+    let (counts, words) = recorder.end();
+    assert!(counts["causes"][0]["cause"].as_str().unwrap().contains("REDACTED"), "{counts}");
+    assert!(!format!("{counts} {words}").contains("Zq7Lw2Xv"), "{counts} {words}");
+    backend.signal("-INT");
+    backend.end();
+    for directory in [near, far] {
+        assert_eq!(&*read(&directory.path().join("out.otlp.jsonl")).spans[0].name, name);
     }
 }

@@ -87,6 +87,11 @@ pub(crate) fn post(address: SocketAddr, first: u64, count: u64) -> Option<u16> {
     let spans: Vec<_> = (first..first + count)
         .map(|id| serde_json::json!({ "traceId": format!("{id:032x}"), "spanId": format!("{id:016x}"), "name": "read" }))
         .collect();
+    post_spans(address, &spans)
+}
+
+/// Posts spans in OTLP JSON; returns the HTTP status, or `None` if nobody answered.
+pub(crate) fn post_spans(address: SocketAddr, spans: &[serde_json::Value]) -> Option<u16> {
     let body = serde_json::json!({ "resourceSpans": [{ "scopeSpans": [{ "spans": spans }] }] });
     let body = body.to_string();
     let mut stream = TcpStream::connect(address).ok()?;

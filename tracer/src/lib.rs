@@ -43,6 +43,7 @@
 //! - **[The reader's view](reader_view)** is a trace as people want to open it in a
 //!   [viewer] such as Jaeger's.
 //! - **[Views](view)** are what explaining looks at of a span, whatever form the span has.
+//! - **[Redaction](redact)** removes credentials and SQL literals before a report is shared.
 //! - **[Assembly](assemble)** puts spans together; **[the golden form](normalize)** compares runs.
 //!
 //! # Rooms
@@ -93,7 +94,7 @@ mod threads;
 
 pub use model::context::{TraceContext, TraceParentError};
 pub use model::duration::{parse_duration, write_duration};
-pub use model::{assemble, conventions, normalize, operation_names, view};
+pub use model::{assemble, conventions, normalize, operation_names, redact, view};
 #[cfg(feature = "live")]
 pub use read::live;
 #[cfg(feature = "receiver")]

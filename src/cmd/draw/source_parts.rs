@@ -8,7 +8,6 @@ use raftlens_viz::from_source::{PartKind, Parts, SourceGraph};
 
 use super::from_source::SOURCE_BOXES_MAX;
 use super::{DrawArgs, write_picture};
-use crate::output::say;
 use crate::source;
 
 /// So many parts can still be told apart in one picture.
@@ -68,7 +67,7 @@ pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
 
 pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
     if args.json {
-        say!("{}", serde_json::to_string_pretty(parts)?);
+        crate::output::json(serde_json::to_string_pretty(parts)?);
         return Ok(ExitCode::SUCCESS);
     }
     for circle in parts.circles.iter().rev().take(CIRCLES_MAX) {

@@ -11,8 +11,8 @@ use anyhow::{Result, bail};
 use clap::Args;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    Attribution, Verdict, WaitState, attribute, clocks, critical_path, judge, logged::Logs, reads,
-    verdict::Usual,
+    Attribution, Verdict, WaitState, attribute, clocks, critical_path, is_store_work, judge,
+    logged::Logs, reads, verdict::Usual,
 };
 use raftlens_tracer::logs::join;
 use raftlens_tracer::model::TraceId;
@@ -22,7 +22,7 @@ use crate::backend::is_live;
 use crate::help;
 use crate::input::read_to_explain;
 use crate::input_names::source_names;
-use crate::output::say;
+use crate::output::{self, say};
 use crate::slow::text;
 use crate::trace_id;
 use others::Listed;
@@ -90,15 +90,13 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     let stories: Vec<_> = own.iter().map(|it| (*it, judge(it, &usual))).collect();
     let spans = &traces.spans;
     let is_own = |root: &usize| spans.get(*root).is_some_and(|span| span.trace_id == trace_id);
-    let requests = match stories.as_slice() {
-        [] => Requests::new(&assembly, assembly.roots().filter(is_own)),
-        _ => Requests::new(&assembly, std::iter::empty()),
-    };
+    let is_request = |root: &usize| stories.is_empty() || !is_store_work(&assembly, *root);
+    let requests = Requests::new(&assembly, assembly.roots().filter(is_own).filter(is_request));
     if stories.is_empty() && requests.longest().is_none() {
         bail!("{}: there is no trace {trace_id}", source_names(inputs));
     }
     if args.json {
-        say!("{:#}", as_json(trace_id, &assembly, &stories, &requests, &others));
+        output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));
         return Ok(ExitCode::SUCCESS);
     }
     requests.tell();

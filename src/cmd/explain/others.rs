@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Attribution, last_end_ns};
+use raftlens_tracer::explain::{Attribution, is_store_work, last_end_ns};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
@@ -21,7 +21,7 @@ pub(super) struct Listed {
     duration_ns: u64,
 }
 
-/// All traces, the slowest first. Where there are reads, those of them count alone.
+/// All traces, the slowest first. Where there are reads, the other work of stores does not count.
 pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec<Listed> {
     let spans = &assembly.traces().spans;
     let of_read = |read: &Attribution| (read.root, read.duration_ns);
@@ -29,10 +29,9 @@ pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec
         let start_ns = spans.get(root).map_or(0, |span| span.start_ns);
         (root, last_end_ns(assembly, root).saturating_sub(start_ns))
     };
-    let requests: Vec<(usize, u64)> = match reads {
-        [] => assembly.roots().map(of_root).collect(),
-        reads => reads.iter().map(of_read).collect(),
-    };
+    let others =
+        assembly.roots().filter(|root| reads.is_empty() || !is_store_work(assembly, *root));
+    let requests = reads.iter().map(of_read).chain(others.map(of_root));
     let mut longest: HashMap<TraceId, (u64, usize)> = HashMap::new();
     for (root, duration_ns) in requests {
         let Some(span) = spans.get(root) else { continue };

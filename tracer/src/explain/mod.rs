@@ -37,9 +37,9 @@ pub use critical_path::{
     CriticalPath, Doing, Step, critical_path, last_end_ns, request_path, whole_path,
 };
 pub use logged::Logged;
+pub use read::attribution::{self, Attribution, Share, attribute, is_store_work, reads};
 #[cfg(feature = "receiver")]
-pub(crate) use read::attribution::is_read;
-pub use read::attribution::{self, Attribution, Share, attribute, reads};
+pub(crate) use read::attribution::{is_read, is_store_span};
 pub use read::facts::{self, Ack, Asked, Facts, Held, Stay};
 pub use read::verdict::{self, Verdict, judge};
 pub use read::{Cause, EngineUse, Leaders, Surroundings};

@@ -20,6 +20,7 @@ use tonic::Status;
 use super::DestinationError;
 use super::answer::{self, Answer};
 use super::destination::{Destination, Protocol, VARIABLES};
+use crate::model::redact;
 use crate::read::tls;
 use crate::receiver::onward::Encoding;
 
@@ -122,11 +123,19 @@ impl Client {
                 Err(frame) => trailers.extend(frame.into_trailers().unwrap_or_default()),
             }
         }
+        let sent = || self.destination.headers.values().map(HeaderValue::as_bytes);
+        redact::mask_echoes(&mut bytes, sent());
         if self.destination.protocol == Protocol::Http {
             return Ok(answer::of_http(head.status, &head.headers, &bytes.into()));
         }
         let status = Status::from_header_map(&trailers);
         let status = status.or_else(|| Status::from_header_map(&head.headers));
+        let status = status.map(|status| {
+            let mut message = status.message().as_bytes().to_vec();
+            redact::mask_echoes(&mut message, sent());
+            let details = Bytes::copy_from_slice(status.details());
+            Status::with_details(status.code(), String::from_utf8_lossy(&message), details)
+        });
         // Nobody packs an answer that was not asked to be.
         let message = bytes.get(FRAME_BYTES..).unwrap_or_default();
         Ok(answer::of_grpc(head.status, status, message))

@@ -5,6 +5,7 @@ use std::env;
 use std::time::Duration;
 
 use super::{ForwardError, Forwarding};
+use crate::model::redact;
 use crate::read::tls::{Certificates, TlsError};
 use crate::receiver::Signal;
 use hyper::Uri;
@@ -23,7 +24,7 @@ pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 #[derive(Debug, thiserror::Error)]
 #[error("{text:?}: {reason}")]
 pub struct DestinationError {
-    /// What was given.
+    /// What was given, without credentials.
     pub text: String,
     /// What is wrong with it, and what would not be.
     pub reason: String,
@@ -74,7 +75,7 @@ impl Destination {
         let endpoint =
             own_endpoint.or_else(|| given.map(str::to_owned)).or_else(|| shared("ENDPOINT"));
         let Some(endpoint) = endpoint else { return Ok(None) };
-        let fault = |reason: String| DestinationError { text: endpoint.clone(), reason };
+        let fault = |reason: String| DestinationError { text: redact::endpoint(&endpoint), reason };
         // Where an address does not say it, this variable may; TLS is what it is about.
         let is_plain = !said("INSECURE").is_some_and(|it| it.eq_ignore_ascii_case("false"));
         let address = Address::parse(&endpoint, is_plain).map_err(fault)?;
@@ -217,7 +218,7 @@ impl Address {
 
     fn uri(&self, path: &str) -> Result<Uri, String> {
         let path = if path.is_empty() { "/" } else { path };
-        let path: PathAndQuery = path.parse().map_err(|error| format!("{path}: {error}"))?;
+        let path: PathAndQuery = path.parse().map_err(|error| format!("the path: {error}"))?;
         let parts = Uri::builder().scheme(self.scheme.clone()).authority(self.authority.clone());
         parts.path_and_query(path).build().map_err(|error| error.to_string())
     }
@@ -226,11 +227,11 @@ impl Address {
 /// `key=value,key=value`, with values as in addresses.
 fn headers(text: &str) -> Result<HeaderMap, DestinationError> {
     let mut headers = HeaderMap::new();
-    for pair in text.split(',').map(str::trim).filter(|it| !it.is_empty()) {
-        // A value may be a secret, so only the name is told.
+    for (number, pair) in (1..).zip(text.split(',').map(str::trim).filter(|it| !it.is_empty())) {
         let name = pair.split('=').next().unwrap_or_default().trim();
+        // Any part of a malformed entry may be a secret, so only its position is reported.
         let fault = |reason: &str| DestinationError {
-            text: name.to_owned(),
+            text: format!("header {number}"),
             reason: format!(
                 "{reason} in OTEL_EXPORTER_OTLP_HEADERS; expected name=value,name=value"
             ),
@@ -315,11 +316,16 @@ mod tests {
             ("http://a", &[("TIMEOUT", "soon")], "milliseconds"),
             ("http://a", &[("HEADERS", "authorization")], "no value"),
             ("http://a", &[("HEADERS", "a b=secret")], "no name"),
+            ("http://a", &[("HEADERS", "a=b,authorization: Bearer secret")], "header 2"),
+            ("http://a", &[("HEADERS", "Basic secret==")], "no name"),
+            ("me:secret@a:4317", &[], "HEADERS"),
+            ("http://me:a/secret @a", &[], "expected"),
+            ("ftp://a/?token=secret", &[], "ftp"),
         ] {
             let error = destination(Signal::Traces, Some(given), variables).unwrap_err();
             let told = error.to_string();
             assert!(told.contains(words), "{given}: {told}");
-            assert!(!error.reason.contains("secret"), "{told}");
+            assert!(!told.contains("secret"), "{told}");
         }
     }
 

@@ -113,7 +113,13 @@ impl Forwarder {
                     verdicts = Some(judging.watch());
                     let sampler = forwarding.keep.map(|it| Sampler::new(it, Arc::clone(&let_go)));
                     let timing = (forwarding.settle, stopped.clone());
-                    let explained = Explained::new(queue.reader(), judging, sampler, timing);
+                    let explained = Explained::new(
+                        queue.reader(),
+                        judging,
+                        sampler,
+                        forwarding.redaction,
+                        timing,
+                    );
                     Source::WithCauses(Box::new(explained), Arc::clone(&causes))
                 }
                 false => Source::AsTheyCame(queue.reader()),

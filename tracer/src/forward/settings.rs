@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use super::{DestinationError, Keep};
+use crate::model::redact::Redaction;
 
 /// Where to forward to, and what may wait meanwhile.
 #[derive(Clone, Debug)]
@@ -30,6 +31,9 @@ pub struct Forwarding {
     /// Whether what comes is written to [`Settings::output`](crate::receiver::Settings::output) as well;
     /// on by default.
     pub is_recorded: bool,
+    /// What is removed from causes, which appear in metric labels, [`ForwardCounts`](super::ForwardCounts)
+    /// and the `raftlens.cause` attributes; secrets by default. The forwarded spans keep their data.
+    pub redaction: Redaction,
 }
 
 impl Forwarding {
@@ -43,6 +47,7 @@ impl Forwarding {
             settle: Duration::from_secs(6),
             keep: None,
             is_recorded: true,
+            redaction: Redaction::SECRETS,
         }
     }
 }

@@ -14,6 +14,7 @@ pub(crate) mod joined_sets;
 pub mod normalize;
 pub mod operation_names;
 pub(crate) mod parents;
+pub mod redact;
 pub(crate) mod remembered;
 pub(crate) mod resource_numbers;
 pub(crate) mod shared_ids;

@@ -21,7 +21,7 @@ const MAX_LIMITS: usize = 50;
 pub(super) struct Explained {
     /// Clocks that differ; the traces were corrected.
     pub(super) clocks: Vec<ClockPair>,
-    /// None for reads of a store, each of which has a verdict of its own.
+    /// None if there are only reads of a store, each of which has a verdict of its own.
     pub(super) reasons: Option<Reasons>,
     /// What counts as slow.
     pub(super) limits: Vec<Limit>,
@@ -48,12 +48,14 @@ pub(super) fn explain(traces: &mut TraceSet, period_ns: Option<Range<u64>>) -> E
 pub(super) fn of(explained: &Found) -> Explained {
     let has_reads = explained.reads.count() + explained.writes.count() > 0
         || !explained.reads.logs().is_empty();
-    let reasons = (!has_reads).then(|| explained.paths.reasons().clone());
-    let (limits, reads_ns) = match &reasons {
-        Some(reasons) => (limits_of_requests(reasons), HashMap::default()),
-        None => limits_of_reads(explained),
-    };
-    let parts = if has_reads { 0 } else { explained.paths.without_root() };
+    let found = explained.paths.reasons();
+    // "Nothing sets slow requests apart" must not head a page whose slow reads have verdicts.
+    let has_verdicts = explained.reads.judged() + explained.writes.judged() > 0;
+    let has_answer = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
+    let reasons = (!has_reads || has_answer).then(|| found.clone());
+    let (mut limits, reads_ns) = limits_of_reads(explained);
+    limits.extend(reasons.iter().flat_map(limits_of_requests));
+    let parts = explained.paths.without_root();
     Explained { clocks: explained.clocks.pairs(), reasons, limits, reads_ns, parts }
 }
 

@@ -1,6 +1,7 @@
 //! The flow of calls, placed: the same boxes, folds and arrows as `raftlens draw` has, in the page's own size.
 
-use std::collections::{BTreeMap, HashMap};
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, HashMap, HashSet};
 use std::fmt::Write as _;
 
 use raftlens_tracer::operation_names::{OperationName, shape};
@@ -70,15 +71,28 @@ pub(super) fn chart(operations: &Operations, open: &str) -> Option<Chart> {
 
 type Arrows = BTreeMap<(usize, usize, Way), Count>;
 
-/// One box a service.
+/// One box per service. Beyond [`MANY`] services, those with the least time on critical paths share one:
+/// nobody can read more, and the layout takes superlinear time.
 fn services(operations: &Operations) -> (Vec<Place>, Arrows) {
+    let mut path_ns: HashMap<&str, u64> = HashMap::new();
+    for (_, operation) in called(operations) {
+        *path_ns.entry(&operation.service).or_default() += operation.path_ns;
+    }
+    let mut ranked: Vec<(&str, u64)> = path_ns.into_iter().collect();
+    ranked.order_by_key(|(service, ns)| (Reverse(*ns), *service));
+    let collapsed: HashSet<&str> = ranked.iter().skip(MANY).map(|(service, _)| *service).collect();
     let mut places: Vec<Place> = Vec::new();
-    let mut known: HashMap<&str, usize> = HashMap::new();
+    let mut known: HashMap<Option<&str>, usize> = HashMap::new();
     let mut of_operation = HashMap::new();
     for (number, operation) in called(operations) {
-        let at = *known.entry(&operation.service).or_insert_with(|| {
-            let service = operation.service.to_string();
-            let title = if service.is_empty() { "no service".to_owned() } else { service.clone() };
+        let service = Some(&*operation.service).filter(|service| !collapsed.contains(service));
+        let at = *known.entry(service).or_insert_with(|| {
+            let title = match service {
+                None => format!("other services ({})", collapsed.len()),
+                Some("") => "no service".to_owned(),
+                Some(service) => service.to_owned(),
+            };
+            let service = service.unwrap_or_default().to_owned();
             places.push(Place { title, service, is_fold: true, ..Place::default() });
             places.len() - 1
         });

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{critical_path, reads};
+use raftlens_tracer::explain::{critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
 use super::operations::Operations;
@@ -147,7 +147,8 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
         }
     }
     let is_request = |at: &usize| {
-        !resource(at).is_some_and(|it| stores.contains(&it)) || !assembly.follows(*at).is_empty()
+        let is_in_store = resource(at).is_some_and(|it| stores.contains(&it));
+        !(is_in_store && is_store_work(assembly, *at)) || !assembly.follows(*at).is_empty()
     };
     let others = assembly.tops().iter().copied().filter(is_request).map(|it| (it, false));
     for (root, is_read) in reads.into_iter().map(|it| (it, true)).chain(others) {

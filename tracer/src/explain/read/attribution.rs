@@ -95,6 +95,21 @@ pub(crate) fn is_read<'a>(span: impl SpanView<'a>) -> bool {
     **span.name() == *"async_snapshot" || logged::is_request(span)
 }
 
+/// Whether the span at index `root` is the work of a Raft store: a read, a write, background work of
+/// a raftstore thread, or a line of a store's log. Reports on reads cover these; every other root span
+/// is an ordinary request, even in the same process.
+pub fn is_store_work<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> bool {
+    assembly.traces().view(root).is_some_and(is_store_span)
+}
+
+/// Whether a span was recorded by a Raft store or read from its log.
+pub(crate) fn is_store_span<'a>(span: impl SpanView<'a>) -> bool {
+    // The trace of a Ready round starts without a store id.
+    let is_ready_round =
+        || span.text(Key::Function).is_some_and(|name| name.starts_with("PeerFsmDelegate::"));
+    is_read(span) || span.has(Key::Store) || span.has(Key::LogEvent) || is_ready_round()
+}
+
 /// Where the time of the read at span `root` went. Takes time proportional to the spans of the read
 /// and of its carrier.
 pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<Attribution> {

@@ -4,8 +4,8 @@
 //! The way of a span: into the window of open traces (`open_traces.rs`); when the window is full, the
 //! traces that seem complete are put together with those that links connect with them
 //! (`linked_traces.rs`), the clocks are corrected (`clocks/`), their reads are attributed
-//! (`read/attribution.rs`) and judged (`judge_reads.rs`), or, where there are no reads, the
-//! critical paths of their requests are counted (`totals/path_totals.rs`). That is a round (`findings.rs`);
+//! (`read/attribution.rs`) and judged (`judge_reads.rs`), and the
+//! critical paths of their other requests are counted (`totals/path_totals.rs`). That is a round (`findings.rs`);
 //! with several threads, the window fills again meanwhile (`intake.rs`), and more is read.
 //!
 //! # Bounds
@@ -33,6 +33,7 @@ use crate::explain::totals::path_totals::PathTotals;
 use crate::explain::totals::read_totals::{GroupBy, ReadTotals};
 use crate::explain::totals::what_if::WhatIf;
 use crate::model::TraceSet;
+use crate::model::redact::Redaction;
 use crate::threads::{Background, Threads};
 
 /// So many spans, or batches, make handing them to another thread worth it.
@@ -116,7 +117,7 @@ pub struct Explained {
     pub reads: ReadTotals,
     /// Writes that the logs of a store tell, judged as reads are.
     pub writes: ReadTotals,
-    /// The critical paths of all requests; only if there were no reads.
+    /// The critical paths of all requests. If there were reads, the work of stores is not among them.
     pub paths: PathTotals,
     /// The clocks of the nodes.
     pub clocks: Clocks,
@@ -149,6 +150,13 @@ impl Explained {
         self.reads.compare(&ordinary.reads, tolerance, &mut found);
         self.paths.compare(&ordinary.paths, tolerance, &mut found);
         found.sorted()
+    }
+
+    /// Redacts the findings and the retained spans. Use it where the spans could not be redacted before
+    /// the analysis, because a database counted requests by their values.
+    pub fn redact(&mut self, redaction: Redaction) {
+        self.paths.redact(redaction);
+        self.whole.iter_mut().for_each(|traces| redaction.apply(traces));
     }
 
     /// Which services call each other in the requests, the most frequent calls first; in an input with

@@ -7,7 +7,7 @@ use std::mem;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
 use crate::explain::logged::{is_part, troubles};
-use crate::explain::read::attribution::{Attribution, attribute, reads};
+use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
 use crate::explain::requests::Seen;
 use crate::explain::requests::attributes::{AttributeIds, News};
 use crate::explain::stream::compact_spans::Briefs;
@@ -199,17 +199,18 @@ impl Findings {
             }
             self.missing_carriers += missing_carriers(assembly, due);
         }
-        // Paths are for inputs without reads, but stacks are for all.
-        let has_reads = self.reads.count() > 0;
-        if has_reads && !self.paths.has_stacks() {
-            return;
-        }
+        // The report on reads covers the work of a store, which is then walked for stacks alone.
+        let has_reads = self.reads.count() > 0 || has_logs;
+        let skips_stores = has_reads && !self.paths.has_stacks();
         for parts in assemblies.chunks(PARTS_COUNTED) {
-            let mut parts: Vec<_> =
-                parts.iter().zip(threads.map(parts, |it| walk_due(it, due))).collect();
+            let mut parts: Vec<_> = parts
+                .iter()
+                .zip(threads.map(parts, |it| walk_due(it, due, skips_stores)))
+                .collect();
             for (assembly, requests) in &mut parts {
-                if has_reads {
-                    requests.drain(..).for_each(|it| self.paths.add_stacks(assembly, &it.path));
+                let of_store = |it: &mut Walked| has_reads && is_store_work(assembly, it.path.root);
+                for walked in requests.extract_if(.., of_store) {
+                    self.paths.add_stacks(assembly, &walked.path);
                 }
                 requests.retain_mut(|it| {
                     self.is_first_time(assembly.traces(), it.path.root)
@@ -252,9 +253,10 @@ fn attribute_due(
     roots.map(|root| (root, attribute(assembly, root))).collect()
 }
 
-/// The requests that are due, walked.
-fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> Vec<Walked> {
+/// Walks the critical paths of the requests that are due, optionally without the work of stores.
+fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool], skips_stores: bool) -> Vec<Walked> {
     let roots = assembly.roots().filter(|it| assembly.traces().is_among(due, *it));
+    let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
     roots.map(|root| walk(assembly, root)).collect()
 }
 

@@ -25,6 +25,7 @@ use crate::explain::totals::stacks::Stacks;
 use crate::explain::totals::walked::Walked;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use crate::model::assemble::Assembly;
+use crate::model::redact::Redaction;
 use crate::model::view::{SpanSet, SpanView};
 use crate::model::{ArcStr, TraceSet};
 use crate::sorting::Order as _;
@@ -307,6 +308,23 @@ impl PathTotals {
             if let Some(before) = earlier.and_then(|it| before.on_paths.begun.get(&it)) {
                 into.compare(&self.label(*id as usize), [before, now], tolerance);
             }
+        }
+    }
+
+    /// Redacts the findings and the names of operations.
+    pub(crate) fn redact(&mut self, redaction: Redaction) {
+        let Reasons { reasons, limits, .. } = &mut self.reasons;
+        let of_reasons = reasons.iter_mut().flat_map(|reason| {
+            let Reason { what, sentence, also, evidence, changed, .. } = reason;
+            let parts = changed.iter_mut().flat_map(|changed| &mut changed.parts);
+            let operations = parts.map(|part| &mut part.operation);
+            [what, sentence].into_iter().chain(also).chain(evidence).chain(operations)
+        });
+        for text in of_reasons.chain(limits.iter_mut().map(|limit| &mut limit.operation)) {
+            *text = redaction.text(text).into_owned();
+        }
+        for operation in &mut self.operations {
+            operation.name = (&*redaction.text(&operation.name)).into();
         }
     }
 

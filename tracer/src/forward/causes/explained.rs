@@ -17,6 +17,7 @@ use super::window::MAX_SPANS;
 use super::{Cause, Judging, Sampler, in_ms};
 use crate::explain::is_read;
 use crate::format::{Interner, enclosed};
+use crate::model::redact::Redaction;
 use crate::model::{SpanKind, TraceSet};
 use crate::receiver::decode;
 
@@ -38,6 +39,8 @@ pub(in crate::forward) struct Explained {
     held_spans: usize,
     /// Shares the texts that come again and again.
     interner: Interner,
+    /// Applied to the copy of the spans that is analysed.
+    redaction: Redaction,
     /// How long after one part of a request the others are there.
     settle: Duration,
     /// Whether nothing more comes, so that nothing is to be waited for.
@@ -59,6 +62,7 @@ impl Explained {
         reader: QueueReader,
         judging: Judging,
         sampler: Option<Sampler>,
+        redaction: Redaction,
         (settle, is_stopping): (Duration, watch::Receiver<bool>),
     ) -> Explained {
         Explained {
@@ -69,6 +73,7 @@ impl Explained {
             held_bytes: 0,
             held_spans: 0,
             interner: Interner::default(),
+            redaction,
             settle,
             is_stopping,
         }
@@ -140,7 +145,8 @@ impl Explained {
             let (traces, _) = decode::traces(request.unwrap_or_default(), &mut self.interner);
             let roots = roots(&traces);
             // Programs send reads as people open them, with what was recorded inside.
-            let traces = enclosed::open(traces);
+            let mut traces = enclosed::open(traces);
+            self.redaction.apply(&mut traces);
             let spans = traces.spans.len();
             let mut window = self.judging.window();
             let number = window.add(traces, arrived_ms);

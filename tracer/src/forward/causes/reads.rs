@@ -1,21 +1,23 @@
 //! Reads of Raft stores: each slow or failed one gets the cause that `raftlens slow` gives it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
 use super::judge::{Cause, Found, Judged, OVER_AFTER_NS, Verdict, operation_of, service_of};
 use crate::assemble::Assembly;
 use crate::explain::logged::Logs;
 use crate::explain::verdict::Usual;
-use crate::explain::{Attribution, attribute, clocks, is_read, judge, reads, slow_from_ns};
+use crate::explain::{
+    Attribution, attribute, clocks, is_read, is_store_span, judge, reads, slow_from_ns,
+};
 use crate::forward::Ongoing;
-use crate::model::{Resource, Span, Status, TraceSet};
+use crate::model::{Resource, Span, Status, TraceId, TraceSet};
 use crate::sorting::Order as _;
 
 /// A cause is one of the moment if so many reads have it.
 const ENOUGH: usize = 3;
 
-/// Spans by who recorded them: processes that serve reads, and all others.
+/// The spans that stores recorded of their own work, and all others.
 #[derive(Debug, Default)]
 pub(super) struct Divided {
     pub(super) stores: TraceSet,
@@ -31,12 +33,19 @@ impl Divided {
                 serving.extend(resource.filter(|it| !serving.contains(it)).cloned());
             }
         }
+        // A process with an embedded store serves ordinary requests too.
+        let all_spans =
+            batches.iter().filter(|_| !serving.is_empty()).flat_map(|batch| &batch.spans);
+        let store_traces: HashSet<TraceId> =
+            all_spans.filter(|span| is_store_span(*span)).map(|span| span.trace_id).collect();
         let mut spans = Vec::new();
         for batch in batches.iter_mut().filter(|_| !serving.is_empty()) {
             let place = |it: &Resource| serving.iter().position(|known| known == it);
             let places: Vec<Option<usize>> = batch.resources.iter().map(place).collect();
             let place = |it: &Span| places.get(it.resource as usize).copied().flatten();
-            let of_stores = batch.spans.extract_if(.., |it| place(it).is_some());
+            let of_stores = batch
+                .spans
+                .extract_if(.., |it| place(it).is_some() && store_traces.contains(&it.trace_id));
             spans.extend(of_stores.map(|it| {
                 let resource = place(&it).unwrap_or_default() as u32;
                 Span { resource, ..it }
@@ -150,7 +159,7 @@ impl Common {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::model::{SpanId, TraceId};
+    use crate::model::SpanId;
 
     const MS: u64 = 1_000_000;
 
@@ -175,6 +184,14 @@ mod tests {
             resources: resources.into(),
             spans: reads.chain([span("GET /", 61, 0)]).collect(),
         }
+    }
+
+    #[test]
+    fn an_ordinary_request_in_the_process_of_a_store_stays_with_the_others() {
+        let mut batch = batch();
+        batch.spans.iter_mut().for_each(|span| span.resource = 1);
+        let Divided { stores, others } = Divided::of(vec![batch]);
+        assert_eq!((stores.spans.len(), others[0].spans.len()), (60, 1));
     }
 
     #[test]

@@ -7,7 +7,7 @@ use std::time::Duration;
 use reqwest::Url;
 
 use super::{LiveError, SCHEME};
-use crate::model::TraceId;
+use crate::model::{TraceId, redact};
 
 /// The parameters that an address may have.
 pub(super) const PARAMETERS: [&str; 10] = [
@@ -75,7 +75,7 @@ impl FromStr for JaegerQuery {
     fn from_str(text: &str) -> Result<Self, LiveError> {
         let address = text.strip_prefix(SCHEME).unwrap_or(text);
         let fault =
-            |reason: String| LiveError::Address { address: without_password(address), reason };
+            |reason: String| LiveError::Address { address: redact::endpoint(address), reason };
         let mut base = Url::parse(address).map_err(|error| fault(error.to_string()))?;
         match base.scheme() {
             "http" => {}
@@ -104,14 +104,6 @@ impl FromStr for JaegerQuery {
         query.check()?;
         Ok(query)
     }
-}
-
-/// An address without the name and password that may stand in it.
-fn without_password(address: &str) -> String {
-    let Some((scheme, rest)) = address.split_once("://") else { return address.to_owned() };
-    let end = rest.find(['/', '?']).unwrap_or(rest.len());
-    let host = rest[..end].rfind('@').map_or(0, |at| at + 1);
-    format!("{scheme}://{}", &rest[host..])
 }
 
 impl JaegerQuery {

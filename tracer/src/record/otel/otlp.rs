@@ -17,6 +17,7 @@ use super::mending::Mending;
 use super::pipeline::Sink;
 use super::queue::ExportQueue;
 use super::receipts::Receipts;
+use crate::model::redact;
 
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
 const TRACES_ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
@@ -53,12 +54,16 @@ pub(super) fn sink(
     let Some((protocol, endpoint)) = destination(argument, variables) else { return Ok(None) };
     let queueing = Queueing::of(variables);
     let timeout = environment::export_timeout(variables);
-    let fault = |reason: String| InitError::Otlp { endpoint: endpoint.clone(), reason };
+    let shown = redact::endpoint(&endpoint);
+    let fault = |reason: String| InitError::Otlp {
+        endpoint: shown.clone(),
+        reason: reason.replace(&endpoint, &shown),
+    };
     check(&endpoint, protocol).map_err(fault)?;
     let resource = resource.clone();
     let target = endpoint.clone();
     // Headers, timeout and compression are read from the environment by the exporters themselves.
-    let own = endpoint.clone();
+    let own = shown.clone();
     let queue = match protocol {
         Protocol::Http => ExportQueue::start(own, queueing, move || {
             let exporter = SpanExporter::builder()

@@ -12,6 +12,7 @@ use super::environment::{Queueing, warn};
 use super::error::ExportError;
 use super::heard::{Answer, Heard, Listener};
 use super::pipeline::Sink;
+use crate::model::redact::Redaction;
 
 /// How long the thread sleeps with nothing to do.
 const IDLE: Duration = Duration::from_secs(1);
@@ -116,7 +117,8 @@ impl ExportQueue {
         if spans == 0 {
             return Ok(());
         }
-        let (endpoint, reason) = (self.endpoint.clone(), state.last_error.clone());
+        let (endpoint, reason) =
+            (self.endpoint.clone(), Redaction::SECRETS.text(&state.last_error).into_owned());
         Err(ExportError::NotDelivered { endpoint, spans, reason })
     }
 }

@@ -44,6 +44,9 @@ pub(in crate::read::format) fn request(
     span.end_ns = span.start_ns.saturating_add(super::nanoseconds(lasted_ms));
     span.kind = SpanKind::Client;
     let place = without_query(url.split_once("://").map_or(&*url, |(_, place)| place));
+    // User info is no part of a name either.
+    let host_end = place.find('/').unwrap_or(place.len());
+    let place = &place[place[..host_end].rfind('@').map_or(0, |at| at + 1)..];
     span.name = interner.text(&format!("{method} {place}"));
     let code = number(response, "status").unwrap_or(0.0) as i64;
     // As Playwright and Chrome call it.

@@ -21,6 +21,7 @@ use super::body::Body;
 use super::error::refusal;
 use super::question::{Database, Question, TakeRow};
 use super::{ClickHouseError, ClickHouseQuery};
+use crate::model::redact::mask_echoes;
 use crate::read::live::headers;
 use crate::read::tls::{self, Certificates};
 
@@ -110,6 +111,8 @@ impl Connection {
         if !status.is_success() {
             let mut bytes = Vec::new();
             answer.take(REFUSAL_BYTES).read_to_end(&mut bytes).map_err(|it| self.cut(&it))?;
+            let secrets = self.headers.iter().filter(|(name, _)| *name != "x-clickhouse-user");
+            mask_echoes(&mut bytes, secrets.map(|(_, value)| value.as_bytes()));
             let said = String::from_utf8_lossy(&bytes);
             return Err(match said.trim() {
                 "" => refusal(&format!("HTTP {status}")),

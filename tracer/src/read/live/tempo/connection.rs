@@ -4,10 +4,11 @@ use std::cell::Cell;
 use std::ops::Range;
 
 use reqwest::blocking::Client;
-use reqwest::header::ACCEPT;
+use reqwest::header::{ACCEPT, HeaderMap, HeaderValue};
 use serde_json::Value;
 
 use super::{HEADERS, TempoError, TempoQuery};
+use crate::model::redact::mask_echoes;
 use crate::read::format::{FormatError, ReadReport, read_partial};
 use crate::read::live::headers::headers;
 use crate::write_duration;
@@ -20,6 +21,7 @@ const TRACES: &str = "/api/traces/";
 /// A Tempo that is asked.
 pub(crate) struct Connection<'a> {
     client: Client,
+    headers: HeaderMap,
     query: &'a TempoQuery,
     pub(crate) received_bytes: Cell<u64>,
 }
@@ -28,9 +30,10 @@ impl<'a> Connection<'a> {
     pub(super) fn new(query: &'a TempoQuery) -> Result<Self, TempoError> {
         let headers =
             headers(std::env::var(HEADERS).ok().as_deref()).map_err(|_| TempoError::Headers)?;
-        let client = Client::builder().no_proxy().timeout(query.timeout).default_headers(headers);
+        let client =
+            Client::builder().no_proxy().timeout(query.timeout).default_headers(headers.clone());
         let client = client.build().map_err(|error| query.unreachable(&error))?;
-        Ok(Connection { client, query, received_bytes: Cell::new(0) })
+        Ok(Connection { client, headers, query, received_bytes: Cell::new(0) })
     }
 
     /// The spans of traces, if any is there, and the ids of those that are not.
@@ -121,8 +124,10 @@ impl<'a> Connection<'a> {
             return Ok(None);
         }
         if status != 200 {
-            let body = response.text().unwrap_or_default();
-            return Err(TempoError::Status { status, body: body.chars().take(200).collect() });
+            let mut body = Vec::from(response.bytes().unwrap_or_default());
+            mask_echoes(&mut body, self.headers.values().map(HeaderValue::as_bytes));
+            let body = String::from_utf8_lossy(&body).chars().take(200).collect();
+            return Err(TempoError::Status { status, body });
         }
         let answer = response.bytes().map_err(|error| self.query.unreachable(&error))?;
         self.received_bytes.set(self.received_bytes.get() + answer.len() as u64);

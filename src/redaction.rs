@@ -1,0 +1,38 @@
+//! The options that say what is removed from reports, charts and pages, and their value for this run.
+
+use std::sync::OnceLock;
+
+use clap::Args;
+use raftlens_tracer::redact::Redaction;
+
+use crate::help;
+
+/// Set once, before a subcommand runs, so that no input or message can bypass it.
+static SELECTED: OnceLock<Redaction> = OnceLock::new();
+
+/// The arguments of a subcommand whose output is meant for sharing.
+#[derive(Debug, Args)]
+pub(crate) struct Redacted<A: Args> {
+    #[command(flatten)]
+    args: A,
+    /// Show passwords, tokens, cookies and API keys instead of REDACTED.
+    #[arg(long, help_heading = help::WRITTEN)]
+    no_redact: bool,
+    /// Replace the string and number literals of SQL statements by `?`.
+    #[arg(long, help_heading = help::WRITTEN)]
+    mask_sql: bool,
+}
+
+impl<A: Args> Redacted<A> {
+    /// Applies the options to this process, and returns the other arguments.
+    pub(crate) fn select(&self) -> &A {
+        let secrets = if self.no_redact { Redaction::NONE } else { Redaction::SECRETS };
+        SELECTED.get_or_init(|| if self.mask_sql { secrets.with_sql_literals() } else { secrets });
+        &self.args
+    }
+}
+
+/// Returns what this run redacts: secrets, unless its options say otherwise.
+pub(crate) fn selected() -> Redaction {
+    SELECTED.get().copied().unwrap_or_default()
+}

@@ -1,0 +1,96 @@
+//! Decides from the name of an attribute, header or parameter whether its value is a secret.
+
+/// The kind of a secret, which decides how it is replaced and where it ends in a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Secret {
+    /// Chosen by a person, so it may be guessable.
+    Password,
+    /// Generated at random: a token, an API key, a signature.
+    Token,
+    /// An `Authorization` or `Cookie` header, whose value may contain spaces and semicolons.
+    Header,
+}
+
+/// Names are compared by their last word, and no real name is longer than this many bytes.
+pub(super) const MAX_NAME_BYTES: usize = 128;
+
+const PASSWORDS: [&str; 5] = ["password", "passwd", "passphrase", "pwd", "pass"];
+const TOKENS: [&str; 12] = [
+    "token",
+    "secret",
+    "credential",
+    "credentials",
+    "jwt",
+    "apikey",
+    "accesskey",
+    "secretkey",
+    "privatekey",
+    "accountkey",
+    "subscriptionkey",
+    "sharedaccesssignature",
+];
+/// Names that are secrets in a URL or a header, and ordinary elsewhere (`code.signature`).
+const IN_REQUESTS: [&str; 8] =
+    ["sig", "signature", "auth", "jsessionid", "phpsessid", "sessionid", "awsaccesskeyid", "csrf"];
+/// Query parameters that hold either a secret or a short, ordinary value (`?code=US`).
+const AMBIGUOUS: [&str; 5] = ["key", "code", "sid", "session", "ticket"];
+/// An ambiguous parameter is a secret from this length on, in bytes: 64 bits in hexadecimal.
+const MIN_AMBIGUOUS_BYTES: usize = 16;
+
+/// Classifies an attribute key, header name or option name.
+pub(super) fn classify(name: &str) -> Option<Secret> {
+    let words = words(name);
+    let has = |word: &str| words.iter().any(|known| known == word);
+    let last = words.last()?;
+    let is_header = matches!(&**last, "authorization" | "cookie" | "cookies");
+    // `http.request.cookie.session` is the value of a cookie, `cookie.name` is not.
+    if is_header || has("http") && (has("cookie") || has("cookies")) {
+        return Some(Secret::Header);
+    }
+    // `pass` alone is also a compiler pass or a test result, and `PWD` is a directory.
+    let is_qualified = last.len() > "pass".len() || has("db") || has("user");
+    if ends_with(&words, &PASSWORDS) && is_qualified || last.ends_with("password") {
+        return Some(Secret::Password);
+    }
+    let is_in_request = has("header") || has("headers") || words[0] == "x";
+    // `accesstoken`, `csrftoken`, `clientsecret`.
+    let is_compound = last.ends_with("token") || last.ends_with("secret");
+    let is_token = ends_with(&words, &TOKENS) || is_compound;
+    (is_token || is_in_request && ends_with(&words, &IN_REQUESTS)).then_some(Secret::Token)
+}
+
+/// Classifies a parameter of a URL or a connection string, whose value has `value_bytes` bytes.
+pub(super) fn classify_parameter(name: &str, value_bytes: usize) -> Option<Secret> {
+    let words = words(name);
+    let is_ambiguous = matches!(&words[..], [word] if AMBIGUOUS.contains(&&**word));
+    if ends_with(&words, &PASSWORDS) {
+        return Some(Secret::Password);
+    }
+    let is_token =
+        ends_with(&words, &IN_REQUESTS) || is_ambiguous && value_bytes >= MIN_AMBIGUOUS_BYTES;
+    classify(name).or(is_token.then_some(Secret::Token))
+}
+
+/// Whether the last words of a name, joined, are in `list`: `x-api-key` ends with `apikey`.
+fn ends_with(words: &[String], list: &[&str]) -> bool {
+    let first = words.len().saturating_sub(4);
+    (first..words.len()).any(|from| list.contains(&&*words[from..].concat()))
+}
+
+/// Splits a name into lowercase words, at punctuation and at the humps of camelCase.
+fn words(name: &str) -> Vec<String> {
+    let mut words: Vec<String> = Vec::new();
+    let mut previous = b'.';
+    for &byte in &name.as_bytes()[name.len().saturating_sub(MAX_NAME_BYTES)..] {
+        if byte.is_ascii_alphabetic() {
+            let is_hump = previous.is_ascii_lowercase() && byte.is_ascii_uppercase();
+            let letter = char::from(byte.to_ascii_lowercase());
+            match words.last_mut() {
+                Some(word) if previous.is_ascii_alphabetic() && !is_hump => word.push(letter),
+                _ => words.push(letter.to_string()),
+            }
+        }
+        previous = byte;
+    }
+    words
+}
