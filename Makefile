@@ -121,6 +121,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens-core --bench read_path
 	$(CARGO) bench --locked -p raftlens-tracer --bench ingest
 	$(BUILD) bench --locked -p raftlens --bench spans
+	$(BUILD) bench --locked -p raftlens --bench growth
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
 	$(BUILD) bench --locked -p raftlens-core --features sim --bench sim
 	$(CARGO) bench --locked -p raftlens-viz --bench layout

@@ -1,0 +1,174 @@
+//! How the CPU time of a subcommand grows when its input grows tenfold.
+//!
+//! `cargo bench --bench growth [-- --quick]`. Each case is compared with itself on the smaller input in the
+//! same run, and the minimum of several runs counts. `RAFTLENS` names another build of the command.
+//! The exit status is 1 if a case exceeds the budget.
+
+// A benchmark prints its results, and may panic as a test does.
+#![allow(clippy::print_stdout, clippy::unwrap_used)]
+
+use std::fmt::Write as _;
+use std::path::Path;
+use std::process::{Command, ExitCode};
+
+use serde_json::json;
+
+/// The factor by which CPU time may grow for ten times the input: linear, plus a margin for sorting.
+const BUDGET: f64 = 12.0;
+/// The start of all inputs, in nanoseconds since the Unix epoch.
+const EPOCH_NS: u64 = 1_780_000_000_000_000_000;
+
+/// A subcommand and a shape of input.
+struct Case {
+    name: &'static str,
+    arguments: &'static str,
+    /// The size of the smaller input, in the unit of `generate`.
+    size: u64,
+    generate: fn(u64) -> String,
+}
+
+const CASES: [Case; 7] = [
+    Case { name: "slow, etcd log", arguments: "slow input", size: 20_000, generate: etcd_log },
+    Case { name: "slow, services", arguments: "slow input", size: 10_000, generate: many_services },
+    Case {
+        name: "draw, span names",
+        arguments: "draw input -o out.svg",
+        size: 5_000,
+        generate: many_names,
+    },
+    Case {
+        name: "draw, services",
+        arguments: "draw input -o out.svg",
+        size: 2_000,
+        generate: many_services,
+    },
+    Case {
+        name: "view, services",
+        arguments: "view input -o out.html",
+        size: 600,
+        generate: many_services,
+    },
+    Case {
+        name: "view, span names",
+        arguments: "view input -o out.html",
+        size: 5_000,
+        generate: many_names,
+    },
+    Case {
+        name: "explain, span names",
+        arguments: "explain input",
+        size: 20_000,
+        generate: many_names,
+    },
+];
+
+fn main() -> ExitCode {
+    let runs = if std::env::args().any(|argument| argument == "--quick") { 1 } else { 3 };
+    let directory = tempfile::tempdir().unwrap();
+    let mut is_within_budget = true;
+    println!("{:<22} {:>8} {:>10} {:>14} {:>7}", "case", "n", "CPU s, n", "CPU s, 10 x n", "ratio");
+    for Case { name, arguments, size, generate } in CASES {
+        let [small, large] = [size, 10 * size].map(|size| {
+            std::fs::write(directory.path().join("input"), generate(size)).unwrap();
+            (0..runs).map(|_| cpu_seconds(directory.path(), arguments)).fold(f64::MAX, f64::min)
+        });
+        let ratio = large / small;
+        is_within_budget &= ratio <= BUDGET;
+        println!("{name:<22} {size:>8} {small:>10.3} {large:>14.3} {ratio:>7.1}");
+    }
+    if is_within_budget { ExitCode::SUCCESS } else { ExitCode::FAILURE }
+}
+
+/// Runs the command and returns its user and system CPU time in seconds, as Bash's `time` reports it.
+fn cpu_seconds(directory: &Path, arguments: &str) -> f64 {
+    let program =
+        std::env::var("RAFTLENS").unwrap_or_else(|_| env!("CARGO_BIN_EXE_raftlens").to_owned());
+    let script = format!("TIMEFORMAT='%3U %3S'; time \"$0\" {arguments} >/dev/null 2>&1");
+    let mut bash = Command::new("bash");
+    let output = bash
+        .args(["-c", &script, &program])
+        .env("LC_ALL", "C")
+        .current_dir(directory)
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "raftlens {arguments} failed");
+    let times = String::from_utf8(output.stderr).unwrap();
+    times.split_whitespace().map(|seconds| seconds.parse::<f64>().unwrap()).sum()
+}
+
+/// A distinct name without digits, which the analysis would collapse as an id.
+fn word(number: u64) -> String {
+    let syllables = ["ba", "de", "fi", "go", "ku", "la", "me", "ni", "po", "ru"];
+    number.to_string().bytes().map(|digit| syllables[usize::from(digit - b'0')]).collect()
+}
+
+/// One OTLP JSON line with one span. Span 1 is the root, and the parent of all others.
+fn otlp_line(service: &str, name: &str, (trace, span): (u64, u64), times_ns: [u64; 2]) -> String {
+    let span = json!({
+        "traceId": format!("{trace:032x}"),
+        "spanId": format!("{span:016x}"),
+        "parentSpanId": (span > 1).then(|| format!("{:016x}", 1)),
+        "name": name,
+        "startTimeUnixNano": (EPOCH_NS + times_ns[0]).to_string(),
+        "endTimeUnixNano": (EPOCH_NS + times_ns[1]).to_string(),
+    });
+    let resource =
+        json!({"attributes": [{"key": "service.name", "value": {"stringValue": service}}]});
+    format!(
+        "{}\n",
+        json!({"resourceSpans": [{"resource": resource, "scopeSpans": [{"spans": [span]}]}]})
+    )
+}
+
+/// One request that calls `count` differently named operations in sequence.
+fn many_names(count: u64) -> String {
+    let root = otlp_line("batch", "run", (1, 1), [0, (count + 3) * 50_000]);
+    let call = |span: u64| {
+        otlp_line("batch", &word(span), (1, span), [span * 50_000, span * 50_000 + 40_000])
+    };
+    (2..count + 2).map(call).chain([root]).collect()
+}
+
+/// `count` requests, each of which calls a service of its own.
+fn many_services(count: u64) -> String {
+    let request = |trace: u64| {
+        let (start_ns, call_ns) = (trace * 5_000_000, 1_000_000 + trace * 7_919 % 2_000_000);
+        otlp_line("gateway", "route", (trace, 1), [start_ns, start_ns + call_ns + 20_000])
+            + &otlp_line(&word(trace), "serve", (trace, 2), [start_ns + 10_000, start_ns + call_ns])
+    };
+    (1..=count).map(request).collect()
+}
+
+/// An etcd log of `count` slow reads, 100 ms apart, with a slow WAL fsync after every twelfth.
+fn etcd_log(count: u64) -> String {
+    let time = |ms: u64| {
+        let (hour, minute, second) = (ms / 3_600_000, ms / 60_000 % 60, ms / 1_000 % 60);
+        format!("2026-06-01T{hour:02}:{minute:02}:{second:02}.{:03}Z", ms % 1_000)
+    };
+    let mut log = String::new();
+    for read in 0..count {
+        let took_ms = 120 + read * 53 % 700;
+        let (start, end, took) =
+            (time(read * 100), time(read * 100 + took_ms), format!("{took_ms}ms"));
+        let step = "'agreement among raft nodes before linearized reading'";
+        let trace = json!({
+            "level": "info", "ts": end, "caller": "traceutil/trace.go:171", "msg": format!("trace[{read}] range"),
+            "detail": format!("{{range_begin:/pods/{read}; range_end:; response_count:1; response_revision:{read}; }}"),
+            "duration": took, "start": start, "end": end,
+            "steps": [format!("trace[{read}] {step}  (duration: {}ms)", took_ms - 1)], "step_count": 1,
+        });
+        let warning = json!({
+            "level": "warn", "ts": end, "caller": "txn/util.go:93", "msg": "apply request took too long",
+            "took": took, "expected-duration": "100ms", "prefix": "read-only range ",
+            "request": format!("key:\"/pods/{read}\" "), "response": "range_response_count:1 size:90",
+        });
+        let fsync = json!({
+            "level": "warn", "ts": end, "caller": "wal/wal.go:805", "msg": "slow fdatasync",
+            "took": "1.1s", "expected-duration": "1s",
+        });
+        for line in [warning, trace].into_iter().chain((read % 12 == 0).then_some(fsync)) {
+            writeln!(log, "{line}").unwrap();
+        }
+    }
+    log
+}
