@@ -32,6 +32,7 @@ pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
         say!("  next: {}\n", first.next_step());
     }
     let logs = explained.reads.logs();
+    warn(explained);
     let names: BTreeSet<&str> = logs.nodes().map(|node| &*node.name).collect();
     if !names.is_empty() {
         say!("logs of {}", names.into_iter().collect::<Vec<_>>().join(", "));
@@ -55,6 +56,13 @@ pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
     }
     if !has_requests {
         tell_occurrences(&logs.occurrences(), top);
+    }
+}
+
+/// Prints on stderr which parts of the logs were ignored.
+fn warn(explained: &Explained) {
+    for warning in explained.reads.logs().warnings() {
+        eprintln!("raftlens: {warning}");
     }
 }
 
@@ -154,6 +162,7 @@ fn tell_group(name: &str, group: &Group, what: What, inputs: &[&str]) {
 
 /// The same as JSON: reads as those of traces are told, and what there is beside them.
 pub(crate) fn as_json(explained: &Explained, top: usize) -> Value {
+    warn(explained);
     let mut found = slow_json::reads(explained, top);
     let logs = explained.reads.logs();
     let nodes = logs.nodes().map(|node| json!({"name": &*node.name, "file": &*node.file}));

@@ -186,6 +186,18 @@ pub(super) fn first_of(
 
 /// Why the request took its time, or what the trouble was.
 pub(super) fn judge(read: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
+    let is_event = read.facts.mode.as_deref() == Some(EVENT);
+    match logs.node(&logged.node).filter(|_| is_event) {
+        // An event is judged by the whole log, so one pass serves all events of a node.
+        Some(node) => {
+            let verdict = node.event_verdict.get(|| find_verdict(read, logged, logs));
+            Verdict { state_ns: read.duration_ns, ..verdict.clone() }
+        }
+        None => find_verdict(read, logged, logs),
+    }
+}
+
+fn find_verdict(read: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
     let took = write_duration(read.duration_ns);
     let is_event = read.facts.mode.as_deref() == Some(EVENT);
     let unknown = NodeLog::default();

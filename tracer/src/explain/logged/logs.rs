@@ -4,16 +4,19 @@
 use std::collections::BTreeMap;
 
 use super::KUBERNETES;
+use super::events::Events;
 use super::measured::Measured;
+use super::memo::Memo;
 use super::waits_of_node::WaitsOfNodes;
+use crate::explain::Verdict;
 use crate::model::Happening;
 use crate::model::duration::write_duration;
 use crate::model::view::{Key, SpanView};
 use crate::model::{ArcStr, Resource, TraceSet, Value, find};
 use crate::sorting::Order as _;
 
-/// More of one kind than this are not kept of a node.
-const KEPT_MAX: usize = 20_000;
+/// Limit for the events of one kind and node, which take about 100 bytes each.
+const KEPT_MAX: usize = 500_000;
 /// Clocks that differ by less are taken for one: that is how exactly elections tell it.
 const SAME_CLOCK_NS: u64 = 1_500_000_000;
 
@@ -73,7 +76,12 @@ pub(super) struct NodeLog {
     member: ArcStr,
     /// The version of the store that it runs, if it said so.
     version: ArcStr,
-    events: BTreeMap<Happening, Vec<Event>>,
+    events: BTreeMap<Happening, Events>,
+    /// The number of events beyond [`KEPT_MAX`].
+    dropped_events: usize,
+    has_peers: bool,
+    /// The verdict on its events where no request was logged, which is the same for all of them.
+    pub(super) event_verdict: Memo<Verdict>,
     /// How far its clock is ahead of that of the first node.
     ahead_ns: i64,
 }
@@ -162,8 +170,11 @@ impl Logs {
         if *node.store == *KUBERNETES && *store != *KUBERNETES {
             node.store = store.into();
         }
+        node.has_peers |= span.text(Key::LogPeer).is_some_and(|peer| *peer != node.member);
         let events = node.events.entry(what).or_default();
-        if events.len() < KEPT_MAX {
+        if events.all().len() >= KEPT_MAX {
+            node.dropped_events += 1;
+        } else {
             events.push(Event {
                 start_ns: span.start_ns(),
                 end_ns: span.end_ns(),
@@ -253,12 +264,13 @@ impl Logs {
 
     /// After the last span: puts all in order, and compares the clocks.
     pub(crate) fn settle(&mut self) {
-        for events in self.nodes.iter_mut().flat_map(|node| node.events.values_mut()) {
-            events.order_by_key(|it| (it.start_ns, it.line));
+        for node in &mut self.nodes {
+            node.events.values_mut().for_each(Events::sort);
+            node.event_verdict = Memo::default();
         }
-        let Some(first) = self.nodes.first().cloned() else { return };
-        for node in self.nodes.iter_mut().skip(1) {
-            let ahead_ns = node.ahead_of(&first).unwrap_or(0);
+        let Some((first, others)) = self.nodes.split_first_mut() else { return };
+        for node in others {
+            let ahead_ns = node.ahead_of(first).unwrap_or(0);
             let is_other = ahead_ns.unsigned_abs() >= SAME_CLOCK_NS;
             node.ahead_ns = if is_other { ahead_ns } else { 0 };
         }
@@ -281,13 +293,26 @@ impl Logs {
 
     /// Who led at a moment of one node's clock, by what all nodes say: the member's id.
     pub(super) fn leader_at(&self, of: &NodeLog, at_ns: u64) -> Option<&ArcStr> {
-        let changes = self.nodes.iter().flat_map(|node| {
-            let events = node.of(Happening::NewLeader).iter();
-            events.map(move |it| (it.end_ns.saturating_add_signed(of.ahead_ns - node.ahead_ns), it))
+        let before = self.nodes.iter().filter_map(|node| {
+            let event =
+                node.events(Happening::NewLeader).highest_term_by(of.on_clock_of(at_ns, node))?;
+            Some((node.on_clock_of(event.end_ns, of), event))
         });
-        let before = changes.filter(|(then_ns, _)| *then_ns <= at_ns);
-        let last = before.max_by_key(|(then_ns, it)| (term_of(it), *then_ns))?;
+        let last = before.max_by_key(|(then_ns, event)| (event.term_number(), *then_ns))?;
         last.1.peer.as_ref()
+    }
+
+    /// Returns a warning for each node that logged more events than are kept.
+    pub fn warnings(&self) -> Vec<String> {
+        let nodes = self.nodes.iter().filter(|node| node.dropped_events > 0);
+        let warning = |node: &NodeLog| {
+            format!(
+                "{}: {} events beyond the first {KEPT_MAX} of their kind were ignored, so later \
+                 requests may get the wrong cause; pass a shorter period of the log",
+                node.name.name, node.dropped_events
+            )
+        };
+        nodes.map(warning).collect()
     }
 
     /// What is worth saying of the clocks: nothing where they agree.
@@ -305,8 +330,11 @@ impl Logs {
     }
 }
 
-fn term_of(event: &Event) -> u64 {
-    event.term.as_deref().and_then(|term| term.parse().ok()).unwrap_or(0)
+impl Event {
+    /// Returns its term, or the revision of a compaction, as a number; 0 if it has none.
+    pub(super) fn term_number(&self) -> u64 {
+        self.term.as_deref().and_then(|term| term.parse().ok()).unwrap_or(0)
+    }
 }
 
 impl NodeLog {
@@ -317,7 +345,7 @@ impl NodeLog {
         let Some(led_ns) = led.into_iter().flatten().map(|it| it.start_ns).min() else { return };
         let electing = led_ns.saturating_sub(ELECTION_NS)..=led_ns;
         if let Some(events) = self.events.get_mut(&Happening::NoLeader)
-            && events.first().is_some_and(|it| electing.contains(&it.start_ns))
+            && events.all().first().is_some_and(|it| electing.contains(&it.start_ns))
         {
             events.retain(|it| it.end_ns > led_ns);
         }
@@ -341,8 +369,7 @@ impl NodeLog {
 
     /// Whether anything was said of another member.
     pub(super) fn has_peers(&self) -> bool {
-        let events = self.events.values().flatten().filter_map(|event| event.peer.as_deref());
-        events.into_iter().any(|peer| *peer != *self.member)
+        self.has_peers
     }
 
     /// A moment of another node's clock on its own.
@@ -352,12 +379,18 @@ impl NodeLog {
 
     /// What happened of one kind, earliest first.
     pub(super) fn of(&self, what: Happening) -> &[Event] {
-        self.events.get(&what).map_or(&[], |events| events)
+        self.events(what).all()
+    }
+
+    /// Returns the events of one kind with their indexes.
+    pub(super) fn events(&self, what: Happening) -> &Events {
+        static NONE: Events = Events::new();
+        self.events.get(&what).unwrap_or(&NONE)
     }
 
     /// When the node had the leader again that it had lost, if nobody else was elected meanwhile.
     pub(super) fn found_again(&self, lost: &Event) -> Option<&Event> {
-        let next = self.of(Happening::NewLeader).iter().find(|it| it.end_ns >= lost.end_ns)?;
+        let next = self.events(Happening::NewLeader).first_ending_from(lost.end_ns)?;
         let is_same = next.peer.is_some() && next.peer == lost.peer && next.term == lost.term;
         is_same.then_some(next)
     }
@@ -370,10 +403,7 @@ impl NodeLog {
         window: Window,
     ) -> impl Iterator<Item = (&'a Event, u64)> {
         let window = window.moved(self.ahead_ns - clock.ahead_ns);
-        let events = self.of(what).iter();
-        events
-            .filter(move |it| it.start_ns <= window.to_ns && it.end_ns >= window.from_ns)
-            .map(move |it| (it, window.overlap_ns(it)))
+        self.events(what).overlapping(window).map(move |event| (event, window.overlap_ns(event)))
     }
 
     /// The longest event of one kind in a window.
@@ -396,8 +426,8 @@ impl NodeLog {
     fn ahead_of(&self, other: &NodeLog) -> Option<i64> {
         let mut differences = Vec::new();
         for mine in self.of(Happening::NewLeader).iter().filter(|it| it.term.is_some()) {
-            let same = |it: &&Event| it.term == mine.term && it.peer == mine.peer;
-            let theirs = other.of(Happening::NewLeader).iter().find(same);
+            let mut same_term = other.events(Happening::NewLeader).with_term(mine.term.as_ref());
+            let theirs = same_term.find(|event| event.peer == mine.peer);
             differences.extend(theirs.map(|it| mine.end_ns as i64 - it.end_ns as i64));
         }
         differences.order_by_key(|it| it.unsigned_abs());

@@ -6,10 +6,12 @@
 //! (`verdict.rs`). A store that tells each step of a request is asked for the longest one first (`waits.rs`,
 //! `steps.rs`).
 
+mod events;
 mod happened;
 mod kube;
 mod logs;
 mod measured;
+mod memo;
 mod next_step;
 mod next_step_databases;
 mod next_step_tidb;

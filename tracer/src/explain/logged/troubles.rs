@@ -54,7 +54,7 @@ pub(in crate::explain) fn troubles(logs: &Logs) -> Vec<Attribution> {
         let version = Some(node.version()).filter(|it| !it.is_empty());
         let of_node = |(what, event)| {
             // Who was cut off alone could answer nobody until it was back.
-            let again = node.found_again(event).filter(|_| what == Happening::LostLeader);
+            let again = (what == Happening::LostLeader).then(|| node.found_again(event)).flatten();
             let until_ns = again.map_or(event.end_ns, |it| it.end_ns);
             let event = &Event { end_ns: until_ns, ..event.clone() };
             let mut request = request(&node.name, &node.store, what, event);

@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 
 use super::NodeName;
+use super::memo::Memo;
 use super::troubles::EVENT;
 use crate::explain::{Attribution, WaitState};
 use crate::model::ArcStr;
@@ -41,6 +42,7 @@ struct WaitsOfNode {
     /// How long reads took whose rounds are in no log, since they are short. A read may have waited for the end
     /// of another round before its own.
     reads: Vec<u64>,
+    classified: Memo<Waits>,
 }
 
 impl WaitsOfNodes {
@@ -69,15 +71,23 @@ impl WaitsOfNodes {
         };
         if waits.len() < KEPT_MAX {
             waits.push(ns);
+            of_node.classified = Memo::default();
         }
     }
 
     /// What those of one node are like.
     pub(super) fn of(&self, node: &NodeName) -> Waits {
-        let of_node = self.0.get(&node.name).cloned().unwrap_or_default();
+        let waits = self.0.get(&node.name);
+        waits.map_or(Waits::Unclear, |waits| *waits.classified.get(|| waits.classify()))
+    }
+}
+
+impl WaitsOfNode {
+    /// Classifies the distribution by its p10, p75 and p90.
+    fn classify(&self) -> Waits {
         // Some rounds of many are long enough for the log by chance.
-        let has_rounds = of_node.rounds.len() >= of_node.reads.len();
-        let mut waits = if has_rounds { of_node.rounds } else { of_node.reads };
+        let has_rounds = self.rounds.len() >= self.reads.len();
+        let mut waits = if has_rounds { &self.rounds } else { &self.reads }.clone();
         waits.order();
         let at = |part: usize| waits.get(waits.len() * part / 20).copied().unwrap_or(0);
         // A busy machine makes some longer, whatever they waited for, and of many reads some shorter.
@@ -102,7 +112,7 @@ mod tests {
     fn of(ms: &[u64]) -> Waits {
         let rounds = ms.iter().map(|ms| ms * 1_000_000).collect();
         let node = NodeName { name: "n1".into(), file: "".into() };
-        let waits = WaitsOfNode { rounds, reads: Vec::new() };
+        let waits = WaitsOfNode { rounds, ..WaitsOfNode::default() };
         WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).of(&node)
     }
 
@@ -111,7 +121,7 @@ mod tests {
         let node = NodeName { name: "n1".into(), file: "".into() };
         let ms = |all: &[u64]| all.iter().map(|ms| ms * 1_000_000).collect();
         let reads = ms(&[102, 118, 121, 131, 136, 139, 140, 144, 146, 147, 148, 149, 158, 203]);
-        let waits = WaitsOfNode { rounds: ms(&[104, 111, 180]), reads };
+        let waits = WaitsOfNode { rounds: ms(&[104, 111, 180]), reads, ..WaitsOfNode::default() };
         let waits = WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).of(&node);
         assert_eq!(waits, Waits::Alike(118_000_000, 148_000_000));
     }

@@ -55,14 +55,14 @@ impl Case<'_> {
             return false;
         };
         // The first members of a cluster are added all at once.
-        let all = node.of(Happening::MemberAdded);
-        let others = all.iter().filter(|it| it.peer.as_deref() != Some(node.member()));
-        let together = others.filter(|it| it.end_ns.abs_diff(added.end_ns) <= NEAR_NS).count();
+        let around = Window { from_ns: added.end_ns, to_ns: added.end_ns }.wider(NEAR_NS, NEAR_NS);
+        let all = node.events(Happening::MemberAdded).overlapping(around);
+        let together = all.filter(|it| it.peer.as_deref() != Some(node.member())).take(2).count();
         let since = Window {
             from_ns: added.end_ns,
             to_ns: node.on_own_clock(self.node, self.window.from_ns),
         };
-        let mut reached = node.of(Happening::PeerActive).iter();
+        let mut reached = node.events(Happening::PeerActive).overlapping(since);
         let is_reached = reached.any(|it| {
             it.peer.as_deref() == Some(peer)
                 && it.end_ns >= since.from_ns
@@ -120,8 +120,7 @@ impl Case<'_> {
         let old = self.leader.map_or("the leader", |leader| self.name(leader));
         let again = self.all().filter_map(|node| {
             let since = lost_at.map_or(self.window.to_ns, |(_, event)| event.end_ns);
-            let later = node.of(Happening::NewLeader).iter().filter(move |it| it.end_ns >= since);
-            later.map(move |it| it.end_ns - since).min()
+            Some(node.events(Happening::NewLeader).first_ending_from(since)?.end_ns - since)
         });
         let without_ns = again.min();
         if new_at.is_none() && without_ns.is_none_or(|ns| ns > LONG_WITHOUT_LEADER_NS) {
@@ -145,10 +144,7 @@ impl Case<'_> {
 
     /// Nobody led when the request came, and nobody does yet.
     fn leaderless(&self) -> Option<Found> {
-        let last = |what| {
-            let events = self.node.of(what).iter().filter(|it| it.end_ns <= self.window.to_ns);
-            events.max_by_key(|it| it.end_ns)
-        };
+        let last = |what| self.node.events(what).last_ending_by(self.window.to_ns);
         let none = self.node.longest(Happening::NoLeader, self.node, self.window);
         let lost = [last(Happening::LostLeader), last(Happening::LostQuorum)].into_iter().flatten();
         let lost = lost
@@ -182,12 +178,10 @@ impl Case<'_> {
         let peer = event.peer.as_deref()?;
         // Whoever was elected had the votes of others, who missed the leader, too.
         let is_elected = self.all().any(|node| {
-            let mut new = node.of(Happening::NewLeader).iter();
-            new.any(|it| {
-                it.end_ns + MOMENT_NS >= event.end_ns
-                    && it.end_ns <= event.end_ns + NEAR_NS
-                    && it.peer.as_deref() == Some(peer)
-            })
+            let after = Window { from_ns: event.end_ns, to_ns: event.end_ns };
+            let mut new =
+                node.events(Happening::NewLeader).overlapping(after.wider(MOMENT_NS, NEAR_NS));
+            new.any(|it| it.peer.as_deref() == Some(peer))
         });
         if is_elected {
             return None;
@@ -246,7 +240,7 @@ impl Case<'_> {
             Some((node.on_clock_of(event.end_ns, leader), event.term.clone()))
         });
         let (elected_ns, term) = elected.min_by_key(|(at_ns, _)| *at_ns)?;
-        let noticed = leader.of(Happening::NewLeader).iter().find(|it| it.term == term)?;
+        let noticed = leader.events(Happening::NewLeader).with_term(term.as_ref()).next()?;
         let late_ns = noticed.end_ns.saturating_sub(elected_ns);
         let is_cut_off = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|what| {
             leader

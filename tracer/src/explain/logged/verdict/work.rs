@@ -128,10 +128,8 @@ impl Case<'_> {
 
     /// How many revisions a compaction had to look at: those since the one before.
     fn revisions(&self, event: &Event) -> Option<u64> {
-        let revision = |event: &Event| event.term.as_deref()?.parse::<u64>().ok();
-        let now = revision(event)?;
-        let earlier = self.node.of(Happening::Compaction).iter().filter_map(revision);
-        now.checked_sub(earlier.filter(|it| *it < now).max()?)
+        let now = event.term_number();
+        now.checked_sub(self.node.events(Happening::Compaction).term_before(now)?)
     }
 
     /// The node could not apply what the request had to see, since it was busy with its own data.
