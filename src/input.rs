@@ -9,7 +9,7 @@ use raftlens_tracer::Threads;
 use raftlens_tracer::format::{
     self, FormatError, Notice, ReadOptions, ReadReport, SpanStream, Warning,
 };
-use raftlens_tracer::logs::name_file;
+use raftlens_tracer::logs::{Deduplicator, name_file};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 
@@ -43,14 +43,29 @@ fn redacted(mut traces: TraceSet) -> TraceSet {
 /// Reads the traces of several inputs, as [`read`] does.
 pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
     let mut all = TraceSet::default();
-    for input in inputs {
-        all.append(read(input.as_ref())?);
+    let mut deduplicator = Deduplicator::default();
+    for (index, input) in inputs.iter().enumerate() {
+        let mut traces = read(input.as_ref())?;
+        if inputs.len() > 1 {
+            deduplicator.filter(index, &mut traces);
+        }
+        all.append(traces);
     }
     if inputs.len() > 1 {
+        all.append(finish(deduplicator));
         // Each half of a call may be in a file of its own.
         format::part_shared_ids(&mut all);
     }
     Ok(all)
+}
+
+/// Returns the requests that `deduplicator` held back, and reports the logs that overlap.
+fn finish(mut deduplicator: Deduplicator) -> TraceSet {
+    let rest = deduplicator.finish();
+    for overlap in deduplicator.overlaps() {
+        note!("{overlap}");
+    }
+    rest
 }
 
 /// Reads the traces of inputs in which one trace is to be explained: `asked` by its id, or else the slowest.
@@ -119,8 +134,9 @@ fn tell(name: &str, notices: &[Notice]) {
 fn read_folder(folder: &str) -> Result<ReadReport> {
     let mut all =
         ReadReport { traces: TraceSet::default(), format: None, warnings: Vec::new(), error: None };
-    for file in files_of(folder)? {
-        let report = match read_partial(&file) {
+    let (files, mut deduplicator) = (files_of(folder)?, Deduplicator::default());
+    for (index, file) in files.iter().enumerate() {
+        let mut report = match read_partial(file) {
             Ok(report) => report,
             // One file without spans costs no other.
             Err(error) => {
@@ -132,8 +148,12 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
             note!("{file}: {error}");
         }
         all.format = all.format.or(report.format);
+        if files.len() > 1 {
+            deduplicator.filter(index, &mut report.traces);
+        }
         all.traces.append(report.traces);
     }
+    all.traces.append(finish(deduplicator));
     if all.traces.spans.is_empty() {
         return Err(no_spans(folder, None, &[]));
     }
@@ -215,6 +235,8 @@ pub(crate) struct Inputs {
     open: Vec<Open>,
     most_item_bytes: usize,
     has_spans: bool,
+    /// `None` for a single input, and after the last batch.
+    deduplicator: Option<Deduplicator>,
     /// What was odd about inputs that have ended, each with its name.
     warnings: Vec<(String, String)>,
 }
@@ -318,7 +340,8 @@ impl Inputs {
             Ok(Open { name: input.clone(), source: None, reached_ns, has_ended: false })
         };
         let open = files.iter().map(open).collect::<Result<_>>()?;
-        Ok(Inputs { open, most_item_bytes, has_spans: false, warnings: Vec::new() })
+        let deduplicator = (files.len() > 1).then(Deduplicator::default);
+        Ok(Inputs { open, most_item_bytes, has_spans: false, deduplicator, warnings: Vec::new() })
     }
 
     /// The next spans; an input that is cut off or damaged is refused, and so are inputs without any
@@ -327,12 +350,17 @@ impl Inputs {
         loop {
             let opened = self.open.iter().filter(|it| it.source.is_some() && !it.has_ended).count();
             let may_open = opened < MAX_OPEN;
-            let open = self.open.iter_mut();
-            let open = open.filter(|it| !it.has_ended && (may_open || it.source.is_some()));
-            let Some(next) = open.min_by_key(|it| it.reached_ns) else {
+            let open = self.open.iter_mut().enumerate();
+            let open = open.filter(|(_, it)| !it.has_ended && (may_open || it.source.is_some()));
+            let Some((index, next)) = open.min_by_key(|(_, it)| it.reached_ns) else {
+                let rest = self.deduplicator.take().map(finish);
+                if let Some(rest) = rest.filter(|rest| !rest.spans.is_empty()) {
+                    return Ok(Some(redacted(rest)));
+                }
                 if self.has_spans {
                     return Ok(None);
                 }
+                self.warn(None);
                 let names: Vec<_> = self.open.iter().map(|it| &*it.name).collect();
                 bail!("{}: there is no span in it", source_names(&names));
             };
@@ -346,6 +374,12 @@ impl Inputs {
                     let starts = batch.spans.iter().map(|span| span.start_ns);
                     next.reached_ns = starts.max().unwrap_or(0).max(next.reached_ns);
                     self.has_spans = true;
+                    if let Some(deduplicator) = &mut self.deduplicator {
+                        deduplicator.filter(index, &mut batch);
+                    }
+                    if batch.spans.is_empty() {
+                        continue;
+                    }
                     return Ok(Some(redacted(batch)));
                 }
                 Some(Err(error)) => {

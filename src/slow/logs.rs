@@ -9,7 +9,7 @@ use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
 use crate::input_names::to_paste;
-use crate::output::say;
+use crate::output::{note, say};
 use crate::slow::json as slow_json;
 
 /// Sentences and places of a group that are told.
@@ -62,7 +62,7 @@ pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
 /// Prints on stderr which parts of the logs were ignored.
 fn warn(explained: &Explained) {
     for warning in explained.reads.logs().warnings() {
-        eprintln!("raftlens: {warning}");
+        note!("{warning}");
     }
 }
 

@@ -66,10 +66,16 @@ pub(super) fn with_units(columns: &[String], cells: &[String]) -> Option<Vec<Str
         && cells.iter().all(is_unit)
         && cells.iter().any(|it| is_time(&it));
     are_units.then(|| {
-        let named = |(column, cell): (&String, &String)| match is_time(&cell) {
-            true => format!("{}_{}", column.trim(), cell.trim()),
-            false => column.clone(),
+        let has_unit = |column: &str, unit: &str| {
+            let last_word =
+                column.rsplit(|char: char| !char.is_alphanumeric()).find(|word| !word.is_empty());
+            last_word == Some(unit.trim())
         };
+        let named =
+            |(column, cell): (&String, &String)| match is_time(&cell) && !has_unit(column, cell) {
+                true => format!("{}_{}", column.trim(), cell.trim()),
+                false => column.clone(),
+            };
         columns.iter().zip(cells).map(named).collect()
     })
 }

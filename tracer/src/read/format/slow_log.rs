@@ -16,7 +16,9 @@ impl<R: ReadStatements> Reader for SlowLog<R> {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        match self.0.advance(piece.bytes, &mut builder.traces, max_spans) {
+        let progress = self.0.advance(piece.bytes, &mut builder.traces, max_spans);
+        builder.notices.add_unread(self.0.take_unread());
+        match progress {
             (taken, true) => (taken, Err(Fault::cut(taken))),
             (taken, false) => (taken, Ok(())),
         }
@@ -25,6 +27,7 @@ impl<R: ReadStatements> Reader for SlowLog<R> {
     /// Nothing follows the last statement.
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
         self.0.finish(rest.bytes, &mut builder.traces);
+        builder.notices.add_unread(self.0.take_unread());
         Ok(())
     }
 

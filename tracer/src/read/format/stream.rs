@@ -1,5 +1,6 @@
 //! Reads traces of any size in batches: memory holds a window of the input and one batch of spans.
 
+mod members;
 mod whole;
 
 use std::io::{self, BufRead};
@@ -20,11 +21,15 @@ use super::{Format, FormatError, Position};
 use crate::model::TraceSet;
 use crate::read::format::enclosed;
 use crate::threads::Threads;
+use members::Members;
 
 /// How many bytes are looked at to tell the format.
 const DETECT_BYTES: usize = 64 * 1024;
 /// A batch ends early when so much text went into it.
 const BATCH_BYTES: usize = 8 << 20;
+/// How far a reader looks ahead for the number or date format of a column: a quarter of the default
+/// window, and about 100,000 rows.
+const LOOKAHEAD_BYTES: usize = 16 << 20;
 
 /// Bounds for reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -109,6 +114,8 @@ pub struct SpanStream<R> {
     had_room: usize,
     has_ended: bool,
     error: Option<FormatError>,
+    /// The members of a ZIP archive, which are read in place of the window.
+    members: Option<Box<Members>>,
 }
 
 impl<R: BufRead> SpanStream<R> {
@@ -118,7 +125,7 @@ impl<R: BufRead> SpanStream<R> {
         format: Option<Format>,
         options: ReadOptions,
     ) -> Result<Self, FormatError> {
-        let unpacked = Unpacked::new(input).map_err(FormatError::Io)?;
+        let (unpacked, archive) = Unpacked::new(input).map_err(FormatError::Io)?;
         let packing = unpacked.packing();
         let mut window = Window::new(unpacked, options.most_item_bytes, packing.is_some());
         while window.rest_bytes() < DETECT_BYTES && window.fill() == Filled::More {}
@@ -127,25 +134,34 @@ impl<R: BufRead> SpanStream<R> {
         {
             return Err(failure(error, packing, window.position(0), 0));
         }
-        let kind = match format {
-            Some(format) => detect::kind_of(format),
-            None => Self::detect(&mut window, &options)?,
+        let mut builder = Builder::default();
+        let (kind, members) = match (archive, format) {
+            (Some(archive), _) => {
+                let (members, kind) = Members::open(&archive, format, options, &mut builder)?;
+                (kind, Some(Box::new(members)))
+            }
+            (None, Some(format)) => (detect::kind_of(format), None),
+            (None, None) => (Self::detect(&mut window, &options)?, None),
         };
         let format = format.unwrap_or(kind.format);
-        let reader = (kind.reader)(window.rest());
+        // A reader that another one feeds with single documents cannot wait for more.
+        if matches!(kind.name, detect::FLAT | detect::TABLE) {
+            builder.lookahead_bytes = LOOKAHEAD_BYTES.min(options.most_item_bytes / 2);
+        }
         if format == Format::OtlpProtobuf {
             window.set_binary();
         } else {
             let mark = window.rest_bytes() - without_byte_order_mark(window.rest()).len();
             window.take(mark);
         }
+        let reader = (kind.reader)(window.rest());
         Ok(SpanStream {
             window,
             packing,
             kind,
             format,
             reader,
-            builder: Builder::default(),
+            builder,
             options,
             handing_out: HandingOut::default(),
             sections: None,
@@ -155,6 +171,7 @@ impl<R: BufRead> SpanStream<R> {
             had_room: 0,
             has_ended: false,
             error: None,
+            members,
         })
     }
 
@@ -181,6 +198,11 @@ impl<R: BufRead> SpanStream<R> {
     /// It may then be no trace at all.
     pub fn is_inferred(&self) -> bool {
         std::ptr::eq(self.kind, &detect::INFERRED)
+    }
+
+    /// Returns whether the input is recognized without inference. Call it before the first batch.
+    fn has_known_kind(&mut self) -> bool {
+        !self.is_inferred() || detect::known_kind(self.window.rest()).is_ok()
     }
 
     /// Reads OTLP JSON lines, Jaeger's and Zipkin's lists and Chrome's events on several threads. The batches
@@ -222,7 +244,7 @@ impl<R: BufRead> SpanStream<R> {
 
     /// How many bytes were read so far, after unpacking.
     pub fn bytes_read(&self) -> usize {
-        self.window.taken()
+        self.members.as_ref().map_or(self.window.taken(), |members| members.bytes_read())
     }
 
     /// What the input is, in words: `console output of OpenTelemetry for Python` is more than
@@ -394,6 +416,9 @@ impl<R: BufRead> Iterator for SpanStream<R> {
     type Item = Result<TraceSet, FormatError>;
 
     fn next(&mut self) -> Option<Self::Item> {
+        if let Some(members) = &mut self.members {
+            return members.next(&mut self.builder);
+        }
         let usual_spans = self.options.batch_spans.max(1);
         if let Some(batch) = self.handing_out.next(usual_spans) {
             return Some(Ok(batch));

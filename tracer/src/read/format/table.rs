@@ -11,8 +11,8 @@ use super::builder::notices::Meaning;
 use super::builder::{Builder, Interner};
 use super::detect::Beginning;
 use super::flat::{
-    can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, take_line,
-    take_request, take_span, without_prefix,
+    ColumnFormats, Lookahead, can_be_requests, can_be_spans, can_hold_spans, must_be_exact,
+    names_id, take_line, take_request, take_span, without_prefix,
 };
 use super::parse::fault::{Fault, Parsed};
 use super::parse::loose::Loose;
@@ -122,6 +122,55 @@ struct Table {
 #[derive(Default)]
 pub(super) struct TableOfSpans {
     table: Option<Table>,
+    formats: ColumnFormats,
+    lookahead: Lookahead,
+}
+
+impl TableOfSpans {
+    /// Returns the fields of the row at `at` and its length; `None` if the row does not end in
+    /// `piece`, or if later rows, up to `limit` bytes ahead, must first show the format of a column.
+    fn row(
+        &mut self,
+        piece: Piece<'_>,
+        at: usize,
+        limit: usize,
+        builder: &mut Builder,
+    ) -> Option<(Result<Vec<Attribute>, String>, usize)> {
+        let (table, text) = (self.table.as_ref()?, piece.bytes.get(at..)?);
+        let Form::Cells { separator } = table.form else {
+            let (mut object, length) = table.object(text, &mut builder.interner)?;
+            if self.formats.observe_json(&object) {
+                let observe = |formats: &mut ColumnFormats, text: &[u8]| {
+                    let (object, length) = table.object(text, &mut builder.interner)?;
+                    formats.observe_json(&object);
+                    Some(length)
+                };
+                self.lookahead
+                    .settle(&mut self.formats, piece, at + length, limit, observe)
+                    .then_some(())?;
+                self.formats.normalize_json(&mut object, &mut builder.notices);
+            }
+            let Value::Map(entries) = object else { return None };
+            return Some((Ok(*entries), length));
+        };
+        let (mut cells, length) = row(text, separator)?;
+        if self.formats.observe_row(&cells) {
+            let observe = |formats: &mut ColumnFormats, text: &[u8]| {
+                let (cells, length) = row(text, separator)?;
+                formats.observe_row(&cells);
+                Some(length)
+            };
+            self.lookahead
+                .settle(&mut self.formats, piece, at + length, limit, observe)
+                .then_some(())?;
+            self.formats.normalize_row(&mut cells, &mut builder.notices);
+        }
+        Some((fields(&table.columns, &cells, separator, &mut builder.interner), length))
+    }
+
+    fn take(&self, entries: &[Attribute], builder: &mut Builder) -> Result<bool, String> {
+        self.table.as_ref().map_or(Ok(false), |table| table.take(entries, builder))
+    }
 }
 
 impl Reader for TableOfSpans {
@@ -136,21 +185,24 @@ impl Reader for TableOfSpans {
             let Some((table, begin)) = header(piece.bytes) else {
                 return (0, Err(Fault::cut(piece.bytes.len())));
             };
+            if let Form::Cells { separator } = table.form {
+                self.formats = ColumnFormats::for_table(separator, &table.columns);
+            }
             self.table = Some(table);
             at = begin;
         }
-        let Some(table) = &self.table else { return (at, Ok(())) };
+        // The last byte may be one half of `\r\n`.
+        let rows = Piece { bytes: piece.bytes.strip_suffix(b"\r").unwrap_or(piece.bytes), ..piece };
         // Rows before the first span are kept: if none comes, the first of them says what is wrong.
         let (mut broken, mut count) = (None::<Broken>, 0);
         while builder.traces.spans.len() < max_spans {
-            // The last byte may be one half of `\r\n`.
-            let rest = piece.bytes[at..].strip_suffix(b"\r").unwrap_or(&piece.bytes[at..]);
-            let Some((entries, length)) = table.row(rest, &mut builder.interner) else {
+            let Some((entries, length)) = self.row(rows, at, builder.lookahead_bytes, builder)
+            else {
                 let taken = broken.map_or(at, |it| it.at);
                 return (taken, Err(Fault::cut(piece.bytes.len())));
             };
-            builder.notices.look_at(&rest[..length]);
-            match entries.and_then(|entries| table.take(&entries, builder)) {
+            builder.notices.look_at(&rows.bytes[at..at + length]);
+            match entries.and_then(|entries| self.take(&entries, builder)) {
                 Ok(true) => {
                     builder.notices.no_spans += std::mem::take(&mut count);
                     broken = None;
@@ -173,14 +225,18 @@ impl Reader for TableOfSpans {
 
     /// The last row may lack its line end.
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
-        let Some(table) = &self.table else { return Ok(()) };
+        if self.table.is_none() {
+            return Ok(());
+        }
         let text = [rest.bytes, b"\n"].concat();
         let (mut at, mut broken) = (0, Vec::new());
         while at < text.len() {
-            let Some((entries, length)) = table.row(&text[at..], &mut builder.interner) else {
+            let Some((entries, length)) = self.row(Piece { bytes: &text, ..rest }, at, 0, builder)
+            else {
                 return Err(Fault::cut(rest.bytes.len()));
             };
-            if let Err(reason) = entries.and_then(|entries| table.take(&entries, builder)) {
+            builder.notices.look_at(&text[at..at + length]);
+            if let Err(reason) = entries.and_then(|entries| self.take(&entries, builder)) {
                 broken.push(Broken { at, reason });
             }
             at += length;
@@ -205,22 +261,14 @@ struct Broken {
 }
 
 impl Table {
-    /// The fields of the first row, and how long it is; `None` if it does not end here.
-    fn row(
-        &self,
-        text: &[u8],
-        interner: &mut Interner,
-    ) -> Option<(Result<Vec<Attribute>, String>, usize)> {
-        let Form::Cells { separator } = self.form else {
-            let (cells, length) = list(text, interner)?;
-            let named = self.columns.iter().zip(cells);
-            let field = |(column, cell): (&String, Option<Value>)| {
-                Some(Attribute { key: interner.text(column), value: cell? })
-            };
-            return Some((Ok(named.filter_map(field).collect()), length));
+    /// Returns the JSON list in the first line as an object, and the length of that line.
+    fn object(&self, text: &[u8], interner: &mut Interner) -> Option<(Value, usize)> {
+        let (cells, length) = list(text, interner)?;
+        let field = |(column, cell): (&String, Option<Value>)| {
+            Some(Attribute { key: interner.text(column), value: cell? })
         };
-        let (cells, length) = row(text, separator)?;
-        Some((fields(&self.columns, &cells, separator, interner), length))
+        let entries: Vec<Attribute> = self.columns.iter().zip(cells).filter_map(field).collect();
+        Some((entries.into(), length))
     }
 
     /// Takes the span in a row; `false` for a row that only divides others.

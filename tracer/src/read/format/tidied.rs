@@ -9,18 +9,29 @@ use super::builder::Builder;
 use super::parse::fault::Parsed;
 use super::reader::{Piece, Reader};
 use crate::model::TraceSet;
+use crate::read::logs::{count_truncated, truncation_width};
 
 /// Gives another reader the tidied text.
 pub(super) struct Tidied {
     inner: Box<dyn Reader>,
     returns_end_lines: bool,
+    /// The width in characters at which the lines were cut, if they were.
+    truncation_width: Option<usize>,
 }
 
 impl Tidied {
     /// Around the reader that `inner` makes for an input that begins with `prefix`.
     pub(super) fn around(prefix: &[u8], inner: fn(&[u8]) -> Box<dyn Reader>) -> Box<dyn Reader> {
         let returns_end_lines = returns_end_lines(prefix);
-        Box::new(Tidied { inner: inner(&tidied(prefix)), returns_end_lines })
+        let prefix = tidied(prefix);
+        let truncation_width = truncation_width(&prefix);
+        Box::new(Tidied { inner: inner(&prefix), returns_end_lines, truncation_width })
+    }
+
+    fn count_truncated(&self, lines: &[u8], builder: &mut Builder) {
+        if let Some(width) = self.truncation_width {
+            builder.notices.full_width_lines += count_truncated(lines, width);
+        }
     }
 }
 
@@ -36,11 +47,13 @@ impl Reader for Tidied {
         let text = Text::of(bytes, self.returns_end_lines);
         let (taken, outcome) =
             self.inner.advance(Piece { bytes: &text.bytes, ..piece }, builder, max_spans);
+        self.count_truncated(text.bytes.get(..taken).unwrap_or_default(), builder);
         (text.place_before(taken), outcome)
     }
 
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
         let text = Text::of(rest.bytes, self.returns_end_lines);
+        self.count_truncated(&text.bytes, builder);
         let (taken, _) =
             self.inner.advance(Piece { bytes: &text.bytes, ..rest }, builder, usize::MAX);
         let bytes = text.bytes.get(taken..).unwrap_or_default();
@@ -72,11 +85,17 @@ struct Text<'a> {
 impl<'a> Text<'a> {
     fn of(input: &'a [u8], returns_end_lines: bool) -> Self {
         let (mut bytes, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
-        for at in memchr3_iter(b'\r', 0xc2, 0x1b, input) {
+        // `memchr` takes three bytes at most, and the fourth is rare.
+        let mut starts: Vec<usize> = memchr3_iter(b'\r', 0xc2, 0x1b, input).collect();
+        starts.extend(memchr_iter(0xe2, input));
+        starts.sort_unstable();
+        for at in starts {
             let (length, instead): (usize, &[u8]) = match &input[at..] {
                 [b'\r', b'\n', ..] => (2, b"\n"),
                 [b'\r', ..] if returns_end_lines => (1, b"\n"),
                 [0xc2, 0xa0, ..] => (2, b" "),
+                // The figure space and the narrow no-break space.
+                [0xe2, 0x80, 0x87 | 0xaf, ..] => (3, b" "),
                 [0x1b, b'[', code @ ..] => {
                     let digits = code.iter().take_while(|it| matches!(it, b'0'..=b'9' | b';'));
                     let digits = digits.count();

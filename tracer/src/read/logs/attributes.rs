@@ -10,7 +10,9 @@ use crate::model::static_texts::lasting;
 use crate::model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};
 
 /// What the file is called in the resource; the name is that of OpenTelemetry.
-const FILE: &str = "log.file.name";
+pub(super) const FILE: &str = "log.file.name";
+/// Stands before the path of a member of an archive until [`name_file`] supplies the archive's name.
+pub(crate) const IN_ARCHIVE: &str = "(archive)/";
 /// What a node is called in the resource.
 pub(super) const INSTANCE: &str = "service.instance.id";
 /// What happened to a node, in the span that stands for it.
@@ -57,6 +59,7 @@ pub(super) fn number(key: &'static str, value: u64) -> Attribute {
 pub fn name_file(traces: &mut TraceSet, name: &str) {
     for resource in traces.resources.iter_mut().filter(|it| is_of_log(it)) {
         if find(&resource.attributes, FILE).is_some() {
+            name_archive(resource, name);
             continue;
         }
         if find(&resource.attributes, INSTANCE).is_none() {
@@ -66,8 +69,22 @@ pub fn name_file(traces: &mut TraceSet, name: &str) {
     }
 }
 
+/// Puts the name of the archive into the file and node names of one of its members.
+fn name_archive(resource: &mut Resource, path: &str) {
+    for Attribute { key, value } in &mut resource.attributes {
+        let archive = match &**key {
+            FILE => path,
+            INSTANCE => path.rsplit('/').next().unwrap_or(path),
+            _ => continue,
+        };
+        if let Some(member) = value.as_str().and_then(|text| text.strip_prefix(IN_ARCHIVE)) {
+            *value = Value::Str(format!("{archive}/{member}").into());
+        }
+    }
+}
+
 /// Whose log a file has, by its path.
-fn node_of(path: &str) -> String {
+pub(super) fn node_of(path: &str) -> String {
     let (folders, file) = path.rsplit_once('/').unwrap_or(("", path));
     // `pods/POD/CONTAINER/...` of a must-gather, and `pods/NAMESPACE_POD_ID/CONTAINER/0.log` of a node.
     let mut parts = folders.split('/').skip_while(|part| *part != "pods").skip(1);
@@ -93,8 +110,20 @@ fn stem_of(file: &str) -> &str {
             });
         match shorter.filter(|it| !it.is_empty()) {
             Some(shorter) => stem = shorter,
-            None => return stem,
+            None => return without_rotation_time(stem),
         }
+    }
+}
+
+/// Strips the time that lumberjack, the log rotation of etcd, TiDB and PD, puts before the extension.
+fn without_rotation_time(stem: &str) -> &str {
+    const PATTERN: &[u8] = b"-0000-00-00T00-00-00.000";
+    let fits = |(byte, expected): (u8, &u8)| {
+        byte == *expected || *expected == b'0' && byte.is_ascii_digit()
+    };
+    match stem.split_at_checked(stem.len().saturating_sub(PATTERN.len())) {
+        Some((name, time)) if !name.is_empty() && time.bytes().zip(PATTERN).all(fits) => name,
+        _ => stem,
     }
 }
 
@@ -144,6 +173,7 @@ mod tests {
         for (path, node) in [
             ("n1.log", "n1"),
             ("./n1.log.2.gz", "n1"),
+            ("tidb-slow-2026-03-14T07-20-00.125.log.gz", "tidb-slow"),
             ("n1/etcd.log", "n1/etcd"),
             ("n1/etcd.log.20260314-072000.gz", "n1/etcd"),
             ("mg/namespaces/openshift-etcd/pods/etcd-kiwi/etcd/etcd/logs/current.log", "etcd-kiwi"),

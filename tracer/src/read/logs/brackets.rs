@@ -46,6 +46,11 @@ fn is_place(text: &str) -> bool {
     of_file || text == "<unknown>"
 }
 
+/// Returns whether a line ends inside a bracket.
+pub(super) fn is_cut(text: &str) -> bool {
+    text.rfind(['[', ']']).is_some_and(|last| text.as_bytes()[last] == b'[')
+}
+
 /// The fields of a line with its message as `msg`, if it is such a line.
 pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
     let mut rest = text.get(memchr::memchr(b'[', text.as_bytes())?..)?;
@@ -65,7 +70,10 @@ pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
             Some((name, value)) => value.map(|value| (name, plain(value))),
             None => inner.split_once('=').map(|(name, value)| (Cow::Borrowed(name), plain(value))),
         };
-        fields.extend(pair);
+        // A number that was cut off would be another number.
+        let is_open = behind.is_empty() && !rest.ends_with(']');
+        let is_number = |value: &str| value.starts_with(|first: char| first.is_ascii_digit());
+        fields.extend(pair.filter(|(_, value)| !(is_open && is_number(value))));
         rest = behind;
     }
     Some(fields)

@@ -8,12 +8,28 @@ use std::borrow::Cow;
 pub(super) struct JsonFields<'a> {
     text: &'a str,
     at: usize,
+    is_closed: bool,
+    /// Whether the text ended inside the last value that was returned.
+    is_last_value_cut: bool,
 }
 
 impl<'a> JsonFields<'a> {
     /// `text` begins with a bracket.
     pub(super) fn new(text: &'a str) -> Self {
-        JsonFields { text, at: 1 }
+        JsonFields { text, at: 1, is_closed: false, is_last_value_cut: false }
+    }
+
+    /// Collects the fields, and returns whether the text ends inside the object. A number, time or id
+    /// that was cut is dropped, since `"took":"119` would be 119 seconds; of prose the start is kept.
+    pub(super) fn collect_intact(mut self) -> (Vec<(Cow<'a, str>, Cow<'a, str>)>, bool) {
+        /// The longest mark that a pager puts at the cut.
+        const MARK_BYTES: usize = 3;
+        let mut fields: Vec<_> = self.by_ref().collect();
+        let is_token = |value: &str| !value.starts_with(['[', '{']) && !value.contains(' ');
+        if self.is_last_value_cut {
+            fields.pop_if(|(_, value)| is_token(value.trim_end()));
+        }
+        (fields, !self.is_closed && self.text.trim_end().len() <= self.at + MARK_BYTES)
     }
 
     /// How many bytes were read: those of the object, once there are no more fields.
@@ -77,12 +93,15 @@ impl<'a> Iterator for JsonFields<'a> {
     fn next(&mut self) -> Option<Self::Item> {
         self.pass(b" \t\r\n,");
         if self.text.as_bytes().get(self.at)? != &b'"' {
-            self.at += usize::from(self.text.as_bytes().get(self.at) == Some(&b'}'));
+            self.is_closed = self.text.as_bytes().get(self.at) == Some(&b'}');
+            self.at += usize::from(self.is_closed);
             return None;
         }
         let key = self.string()?;
         self.pass(b" \t\r\n:");
-        Some((key, self.value()?))
+        let value = self.value()?;
+        self.is_last_value_cut = self.at >= self.text.len() && !self.text.ends_with('"');
+        Some((key, value))
     }
 }
 
@@ -92,12 +111,12 @@ pub(super) struct JsonItems<'a>(JsonFields<'a>);
 impl<'a> JsonItems<'a> {
     /// `text` begins with a bracket.
     pub(super) fn new(text: &'a str) -> Self {
-        JsonItems(JsonFields { text, at: 1 })
+        JsonItems(JsonFields::new(text))
     }
 
     /// Values that follow one another without a list around them.
     pub(super) fn following(text: &'a str) -> Self {
-        JsonItems(JsonFields { text, at: 0 })
+        JsonItems(JsonFields { at: 0, ..JsonFields::new(text) })
     }
 
     /// How many bytes were read.

@@ -33,6 +33,8 @@ pub(super) const HASHICORP: Store = Store {
         happened("timed out enqueuing operation", Happening::WritesRefused),
         happened("error: No cluster leader", Happening::NoLeader),
         happened("error=\"No cluster leader\"", Happening::NoLeader),
+        // No request of its own: `Request finished` follows, with the latency.
+        Message { text: "http: Request error: ", tells: Tells::Member, marker: None },
         request("Request finished: method={prefix} url={request} from={_} latency={took}"),
         request("request complete: method={prefix} path={request} duration={took}"),
         request("http: Request {prefix} {request} ({took}) from="),

@@ -124,6 +124,17 @@ fn old_step(text: &str) -> Option<(u64, &str)> {
     Some((parse_duration(took)?, name))
 }
 
+/// Returns whether `line` is the first line of a request and lacks the total time at its end.
+pub(super) fn is_cut_header(line: &str) -> bool {
+    let total = || line.split_once("(total time: ").is_some_and(|(_, rest)| rest.contains(')'));
+    is_header(line) && !total()
+}
+
+/// Returns whether `line` is the first line of a request.
+pub(super) fn is_header(line: &str) -> bool {
+    line.contains(" trace.go:") && line.contains("]: \"")
+}
+
 /// What a step waited for.
 fn state_of(step: &str) -> WaitState {
     STEPS.iter().find(|(words, _)| step.contains(words)).map_or(WaitState::Unattributed, |it| it.1)

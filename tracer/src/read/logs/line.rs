@@ -23,6 +23,8 @@ pub(super) struct Line<'a> {
     pub(super) source: Option<Cow<'a, str>>,
     /// What was logged.
     pub(super) body: Body<'a>,
+    /// Whether it ends inside a JSON object.
+    pub(super) is_cut: bool,
 }
 
 /// What was logged.
@@ -52,7 +54,7 @@ impl Line<'_> {
             Body::Text(text) => Body::Text(owned(text)),
             Body::Nested(text) => Body::Nested(owned(text)),
         };
-        Line { moment: self.moment, source: self.source.map(owned), body }
+        Line { moment: self.moment, source: self.source.map(owned), body, is_cut: self.is_cut }
     }
 }
 
@@ -94,6 +96,7 @@ fn within<'a>(line: Line<'a>, packed: &Packed<'_>) -> Vec<Line<'a>> {
     packed.lines(text, &mut found);
     let inner = found.into_iter().map(|(_, mut inner)| {
         inner.moment = inner.moment.or(line.moment);
+        inner.is_cut |= line.is_cut;
         inner.source = inner.source.take().or_else(|| line.source.clone().map(owned));
         inner
     });
@@ -115,12 +118,20 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         let source = source_of(before).map(|it| Cow::Owned(it.to_owned()));
         line.source = line.source.or(source);
         let console = console_message(before).map(str::to_owned);
-        let mut inner: Vec<_> = match &text {
-            Cow::Borrowed(text) => JsonFields::new(text.get(at..).unwrap_or_default()).collect(),
-            Cow::Owned(text) => JsonFields::new(text.get(at..).unwrap_or_default())
-                .map(|(key, value)| (owned(key), owned(value)))
-                .collect(),
+        let (mut inner, is_cut) = match &text {
+            Cow::Borrowed(text) => {
+                JsonFields::new(text.get(at..).unwrap_or_default()).collect_intact()
+            }
+            Cow::Owned(text) => {
+                let object = JsonFields::new(text.get(at..).unwrap_or_default());
+                let (fields, is_cut) = object.collect_intact();
+                (
+                    fields.into_iter().map(|(key, value)| (owned(key), owned(value))).collect(),
+                    is_cut,
+                )
+            }
         };
+        line.is_cut |= is_cut;
         if let Some(message) = console {
             inner.push((Cow::Borrowed("msg"), Cow::Owned(message)));
             line.body = Body::Fields(inner);
@@ -233,10 +244,14 @@ pub(super) fn has_moment(line: &[u8], year: u64) -> bool {
 
 /// The moment in the line above, which some consoles give to what they show below it.
 pub(super) fn moment_above(before: &[u8], year: u64) -> Option<Moment> {
-    let before = before.strip_suffix(b"\n").unwrap_or(before);
-    let line = before.get(memchr::memrchr(b'\n', before).map_or(0, |end| end + 1)..)?;
-    let begin = line.get(..line.len().min(TIME_BYTES_MAX))?;
-    last_moment(&String::from_utf8_lossy(begin), year)
+    last_moment(&String::from_utf8_lossy(start_of_last(before)), year)
+}
+
+/// Returns the part of the last line of `lines` in which its time may stand.
+pub(super) fn start_of_last(lines: &[u8]) -> &[u8] {
+    let lines = lines.strip_suffix(b"\n").unwrap_or(lines);
+    let line = &lines[memchr::memrchr(b'\n', lines).map_or(0, |end| end + 1)..];
+    &line[..line.len().min(TIME_BYTES_MAX)]
 }
 
 /// What a prefix says of where a line came from: `[pod/NAME/CONTAINER]` of `kubectl --prefix`, `NAME |`
@@ -274,6 +289,15 @@ fn source_of(prefix: &str) -> Option<&str> {
     let program = words.next()?;
     let host = words.next().filter(|host| is_name(host) && program.contains('['))?;
     Some(host)
+}
+
+/// Returns whether a line begins with the name of a pod, a container or a host.
+pub(super) fn has_source(line: &str) -> bool {
+    let is_whole_prefix =
+        |source: &str| line.starts_with(source) || line.get(..8).is_some_and(is_clock);
+    // Two words before a number are also common inside of a message, so a time must follow.
+    source_of(line).is_some_and(is_whole_prefix)
+        && (line.contains(" | ") || line.contains(" {\"") || has_moment(line.as_bytes(), 2000))
 }
 
 /// `10:53:19`.

@@ -37,6 +37,7 @@ mod line;
 mod metrics;
 mod nats;
 mod node;
+mod overlap;
 mod packed;
 mod pairs;
 mod request;
@@ -48,15 +49,18 @@ mod template;
 pub(crate) mod tidb;
 mod tikv;
 mod time;
+mod truncated;
 mod wrapped;
 
 use std::borrow::Cow;
 use std::time::{SystemTime, UNIX_EPOCH};
 
-pub(crate) use attributes::name_after_node;
+pub(crate) use attributes::{IN_ARCHIVE, name_after_node};
 pub use attributes::{is_of_log, name_file, tell_nodes_apart};
 pub use functions::as_functions;
 pub use join::join;
+pub use overlap::{Deduplicator, Overlap};
+pub(crate) use truncated::{count_truncated, truncation_width};
 
 use crate::model::TraceSet;
 use identity::Nodes;
@@ -70,6 +74,7 @@ use tables::{Known, Tables};
 use template::Values;
 use tidb::Statements;
 use time::{YEAR_DAYS, parse_moment};
+use wrapped::Wrapping;
 
 /// A longer line is passed over: no message of a store is so long.
 const LINE_BYTES_MAX: usize = 4 << 20;
@@ -91,6 +96,17 @@ pub(crate) fn is_log(prefix: &[u8]) -> bool {
             .is_some_and(|tables| tables.find(prefix).is_some() || tables.looks_known(prefix))
 }
 
+/// Counts of the records that a reader could not use as they are.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Unread {
+    /// Lines whose syntax shows that their end is missing.
+    pub(crate) truncated: usize,
+    /// Records without a time or a duration, and lines that are too long.
+    pub(crate) skipped: usize,
+    /// Records that were wrapped over several lines, and were rejoined.
+    pub(crate) rejoined: usize,
+}
+
 /// Reads the log of a store piece by piece.
 pub(crate) struct LogReader {
     tables: Option<&'static Tables>,
@@ -107,8 +123,15 @@ pub(crate) struct LogReader {
     columns: Option<Columns>,
     /// One JSON document has all lines, and is read as a whole.
     is_document: bool,
-    /// Its records were broken into several lines, and it is read as a whole, too.
-    is_wrapped: bool,
+    /// How its records are wrapped over several lines, if they are.
+    wrapping: Option<Wrapping>,
+    /// Rejoined text that was not read yet.
+    unwrapped: Vec<u8>,
+    /// The start of the last line of the previous piece, which may date the next line.
+    previous_line: Vec<u8>,
+    unread: Unread,
+    /// The number of lines that were understood.
+    used_lines: usize,
     /// When the day began, for lines of which nothing says when they were written.
     day_ns: u64,
     /// Requests that the API server of Kubernetes tells.
@@ -123,6 +146,20 @@ impl LogReader {
     /// A reader at the first line of an input that begins with `prefix`. The year of moments that state
     /// none is taken from the clock.
     pub(crate) fn new(prefix: &[u8], now: SystemTime) -> LogReader {
+        let mut reader = LogReader::without_wrapping(prefix, now);
+        let score = |wrapping, sample: &[u8]| {
+            let mut trial = LogReader::without_wrapping(sample, now);
+            trial.wrapping = Some(wrapping);
+            trial.finish(sample, &mut TraceSet::default());
+            trial.used_lines.saturating_sub(trial.statements.take_unread().skipped)
+        };
+        if reader.columns.is_none() && reader.metrics.is_none() && !reader.is_document {
+            reader.wrapping = Wrapping::detect(prefix, score);
+        }
+        reader
+    }
+
+    fn without_wrapping(prefix: &[u8], now: SystemTime) -> LogReader {
         let first_line = prefix.trim_ascii_start().split(|byte| *byte == b'\n').next();
         let first_line = String::from_utf8_lossy(first_line.unwrap_or_default());
         let days = now.duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs() / 86_400);
@@ -134,8 +171,12 @@ impl LogReader {
             east_ns: 0,
             is_in_long_line: false,
             columns: Columns::near_beginning(prefix),
-            is_document: is_document(&first_line),
-            is_wrapped: wrapped::is_it(prefix),
+            is_document: is_document(&first_line, prefix),
+            wrapping: None,
+            unwrapped: Vec::new(),
+            previous_line: Vec::new(),
+            unread: Unread::default(),
+            used_lines: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             traces: kube_traces::Traces::default(),
             metrics: metrics::is_it(prefix).then(Metrics::default),
@@ -151,8 +192,56 @@ impl LogReader {
         traces: &mut TraceSet,
         spans_max: usize,
     ) -> (usize, bool) {
+        match self.wrapping {
+            Some(wrapping) => (self.read_wrapped(wrapping, bytes, false, traces), true),
+            None => self.read_lines(bytes, traces, spans_max),
+        }
+    }
+
+    /// Returns the counts of unusable records since the last call.
+    pub(crate) fn take_unread(&mut self) -> Unread {
+        let (own, statements) = (std::mem::take(&mut self.unread), self.statements.take_unread());
+        Unread { skipped: own.skipped + statements.skipped, ..own }
+    }
+
+    /// Rejoins and reads the complete records of `bytes`; returns how many bytes they took.
+    fn read_wrapped(
+        &mut self,
+        wrapping: Wrapping,
+        bytes: &[u8],
+        is_end: bool,
+        traces: &mut TraceSet,
+    ) -> usize {
+        let (records, taken, joined) = wrapping.unwrap(bytes, is_end);
+        self.unread.rejoined += joined;
+        let mut text = std::mem::take(&mut self.unwrapped);
+        text.extend_from_slice(records.as_bytes());
+        let (read, _) = self.read_lines(&text, traces, usize::MAX);
+        self.unwrapped = text.split_off(read);
+        taken
+    }
+
+    fn read_lines(
+        &mut self,
+        bytes: &[u8],
+        traces: &mut TraceSet,
+        spans_max: usize,
+    ) -> (usize, bool) {
+        let (taken, needs_more) = self.scan_lines(bytes, traces, spans_max);
+        if taken > 0 {
+            self.previous_line = line::start_of_last(&bytes[..taken]).to_vec();
+        }
+        (taken, needs_more)
+    }
+
+    fn scan_lines(
+        &mut self,
+        bytes: &[u8],
+        traces: &mut TraceSet,
+        spans_max: usize,
+    ) -> (usize, bool) {
         let Some(tables) = self.tables else { return (bytes.len(), true) };
-        if self.is_document || self.is_wrapped {
+        if self.is_document {
             return (0, true);
         }
         if let Some(metrics) = &mut self.metrics {
@@ -187,13 +276,14 @@ impl LogReader {
             let line = rest.get(begin..).unwrap_or_default();
             let Some(end) = known.end(line) else {
                 if line.len() > LINE_BYTES_MAX {
+                    self.unread.skipped += 1;
                     self.is_in_long_line = true;
                     at = bytes.len();
                 }
                 return (at, true);
             };
             let line = line.get(..end).unwrap_or_default();
-            self.read_line(known, line, rest.get(..begin).unwrap_or_default(), traces);
+            self.read_line(known, line, bytes.get(..at).unwrap_or_default(), traces);
             self.pass(line);
             self.lines += 1;
             at += end + 1;
@@ -208,9 +298,10 @@ impl LogReader {
             metrics.finish(traces);
         } else if self.is_document {
             self.read_document(rest, traces);
-        } else if std::mem::take(&mut self.is_wrapped) {
-            let whole = wrapped::unwrapped(&String::from_utf8_lossy(rest));
-            self.advance(whole.as_bytes(), traces, usize::MAX);
+        } else if let Some(wrapping) = self.wrapping.take() {
+            self.read_wrapped(wrapping, rest, true, traces);
+            let rest = std::mem::take(&mut self.unwrapped);
+            return self.finish(&rest, traces);
         } else if !self.is_in_long_line
             && let Some((_, known)) = self.tables.and_then(|tables| tables.find(rest))
         {
@@ -238,9 +329,17 @@ impl LogReader {
         let text = String::from_utf8_lossy(bytes);
         for mut line in line::lines(text, self.columns.as_ref(), &packed) {
             if line.moment.is_none() && !line::has_moment(bytes, self.year) {
+                let before = if before.is_empty() { &self.previous_line } else { before };
                 line.moment = line::moment_above(before, self.year);
             }
-            self.take(known, &line, self.lines + 1, traces);
+            let has_duration = self.take(known, &line, self.lines + 1, traces);
+            if is_truncated(known.store, &line) {
+                self.unread.truncated += 1;
+            } else if has_duration == Some(false) {
+                self.unread.skipped += 1;
+            } else {
+                self.used_lines += usize::from(has_duration.is_some());
+            }
         }
     }
 
@@ -274,7 +373,8 @@ impl LogReader {
                 _ => continue,
             };
             if let Some((_, known)) = self.tables.and_then(|tables| tables.find(text.as_bytes())) {
-                self.take(known, line, *number, traces);
+                self.unread.skipped +=
+                    usize::from(self.take(known, line, *number, traces) == Some(false));
             }
         }
         let rest = text.as_bytes().get(end..).unwrap_or_default();
@@ -285,8 +385,15 @@ impl LogReader {
         }
     }
 
-    /// Takes what a line says, the one with this number.
-    fn take(&mut self, known: &Known, line: &Line<'_>, number: u64, traces: &mut TraceSet) {
+    /// Takes what a line says, the one with this number. Returns whether it has the duration that its
+    /// message needs, or `None` if it is no known message.
+    fn take(
+        &mut self,
+        known: &Known,
+        line: &Line<'_>,
+        number: u64,
+        traces: &mut TraceSet,
+    ) -> Option<bool> {
         let store = known.store;
         let in_brackets = match &line.body {
             Body::Text(text) if store.is_in_brackets => brackets::fields(text),
@@ -304,13 +411,15 @@ impl LogReader {
             _ => None,
         };
         let beginning = |text: &str| {
-            let before = text.get(..text.len().min(MOMENT_BYTES_MAX)).unwrap_or_default();
+            // The limit may fall inside a character.
+            let mut ends = (0..=text.len().min(MOMENT_BYTES_MAX)).rev();
+            let before = ends.find_map(|end| text.get(..end)).unwrap_or_default();
             line::last_moment(before, self.year).or(line.moment)
         };
         let (message, moment) = match (record, &line.body) {
             (Some(fields), body) => {
                 let message = fields.iter().find(|(key, _)| line::is_message(key));
-                let Some((_, text)) = message else { return };
+                let (_, text) = message?;
                 for (key, value) in fields {
                     let field = store.fields.iter().find(|(name, _)| *name == &**key);
                     if let Some((_, field)) = field {
@@ -323,27 +432,27 @@ impl LogReader {
                     let error = fields.iter().find(|(key, _)| matches!(&**key, "error" | "err"));
                     message = error.and_then(|(_, error)| known.message(error, &mut values));
                 }
-                let Some((message, _)) = message else { return };
+                let (message, _) = message?;
                 let moment = match body {
                     Body::Text(text) => beginning(text),
                     Body::Fields(_) | Body::Nested(_) => line.moment,
                 };
                 (message, moment)
             }
-            (None, Body::Fields(_)) => return,
+            (None, Body::Fields(_)) => return None,
             (None, Body::Text(text)) if store.is_in_brackets => {
-                let Some(fields) = &in_brackets else { return };
+                let fields = in_brackets.as_ref()?;
                 values.take_fields(store, fields);
                 // Where numbers are found that have no field of their own.
                 values.set(Field::Response, Cow::Borrowed(text));
                 let message = fields.first().and_then(|(_, it)| known.message(it, &mut values));
                 // Some messages stand in an error.
                 let message = message.or_else(|| known.message(text, &mut values));
-                let Some((message, _)) = message else { return };
+                let (message, _) = message?;
                 (message, beginning(text))
             }
             (None, Body::Text(text) | Body::Nested(text)) => {
-                let Some((message, begins)) = known.message(text, &mut values) else { return };
+                let (message, begins) = known.message(text, &mut values)?;
                 let before = text.get(..begins).unwrap_or_default();
                 match message.tells {
                     Tells::Waits(_) => values.take_steps_in(store, text),
@@ -357,12 +466,15 @@ impl LogReader {
             let fields = in_brackets.as_deref().unwrap_or(&in_pairs);
             let at_ns = moment.map_or(0, |moment| moment.ns);
             self.statements.add_fields(fields, at_ns, number, traces);
-            return;
+            return Some(true);
         }
         if message.tells == Tells::Traced {
             if let Body::Text(text) | Body::Nested(text) = &line.body {
                 self.traces.line(line, text, (number, self.year), traces);
                 self.year = self.traces.year.unwrap_or(self.year);
+                if self.traces.ended_ns.is_none() && kube_traces::is_header(text) {
+                    return Some(false);
+                }
                 // Such a line is written when the request has ended.
                 let before = text.split("Trace[").next().unwrap_or_default();
                 if let Some(ended_ns) = self.traces.ended_ns.take()
@@ -371,7 +483,7 @@ impl LogReader {
                     self.east_ns = said.east_ns(ended_ns).unwrap_or(self.east_ns);
                 }
             }
-            return;
+            return Some(true);
         }
         let source = line.source.as_deref();
         let node = self.nodes.of(store, source, values.get(Field::Member), name_in(&values));
@@ -390,11 +502,18 @@ impl LogReader {
             node.identity.is_logged_by(caller, store);
         }
         if message.tells == Tells::Member {
-            return;
+            return Some(true);
         }
         let event = Event { at_ns, exact_to_ns, line: number, tells: message.tells, store };
-        node.take(&event, &values, traces);
+        Some(node.take(&event, &values, traces))
     }
+}
+
+/// Returns whether the syntax of a line shows that its end is missing.
+fn is_truncated(store: &Store, line: &Line<'_>) -> bool {
+    line.is_cut
+        || matches!(&line.body, Body::Text(text)
+            if store.is_in_brackets && brackets::is_cut(text) || kube_traces::is_cut_header(text))
 }
 
 /// Whether a text has a message that matters.
@@ -404,7 +523,14 @@ fn is_told(text: &str) -> bool {
 
 /// Whether an input is one JSON document with many lines of a log, and not a line for each: by its first
 /// line, which then ends before the document does.
-fn is_document(first_line: &str) -> bool {
+fn is_document(first_line: &str, prefix: &[u8]) -> bool {
+    // A record that was cut or wrapped does not end in its line either, but others like it follow.
+    let first_key = first_line.split_inclusive(':').next().unwrap_or_default();
+    let is_repeated =
+        || memchr::memmem::find(prefix, format!("\n{first_key}").as_bytes()).is_some();
+    if first_key.starts_with("{\"") && (first_key == "{\"level\":" || is_repeated()) {
+        return false;
+    }
     let mut signs = first_line.bytes().filter(|byte| !byte.is_ascii_whitespace());
     match signs.next() {
         Some(b'[') => matches!(signs.next(), None | Some(b'{' | b'[')),

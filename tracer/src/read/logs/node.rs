@@ -16,6 +16,9 @@ use crate::model::TraceSet;
 const SETTLED_NS: u64 = 1_000_000_000;
 /// More requests and rounds than this do not wait.
 const KEPT_MAX: usize = 4_096;
+/// Limit for the events that wait for a repetition. Each line scans them, and TiKV may log one for
+/// each of 100,000 regions within a second.
+const PENDING_EVENTS_MAX: usize = 128;
 /// Things that happen again within this time are told as one.
 const AGAIN_NS: u64 = 2_000_000_000;
 
@@ -100,8 +103,23 @@ impl Node {
         self.last_ns
     }
 
-    /// Takes a message.
-    pub(super) fn take(&mut self, event: &Event, values: &Values<'_>, traces: &mut TraceSet) {
+    /// Takes a message; returns `false` if it is about a request and lacks its duration.
+    pub(super) fn take(
+        &mut self,
+        event: &Event,
+        values: &Values<'_>,
+        traces: &mut TraceSet,
+    ) -> bool {
+        let needs_duration = match event.tells {
+            Tells::Request(_) | Tells::Step(..) | Tells::Stats | Tells::Steps => true,
+            Tells::Waits(_) => values.waits.is_empty(),
+            _ => false,
+        };
+        self.take_message(event, values, traces);
+        !needs_duration || values.get(Field::Took).and_then(parse_duration).is_some()
+    }
+
+    fn take_message(&mut self, event: &Event, values: &Values<'_>, traces: &mut TraceSet) {
         match event.tells {
             Tells::Member | Tells::Traced => {}
             Tells::Happened(what) => {
@@ -205,6 +223,9 @@ impl Node {
         };
         let mut earlier = self.happened.iter_mut();
         let Some(earlier) = earlier.find(|it| it.is_like(&new)) else {
+            if self.happened.len() >= PENDING_EVENTS_MAX {
+                spans::happened(&mut self.identity, &self.happened.remove(0), traces);
+            }
             self.happened.push(new);
             return;
         };

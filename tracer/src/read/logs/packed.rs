@@ -135,7 +135,7 @@ impl Packed<'_> {
             };
             let body = Body::Fields(fields.into_iter().map(owned).collect());
             let source = around.source.map(|(_, source)| Cow::Owned(source));
-            found.push((spot.at, Line { moment: around.moment, source, body }));
+            found.push((spot.at, Line { moment: around.moment, source, body, is_cut: false }));
             return;
         }
         // The same line may stand there twice: as it was, taken apart, or with marks where it was found.

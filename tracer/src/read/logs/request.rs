@@ -133,7 +133,8 @@ impl Request {
     ) -> Option<Request> {
         let sum_ns = waits.iter().map(|(_, ns)| *ns).fold(0, u64::saturating_add);
         // The first versions do not say how long it took together.
-        let took_ns = values.get(Field::Took).and_then(parse_duration).unwrap_or(sum_ns);
+        let stated_ns = values.get(Field::Took).and_then(parse_duration);
+        let took_ns = stated_ns.or((!waits.is_empty()).then_some(sum_ns))?;
         let told = values.get(Field::Response).unwrap_or_default();
         Some(Request {
             kind,
@@ -308,5 +309,5 @@ fn step_of(store: &'static Store, text: &str) -> Option<(&'static Step, u64)> {
     let (_, words) = text.split_once('\'')?;
     let step = store.steps.iter().find(|it| words.starts_with(it.text))?;
     let (_, took) = text.rsplit_once("(duration: ")?;
-    Some((step, parse_duration(took.trim_end_matches(')'))?))
+    Some((step, parse_duration(took.trim_end().strip_suffix(')')?)?))
 }

@@ -131,7 +131,11 @@ impl Template {
                 if value.is_empty() && matches!(field, Field::Peer | Field::Leader) {
                     return None;
                 }
-                found.set(*field, value);
+                // At the end of a line, `12` or `12m` is what a cut left of `12ms`.
+                let lacks_unit = value.ends_with(|last: char| last.is_ascii_digit() || last == 'm');
+                if !(*field == Field::Took && behind.is_empty() && lacks_unit) {
+                    found.set(*field, value);
+                }
             }
             match behind.strip_prefix(literal) {
                 Some(behind) => rest = behind,

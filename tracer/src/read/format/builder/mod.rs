@@ -251,6 +251,8 @@ pub(crate) struct Builder {
     pub(crate) open_spans: OpenSpans,
     /// How many spans were given ids, since they had none.
     pub(crate) made_ids: u64,
+    /// How many bytes a reader may hold back while it looks for the format of a column.
+    pub(crate) lookahead_bytes: usize,
 }
 
 impl Builder {
@@ -312,18 +314,29 @@ impl Builder {
 
     /// What was left out or taken for granted.
     pub(crate) fn told(&self) -> Vec<Notice> {
+        self.notices.list().into_iter().chain(self.settled_units()).collect()
+    }
+
+    /// Adds the warnings and the guessed units of a builder that has read a member of an archive.
+    pub(super) fn add_reports_of(&mut self, member: &Builder) {
+        self.noticed.extend(report::noticed(member));
+        member.settled_units().for_each(|notice| self.notices.add(notice));
+    }
+
+    /// Returns a notice for each unit that was guessed.
+    fn settled_units(&self) -> impl Iterator<Item = Notice> {
         let own = self
             .own_clocks
             .settled()
             .map(|Settled { unit, count }| Notice::UnitSettled { spans: count, unit: unit.name() });
         // Where both are settled, the clock was the last word.
         let has_own = own.is_some();
-        let durations = self.plain_durations.settled().filter(|_| !has_own);
+        let durations = self.plain_durations.settled().filter(move |_| !has_own);
         let settled = durations.map(|Settled { unit, count }| match unit {
             Unit::Nanos => Notice::WithoutUnit(count),
             unit => Notice::UnitSettled { spans: count, unit: unit.name() },
         });
-        self.notices.list().into_iter().chain(settled).chain(own).collect()
+        settled.chain(own)
     }
 
     /// Whether more spans may say what those that are here lack.

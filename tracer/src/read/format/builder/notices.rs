@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::plain_durations::Unit;
+use crate::read::logs::{Overlap, Unread};
 
 /// Something that a reader left out or took for granted. [`Warning`](crate::read::format::Warning) says what
 /// is odd about the spans that it gave.
@@ -70,6 +71,53 @@ pub enum Notice {
         /// What it may tell: `a failure`.
         meaning: &'static str,
     },
+    /// A member of a ZIP archive that was skipped, or read only up to an error.
+    SkippedMember {
+        /// Its path in the archive.
+        name: String,
+        /// What is wrong with it.
+        reason: String,
+    },
+    /// The number of skipped members beyond those that are named.
+    MoreSkippedMembers(usize),
+    /// Members of a ZIP archive that are neither traces nor logs; skipped.
+    OtherMembers {
+        /// How many.
+        count: usize,
+        /// The first few paths.
+        names: Vec<String>,
+    },
+    /// A ZIP archive without a valid central directory; members may be missing.
+    TruncatedArchive {
+        /// The last member that was found.
+        last_member: Option<String>,
+    },
+    /// Logs in one archive that have records in common.
+    OverlappingLogs(Overlap),
+    /// The number of log records that were wrapped over several lines; rejoined.
+    WrappedRecords(usize),
+    /// The number of log lines whose end is missing.
+    TruncatedLines(usize),
+    /// The number of log records that lack a time or a duration, or are too long; skipped.
+    SkippedRecords(usize),
+    /// A column whose values do not show which number or date format they have.
+    AmbiguousColumn {
+        /// Its name.
+        column: String,
+        /// One of its values.
+        example: String,
+        /// How such values were read: `with the day first`.
+        reading: &'static str,
+    },
+    /// Spans with a time zone that is unknown or has several meanings; read as UTC.
+    UnknownZone {
+        /// How many.
+        spans: usize,
+        /// Its name.
+        zone: String,
+    },
+    /// The number of long spans of which only the start or only the end has a time zone.
+    MixedZones(usize),
 }
 
 /// What a field tells.
@@ -116,6 +164,14 @@ const MAX_FIELDS: usize = 4;
 fn shown(field: &str) -> String {
     const MAX_LETTERS: usize = 48;
     field.chars().filter(|it| !it.is_control()).take(MAX_LETTERS).collect()
+}
+
+/// Limit for the members of an archive that are reported one by one.
+const MAX_NAMED_MEMBERS: usize = 20;
+
+/// Returns a path as text without control characters, cut to the usual limit for a file name.
+pub(crate) fn printable(path: &[u8]) -> String {
+    String::from_utf8_lossy(path).chars().filter(|char| !char.is_control()).take(255).collect()
 }
 
 /// A field of which something is to be said.
@@ -206,6 +262,61 @@ impl fmt::Display for Notice {
                 "{} with `{field}`, which may tell {meaning} and was not understood",
                 spans(count)
             ),
+            Notice::SkippedMember { name, reason } => {
+                write!(f, "ZIP member {name} was not read, or not to its end: {reason}")
+            }
+            Notice::MoreSkippedMembers(count) => {
+                write!(f, "{count} more ZIP members were not read, or not to their end")
+            }
+            Notice::OtherMembers { count, names } => write!(
+                f,
+                "skipped {count} ZIP {} of no known format: {}{}",
+                if *count == 1 { "member" } else { "members" },
+                names.join(", "),
+                if *count > names.len() { ", ..." } else { "" }
+            ),
+            Notice::TruncatedArchive { last_member } => {
+                f.write_str("the ZIP archive is truncated or its directory is damaged: ")?;
+                match last_member {
+                    Some(name) => write!(f, "any members after {name} are missing")?,
+                    None => f.write_str("no member could be recovered")?,
+                }
+                f.write_str("; copy the file again")
+            }
+            Notice::OverlappingLogs(overlap) => overlap.fmt(f),
+            Notice::WrappedRecords(count) => write!(
+                f,
+                "rejoined {count} wrapped log {}; for an exact result, export the log to a file",
+                if *count == 1 { "record" } else { "records" }
+            ),
+            Notice::TruncatedLines(count) => write!(
+                f,
+                "{count} log {} truncated, so requests may be missing and the cause may be wrong; \
+                 export the log to a file, without a pager (journalctl --no-pager)",
+                if *count == 1 { "line is" } else { "lines are" }
+            ),
+            Notice::SkippedRecords(count) => write!(
+                f,
+                "skipped {count} log {} without a readable time or duration, or longer than 4 MB",
+                if *count == 1 { "record" } else { "records" }
+            ),
+            Notice::AmbiguousColumn { column, example, reading } => write!(
+                f,
+                "the format of `{column}` is ambiguous: values such as {example:?} were read \
+                 {reading}; if that is wrong, export numbers as 1255.5 and dates as 2026-12-31"
+            ),
+            Notice::UnknownZone { spans: count, zone } => write!(
+                f,
+                "{} with the unknown or ambiguous time zone `{zone}`, read as UTC; write an offset \
+                 such as +10:00",
+                spans(count)
+            ),
+            Notice::MixedZones(count) => write!(
+                f,
+                "{} with a time zone in only one of start and end; the other was read as UTC, so \
+                 the duration may be wrong by hours",
+                spans(count)
+            ),
             Notice::WithoutTrace(count) => {
                 write!(f, "{} without the id of a trace, taken as one trace", spans(count))
             }
@@ -234,6 +345,15 @@ pub(crate) struct Notices {
     pub(crate) times_left_out: usize,
     pub(crate) without_callers: usize,
     pub(crate) without_name: usize,
+    pub(crate) mixed_zones: usize,
+    skipped_records: usize,
+    wrapped_records: usize,
+    /// Log lines with incomplete syntax, and lines of the width at which the log was cut. Many are both.
+    incomplete_lines: usize,
+    pub(crate) full_width_lines: usize,
+    skipped_members: usize,
+    /// Notices that are more than a count.
+    detailed: Vec<Notice>,
     inferred: usize,
     roles: Vec<(String, &'static str)>,
     fields: Vec<OddField>,
@@ -269,6 +389,76 @@ impl Notices {
         }
     }
 
+    /// Adds a notice that is more than a count.
+    pub(crate) fn add(&mut self, notice: Notice) {
+        self.detailed.push(notice);
+    }
+
+    /// Counts the records that a reader of logs could not use.
+    pub(crate) fn add_unread(&mut self, unread: Unread) {
+        self.incomplete_lines += unread.truncated;
+        self.skipped_records += unread.skipped;
+        self.wrapped_records += unread.rejoined;
+    }
+
+    /// Reports a member of an archive that was not read to its end.
+    pub(crate) fn skip_member(&mut self, name: &str, reason: &str) {
+        self.skipped_members += 1;
+        if self.skipped_members <= MAX_NAMED_MEMBERS {
+            self.add(Notice::SkippedMember { name: name.to_owned(), reason: reason.to_owned() });
+        }
+    }
+
+    /// Reports a member of an archive that has no known format.
+    pub(crate) fn other_member(&mut self, name: &str) {
+        for notice in &mut self.detailed {
+            if let Notice::OtherMembers { count, names } = notice {
+                *count += 1;
+                names.extend((names.len() < MAX_FIELDS).then(|| name.to_owned()));
+                return;
+            }
+        }
+        self.add(Notice::OtherMembers { count: 1, names: vec![name.to_owned()] });
+    }
+
+    /// Returns the text of the first notice about damage in an archive.
+    pub(crate) fn first_archive_fault(&self) -> Option<String> {
+        let is_fault = |notice: &&Notice| {
+            matches!(notice, Notice::SkippedMember { .. } | Notice::TruncatedArchive { .. })
+        };
+        self.detailed.iter().find(is_fault).map(Notice::to_string)
+    }
+
+    /// Reports a column with an ambiguous format, once for each way in which it was read.
+    pub(crate) fn ambiguous_column(&mut self, name: &str, example: &str, how: &'static str) {
+        let name = shown(name);
+        let is_known = self.detailed.iter().any(|notice| {
+            matches!(notice, Notice::AmbiguousColumn { column, reading, .. } if *column == name && *reading == how)
+        });
+        if !is_known {
+            self.add(Notice::AmbiguousColumn {
+                column: name,
+                example: shown(example),
+                reading: how,
+            });
+        }
+    }
+
+    /// Counts a span with an unknown time zone. Beyond a few names, it counts for the last one.
+    pub(crate) fn unknown_zone(&mut self, name: &str) {
+        let (name, mut zones) = (shown(name), 0);
+        for notice in &mut self.detailed {
+            if let Notice::UnknownZone { spans, zone } = notice {
+                zones += 1;
+                if *zone == name || zones == MAX_FIELDS {
+                    *spans += 1;
+                    return;
+                }
+            }
+        }
+        self.add(Notice::UnknownZone { spans: 1, zone: name });
+    }
+
     fn count(&mut self, field: &str, meaning: Meaning, is_taken: bool) {
         let name = shown(field);
         let is_alike = |it: &OddField| (it.meaning, it.is_taken) == (meaning, is_taken);
@@ -294,6 +484,11 @@ impl Notices {
             (self.times_left_out, Notice::TimesLeftOut),
             (self.without_callers, Notice::WithoutCallers),
             (self.without_name, Notice::WithoutName),
+            (self.mixed_zones, Notice::MixedZones),
+            (self.incomplete_lines.max(self.full_width_lines), Notice::TruncatedLines),
+            (self.wrapped_records, Notice::WrappedRecords),
+            (self.skipped_records, Notice::SkippedRecords),
+            (self.skipped_members.saturating_sub(MAX_NAMED_MEMBERS), Notice::MoreSkippedMembers),
         ];
         let counted = all.into_iter().filter(|(count, _)| *count > 0);
         let fields = self.fields.iter().map(|it| {
@@ -305,6 +500,7 @@ impl Notices {
         });
         let inferred = (self.inferred > 0)
             .then(|| Notice::Inferred { spans: self.inferred, fields: self.roles.clone() });
-        inferred.into_iter().chain(counted.map(|(count, kind)| kind(count))).chain(fields).collect()
+        let counted = counted.map(|(count, kind)| kind(count));
+        inferred.into_iter().chain(self.detailed.clone()).chain(counted).chain(fields).collect()
     }
 }

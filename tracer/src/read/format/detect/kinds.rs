@@ -223,7 +223,7 @@ pub(crate) static KINDS: &[Kind] = &[
         reader: |_| Box::new(FlatSpans::default()),
     },
     Kind {
-        name: "a table of spans",
+        name: TABLE,
         format: Format::OtlpJson,
         is_it: table::is_it,
         reader: |_| Box::new(TableOfSpans::default()),
@@ -261,7 +261,8 @@ pub(crate) static KINDS: &[Kind] = &[
     },
 ];
 
-pub(super) const FLAT: &str = "spans of another program";
+pub(crate) const FLAT: &str = "spans of another program";
+pub(crate) const TABLE: &str = "a table of spans";
 
 /// What is tried when an input is of none of those kinds.
 pub(crate) static INFERRED: Kind = Kind {

@@ -14,7 +14,7 @@ use crate::read::format::flat::inferred::finds_more;
 use crate::read::format::{Format, FormatError};
 
 pub(crate) use beginning::Beginning;
-pub(crate) use kinds::{INFERRED, KINDS, Kind};
+pub(crate) use kinds::{FLAT, INFERRED, KINDS, Kind, TABLE};
 
 /// Tells the format of the trace that begins with `prefix`; the first 64 KB are enough for most.
 /// Packed bytes must be unpacked before; [`read`](crate::read::format::read()) and
@@ -35,7 +35,7 @@ pub fn detect(prefix: &[u8]) -> Result<Format, FormatError> {
 /// The kind of the input that begins with `prefix`.
 pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     let better = |kind: &'static Kind| {
-        let is_it = kind.name == kinds::FLAT && finds_more(&Beginning::new(prefix));
+        let is_it = kind.name == FLAT && finds_more(&Beginning::new(prefix));
         if is_it { &INFERRED } else { kind }
     };
     known_kind(prefix).map(better).or_else(|error| {

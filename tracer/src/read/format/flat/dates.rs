@@ -12,27 +12,42 @@ const GO_ZERO: &str = "0001-01-01T00:00:00";
 const MONTHS: [&str; 12] =
     ["jan", "feb", "mar", "apr", "may", "jun", "jul", "aug", "sep", "oct", "nov", "dec"];
 
-/// Names of zones that mean one thing, with their distance from UTC in hours.
-const ZONES: [(&str, i128); 10] = [
-    ("est", -5),
-    ("edt", -4),
-    ("cdt", -5),
-    ("mst", -7),
-    ("mdt", -6),
-    ("pst", -8),
-    ("pdt", -7),
-    ("cet", 1),
-    ("cest", 2),
-    ("jst", 9),
+/// Time zone abbreviations with their UTC offsets in minutes, after the IANA database. Those in wide
+/// use for several zones (AST, BST, CST, GST, IST) are missing on purpose.
+#[rustfmt::skip]
+const ZONES: [(&str, i128); 42] = [
+    ("z", 0), ("ut", 0), ("utc", 0), ("gmt", 0),
+    ("hst", -600), ("akst", -540), ("akdt", -480), ("pst", -480), ("pdt", -420), ("mst", -420),
+    ("mdt", -360), ("cdt", -300), ("est", -300), ("edt", -240), ("nst", -210), ("ndt", -150),
+    ("brt", -180), ("wet", 0), ("west", 60), ("wat", 60), ("cet", 60), ("cest", 120), ("eet", 120),
+    ("eest", 180), ("cat", 120), ("sast", 120), ("eat", 180), ("msk", 180), ("pkt", 300),
+    ("wib", 420), ("hkt", 480), ("sgt", 480), ("awst", 480), ("jst", 540), ("kst", 540),
+    ("acst", 570), ("acdt", 630), ("aest", 600), ("aedt", 660), ("nzst", 720), ("nzdt", 780),
+    ("etc/utc", 0),
 ];
 
 const HOUR_NS: i128 = 3_600_000_000_000;
 
 /// The moment that a text names, in nanoseconds since 1970; without a zone, in UTC.
 pub(super) fn date(text: &str) -> Option<i128> {
+    date_and_zone(text).map(|(ns, _)| ns)
+}
+
+/// The time zone of a date.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Zone<'a> {
+    /// The UTC offset in nanoseconds.
+    Offset(i128),
+    /// A name that is unknown or has several meanings.
+    Unknown(&'a str),
+    Missing,
+}
+
+/// Like [`date`], and also returns the zone. A date without a known zone is read as UTC.
+pub(super) fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
     let text = text.trim();
     if text.starts_with(GO_ZERO) {
-        return Some(0);
+        return Some((0, Zone::Offset(0)));
     }
     let is_digit = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
     let colon = text.match_indices(':').map(|(at, _)| at);
@@ -44,11 +59,12 @@ pub(super) fn date(text: &str) -> Option<i128> {
     let clock_ns = clock_ns(clock.trim_end_matches([',', '.']))?;
     let half = half_of_day(behind);
     let clock_ns = half.as_ref().map_or(clock_ns, |half| half.on_full_clock(clock_ns));
-    let Zone { offset_ns, year } = zone(half.as_ref().map_or(behind, |half| half.behind));
+    let (zone, year) = zone_and_year(half.as_ref().map_or(behind, |half| half.behind));
+    let offset_ns = if let Zone::Offset(offset_ns) = zone { offset_ns } else { 0 };
     let (year, month, day) = day(&text[..begin], year, half.is_some())?;
     let is_day = (1..=12).contains(&month) && (1..=31).contains(&day);
     let is_day = is_day && (1970..10_000).contains(&year);
-    is_day.then(|| i128::from(days(year, month, day)) * 24 * HOUR_NS + clock_ns - offset_ns)
+    is_day.then(|| (i128::from(days(year, month, day)) * 24 * HOUR_NS + clock_ns - offset_ns, zone))
 }
 
 /// `AM` or `PM`, which stands right behind a clock.
@@ -75,33 +91,27 @@ fn half_of_day(behind: &str) -> Option<Half<'_>> {
     })
 }
 
-/// What stands behind a clock.
-struct Zone {
-    offset_ns: i128,
-    /// C prints it last.
-    year: Option<i64>,
-}
-
-/// `Z`, `+02:00`, ` +0000 UTC`, ` GMT+0200 (Central European Summer Time)`, ` CEST 2026`. A name that is
-/// not known counts as UTC: spans of one file stay where they are to each other.
-fn zone(behind: &str) -> Zone {
-    let digits_at = |at: usize| behind[at + 1..].starts_with(|it: char| it.is_ascii_digit());
-    let sign = behind.find(['+', '-']).filter(|at| digits_at(*at));
-    let offset_ns = match sign {
-        Some(at) => offset_ns(&behind[at..]),
-        None => {
-            let name: String = behind
-                .trim_start()
-                .chars()
-                .take_while(char::is_ascii_alphabetic)
-                .map(|it| it.to_ascii_lowercase())
-                .collect();
-            ZONES.iter().find(|(known, _)| *known == name).map_or(0, |(_, hours)| hours * HOUR_NS)
-        }
+/// Parses what follows the time of day: `Z`, `+02:00`, ` +0000 UTC`, ` GMT+0200 (Central European Summer
+/// Time)`, or ` CEST 2026`, where C prints the year last.
+fn zone_and_year(behind: &str) -> (Zone<'_>, Option<i64>) {
+    let digits_at = |at: &usize| behind[at + 1..].starts_with(|it: char| it.is_ascii_digit());
+    let sign = behind.find(['+', '-']).filter(digits_at);
+    // Go prints its monotonic clock as `m=+0.012`.
+    let sign = sign.filter(|at| !behind[..*at].ends_with('='));
+    let is_name = |char: char| char.is_alphabetic() || matches!(char, '/' | '_');
+    let name = behind.trim_start().trim_start_matches(['[', '(']);
+    let name = &name[..name.find(|char| !is_name(char)).unwrap_or(name.len())];
+    let zone = match sign {
+        Some(at) => Zone::Offset(offset_ns(&behind[at..])),
+        None if name.is_empty() => Zone::Missing,
+        None => match ZONES.iter().find(|(known, _)| known.eq_ignore_ascii_case(name)) {
+            Some((_, minutes)) => Zone::Offset(minutes * HOUR_NS / 60),
+            None => Zone::Unknown(name),
+        },
     };
     let mut words = behind.split_whitespace();
     let year = words.find(|it| it.len() == 4 && it.bytes().all(|it| it.is_ascii_digit()));
-    Zone { offset_ns, year: year.and_then(|year| year.parse().ok()) }
+    (zone, year.and_then(|year| year.parse().ok()))
 }
 
 /// `+02:00`, `-0730`, `+2`

@@ -9,6 +9,7 @@
 mod callees;
 mod callers;
 mod calls;
+mod column_formats;
 mod columns;
 mod dates;
 mod dotted;
@@ -36,19 +37,21 @@ mod undated;
 mod unread;
 mod whole_run;
 mod wrapped;
+mod zones;
 
 use super::builder::Builder;
 use super::builder::notices::Meaning;
 use super::builder::plain_durations::Unit;
 use super::otlp;
 use super::outcome::was_not_begun;
-use super::parse::fault::Parsed;
+use super::parse::fault::{Fault, Parsed};
 use super::parse::ids::foreign_trace_id;
 use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
 use crate::model::{Attribute, Value};
 use callees::{has_times, holds_callees, holds_timed_events, is_of_spans};
 pub(super) use callers::is_other_id;
+pub(super) use column_formats::{ColumnFormats, Lookahead};
 pub(super) use columns::{
     can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, without_prefix,
 };
@@ -76,6 +79,8 @@ pub(super) struct FlatSpans {
     /// Whose spans they are, where a line before them says it for all, as Elastic's agents do.
     service: Option<String>,
     pairs: Pairs,
+    formats: ColumnFormats,
+    lookahead: Lookahead,
 }
 
 impl Reader for FlatSpans {
@@ -85,15 +90,50 @@ impl Reader for FlatSpans {
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
+        self.read(piece, false, builder, max_spans)
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let (taken, outcome) = self.read(rest, true, builder, usize::MAX);
+        match outcome {
+            Err(fault) if !fault.is_cut() || taken < rest.bytes.len() => Err(fault),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl FlatSpans {
+    /// Reads objects like [`Reader::advance`]; `is_end` says that nothing follows the piece.
+    fn read(
+        &mut self,
+        piece: Piece<'_>,
+        is_end: bool,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
         let mut at = 0;
         while builder.traces.spans.len() < max_spans {
             at = next_object(piece.bytes, at);
             let mut text = Loose::new(piece.bytes, at, &mut builder.interner);
-            let value = match text.value() {
+            let mut value = match text.value() {
                 Ok(value) => value,
                 Err(fault) => return (at, Err(fault)),
             };
             let end = text.at;
+            if let Some(value) = &mut value
+                && self.formats.observe_json(value)
+            {
+                let limit = if is_end { 0 } else { builder.lookahead_bytes };
+                let observe = |formats: &mut ColumnFormats, bytes: &[u8]| {
+                    let mut next = Loose::new(bytes, next_object(bytes, 0), &mut builder.interner);
+                    next.value().ok()?.inspect(|value| _ = formats.observe_json(value));
+                    Some(next.at)
+                };
+                if !self.lookahead.settle(&mut self.formats, piece, end, limit, observe) {
+                    return (at, Err(Fault::cut(piece.bytes.len())));
+                }
+                self.formats.normalize_json(value, &mut builder.notices);
+            }
             builder.notices.look_at(&piece.bytes[at..end]);
             at = end;
             if let Some(value) = value {
@@ -174,13 +214,16 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
     /// Other things may stand before the first span.
     const MAX_OTHERS: usize = 64;
     let mut builder = Builder::default();
-    let (mut at, mut pairs) = (0, Pairs::default());
+    let (mut at, mut pairs, mut formats) = (0, Pairs::default(), ColumnFormats::default());
     for _ in 0..MAX_OTHERS {
         at = next_object(text, at);
         let mut next = Loose::new(text, at, &mut builder.interner);
         let Ok(value) = next.value() else { return false };
         at = next.at;
-        let Some(value) = value else { continue };
+        let Some(mut value) = value else { continue };
+        if formats.observe_json(&value) {
+            formats.normalize_json(&mut value, &mut builder.notices);
+        }
         let found = take(&value, &Around::top(), (&mut builder, 0));
         if found + take_pair(found, &value, &mut pairs, &mut builder) > 0 {
             return true;

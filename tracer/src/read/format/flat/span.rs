@@ -24,6 +24,7 @@ use super::times::moment;
 use super::undated::{Undated, undated_times};
 use super::unread::note_unread;
 use super::wrapped::unwrapped;
+use super::zones::report_zones;
 use crate::model::{ArcStr, Attribute, Span, SpanKind, Value};
 use crate::read::format::builder::Builder;
 use crate::read::format::builder::notices::Meaning;
@@ -245,6 +246,7 @@ pub(super) fn span(
             span.start_ns.saturating_add(unit.of(number))
         }
     };
+    report_zones(&record, &span, &mut builder.notices);
     let is_in_turn = matches!(undated, Some(Undated::InTurn));
     match &undated {
         Some(Undated::InTurn) => builder.starts_in_turn.take(place),

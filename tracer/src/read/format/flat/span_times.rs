@@ -5,6 +5,7 @@ use super::names::{END, START, names_time, unit_of_duration, unit_of_offset, uni
 use super::record::{Field, Record};
 use super::span::{Around, bare_id, is_of_javascript};
 use super::times::moment;
+use super::zones::exact_moment;
 use crate::model::{SpanId, Value};
 use crate::read::format::builder::own_clocks::OwnTimes;
 use crate::read::format::builder::plain_durations::{Anchor, Unit};
@@ -112,10 +113,12 @@ fn finer_start(record: &Record<'_>, unit: Option<Unit>) -> Option<Moment> {
 
 /// The moment in the first field of these names, which may have a unit behind them.
 fn named(record: &Record<'_>, names: &[&str]) -> Option<Moment> {
-    record.first(names, moment).or_else(|| {
+    let read = |value| Some((moment(value)?, value));
+    let (found, value) = record.first(names, read).or_else(|| {
         let is_it = |path: &str| names_time(path, names).then_some(());
-        record.of_path(is_it, |value, ()| moment(value))
-    })
+        record.of_path(is_it, |value, ()| read(value))
+    })?;
+    Some(exact_moment(record, names, value).unwrap_or(found))
 }
 
 /// The times of a span that are numbers without a unit and no dates of today: they count from a beginning of

@@ -77,8 +77,9 @@ pub(crate) enum Unpacked<R> {
 }
 
 impl<R: BufRead> Unpacked<R> {
-    /// Looks at the first bytes of `input`.
-    pub(crate) fn new(mut input: R) -> io::Result<Self> {
+    /// Looks at the first bytes of `input`. A ZIP archive is returned as a whole, beside an input
+    /// that has ended.
+    pub(crate) fn new(mut input: R) -> io::Result<(Self, Option<Vec<u8>>)> {
         let mut prefix = Vec::new();
         let mut look = [0; LOOK_BYTES];
         let seen = match input.fill_buf() {
@@ -95,18 +96,19 @@ impl<R: BufRead> Unpacked<R> {
             }
         };
         if seen.starts_with(&ZIP) {
-            let traces = archive::traces(prefix, &mut input)?;
-            return Ok(Unpacked::Plain(Cursor::new(traces).chain(input)));
+            let archive = archive::load(prefix, &mut input)?;
+            return Ok((Unpacked::Plain(Cursor::new(Vec::new()).chain(input)), Some(archive)));
         }
         let whole = Cursor::new(prefix).chain(input);
         let packing = packing_of(seen);
-        Ok(match (packing, order_of(seen)) {
+        let unpacked = match (packing, order_of(seen)) {
             (Some(Packing::Gzip), _) => Unpacked::Gzip(Box::new(MultiGzDecoder::new(whole))),
             (Some(Packing::Zstd), _) => Unpacked::Zstd(Box::new(ZstdFrames::new(whole, false))),
             _ if has_lengths(seen) => Unpacked::Zstd(Box::new(ZstdFrames::new(whole, true))),
             (None, Some(order)) => Unpacked::Utf16(Box::new(Utf16::new(whole, order))),
             (None, None) => Unpacked::Plain(whole),
-        })
+        };
+        Ok((unpacked, None))
     }
 
     /// How it was packed.

@@ -15,14 +15,17 @@ const SPANS_BETWEEN_LOOKS: usize = 1 << 15;
 impl<R: BufRead> SpanStream<R> {
     /// Reads everything into one set.
     pub(in crate::read::format) fn read_whole(mut self) -> (ReadReport, Vec<Notice>) {
-        if self.packing.is_some() {
-            self.most_bytes = self.options.most_unpacked_bytes;
-        }
         let error = self.fill_whole().err();
         report::finish(self.builder, self.format, error)
     }
 
-    fn fill_whole(&mut self) -> Result<(), FormatError> {
+    pub(super) fn fill_whole(&mut self) -> Result<(), FormatError> {
+        if let Some(members) = &mut self.members {
+            return members.read_whole(&mut self.builder);
+        }
+        if self.packing.is_some() {
+            self.most_bytes = self.options.most_unpacked_bytes;
+        }
         // Jaeger's list is known to be one behind its first trace.
         let may_be_list = self.sections.is_some() && self.format == Format::JaegerJson;
         if may_be_list && self.fill_batch(1, usize::MAX)? {

@@ -17,6 +17,7 @@ mod store_request;
 
 use memchr::memchr_iter;
 
+use super::Unread;
 use super::brackets::Pair;
 use super::identity::Identity;
 use super::node::Happened;
@@ -61,16 +62,27 @@ pub(crate) struct Statements {
     servers: Vec<Server>,
     stores: Stores,
     slowest: Slowest,
+    unread: Unread,
 }
 
 impl Statements {
-    /// Adds the trace of a statement; one of which no time is told is none.
-    pub(super) fn add(
-        &mut self,
-        record: &Record<'_>,
-        sql: &str,
-        traces: &mut TraceSet,
-    ) -> Option<()> {
+    /// Adds the trace of a statement; one without a time or a duration is counted as skipped.
+    pub(super) fn add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) {
+        // Borders and footers of a table have no digits in these columns.
+        let has_digits = |field| record.text(field).contains(|char: char| char.is_ascii_digit());
+        let is_statement = [Field::Took, Field::StartTs, Field::Digest].into_iter().any(has_digits)
+            || record.text(Field::Time).contains(':');
+        let is_added = self.try_add(record, sql, traces).is_some();
+        self.unread.skipped += usize::from(is_statement && !is_added);
+        self.unread.truncated += usize::from(is_added && record.has_cut_plan());
+    }
+
+    /// Returns the counts of unusable statements since the last call.
+    pub(super) fn take_unread(&mut self) -> Unread {
+        std::mem::take(&mut self.unread)
+    }
+
+    fn try_add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) -> Option<()> {
         let took_ns = record.ns(Field::Took);
         let logged = parse_moment(record.text(Field::Time).as_bytes(), 1970).map(|it| it.ns);
         let logged = record.ended_ns.or(logged);
@@ -111,7 +123,7 @@ impl Statements {
         at_ns: u64,
         line: u64,
         traces: &mut TraceSet,
-    ) -> Option<()> {
+    ) {
         let took = store_request::took(fields);
         let mut record = Record::new(line);
         for (name, value) in fields {
@@ -123,7 +135,7 @@ impl Statements {
             store_request::complete(&mut record, took);
         }
         record.ended_ns = Some(at_ns).filter(|at_ns| *at_ns > 0);
-        self.add(&record, record.text(Field::Query), traces)
+        self.add(&record, record.text(Field::Query), traces);
     }
 
     /// Says from when to when each server's log goes.
@@ -164,6 +176,9 @@ pub(crate) trait ReadStatements: Send {
 
     /// What was read is handed out: the resources go with it.
     fn batch_is_taken(&mut self);
+
+    /// Returns the counts of unusable statements since the last call.
+    fn take_unread(&mut self) -> Unread;
 }
 
 /// Reads the slow log piece by piece.
@@ -205,6 +220,10 @@ impl ReadStatements for SlowLogReader {
     fn batch_is_taken(&mut self) {
         self.statements.batch_is_taken();
     }
+
+    fn take_unread(&mut self) -> Unread {
+        self.statements.take_unread()
+    }
 }
 
 impl SlowLogReader {
@@ -220,11 +239,13 @@ impl SlowLogReader {
         let (mut fields_bytes, mut fields_lines) = take_fields(bytes, &mut record);
         let mut behind = bytes.get(fields_bytes..).unwrap_or_default();
         let mut next = next_statement(behind);
+        let mut is_rejoined = false;
         let unbroken;
         if fields_lines > 0
             && let Some(at) = next
             && goes_on(behind.get(at..).unwrap_or_default())
         {
+            is_rejoined = true;
             unbroken = record::unbroken(bytes, fields_bytes);
             record = Record::new(self.lines + 1);
             take_fields(&unbroken.text, &mut record);
@@ -235,6 +256,7 @@ impl SlowLogReader {
         let text_bytes = next.or(is_end.then_some(behind.len()))?;
         let text = behind.get(..text_bytes).unwrap_or_default();
         self.lines += fields_lines + memchr_iter(b'\n', text).count() as u64;
+        self.statements.unread.rejoined += usize::from(is_rejoined);
         if fields_lines > 0 {
             let text = text.get(..text.len().min(STATEMENT_BYTES_MAX)).unwrap_or_default();
             let shown = text.get(..text.len().min(4_096)).unwrap_or_default();

@@ -76,6 +76,12 @@ impl<'a> Record<'a> {
         self.text(field).parse().unwrap_or(0)
     }
 
+    /// Returns whether a plan lacks the end of the call that TiDB writes around it.
+    pub(super) fn has_cut_plan(&self) -> bool {
+        let plans = [Field::Plan, Field::BinaryPlan].map(|field| self.text(field).trim_end());
+        plans.iter().any(|plan| plan.starts_with("tidb_decode") && !plan.ends_with(')'))
+    }
+
     /// Takes the fields of a line without its mark: `Process_time: 0.02 Wait_time: 7.9`.
     fn take_line(&mut self, text: &'a str, line: u64) {
         let (mut rest, mut around) = (text, "");
@@ -200,11 +206,24 @@ pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
     for line in bytes.get(..end).unwrap_or_default().split_inclusive(|byte| *byte == b'\n') {
         if !line.starts_with(LINE.as_bytes()) && text.last() == Some(&b'\n') {
             text.pop();
+            if lost_space(&text, line) {
+                text.push(b' ');
+            }
         }
         text.extend_from_slice(line);
         lines += 1;
     }
     Unbroken { text, taken: (end, lines) }
+}
+
+/// Returns whether word wrapping dropped a space between `before` and `line`: behind the name of a
+/// field, or between a value and the next name. Names begin with a capital letter.
+fn lost_space(before: &[u8], line: &[u8]) -> bool {
+    let last_word = before.rsplit(|byte| matches!(byte, b' ' | b'\n')).next().unwrap_or_default();
+    let first_word = line.split(u8::is_ascii_whitespace).next().unwrap_or_default();
+    let is_name = |word: &[u8]| word.ends_with(b":") && word[0].is_ascii_uppercase();
+    let is_value = last_word.first().is_some_and(|first| !first.is_ascii_uppercase());
+    is_name(last_word) || last_word.ends_with(b",") || is_value && is_name(first_word)
 }
 
 #[cfg(test)]

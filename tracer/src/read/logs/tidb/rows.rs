@@ -8,6 +8,7 @@ use super::record::Record;
 use super::{ReadStatements, Statements};
 use crate::model::TraceSet;
 use crate::read::format::table::row;
+use crate::read::logs::Unread;
 
 /// What may stand between two cells.
 const SEPARATORS: [u8; 4] = *b",\t;|";
@@ -95,6 +96,10 @@ impl ReadStatements for RowsReader {
 
     fn batch_is_taken(&mut self) {
         self.statements.batch_is_taken();
+    }
+
+    fn take_unread(&mut self) -> Unread {
+        self.statements.take_unread()
     }
 }
 

@@ -12,7 +12,7 @@ mod roles;
 use std::collections::HashSet;
 
 use super::next_object;
-use super::{FlatSpans, take_span};
+use super::{ColumnFormats, FlatSpans, take_span};
 use crate::model::{Span, Value};
 use crate::read::format::builder::{Builder, Interner};
 use crate::read::format::detect::Beginning;
@@ -78,6 +78,7 @@ pub(in crate::read::format) struct InferredSpans {
     /// Whether the input is JSON, once that is known.
     is_json: Option<bool>,
     table: AnyTable,
+    formats: ColumnFormats,
 }
 
 impl Reader for InferredSpans {
@@ -109,8 +110,15 @@ impl InferredSpans {
         let begins_as_json = || matches!(text.trim_ascii_start().first(), Some(b'{' | b'['));
         let mut values = Vec::new();
         let (taken, outcome) = match *self.is_json.get_or_insert_with(begins_as_json) {
-            true => objects(text, &mut values, &mut builder.interner),
-            false => self.table.objects(text, &mut values, &mut builder.interner),
+            true => {
+                let progress = objects(text, &mut values, &mut builder.interner);
+                values.iter().for_each(|value| _ = self.formats.observe_json(value));
+                for value in &mut values {
+                    self.formats.normalize_json(value, &mut builder.notices);
+                }
+                progress
+            }
+            false => self.table.objects(text, &mut values, builder),
         };
         builder.notices.look_at(&text[..taken]);
         // Other rows have the same numbers, and must get other ids.

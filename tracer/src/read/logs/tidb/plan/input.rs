@@ -9,6 +9,7 @@ use super::super::{ReadStatements, Statements};
 use super::Plan;
 use super::written::Table;
 use crate::model::TraceSet;
+use crate::read::logs::Unread;
 
 const DAY_SECONDS: u64 = 86_400;
 
@@ -87,6 +88,10 @@ impl ReadStatements for PlanReader {
 
     fn batch_is_taken(&mut self) {
         self.statements.batch_is_taken();
+    }
+
+    fn take_unread(&mut self) -> Unread {
+        self.statements.take_unread()
     }
 }
 

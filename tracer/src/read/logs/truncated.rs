@@ -1,0 +1,50 @@
+//! Detects logs whose lines were cut at a fixed width, by a pager, a terminal or `cut`.
+//!
+//! A line that was cut before its message looks like any line that does not matter, so the readers
+//! cannot notice it. The distribution of line lengths shows it: several lines have exactly the
+//! maximum length, and they end with a pager's mark, inside a JSON object, or at arbitrary places.
+
+use std::collections::BTreeSet;
+
+use super::wrapped::{MIN_WIDTH, begins_record, has_open_object, sample_lines, width};
+
+/// What `less -S`, `journalctl`, editors and web consoles put at the cut.
+const MARKS: [&str; 4] = [">", "\u{2026}", "...", "$"];
+
+/// Returns the width in characters at which the lines of a log were cut, if they were.
+pub(crate) fn truncation_width(prefix: &[u8]) -> Option<usize> {
+    let lines = sample_lines(prefix);
+    let max_width = lines.iter().map(|line| width(line)).max().filter(|max| *max >= MIN_WIDTH)?;
+    let at_max = || (0..lines.len()).filter(|index| width(&lines[*index]) == max_width);
+    let longest: Vec<&str> = at_max().map(|index| &*lines[index]).collect();
+    let is_marked = MARKS.iter().any(|mark| longest.iter().all(|line| line.ends_with(mark)));
+    // A line that goes on in the next one is wrapped. SQL follows the last field of a statement.
+    let has_next_record = |index: &usize| {
+        lines
+            .get(index + 1)
+            .is_none_or(|next| begins_record(next) || next.trim_end().ends_with(';'))
+    };
+    let is_wrapped = 4 * at_max().filter(has_next_record).count() < 3 * longest.len();
+    let is_open = longest.iter().all(|line| has_open_object(line));
+    let is_unmarked = !is_wrapped && (is_open || end_at_arbitrary_places(&longest));
+    (longest.len() >= 2 && (is_marked || is_unmarked)).then_some(max_width)
+}
+
+/// Counts the lines of `text` that are exactly `line_width` characters wide.
+pub(crate) fn count_truncated(text: &[u8], line_width: usize) -> usize {
+    let lines = text.split(|byte| *byte == b'\n').filter(|line| line.len() >= line_width);
+    lines.filter(|line| width(&String::from_utf8_lossy(line)) == line_width).count()
+}
+
+/// Returns whether the ends differ in their punctuation. Intact lines of equal length come from one
+/// format string or are rows of a table.
+fn end_at_arbitrary_places(lines: &[&str]) -> bool {
+    let punctuation = |line: &&str| -> String {
+        let end = line.chars().rev().take(12);
+        end.map(|char| if char.is_alphanumeric() { 'a' } else { char }).collect()
+    };
+    let closed = lines.iter().filter(|line| line.ends_with(['|', '+', ';', '}', ']', ')', '"']));
+    lines.len() >= 3
+        && 2 * closed.count() < lines.len()
+        && lines.iter().map(punctuation).collect::<BTreeSet<_>>().len() > 1
+}
