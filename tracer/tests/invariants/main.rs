@@ -6,11 +6,14 @@
 
 mod accounting;
 mod analysis;
+mod archives;
 mod critical_path;
 mod encoding;
+mod logs;
 mod reading;
 mod round_trip;
 mod runner;
+mod tables;
 #[path = "../ugly/mod.rs"]
 mod ugly;
 mod workload;
