@@ -21,7 +21,7 @@ impl<'a> JsonFields<'a> {
 
     /// Collects the fields, and returns whether the text ends inside the object. A number, time or id
     /// that was cut is dropped, since `"took":"119` would be 119 seconds; of prose the start is kept.
-    pub(super) fn collect_intact(mut self) -> (Vec<(Cow<'a, str>, Cow<'a, str>)>, bool) {
+    pub(super) fn collect_intact(mut self) -> (Vec<<Self as Iterator>::Item>, bool) {
         /// The longest mark that a pager puts at the cut.
         const MARK_BYTES: usize = 3;
         let mut fields: Vec<_> = self.by_ref().collect();

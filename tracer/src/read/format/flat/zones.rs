@@ -16,7 +16,7 @@ const MAX_OFFSET_NS: u64 = 57 * QUARTER_NS;
 /// Returns the moment in another field of `names` if `chosen` is a date without a known zone and that
 /// field is an epoch timestamp or has a zone.
 pub(super) fn exact_moment(record: &Record<'_>, names: &[&str], chosen: &Value) -> Option<Moment> {
-    let (local_ns, _) = unzoned_date(chosen)?;
+    chosen.as_str().filter(|text| !text.ends_with('Z'))?;
     let chosen = record.fields().iter().find(|field| std::ptr::eq(field.value, chosen))?;
     // `timestamp` beside `start_time` may be when the record was written.
     let is_generic =
@@ -31,13 +31,16 @@ pub(super) fn exact_moment(record: &Record<'_>, names: &[&str], chosen: &Value) 
         _ => false,
     };
     let others = record.fields().iter().filter(|field| !std::ptr::eq(*field, chosen));
-    others.filter(may_be_time).find_map(|field| {
+    // The cheap tests come first, since most records have no second time.
+    let others = others.filter(|field| !field.path.ends_with("id")).filter(may_be_time);
+    others.filter(|field| names_time(&field.path, names)).find_map(|field| {
+        let (local_ns, _) = unzoned_date(chosen.value)?;
         let is_exact = number(field.value).is_some() || unzoned_date(field.value).is_none();
         let (exact_ns, unit) = moment(field.value).filter(|_| is_exact)?;
         let offset_ns = exact_ns.abs_diff(local_ns);
         let is_shifted = (QUARTER_NS / 2..=MAX_OFFSET_NS).contains(&offset_ns);
         let is_it = (FIRST_NS..LAST_NS).contains(&exact_ns) && is_shifted;
-        (is_it && names_time(&field.path, names) && is_same_time(field)).then(|| {
+        (is_it && is_same_time(field)).then(|| {
             // Marks the field as used, so that it does not become an attribute.
             record.first(&[&field.path], moment);
             // Whole seconds since 1970 only give the offset; the date has the fraction.
@@ -55,7 +58,7 @@ pub(super) fn report_zones(record: &Record<'_>, span: &Span, notices: &mut Notic
     for field in record.fields() {
         // A zone name has letters behind the time of day.
         let has_name = |text: &str| {
-            let behind = text.rsplit_once(':').map_or("", |(_, behind)| behind);
+            let behind = memchr::memrchr(b':', text.as_bytes()).map_or("", |colon| &text[colon..]);
             behind.bytes().any(|byte| byte.is_ascii_alphabetic() && byte != b'Z')
         };
         let is_candidate = |text: &str| text.len() <= 64 && (may_be_shifted || has_name(text));

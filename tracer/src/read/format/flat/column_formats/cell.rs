@@ -56,7 +56,9 @@ const UNITS: [&str; 7] = ["", "ns", "us", "\u{b5}s", "\u{3bc}s", "ms", "s"];
 impl<'a> Cell<'a> {
     /// Returns `None` for any other value, including plain integers and ISO dates.
     pub(super) fn parse(text: &'a str) -> Option<Cell<'a>> {
-        let digits = text.bytes().take_while(u8::is_ascii_digit).count();
+        /// Digits of the largest 64-bit integer; longer runs are ids.
+        const MAX_DIGITS: usize = 20;
+        let digits = text.bytes().take(MAX_DIGITS).take_while(u8::is_ascii_digit).count();
         let next = text[digits..].chars().next().filter(|_| digits > 0)?;
         let may_be_date = digits <= 2 && matches!(next, '/' | '.' | '-');
         let may_be_number = matches!(next, '.' | ',') || GROUP_MARKS.contains(&next);
@@ -83,6 +85,17 @@ impl<'a> Cell<'a> {
     }
 
     fn number(text: &'a str) -> Option<Cell<'a>> {
+        // The usual form needs no search for groups.
+        if let Some((whole, fraction)) = text.split_once('.')
+            && is_digits(whole)
+            && is_digits(fraction)
+        {
+            let may_be_group = fraction.len() == 3 && whole.len() <= 3 && !whole.starts_with('0');
+            return Some(Cell {
+                form: Form::Number { digits: text, unit: "" },
+                is_valid: [true, may_be_group],
+            });
+        }
         let digits = text.trim_end_matches(|char: char| !char.is_ascii_digit());
         let unit = Some(&text[digits.len()..]).filter(|unit| UNITS.contains(&unit.trim_start()))?;
         let is_valid = [is_number(digits, '.', ','), is_number(digits, ',', '.')];
@@ -118,8 +131,6 @@ impl<'a> Cell<'a> {
 
     /// Returns whether every reader understands it as it is: `17.5`.
     pub(super) fn is_standard(&self) -> bool {
-        let is_plain =
-            |digits: &str| digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
         self.is_valid == [true, false]
             && matches!(self.form, Form::Number { digits, .. } if is_plain(digits))
     }
@@ -155,7 +166,7 @@ impl<'a> Cell<'a> {
     /// Returns it as `1255.5` or `2026-03-12 14:00`; `None` if it needs no change.
     pub(super) fn standard_form(&self, reading: Reading) -> Option<String> {
         match self.form {
-            Form::Number { .. } if self.is_standard() => None,
+            Form::Number { digits, .. } if reading == Reading::First && is_plain(digits) => None,
             Form::Number { digits, unit } => {
                 let decimal_mark = if reading == Reading::First { '.' } else { ',' };
                 let kept =
@@ -173,10 +184,17 @@ impl<'a> Cell<'a> {
     }
 }
 
+fn is_digits(text: &str) -> bool {
+    !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit())
+}
+
+fn is_plain(digits: &str) -> bool {
+    digits.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
+}
+
 /// Returns whether `text` is a number with these marks. Groups have three digits; in India all but
 /// the last have two.
 fn is_number(text: &str, decimal_mark: char, group_mark: char) -> bool {
-    let is_digits = |text: &str| !text.is_empty() && text.bytes().all(|byte| byte.is_ascii_digit());
     let (whole, fraction) = text.split_once(decimal_mark).unwrap_or((text, "0"));
     let mut groups = whole.split(|char| char == group_mark || GROUP_MARKS.contains(&char));
     let first = groups.next().unwrap_or_default();
