@@ -85,14 +85,15 @@ miri: setup
 	miri --features otel,recorder --test recorder_front_ends -- in_a_tee contexts_come
 
 ## The flight recorder at full load for ten minutes, and as long real stores whose process is killed at
-## random moments while regions are split, merged and moved.
+## random moments while regions are split, merged and moved. Then the simulator on fresh seeds.
 soak: setup
 	RAFTLENS_SOAK_SECONDS=600 $(CARGO) test $(PROFILE) -p raftlens-tracer --test soak -- --nocapture
-	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(PROFILE) -p raftlens-core --test soak -- --nocapture
+	export RAFTLENS_SOAK_SECONDS=600; $(BUILD) test $(PROFILE) -p raftlens-core --features sim --test stores soak:: -- --nocapture
+	$(BUILD) test $(PROFILE) -p raftlens-core --features sim --test sim seeds::fresh -- --ignored
 
 ## Take away each safety rule in turn, and see who notices; about three minutes.
 mutants: setup
-	$(BUILD) test $(PROFILE) -p raftlens-core --features sim --test mutants
+	$(BUILD) test $(PROFILE) -p raftlens-core --features sim --test sim mutants::
 
 ## A minute for each reader of trace files, for DOT, for Rust source and for the layout to meet any bytes; needs nightly Rust and cargo-fuzz.
 ## Without `cfg(fuzzing)`, under which the tokens of Rust source have no lines.

@@ -65,7 +65,7 @@ fn a_renamed_function_a_lost_call_and_a_new_one_are_named_and_mended() {
             .unwrap();
     }
     let file = source.join("read/read_index.rs");
-    change(&file, "carrier.push_command(read);", "drop(read);");
+    change(&file, "pending.push_command(read);", "drop(read);");
     change(
         &file,
         "let region = self.region_id();\n        if self.is_splitting()",

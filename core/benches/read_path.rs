@@ -1,15 +1,16 @@
-//! What a lease read costs over the engine alone: reads per second through [`RaftKv`] against a
-//! snapshot and a get of bare RocksDB, on the same data and the same number of threads.
+//! The overhead of a lease read: reads per second through [`RaftKv`] against a bare RocksDB
+//! snapshot and get, with the same data and thread count.
 //!
-//! `cargo bench -p raftlens-core --bench read_path -- [--json] [--quick]`: a table, or one row a line.
+//! `cargo bench -p raftlens-core --bench read_path -- [--json] [--quick]` prints a table or JSON
+//! lines.
 //!
-//! The two sides take turns, so that what else the machine does meets both; the median of the turns
-//! is reported, and how far the slowest and the fastest lie apart.
+//! The two sides alternate so that background load affects both. The result is the median of the
+//! rounds, with the spread between the slowest and the fastest.
 //!
-//! `--only raftlens 3000` (or `rocksdb`) does so many reads of one side and nothing else, for counting
-//! instructions: their number is steady where time is not.
+//! `--only raftlens 3000` (or `rocksdb`) runs that many reads on one side only, for counting
+//! instructions, which is more stable than timing.
 
-// A bench measures time, uses threads of its own and prints.
+// A benchmark reads the clock, spawns threads and prints.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)]
 
 use std::path::Path;
@@ -31,21 +32,21 @@ const WRITES_AT_ONCE: usize = 500;
 
 type Kv = RaftKv<raftlens_core::engine::RocksEngine>;
 
-/// How much is measured.
+/// The size of a measurement.
 #[derive(Clone, Copy)]
 struct Effort {
     reads: usize,
     runs: usize,
 }
 
-/// Reads per second of both sides, one entry for each turn.
+/// Reads per second on both sides, one entry per round.
 struct Measured {
     threads: usize,
     ours: Vec<f64>,
     peer: Vec<f64>,
 }
 
-/// Cheap to make, since it is made anew for every read.
+/// Cheap to build, since every read builds its key.
 fn key(number: usize) -> [u8; KEY_BYTES] {
     let mut key = *b"key-............";
     key[KEY_BYTES - 8..].copy_from_slice(&(number as u64).to_be_bytes());
@@ -91,7 +92,7 @@ fn main() {
     runtime.block_on(cluster.stop());
 }
 
-/// A clock that runs under valgrind, too, which does not let the other one find its system call.
+/// A clock that also works under valgrind, where the default one cannot find its system call.
 struct StdClock(Instant);
 
 impl Clock for StdClock {
@@ -100,7 +101,7 @@ impl Clock for StdClock {
     }
 }
 
-/// Reads of one side, on one thread.
+/// Runs the reads of one side on one thread.
 fn only_reads(side: Option<&str>, reads: usize) {
     let folder = tempfile::tempdir().unwrap();
     if side == Some("rocksdb") {
@@ -133,7 +134,7 @@ async fn filled_cluster(config: ClusterConfig) -> Cluster {
     cluster
 }
 
-/// A database with the settings that a store gives the users' data.
+/// A database with the options that a store uses for user data.
 fn filled_database(path: &Path) -> DB {
     let mut blocks = BlockBasedOptions::default();
     blocks.set_bloom_filter(10.0, false);
@@ -157,7 +158,7 @@ fn take_turns(
     ours: impl Fn() -> f64,
     peer: impl Fn() -> f64,
 ) -> Measured {
-    // The first turn of each warms up.
+    // The first round of each side is a warm-up.
     let _ = (ours(), peer());
     let mut measured = Measured { threads, ours: Vec::new(), peer: Vec::new() };
     for run in 0..runs {
@@ -172,7 +173,7 @@ fn take_turns(
     measured
 }
 
-/// Reads per second of `threads` threads that do `reads` each.
+/// Reads per second of `threads` threads that do `reads` reads each.
 fn timed(threads: usize, reads: usize, work: impl Fn(usize) + Sync) -> f64 {
     let start = Instant::now();
     std::thread::scope(|scope| {
@@ -200,12 +201,12 @@ fn through_raft_kv(
     timed(threads, reads, |thread| {
         let kv = kv.clone();
         let elsewhere = one_thread_of_raft_kv(runtime, &kv, ctx, keys(thread, reads));
-        // A lease that runs out on a busy machine is no lease read.
+        // On a busy machine the lease can expire, and such reads are not lease reads.
         assert!(elsewhere <= reads / 100, "{elsewhere} of {reads} reads were not local");
     })
 }
 
-/// How many of the reads were answered on another thread.
+/// Returns the number of reads that were redirected.
 #[inline(never)]
 fn one_thread_of_raft_kv(
     runtime: &tokio::runtime::Handle,
@@ -246,7 +247,7 @@ fn median(values: &[f64]) -> f64 {
     sorted[sorted.len() / 2]
 }
 
-/// How far the slowest and the fastest turn lie apart, as a share of the median.
+/// The difference between the slowest and the fastest round, relative to the median.
 fn spread(values: &[f64]) -> f64 {
     let (low, high) = values
         .iter()

@@ -1,5 +1,5 @@
-//! A region moves from one RocksDB to another as a snapshot: how much is in memory meanwhile, what a
-//! cut in the middle costs, and how long it takes against a bare copy of the same data.
+//! Transfers a region between two RocksDB instances as a snapshot. Measures memory, the cost of an
+//! interruption, and the time against a plain copy.
 //!
 //! `cargo bench -p raftlens-core --features sim --bench snapshot -- [--json] [--mb 1024]`
 
@@ -28,7 +28,7 @@ fn main() {
 
     let before_mb = peak_mb();
     let began = Instant::now();
-    // About half of the pieces.
+    // About half of the chunks.
     let cut_after = (mb as u64 * 4 / 2).max(1);
     let moved = move_region((&from, &to), &region, cut_after).unwrap();
     let ours_s = began.elapsed().as_secs_f64();
@@ -106,7 +106,7 @@ fn digest(engine: &RocksEngine) -> (u64, u32) {
     (count, hasher.finalize())
 }
 
-/// The most memory that the process has had so far; 0 where the system does not say.
+/// The peak RSS of this process; 0 where the system does not report it.
 fn peak_mb() -> f64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap_or("0");

@@ -1,8 +1,8 @@
-//! Time that only moves forward: the clock that leases are measured with (rule L4).
+//! The monotonic clock that leases are measured with (rule L4).
 //!
-//! The wall clock can step back and `CLOCK_MONOTONIC` is slewed by NTP, so the real clock reads
-//! `CLOCK_MONOTONIC_RAW` where the system has it. The peer never reads a clock that it was not
-//! given: the simulator hands each node one of its own, with its own rate.
+//! The wall clock can step back and NTP slews `CLOCK_MONOTONIC`, so the real clock reads
+//! `CLOCK_MONOTONIC_RAW` where available. The clock is always injected: the simulator gives each
+//! node its own, with its own rate.
 
 use std::fmt;
 use std::ops::{Add, Sub};
@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// A moment on a monotonic clock, in nanoseconds since an origin that only that clock knows.
+/// A reading of a monotonic clock, in nanoseconds since that clock's arbitrary origin.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default)]
 pub struct Instant(u64);
 
 impl Instant {
-    /// The moment `ns` nanoseconds after the clock's origin.
+    /// The instant `ns` nanoseconds after the clock's origin.
     pub const fn from_ns(ns: u64) -> Self {
         Instant(ns)
     }
@@ -25,13 +25,13 @@ impl Instant {
         self.0
     }
 
-    /// How long after `earlier` this is; zero if it is not after it.
+    /// The time elapsed since `earlier`, or zero if `earlier` is later.
     #[inline]
     pub fn saturating_since(self, earlier: Instant) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 
-    /// This minus `other` in nanoseconds, negative when it lies before it.
+    /// `self - other` in nanoseconds, which may be negative.
     pub fn signed_ns_since(self, other: Instant) -> i64 {
         self.0.wrapping_sub(other.0) as i64
     }
@@ -40,16 +40,16 @@ impl Instant {
 impl Add<Duration> for Instant {
     type Output = Instant;
 
-    fn add(self, span: Duration) -> Instant {
-        Instant(self.0.saturating_add(u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)))
+    fn add(self, duration: Duration) -> Instant {
+        Instant(self.0.saturating_add(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 }
 
 impl Sub<Duration> for Instant {
     type Output = Instant;
 
-    fn sub(self, span: Duration) -> Instant {
-        Instant(self.0.saturating_sub(u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)))
+    fn sub(self, duration: Duration) -> Instant {
+        Instant(self.0.saturating_sub(u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX)))
     }
 }
 
@@ -61,11 +61,11 @@ impl fmt::Debug for Instant {
 
 /// A source of monotonic time.
 pub trait Clock: Send + Sync + 'static {
-    /// The present moment.
+    /// The current time.
     fn monotonic_raw_now(&self) -> Instant;
 }
 
-/// The clock of this machine, untouched by NTP.
+/// The system's monotonic clock, unaffected by NTP on Linux.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct MonotonicRawClock;
 
@@ -80,19 +80,19 @@ impl Clock for MonotonicRawClock {
     }
 }
 
-/// A clock that moves only when told to, shared by its clones.
+/// A clock that is advanced by hand. Clones share the same time.
 #[derive(Clone, Debug, Default)]
 pub struct ManualClock(Arc<AtomicU64>);
 
 impl ManualClock {
-    /// A clock that stands at `start`.
+    /// Creates a clock that reads `start`.
     pub fn new(start: Instant) -> Self {
         ManualClock(Arc::new(AtomicU64::new(start.0)))
     }
 
     /// Moves the clock forward.
-    pub fn advance(&self, span: Duration) {
-        let now = self.monotonic_raw_now() + span;
+    pub fn advance(&self, duration: Duration) {
+        let now = self.monotonic_raw_now() + duration;
         self.0.store(now.0, Ordering::SeqCst);
     }
 }
@@ -103,7 +103,7 @@ impl Clock for ManualClock {
     }
 }
 
-/// A shared clock that can be printed.
+/// A shared clock that implements `Debug`.
 #[derive(Clone)]
 pub(crate) struct ClockHandle(pub(crate) Arc<dyn Clock>);
 
@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_real_clock_does_not_go_back() {
+    fn real_clock_is_monotonic() {
         let clock = MonotonicRawClock;
         let mut last = clock.monotonic_raw_now();
         for _ in 0..10_000 {

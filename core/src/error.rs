@@ -1,10 +1,10 @@
-//! What a request can fail with. Each variant is something a caller can act on.
+//! Request errors. Each variant is a condition that a caller can act on.
 
 use crate::engine::EngineError;
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::region::{PeerMeta, RegionEpoch};
 
-/// A refused or failed request.
+/// The error of a rejected or failed request.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 pub enum Error {
     /// The request was meant for another store.
@@ -12,36 +12,38 @@ pub enum Error {
     StoreNotMatch {
         /// The store in the request.
         expected: StoreId,
-        /// The store that got it.
+        /// The store that received it.
         found: StoreId,
     },
     /// This store has no such region.
     #[error("region {0} is not on this store: look up its stores again")]
     RegionNotFound(RegionId),
-    /// The store's replica of the region has another id.
-    #[error("region {region}: the replica here is {found}, the request names {expected}")]
+    /// The region's peer on this store has another ID.
+    #[error(
+        "region {region}: peer mismatch: this store has peer {found}, the request is for peer {expected}"
+    )]
     PeerNotMatch {
         /// The region.
         region: RegionId,
-        /// The replica in the request.
+        /// The peer in the request.
         expected: PeerId,
-        /// The replica here.
+        /// The peer on this store.
         found: PeerId,
     },
-    /// Only the leader can serve this, and this replica is not it.
+    /// Only the leader can serve the request, and this peer is not the leader.
     #[error("region {region}: not the leader{}", leader_hint(.leader))]
     NotLeader {
         /// The region.
         region: RegionId,
-        /// The leader, if this replica knows one.
+        /// The leader, if this peer knows one.
         leader: Option<PeerMeta>,
     },
-    /// The region's leader or term has changed since the request was made: ask again.
-    #[error("region {region}: stale command, {reason}; ask again")]
+    /// The region's leader or term has changed since the request was made. Retry.
+    #[error("region {region}: stale command, {reason}; retry")]
     StaleCommand {
         /// The region.
         region: RegionId,
-        /// What changed.
+        /// The change that made the command stale.
         reason: &'static str,
     },
     /// The region has been split or merged since the request was made.
@@ -51,7 +53,7 @@ pub enum Error {
         region: RegionId,
         /// The epoch in the request.
         requested: RegionEpoch,
-        /// The epoch here.
+        /// The current epoch.
         current: RegionEpoch,
     },
     /// The key lies outside the region.
@@ -61,89 +63,90 @@ pub enum Error {
         key: Vec<u8>,
         /// The region.
         region: RegionId,
-        /// The region's first key.
+        /// The region's inclusive start key.
         start: Vec<u8>,
-        /// The first key behind the region; empty for none.
+        /// The region's exclusive end key; empty if unbounded.
         end: Vec<u8>,
     },
-    /// No region that is known covers the key. There will be one: a split is heard of part by part.
+    /// No known region covers the key. This is transient: the regions of a split are reported
+    /// separately.
     #[error("no region of the cluster covers key {}", show(.key))]
     NoRegionForKey {
         /// The key.
         key: Vec<u8>,
     },
-    /// A queue is full: wait and ask again.
-    #[error("region {region}: busy, {reason}; wait and ask again")]
+    /// A queue is full. Back off and retry.
+    #[error("region {region}: busy, {reason}; back off and retry")]
     ServerIsBusy {
         /// The region.
         region: RegionId,
-        /// Which queue.
+        /// The queue that is full.
         reason: &'static str,
     },
-    /// The replica is a witness, which has no data.
-    #[error("region {0}: this replica is a witness and has no data: ask another one")]
+    /// The peer is a witness, which has no data.
+    #[error("region {0}: this replica is a witness and has no data: use another replica")]
     IsWitness(RegionId),
-    /// The replica cannot serve this read yet.
+    /// The peer cannot serve this read yet.
     #[error("region {region}: data is not ready, {reason}")]
     DataIsNotReady {
         /// The region.
         region: RegionId,
-        /// What is missing.
+        /// The missing data.
         reason: &'static str,
     },
-    /// The region is being flashed back: only flashback requests pass.
+    /// The region is in flashback and accepts only flashback requests.
     #[error("region {0}: flashback in progress")]
     FlashbackInProgress(RegionId),
     /// A flashback request for a region that was not prepared for it.
     #[error("region {0}: flashback was not prepared")]
     FlashbackNotPrepared(RegionId),
-    /// A read index cannot be had now.
-    #[error("region {region}: read index not ready, {reason}; ask again")]
+    /// A read index is not available at the moment.
+    #[error("region {region}: read index not ready, {reason}; retry")]
     ReadIndexNotReady {
         /// The region.
         region: RegionId,
-        /// Why not.
+        /// The cause.
         reason: &'static str,
     },
-    /// A proposal that raft-rs did not take.
+    /// raft-rs dropped the proposal.
     #[error("region {region}: proposal refused, {reason}")]
     ProposalRefused {
         /// The region.
         region: RegionId,
-        /// Why.
+        /// The cause.
         reason: String,
     },
-    /// A change of the region that cannot be made as it was asked for.
+    /// The admin command is invalid for the region's current state.
     #[error("region {region}: {reason}")]
     InvalidAdmin {
         /// The region.
         region: RegionId,
-        /// What is wrong with it.
+        /// The failed check.
         reason: String,
     },
-    /// The region is about to become part of another one.
-    #[error("region {region}: it is being merged into region {target}; ask again soon")]
+    /// The region is being merged into another one.
+    #[error("region {region}: it is being merged into region {target}; retry shortly")]
     RegionMerging {
         /// The region.
         region: RegionId,
-        /// The one that takes it over.
+        /// The target of the merge.
         target: RegionId,
     },
-    /// No answer came within the deadline. A write may still take effect.
+    /// The request timed out. A write may still take effect.
     #[error("region {region}: no answer within {waited_ms} ms")]
     DeadlineExceeded {
         /// The region.
         region: RegionId,
-        /// How long the request had waited.
+        /// Time waited, in milliseconds.
         waited_ms: u64,
     },
-    /// The store was stopped before it answered. A write may still take effect.
-    #[error("region {0}: the store stopped before it answered")]
+    /// The store stopped before it responded. A write may still take effect.
+    #[error("region {0}: the store stopped before it responded")]
     Stopped(RegionId),
-    /// A thread of the store has panicked: a fault of this program.
-    #[error("the store is broken and has stopped: {0}; start it again")]
+    /// A thread of the store panicked. This is a bug.
+    #[error("the store failed and has stopped: {0}; restart it")]
     Broken(String),
-    /// The store's disk is full, or too nearly so to take anything more (rule P11).
+    /// The store's disk is full, or its free space is below the reserve (rule P11).
     #[error("the store's disk is full: {0}")]
     DiskFull(String),
     /// Storage failed.
@@ -151,7 +154,8 @@ pub enum Error {
     Engine(String),
 }
 
-/// Reasons that [`Error::code`] tells apart. Their words may change, their codes may not.
+/// Reasons that [`Error::code`] distinguishes. The codes are stable. The analysis of traces without
+/// `error.type` matches parts of these texts.
 pub(crate) mod reason {
     pub(crate) const LEADER_CHANGED: &str =
         "the region's leader or term changed before it was confirmed";
@@ -166,8 +170,8 @@ pub(crate) mod reason {
 }
 
 impl Error {
-    /// The kind of the error in one word, for programs and traces (the attribute `error.type`). The
-    /// texts of errors may be reworded; a code stays as it is.
+    /// A stable identifier for the kind of error, recorded as the attribute `error.type`. Error
+    /// messages may change between versions; codes do not.
     pub fn code(&self) -> &'static str {
         match self {
             Error::StoreNotMatch { .. } => "store_not_match",
@@ -208,7 +212,7 @@ impl Error {
         }
     }
 
-    /// Whether the same request may succeed when it is sent again, perhaps to another replica.
+    /// Whether a retry may succeed, possibly on another peer.
     pub fn is_retryable(&self) -> bool {
         match self {
             Error::StoreNotMatch { .. }
@@ -236,7 +240,7 @@ impl Error {
         }
     }
 
-    /// Whether a write that ended so may have taken effect all the same.
+    /// Whether a write that failed with this error may still have taken effect.
     pub fn is_undetermined(&self) -> bool {
         matches!(
             self,
@@ -270,7 +274,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn reasons_that_tell_causes_apart_have_codes_of_their_own() {
+    fn distinct_reasons_have_distinct_codes() {
         let region = RegionId(1);
         let codes = [
             Error::StaleCommand { region, reason: reason::LEADER_CHANGED },

@@ -1,8 +1,8 @@
-//! Ids that could be swapped by mistake, each a type of its own, and the maker of read ids.
+//! Newtypes for store, peer and region IDs, and the generator of read IDs.
 //!
-//! A read id is the charts' `Uuid::new_v4`: it names a read index on its way through raft-rs and
-//! back. It is made without a system call, from a prefix that the driver injects and a counter, so
-//! the same seed gives the same ids (TiKV draws a random one for each read).
+//! A read ID identifies a ReadIndex request in raft-rs. TiKV draws a random `Uuid::new_v4` for each
+//! read. Here it is an injected prefix plus a counter, which needs no system call and makes a
+//! simulation reproducible from its seed.
 
 use std::fmt;
 
@@ -29,19 +29,19 @@ macro_rules! id {
 }
 
 id!(
-    /// A node of the cluster.
+    /// The ID of a store, a node of the cluster.
     StoreId
 );
 id!(
-    /// A replica of one region on one store; never reused.
+    /// The ID of a peer, the replica of one region on one store. Never reused.
     PeerId
 );
 id!(
-    /// A range of keys that one Raft group keeps.
+    /// The ID of a region, the key range of one Raft group.
     RegionId
 );
 
-/// Makes read ids: unique within a cluster as long as each maker has its own prefix.
+/// Generates read IDs, which are unique in a cluster if every generator has its own prefix.
 #[derive(Debug)]
 pub struct ReadIdGen {
     prefix: u64,
@@ -49,12 +49,12 @@ pub struct ReadIdGen {
 }
 
 impl ReadIdGen {
-    /// A maker whose ids all start with `prefix`, which no other maker of the cluster may have.
+    /// Creates a generator. `prefix` must be unique in the cluster.
     pub fn new(prefix: u64) -> Self {
         ReadIdGen { prefix, count: 0 }
     }
 
-    /// The next id. Version and variant bits are those of a v4 `Uuid`, so any tool shows it as one.
+    /// The next ID, with the version and variant bits of a v4 UUID so that tools display it as one.
     pub fn new_v4(&mut self) -> Uuid {
         self.count += 1;
         let (high, low) = (self.prefix.to_be_bytes(), self.count.to_be_bytes());

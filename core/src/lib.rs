@@ -1,36 +1,55 @@
-//! The linearizable read path of a multi-Raft key-value store, every step of it a span.
+//! An embedded multi-Raft key-value store whose linearizable read path is fully traced.
 //!
-//! # One read, from call to answer
+//! The design follows TiKV's raftstore, on top of raft-rs. The key space is divided into regions,
+//! each a Raft group with a peer on several stores. The crate depends only on the `tracing` facade.
 //!
-//! 1. `raft_kv`: [`RaftKv::async_snapshot`] makes a request and a callback that must be answered.
-//! 2. `local_reader`: the reader's own thread checks the request against what
-//!    it knows of the region (`local_reader/delegate`), takes a snapshot, then the time, then looks at the
-//!    leader's lease (`lease/remote`). If the lease is valid, that is the answer.
-//! 3. `router`, `router/mailbox`: if not, the request goes to the raft thread.
-//! 4. `peer/fsm`, `peer/propose`, `peer/read/inspect`: there the lease is looked at again, by the one who
-//!    keeps it (`lease`, `request/policy`).
-//! 5. `peer/read/read_local` answers under the lease. `peer/read/read_index` asks a quorum, or on a replica
-//!    the leader, and the read waits in `peer/read/queue`.
-//! 6. `peer/step`, `peer/ready`: acknowledgements come back through raft-rs.
-//! 7. `peer/read/apply_reads`, `peer/read/response_read`: what is confirmed is answered as soon as `apply` has
-//!    caught up with it.
-//! 8. `raft_kv/record` writes onto the read's stage what it came to, and what the engine had to do for it
-//!    (`request/region_snapshot`, `engine/usage`).
+//! # Entry points
 //!
-//! A region changes while all that goes on (`peer/region_change`): it is split (`split`), merged (`merge`), gets
-//! other replicas (`membership`) and forgets the start of its log (`compact`); a replica
-//! that lags behind that gets a snapshot (`snapshot`, and the crate's folder of that name), a new one begins with a first
-//! message (`peer/create_on_message`) or a split (`peer/create`). `apply/` has a file for each of these as well.
+//! Each has an example.
 //!
-//! Writes go through `peer/write` and are answered when they are applied. `peer_storage` and
-//! `engine` keep the log and the data; `store` drives it all on tokio, `cluster` puts several stores
-//! into one process, and `history` checks what clients saw.
+//! | to | use |
+//! |---|---|
+//! | run several stores in one process | [`Cluster`] and its [`Client`] |
+//! | run one store | [`Store`] |
+//! | send a request to a particular peer | [`RaftKv`] |
+//! | check that a lease is safe | [`Config::validate`] |
+//! | use the leader lease on its own | [`Lease`] |
+//! | link spans across threads and stores | [`Propagator`] |
+//! | use a storage engine directly | [`engine`] |
+//! | check a history for linearizability | [`history`] |
+//! | run a cluster in deterministic simulation | `sim`, with the feature of that name |
 //!
-//! The ids of rules in comments (L1, T4, X1, ...) name why a line must be as it is: leases (L), terms
-//! and commits (T), batching (B), replica reads (P), snapshots and delegates (S), never losing a
-//! read (N), sleeping regions (Hb).
+//! # The path of a read
 //!
-//! This crate knows only the `tracing` facade. What spans and events it gives is in `trace/spans`.
+//! 1. `raft_kv`: [`RaftKv::async_snapshot`] creates the request and its callback.
+//! 2. `local_reader`: the caller's thread validates the request against the region's read delegate,
+//!    takes an engine snapshot, reads the clock and checks the leader lease. If the lease is valid,
+//!    the read is done.
+//! 3. `router`: otherwise the request goes through the region's mailbox to a Raft thread.
+//! 4. `peer/fsm`, `peer/propose`, `peer/read/inspect`: the peer checks its own lease and chooses a
+//!    [`RequestPolicy`].
+//! 5. `peer/read/read_local` serves a lease read. `peer/read/read_index` starts a ReadIndex request,
+//!    to a quorum or from a follower to the leader, and the read waits in `peer/read/queue`.
+//! 6. `peer/step`, `peer/ready`: acknowledgements return through raft-rs.
+//! 7. `peer/read/apply_reads`, `peer/read/response_read`: a confirmed read is served once the peer
+//!    has applied far enough.
+//! 8. `raft_kv/record` records the mode, wait times and engine statistics on the read's span.
+//!
+//! # Other modules
+//!
+//! - `peer/write` proposes writes, and `apply` executes committed entries.
+//! - `peer/region_change` and `apply` implement split, merge, membership change and log compaction.
+//!   `snapshot` transfers a region to a peer that cannot catch up from the log.
+//! - `peer_storage` and [`engine`] persist the log and the data.
+//! - `store` drives the sans-IO peers on threads.
+//! - `trace/spans` lists all spans and attributes.
+//!
+//! Comments cite safety rules by ID, such as L1, T4 or X1. `READ_PATH.md` defines them.
+
+/// Compiles and runs the example in the README.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
 
 mod apply;
 mod clock;

@@ -1,37 +1,37 @@
-//! What a region knows of a merge: the one that it has taken over, and the one that is to take it over.
+//! Persisted merge records: [`MergedRegion`] on the target and [`MergeState`] on the source.
 
 use prost::Message;
 use raft::eraftpb::Entry;
 
 use crate::region::Region;
 
-/// A region that another one has taken over: what a replica needs to know that was not there.
+/// A region that was merged into another, with what a lagging peer needs to catch up.
 #[derive(Clone, PartialEq, Message)]
-pub(crate) struct TakenRegion {
-    /// The region, as its prepared merge has left it.
+pub(crate) struct MergedRegion {
+    /// The source region after its `PrepareMerge`.
     #[prost(message, required, tag = "1")]
     pub(crate) source: Region,
-    /// The index of its prepared merge.
+    /// The index of the `PrepareMerge`.
     #[prost(uint64, tag = "2")]
     pub(crate) commit: u64,
-    /// The end of its log, from the first entry that a replica lacked.
+    /// The tail of the source's log, from the first entry that some peer lacked.
     #[prost(message, repeated, tag = "3")]
     pub(crate) entries: Vec<Entry>,
-    /// Which region has taken it over.
+    /// The ID of the target region.
     #[prost(uint64, tag = "4")]
     pub(crate) into: u64,
 }
 
-/// A prepared merge of a region.
+/// The state of a source region after its `PrepareMerge`.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct MergeState {
-    /// The region that is to take it over, as it was when that was asked.
+    /// The target region at the time of the request.
     #[prost(message, required, tag = "1")]
     pub(crate) target: Region,
-    /// Every replica has the log from here on.
+    /// Every peer has the log from this index on.
     #[prost(uint64, tag = "2")]
     pub(crate) min_index: u64,
-    /// The index of the prepared merge.
+    /// The index of the `PrepareMerge`.
     #[prost(uint64, tag = "3")]
     pub(crate) commit: u64,
 }

@@ -1,4 +1,4 @@
-//! The ranges of replicas that have ended, as long as their data is still there.
+//! Reserves the key range of a destroyed peer until its data is deleted.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -6,11 +6,11 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use crate::region::Region;
 
-/// Ranges by a number of their own.
+/// Reserved ranges by guard number.
 pub(crate) type OccupiedRanges = Arc<Mutex<BTreeMap<u64, Arc<Region>>>>;
 
-/// The range of a replica that has ended, until the apply loop has emptied it: dropped then. Another
-/// region's data may be put in by another thread, which must not be earlier.
+/// A guard for a reserved range, dropped when the apply worker has emptied it. Until then no other
+/// thread may write another region's data there.
 pub(crate) struct OccupiedRange {
     pub(crate) number: u64,
     pub(crate) all: OccupiedRanges,

@@ -1,7 +1,7 @@
-//! The placement driver, as far as a peer talks to it: who leads a region?
+//! An in-process placement driver (PD): the table of regions and their leaders.
 //!
-//! A replica without a leader asks here (rule P7), and leaders report themselves here. In one
-//! process this is a table; the answer comes back through the asking region's mailbox.
+//! Leaders send heartbeats to it, and a peer without a leader queries it (rule P7). Responses
+//! arrive through the region's mailbox.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,24 +13,24 @@ use crate::region::{PeerMeta, Region, RegionEpoch};
 use crate::router::Router;
 use crate::router::message::{CasualMessage, PeerMsg};
 
-/// Something for the placement driver to do.
+/// A request to the placement driver.
 #[derive(Clone, Debug, PartialEq)]
 pub enum PdTask {
-    /// A leader reports itself.
+    /// A leader's periodic report.
     RegionHeartbeat {
         /// The region as the leader knows it.
         region: Arc<Region>,
         /// The leader.
         leader: PeerMeta,
-        /// Its term: an older leader's report is ignored.
+        /// The leader's term. Reports from older terms are ignored.
         term: u64,
     },
-    /// The leader of a region that was split reports the new ones, which nobody leads yet.
+    /// Reports the new regions of a split, which have no leader yet.
     ReportSplit {
         /// The new regions.
         created: Vec<Arc<Region>>,
     },
-    /// A replica without a leader asks who it is.
+    /// Asks for a region's leader.
     QueryRegionLeader {
         /// The region.
         region: RegionId,
@@ -38,109 +38,109 @@ pub enum PdTask {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-struct Known {
+struct RegionInfo {
     region: Arc<Region>,
     leader: Option<PeerMeta>,
     term: u64,
 }
 
-/// What is known of a cluster.
+/// PD's view of the cluster.
 #[derive(Default)]
 struct Table {
-    regions: BTreeMap<RegionId, Known>,
+    regions: BTreeMap<RegionId, RegionInfo>,
     /// The stores that have started so far.
     stores: BTreeSet<StoreId>,
-    /// Those that a region has or had a replica on, as far as anybody has said.
+    /// Stores reported to host, or to have hosted, a peer.
     hosts: BTreeSet<StoreId>,
-    /// Every id that a region has or had, with itself, and those that splits have asked for since, with
-    /// the region that is split.
+    /// Used region IDs, mapped to themselves, and IDs reserved by a split, mapped to the parent
+    /// region.
     ids: BTreeMap<RegionId, RegionId>,
-    /// Every replica that a region has or had.
+    /// All current and former peers.
     peers: BTreeSet<(RegionId, PeerId)>,
 }
 
-/// The regions of a cluster and their leaders, shared by its stores and clients.
+/// The placement driver: a cluster's regions and their leaders, shared by its stores and clients.
 #[derive(Clone, Default)]
 pub struct Pd(Arc<Mutex<Table>>);
 
 impl Pd {
-    /// A placement driver that knows `regions`, none with a leader yet.
+    /// Creates a placement driver that knows `regions` and no leaders.
     pub fn new(regions: impl IntoIterator<Item = Region>) -> Self {
         let pd = Pd::default();
         for region in regions {
             pd.with(|table| {
-                table.insert(Known { region: Arc::new(region), leader: None, term: 0 })
+                table.insert(RegionInfo { region: Arc::new(region), leader: None, term: 0 })
             });
         }
         pd
     }
 
-    fn with<R>(&self, act: impl FnOnce(&mut Table) -> R) -> R {
-        act(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
+    fn with<R>(&self, action: impl FnOnce(&mut Table) -> R) -> R {
+        action(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// The region that covers `key`, with its leader if one has reported itself.
+    /// The region that covers `key`, and its leader if known.
     pub fn region_for(&self, key: &[u8]) -> Option<(Arc<Region>, Option<PeerMeta>)> {
         self.with(|table| {
             let covers = table.regions.values().filter(|known| known.region.contains(key));
-            // A split is reported by its parts one after the other: the newest one knows better.
+            // The regions of a split are reported separately, so prefer the highest version.
             let known = covers.max_by_key(|known| known.region.epoch.version)?;
             Some((Arc::clone(&known.region), known.leader))
         })
     }
 
-    /// A region by its id, with its leader if one has reported itself.
+    /// The region with this ID, and its leader if known.
     pub fn region(&self, id: RegionId) -> Option<(Arc<Region>, Option<PeerMeta>)> {
         self.with(|table| {
             table.regions.get(&id).map(|known| (Arc::clone(&known.region), known.leader))
         })
     }
 
-    /// Every region, in the order of ids.
+    /// All regions, ordered by ID.
     pub fn regions(&self) -> Vec<Arc<Region>> {
         self.with(|table| table.regions.values().map(|known| Arc::clone(&known.region)).collect())
     }
 
-    /// Takes it that `leader` is not the leader, but `instead`, if that is known. A leader's own
-    /// report comes later and is believed over this.
+    /// Replaces `leader` by the hint `instead`, if there is one. The next leader heartbeat
+    /// overrides this.
     pub fn suspect_leader(&self, id: RegionId, leader: PeerMeta, instead: Option<PeerMeta>) {
         self.with(|table| {
             let known = table.regions.get_mut(&id);
             if let Some(known) = known.filter(|known| known.leader == Some(leader)) {
-                // Without another one it stays the best guess: it may be leader again soon.
+                // Without a hint, keep the old leader: it may be re-elected.
                 known.leader = instead.or(known.leader);
             }
         });
     }
 
-    /// A store starts.
-    pub(crate) fn store_starts(&self, store: StoreId) {
+    /// Registers a starting store.
+    pub(crate) fn register_store(&self, store: StoreId) {
         self.with(|table| table.stores.insert(store));
     }
 
-    /// Whether a store has ever started; true as long as none has.
+    /// Whether a store has ever started. True for any store until the first one starts.
     pub(crate) fn has_store(&self, store: StoreId) -> bool {
         self.with(|table| table.stores.is_empty() || table.stores.contains(&store))
     }
 
-    /// Whether a store has started before, as far as this placement driver has seen.
+    /// Whether this placement driver has seen the store start.
     pub(crate) fn has_started(&self, store: StoreId) -> bool {
         self.with(|table| table.stores.contains(&store))
     }
 
-    /// Whether somebody may count on what a store has promised: it has started, or a store that has says
-    /// that it has or had a replica.
+    /// Whether other stores may rely on this store's persisted state: it has started, or another
+    /// store lists a current or former peer on it.
     pub(crate) fn knows_store(&self, store: StoreId) -> bool {
         self.with(|table| table.stores.contains(&store) || table.hosts.contains(&store))
     }
 
-    /// Whether a region has or had a replica of this id.
+    /// Whether a region has or had a peer with this ID.
     pub(crate) fn has_had_peer(&self, region: RegionId, peer: PeerId) -> bool {
         self.with(|table| table.peers.contains(&(region, peer)))
     }
 
-    /// Takes note of what a store that starts has kept of a region. Its leader will report itself, but
-    /// that may take as long as an election, and until then its keys would be in no region.
+    /// Registers a region loaded by a starting store. Its first leader heartbeat may take an
+    /// election, and until then no region would cover its keys.
     pub(crate) fn learn(&self, state: &RegionState) {
         let region = &state.region;
         self.with(|table| {
@@ -148,22 +148,30 @@ impl Pd {
             let taken = state.taken.iter().map(|taken| &taken.source);
             let peers = taken.chain([region]).flat_map(|region| &region.peers);
             table.hosts.extend(peers.map(PeerMeta::store));
-            let knows_better =
-                |known: &Known| known.term > 0 || is_older(&region.epoch, &known.region.epoch);
-            let is_known = table.regions.get(&region.region_id()).is_some_and(knows_better);
+            let is_newer =
+                |known: &RegionInfo| known.term > 0 || is_older(&region.epoch, &known.region.epoch);
+            let is_known = table.regions.get(&region.region_id()).is_some_and(is_newer);
             if !state.is_tombstone && !region.peers.is_empty() && !is_known {
-                table.insert(Known { region: Arc::new(region.clone()), leader: None, term: 0 });
+                table.insert(RegionInfo {
+                    region: Arc::new(region.clone()),
+                    leader: None,
+                    term: 0,
+                });
                 table.forget_merged(region);
             }
         });
     }
 
-    /// Keeps an id for a region that a split of `by` is about to make; false if another one has it, had it,
-    /// or is about to get it. Whoever asks twice, since a proposal was lost, gets it again.
+    /// Reserves an ID for a new region of a split of `by`. Returns false if the ID is used or
+    /// reserved by another region. Idempotent, since a proposal may be lost.
     pub(crate) fn reserve_id(&self, id: RegionId, by: RegionId) -> bool {
         self.with(|table| {
-            let is_asked_for = |other: RegionId| other != by && table.regions.contains_key(&other);
-            let is_taken = table.ids.get(&id).is_some_and(|it| *it == id || is_asked_for(*it));
+            let is_reserved_by_other =
+                |other: RegionId| other != by && table.regions.contains_key(&other);
+            let is_taken = table
+                .ids
+                .get(&id)
+                .is_some_and(|owner| *owner == id || is_reserved_by_other(*owner));
             if !is_taken && id != by {
                 table.ids.insert(id, by);
             }
@@ -171,23 +179,31 @@ impl Pd {
         })
     }
 
-    /// Does `task`; answers go through `router` (the charts' `pd_scheduler.schedule`).
+    /// Runs `task` and sends any response through `router` (`pd_scheduler.schedule` in the charts).
     pub(crate) fn schedule<S>(&self, task: PdTask, router: &Router<S>) {
         match task {
             PdTask::RegionHeartbeat { region, leader, term } => self.with(|table| {
-                let is_old = |known: &Known| {
+                let is_old = |known: &RegionInfo| {
                     term < known.term || is_older(&region.epoch, &known.region.epoch)
                 };
                 if table.regions.get(&region.region_id()).is_some_and(is_old) {
                     return;
                 }
-                table.insert(Known { leader: Some(leader), term, region: Arc::clone(&region) });
+                table.insert(RegionInfo {
+                    leader: Some(leader),
+                    term,
+                    region: Arc::clone(&region),
+                });
                 table.forget_merged(&region);
             }),
             PdTask::ReportSplit { created } => self.with(|table| {
                 for region in created {
                     if !table.regions.contains_key(&region.region_id()) {
-                        table.insert(Known { leader: None, term: 0, region: Arc::clone(&region) });
+                        table.insert(RegionInfo {
+                            leader: None,
+                            term: 0,
+                            region: Arc::clone(&region),
+                        });
                     }
                     table.forget_merged(&region);
                 }
@@ -196,8 +212,8 @@ impl Pd {
                 let leader =
                     self.with(|table| table.regions.get(&region).and_then(|known| known.leader));
                 if let Some(leader) = leader {
-                    let answer = CasualMessage::QueryRegionLeaderResp { leader };
-                    router.post(region, PeerMsg::Casual(answer));
+                    let response = CasualMessage::QueryRegionLeaderResp { leader };
+                    router.post(region, PeerMsg::Casual(response));
                 }
             }
         }
@@ -205,7 +221,7 @@ impl Pd {
 }
 
 impl Table {
-    fn insert(&mut self, known: Known) {
+    fn insert(&mut self, known: RegionInfo) {
         let id = known.region.region_id();
         self.ids.insert(id, id);
         self.peers.extend(known.region.peers.iter().map(|peer| (id, peer.peer_id())));
@@ -213,8 +229,8 @@ impl Table {
         self.regions.insert(id, known);
     }
 
-    /// What merges have taken over is no region any more. Its target may have been split again before a
-    /// leader could report it, and what is reported may be long gone.
+    /// Removes regions that were merged away. The target may have split again before it was
+    /// reported, and the reported region may itself be obsolete.
     fn forget_merged(&mut self, reported: &Region) {
         let all = || self.regions.values().map(|known| known.region.as_ref());
         let near = all().filter(|region| region.overlaps(reported));
@@ -243,7 +259,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_parts_of_a_split_and_what_a_merge_took_over_are_told_apart() {
+    fn tracks_splits_and_merges_reported_out_of_order() {
         let region = |id, from: &str, to: &str, version| Region {
             id,
             start_key: from.into(),
@@ -283,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn what_stores_have_kept_covers_all_keys_before_a_leader_reports_itself() {
+    fn loaded_regions_cover_all_keys_before_first_heartbeat() {
         let region = |id, from: &str, to: &str, version| {
             let epoch = RegionEpoch { conf_ver: 1, version };
             let (start_key, end_key) = (from.into(), to.into());
@@ -299,7 +315,7 @@ mod tests {
         };
         let pd = Pd::default();
         let found = |key: &str| pd.region_for(key.as_bytes()).map(|(region, _)| region.id);
-        // The first store was away while region 1 was split, and region 3 merged into a part of it.
+        // The first store was down while region 1 was split and region 3 was merged into one part.
         for state in [region(1, "", "t", 1), region(3, "t", "", 1)] {
             pd.learn(&state);
         }
@@ -314,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn an_id_is_taken_once() {
+    fn region_id_is_reserved_once() {
         let pd =
             Pd::new([Region { id: 1, ..Region::default() }, Region { id: 2, ..Region::default() }]);
         let (first, second, new) = (RegionId(1), RegionId(2), RegionId(9));
@@ -326,7 +342,7 @@ mod tests {
         pd.schedule(PdTask::ReportSplit { created }, &Router::<()>::new());
         assert!(!pd.reserve_id(new, first), "it is a region by now");
         assert!(pd.has_store(StoreId(7)), "nobody has said anything");
-        pd.store_starts(StoreId(1));
+        pd.register_store(StoreId(1));
         assert!(pd.has_store(StoreId(1)) && !pd.has_store(StoreId(7)));
     }
 

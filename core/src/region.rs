@@ -1,4 +1,4 @@
-//! A region: the range of keys of one Raft group, its replicas, and the epoch that changes with both.
+//! Region metadata: the key range, peers and epoch of one Raft group.
 
 use std::fmt;
 
@@ -6,13 +6,13 @@ use prost::Message;
 
 use crate::ids::{PeerId, RegionId, StoreId};
 
-/// How often a region's shape has changed. Reads compare `version` alone (rule M5).
+/// The version of a region's membership and range. Reads compare only `version` (rule M5).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Message)]
 pub struct RegionEpoch {
-    /// Grows with every membership change.
+    /// Increases with every membership change.
     #[prost(uint64, tag = "1")]
     pub conf_ver: u64,
-    /// Grows with every split and merge.
+    /// Increases with every split and merge.
     #[prost(uint64, tag = "2")]
     pub version: u64,
 }
@@ -23,74 +23,74 @@ impl fmt::Display for RegionEpoch {
     }
 }
 
-/// What a replica does in its group.
+/// The role of a peer in its Raft group's configuration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
 #[repr(i32)]
 pub enum PeerRole {
-    /// Votes and serves.
+    /// Votes and can become the leader.
     Voter = 0,
     /// Receives the log but does not vote.
     Learner = 1,
-    /// Votes in the new one of two joined configurations alone.
+    /// In joint consensus: a voter in the new configuration only.
     IncomingVoter = 2,
-    /// Votes in the old one of two joined configurations alone, and will learn.
+    /// In joint consensus: a voter in the old configuration only, and a learner afterwards.
     DemotingVoter = 3,
 }
 
-/// A replica of a region.
+/// A peer: one replica of a region.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Message)]
 pub struct PeerMeta {
-    /// The replica's id, as raft-rs knows it.
+    /// The peer ID, which is also its node ID in raft-rs.
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    /// The store that holds it.
+    /// The store that hosts the peer.
     #[prost(uint64, tag = "2")]
     pub store_id: u64,
-    /// Voter or learner.
+    /// The [`PeerRole`].
     #[prost(enumeration = "PeerRole", tag = "3")]
     pub role: i32,
-    /// A witness votes and keeps the log, but has no data: it answers no read.
+    /// A witness votes and stores the log, but has no data and serves no reads.
     #[prost(bool, tag = "4")]
     pub is_witness: bool,
 }
 
 impl PeerMeta {
-    /// The replica's id.
+    /// The peer ID.
     pub fn peer_id(&self) -> PeerId {
         PeerId(self.id)
     }
 
-    /// The store that holds it.
+    /// The store that hosts the peer.
     pub fn store(&self) -> StoreId {
         StoreId(self.store_id)
     }
 }
 
-/// The range of keys `[start_key, end_key)` of one Raft group; an empty `end_key` has no bound.
+/// The key range `[start_key, end_key)` of one Raft group, with its peers and epoch.
 #[derive(Clone, PartialEq, Message)]
 pub struct Region {
-    /// The region's id.
+    /// The region ID.
     #[prost(uint64, tag = "1")]
     pub id: u64,
-    /// The first key of the range.
+    /// Inclusive start key.
     #[prost(bytes = "vec", tag = "2")]
     pub start_key: Vec<u8>,
-    /// The first key behind the range; empty for none.
+    /// Exclusive end key; empty if unbounded.
     #[prost(bytes = "vec", tag = "3")]
     pub end_key: Vec<u8>,
-    /// How often it has changed.
+    /// The version of the membership and range.
     #[prost(message, required, tag = "4")]
     pub epoch: RegionEpoch,
-    /// Its replicas.
+    /// The members of the Raft group.
     #[prost(message, repeated, tag = "5")]
     pub peers: Vec<PeerMeta>,
-    /// Set while the region is being flashed back to an older version: only flashback commands pass.
+    /// Set during a flashback to an older version, when only flashback requests are accepted.
     #[prost(bool, tag = "6")]
     pub is_in_flashback: bool,
 }
 
 impl Region {
-    /// The region's id.
+    /// The region ID.
     pub fn region_id(&self) -> RegionId {
         RegionId(self.id)
     }
@@ -101,37 +101,38 @@ impl Region {
             && (self.end_key.is_empty() || key < self.end_key.as_slice())
     }
 
-    /// Whether two configurations are joined: a change of replicas is half way.
+    /// Whether the region is in joint consensus.
     pub fn is_joint(&self) -> bool {
-        let is_between = |peer: &PeerMeta| {
+        let is_transitional = |peer: &PeerMeta| {
             matches!(peer.role(), PeerRole::IncomingVoter | PeerRole::DemotingVoter)
         };
-        self.peers.iter().any(is_between)
+        self.peers.iter().any(is_transitional)
     }
 
-    /// Whether this region has taken the other one over: it covers it, and is newer.
+    /// Whether this region covers `other` and has a higher version.
     pub fn supersedes(&self, other: &Region) -> bool {
         self.covers(other) && self.epoch.version > other.epoch.version
     }
 
-    /// Whether newer regions have taken this one over: each of its keys is in one of them.
+    /// Whether regions with a higher version together cover this whole region.
     pub(crate) fn is_superseded_by<'a>(&self, others: impl Iterator<Item = &'a Region>) -> bool {
         let is_newer = |other: &&Region| other.epoch.version > self.epoch.version;
-        let mut heirs: Vec<&Region> =
+        let mut successors: Vec<&Region> =
             others.filter(is_newer).filter(|other| other.overlaps(self)).collect();
-        heirs.sort_by(|one, other| one.start_key.cmp(&other.start_key));
-        // Up to where there is no gap; `None` when the last key is behind.
+        successors.sort_by(|one, other| one.start_key.cmp(&other.start_key));
+        // The end of the contiguous covered prefix; `None` once it is unbounded.
         let mut covered_to = Some(self.start_key.as_slice());
-        for heir in heirs {
-            let Some(end) = covered_to.filter(|end| heir.start_key.as_slice() <= *end) else {
+        for successor in successors {
+            let Some(end) = covered_to.filter(|end| successor.start_key.as_slice() <= *end) else {
                 break;
             };
-            covered_to = (!heir.end_key.is_empty()).then(|| end.max(heir.end_key.as_slice()));
+            covered_to =
+                (!successor.end_key.is_empty()).then(|| end.max(successor.end_key.as_slice()));
         }
         covered_to.is_none_or(|end| !self.end_key.is_empty() && end >= self.end_key.as_slice())
     }
 
-    /// Whether some key is in both ranges.
+    /// Whether the two ranges share a key.
     pub fn overlaps(&self, other: &Region) -> bool {
         let begins_before_end_of = |one: &Region, other: &Region| {
             other.end_key.is_empty() || one.start_key < other.end_key
@@ -139,14 +140,14 @@ impl Region {
         begins_before_end_of(self, other) && begins_before_end_of(other, self)
     }
 
-    /// Whether the range of `other` lies in this one.
+    /// Whether this range contains the range of `other`.
     pub fn covers(&self, other: &Region) -> bool {
-        let ends_behind =
+        let covers_end =
             self.end_key.is_empty() || (!other.end_key.is_empty() && other.end_key <= self.end_key);
-        other.start_key >= self.start_key && ends_behind
+        other.start_key >= self.start_key && covers_end
     }
 
-    /// Whether one of the two ranges begins where the other one ends.
+    /// Whether the two ranges are adjacent.
     #[cfg(feature = "sim")]
     pub(crate) fn touches(&self, other: &Region) -> bool {
         let ends_at = |one: &Region, other: &Region| {
@@ -155,12 +156,12 @@ impl Region {
         ends_at(self, other) || ends_at(other, self)
     }
 
-    /// The replica on `store`, if there is one.
+    /// The peer on `store`, if any.
     pub fn peer_on(&self, store: StoreId) -> Option<&PeerMeta> {
         self.peers.iter().find(|peer| peer.store_id == store.0)
     }
 
-    /// The replica with this id, if there is one.
+    /// The peer with this ID, if any.
     pub fn peer(&self, id: PeerId) -> Option<&PeerMeta> {
         self.peers.iter().find(|peer| peer.id == id.0)
     }
@@ -171,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn range_has_its_start_and_not_its_end() {
+    fn range_is_half_open() {
         let region =
             Region { start_key: b"b".to_vec(), end_key: b"d".to_vec(), ..Region::default() };
         let rows: [(&[u8], bool); 5] =
@@ -185,14 +186,14 @@ mod tests {
     }
 
     #[test]
-    fn newer_regions_take_one_over_when_they_leave_no_gap() {
+    fn newer_regions_supersede_only_without_gaps() {
         let region = |from: &str, to: &str, version| Region {
             start_key: from.into(),
             end_key: to.into(),
             epoch: RegionEpoch { conf_ver: 1, version },
             ..Region::default()
         };
-        // (the newer or older ones, whether they take over b to f)
+        // (other regions, whether they supersede the range from b to f)
         let rows = [
             (vec![region("", "", 3)], true),
             (vec![region("d", "", 3), region("a", "d", 3)], true),
@@ -202,8 +203,12 @@ mod tests {
             (vec![region("c", "", 3)], false),
             (vec![], false),
         ];
-        for (others, is_taken) in rows {
-            assert_eq!(region("b", "f", 2).is_superseded_by(others.iter()), is_taken, "{others:?}");
+        for (others, is_superseded) in rows {
+            assert_eq!(
+                region("b", "f", 2).is_superseded_by(others.iter()),
+                is_superseded,
+                "{others:?}"
+            );
         }
         let (last, all) = (region("b", "", 2), [region("a", "c", 3), region("c", "", 3)]);
         assert!(last.is_superseded_by(all.iter()) && !last.is_superseded_by(all[..1].iter()));

@@ -1,30 +1,30 @@
-//! The safety rules of the read path as switches, and what breaks when one is off.
+//! The safety rules of the read path as switches, each with the failure expected when it is off.
 //!
-//! A running store has every rule on: without the feature `sim` there is nothing in [`Rules`] that
-//! could say otherwise. The simulator alone takes one away, to show that the rule is needed. Each
-//! states the outcome that is expected then; `tests/rules` has a scenario that shows it, and
-//! `tests/mutants.rs` looks for it by chance as well.
+//! A running store has every rule enabled; without the feature `sim`, [`Rules`] cannot represent
+//! anything else. Only the simulator disables a rule, to show that the rule is needed.
+//! `tests/sim/rules` has a scripted scenario for each, and `tests/sim/mutants.rs` also searches for
+//! the failure with random seeds.
 
-/// What must notice that a rule is off.
+/// The check that must fail when a rule is disabled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Outcome {
-    /// A linearizability checker over one region.
+    /// The linearizability checker, with one region.
     Linearizability,
-    /// The same, with a second region: splits and merges.
+    /// The linearizability checker, with splits and merges.
     TwoRegions,
-    /// Every read gets exactly one answer.
+    /// The check that every read gets exactly one response.
     OneAnswer,
-    /// Everybody gets on when nothing is wrong any more.
+    /// The check that the cluster makes progress once all faults are healed.
     Liveness,
-    /// A unit property only.
+    /// Only a unit test.
     Unit,
-    /// Nothing alone: another rule catches it. Harmless by itself, caught together with that one.
+    /// None, because another rule covers it. Disabling both must fail.
     Redundant,
 }
 
 macro_rules! rules {
     ($($(#[doc = $says:literal])* $rule:ident = $id:literal, $outcome:ident;)*) => {
-        /// A rule that can be switched off in a simulation.
+        /// A safety rule that a simulation can disable.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u8)]
         pub enum Rule {
@@ -32,24 +32,24 @@ macro_rules! rules {
         }
 
         impl Rule {
-            /// Every rule.
+            /// All rules.
             pub const ALL: &[Rule] = &[$(Rule::$rule,)*];
 
-            /// Its id, as comments in the code name it.
+            /// The rule's ID, as cited in comments and in core/READ_PATH.md.
             pub fn id(self) -> &'static str {
                 match self {
                     $(Rule::$rule => $id,)*
                 }
             }
 
-            /// What it says.
+            /// The rule as one sentence.
             pub fn says(self) -> &'static str {
                 match self {
                     $(Rule::$rule => concat!($($says,)*).trim_ascii(),)*
                 }
             }
 
-            /// What must notice that it is off.
+            /// The check that must fail when the rule is disabled.
             pub fn outcome(self) -> Outcome {
                 match self {
                     $(Rule::$rule => Outcome::$outcome,)*
@@ -64,123 +64,127 @@ rules! {
     L1 = "L1", Linearizability;
     /// A lease is shorter than the election timeout less one tick.
     L2 = "L2", Linearizability;
-    /// Time is monotonic: no clock that can be set.
+    /// Time comes from a monotonic clock that cannot be set.
     L4 = "L4", Linearizability;
-    /// A read index does not lift a suspicion.
+    /// ReadIndex does not renew a suspect lease.
     L5a = "L5a", Linearizability;
-    /// Only what was sent after a suspicion lifts it.
+    /// Only a message sent after the lease became suspect renews it.
     L5b = "L5b", Linearizability;
-    /// The lease is under suspicion before `MsgTimeoutNow` leaves.
+    /// The lease becomes suspect before `MsgTimeoutNow` is sent.
     L6 = "L6", Linearizability;
-    /// A suspicion ends the remote lease as well.
+    /// A suspect lease expires the remote lease.
     L7 = "L7", Linearizability;
-    /// A leader that steps down ends its lease; a lease that another leader can overlap has ended by L7.
+    /// A leader that steps down expires its lease; L7 has already expired any lease that a new
+    /// leader can overlap.
     L8 = "L8", Redundant;
-    /// A new leader's lease starts before its first message leaves.
+    /// A new leader's lease starts before its first message is sent.
     L12 = "L12", Linearizability;
-    /// Voters do not vote within an election timeout of hearing their leader.
+    /// Voters grant no vote within an election timeout of hearing from their leader.
     L13 = "L13", Linearizability;
-    /// Without the voters' promise there is no lease; L13 gives that promise.
+    /// There is no lease unless voters withhold their votes; L13 ensures that they do.
     L14 = "L14", Redundant;
-    /// A restarted voter votes for nobody for one election timeout.
+    /// A restarted voter grants no vote for one election timeout.
     L15 = "L15", Linearizability;
-    /// No voter's promise is shorter than the election timeout that leases are cut to.
+    /// No voter's election timeout is shorter than the one that leases are sized for.
     L16 = "L16", Linearizability;
-    /// A local read needs an applied entry of the term.
+    /// A lease read needs an applied entry of the current term.
     T1 = "T1", Linearizability;
-    /// A lease answers a replica only with a committed entry of the term.
+    /// The leader serves a follower from its lease only after committing an entry of its term.
     T2 = "T2", Linearizability;
-    /// That entry is judged by the index that is answered.
+    /// That check uses the index that is returned.
     T3a = "T3a", Linearizability;
-    /// A confirmed read waits for an applied entry of the term.
+    /// A confirmed read waits for an applied entry of the current term.
     T4 = "T4", Linearizability;
-    /// A write is answered after the leader has applied it.
+    /// A write is acknowledged after the leader has applied it.
     T5 = "T5", Linearizability;
-    /// A replica read waits until its index is applied.
+    /// A replica read waits until its read index is applied.
     T6 = "T6", Linearizability;
-    /// A role change answers what no leader will confirm.
+    /// A role change fails the reads that no leader will confirm.
     T9 = "T9", OneAnswer;
-    /// A command for the leader is not answered by a replica; B2 keeps it from being stale.
+    /// A follower does not serve a command meant for the leader; B2 also prevents the stale read.
     T11 = "T11", Redundant;
-    /// A read index that raft-rs drops is noticed.
+    /// A ReadIndex request that raft-rs drops is detected.
     T12 = "T12", OneAnswer;
-    /// Who joins a carrier gets no index from before it joined.
+    /// A read that joins a ReadIndex request gets at least the commit index at its arrival.
     T16 = "T16", Linearizability;
-    /// A read joins only a carrier that is younger than a lease.
+    /// A read joins only a ReadIndex request that is younger than one lease.
     B1 = "B1", Linearizability;
-    /// No read joins a carrier while the lease is under suspicion.
+    /// No read joins a ReadIndex request while the lease is suspect.
     B2 = "B2", Linearizability;
-    /// A renewal by a read counts from its carrier.
+    /// A renewal by ReadIndex counts from the first read of the batch.
     B5 = "B5", Linearizability;
     /// A batch's snapshot is not used for a region that has changed since.
     S2a = "S2a", Linearizability;
     /// A snapshot is shared within one request only.
     S2b = "S2b", Linearizability;
-    /// A reader looks whether what it knows of a region is current; M4 and L10 end its lease if it is
-    /// not.
+    /// A reader checks that its delegate is current; M4 and L10 also expire the lease of a stale
+    /// one.
     S3 = "S3", Redundant;
-    /// A replica asks again for a read index that does not come.
+    /// A follower retries a ReadIndex request that gets no response.
     P4 = "P4", OneAnswer;
-    /// A read whose answer was lost takes over the index of a later one, and waits for it.
+    /// A read whose response was lost inherits the index of a later one and waits for it.
     P5 = "P5", Linearizability;
-    /// The leader answers a replica from a valid lease only.
+    /// The leader skips the heartbeat round for a follower only under a valid lease.
     P13 = "P13", Linearizability;
-    /// A remote lease that has ended is never revived; S3 keeps that from being stale.
+    /// An expired remote lease is never revived; S3 also prevents the stale read.
     L10 = "L10", Redundant;
-    /// A lease is not renewed while its region is split, merged or flashed back.
+    /// A lease is not renewed during a split, merge or flashback.
     L11 = "L11", TwoRegions;
-    /// No replica reads while a snapshot is put in.
+    /// No replica read is served while a snapshot is being applied.
     P3 = "P3", Linearizability;
-    /// A reader takes its snapshot, then the time, and looks at the lease last.
+    /// A reader takes its snapshot, then reads the clock, then checks the lease.
     S1 = "S1", Linearizability;
-    /// A replica that is removed ends its lease before its data goes; its region has changed then, and
-    /// M4 ends the readers' lease.
+    /// A removed peer expires its lease before its data is deleted; its region has changed, so M4
+    /// also expires the remote lease.
     S4 = "S4", Redundant;
-    /// A read that has waited is answered only for the epoch that it was asked in; S5 keeps it from
-    /// being stale.
+    /// A read that waited is served only in the epoch it was requested in; S5 also prevents the
+    /// stale read.
     T15 = "T15", Redundant;
-    /// A read is answered only for keys of the region; T15 keeps it from being stale.
+    /// A read is served only for keys in the region; T15 also prevents the stale read.
     S5 = "S5", Redundant;
-    /// A committed split or merge is taken note of before anybody else can see it.
+    /// A committed split or merge is recorded before any other peer can see it.
     M1 = "M1", TwoRegions;
-    /// No renewal and no read index between a split's commit and its application.
+    /// There is no lease renewal and no ReadIndex between the commit of a split and its apply.
     M2 = "M2", TwoRegions;
-    /// A prepared merge makes the lease suspect and ends read indexes.
+    /// A committed `PrepareMerge` makes the lease suspect and blocks ReadIndex.
     M3 = "M3", TwoRegions;
-    /// A region's new range ends the readers' lease before they learn of it; S3 makes them learn of it
-    /// before their next read, and a read that has begun before may be answered as of then.
+    /// A range change expires the remote lease before readers see the new range; with S3 they also
+    /// see it before their next read, and an earlier read may be served as of its start.
     M4 = "M4", Redundant;
-    /// A merge is taken back only when it is known that its target has changed without the source: a
-    /// store that has no replica of the target, or had one, does not know.
+    /// A merge is rolled back only if the target is known to have changed without the source; a
+    /// store that has no peer of the target, or no longer has one, cannot know that.
     M6 = "M6", TwoRegions;
-    /// A replica of a merged region ends only together with its target's log or snapshot, in one write.
+    /// The source peer of a merge is destroyed only in the write that applies the target's log
+    /// entry or snapshot.
     M7 = "M7", TwoRegions;
-    /// A replica that comes to a split late leaves alone what its store knows of the new region.
+    /// A peer that applies a split late does not overwrite its store's state for the new region.
     M8 = "M8", TwoRegions;
-    /// A region looks for the replicas of what it has taken over, until none is left.
+    /// A region probes the peers of the regions merged into it until none is left.
     F1 = "F1", Liveness;
-    /// A replica answers a leader or candidate that it does not know as a member yet.
+    /// A peer responds to a leader or candidate that it does not yet know as a member.
     F2 = "F2", Liveness;
-    /// A replica that was removed tells those that count on its vote what is committed.
+    /// A removed peer reports the commit index to peers that still need its vote.
     F3 = "F3", Liveness;
-    /// A replica that was removed without its knowledge finds out: when somebody speaks to the one in its
-    /// place, or by asking after a long silence.
+    /// A peer that missed its own removal detects it: from a message for its successor, or by
+    /// querying after a long silence.
     F4 = "F4", Liveness;
-    /// A replica whose region is about to be merged answers no read; by M3 its leader confirms none.
+    /// A peer whose region is being merged away serves no read; by M3 its leader also confirms
+    /// none.
     P2 = "P2", Redundant;
-    /// A read index is answered after a quorum has acknowledged it.
+    /// A read index is returned only after a quorum has acknowledged it.
     R1 = "R1", Linearizability;
-    /// Only voters count for that quorum.
+    /// Only voters count towards that quorum.
     R2 = "R2", Linearizability;
-    /// Only what acknowledges this very read index counts.
+    /// Only acknowledgements of this particular ReadIndex request count.
     R3 = "R3", Linearizability;
-    /// A leader read waits until the leader has applied what was committed when it came.
+    /// A leader read waits until the leader has applied everything committed at its arrival.
     X1 = "X1", Linearizability;
 }
 
 impl Rule {
-    /// Whether the rule can only be seen to be off in the consistency of TiKV: in strict consistency a
-    /// leader's read waits for everything that was committed (rule X1), and that covers it.
+    /// Whether disabling the rule is observable only with
+    /// [`Consistency::Tikv`](crate::Consistency::Tikv). Under strict consistency rule X1 covers it,
+    /// since a leader read waits for all committed entries.
     pub fn is_covered_by_strict(self) -> bool {
         matches!(self, Rule::T4 | Rule::S2a)
     }
@@ -195,7 +199,7 @@ impl std::str::FromStr for Rule {
     }
 }
 
-/// A rule that does not exist, or has no switch.
+/// The error for a rule ID that does not exist or cannot be disabled.
 #[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
 #[error("there is no rule {0:?} with a switch; there are {known}", known = known())]
 pub struct UnknownRule(String);
@@ -204,7 +208,7 @@ fn known() -> String {
     Rule::ALL.iter().map(|rule| rule.id()).collect::<Vec<_>>().join(", ")
 }
 
-/// Which rules hold: all of them, unless a simulation has taken some away.
+/// The set of enabled safety rules: all of them, except in a simulation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Rules {
     #[cfg(feature = "sim")]
@@ -212,29 +216,29 @@ pub struct Rules {
 }
 
 impl Rules {
-    /// Every rule holds: the only value that a running store can have.
+    /// All rules enabled: the only value that a running store can have.
     #[cfg(not(feature = "sim"))]
     pub const ALL_ON: Rules = Rules {};
 
-    /// Every rule holds.
+    /// All rules enabled.
     #[cfg(feature = "sim")]
     pub const ALL_ON: Rules = Rules { off: 0 };
 
-    /// Whether `rule` is kept.
+    /// Whether `rule` is enabled.
     #[cfg(not(feature = "sim"))]
     #[inline]
     pub(crate) const fn holds(self, _rule: Rule) -> bool {
         true
     }
 
-    /// Whether `rule` is kept.
+    /// Whether `rule` is enabled.
     #[cfg(feature = "sim")]
     #[inline]
     pub(crate) const fn holds(self, rule: Rule) -> bool {
         self.off & (1 << rule as u64) == 0
     }
 
-    /// These rules without `rule`, for a simulation.
+    /// Disables `rule`, for a simulation.
     #[cfg(feature = "sim")]
     pub const fn without(self, rule: Rule) -> Rules {
         Rules { off: self.off | 1 << rule as u64 }
@@ -248,8 +252,8 @@ mod tests {
     #[test]
     fn every_rule_has_its_own_id_and_bit() {
         assert!(Rule::ALL.len() <= 64);
-        for (place, rule) in Rule::ALL.iter().enumerate() {
-            assert_eq!(*rule as usize, place);
+        for (index, rule) in Rule::ALL.iter().enumerate() {
+            assert_eq!(*rule as usize, index);
             assert_eq!(rule.id().parse(), Ok(*rule));
         }
         let error = "L99".parse::<Rule>().unwrap_err().to_string();
@@ -257,7 +261,7 @@ mod tests {
     }
 
     #[test]
-    fn a_store_keeps_every_rule() {
+    fn all_on_enables_every_rule() {
         assert!(Rule::ALL.iter().all(|rule| Rules::ALL_ON.holds(*rule)));
     }
 }

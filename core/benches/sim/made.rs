@@ -1,11 +1,11 @@
-//! Histories that are linearizable by construction: each operation happens at a moment between its
-//! call and its return, and sees what was there at that moment.
+//! Generates histories that are linearizable by construction: each operation takes effect at one
+//! instant between its invocation and its return.
 
 use raftlens_core::history::{History, Op, OpKind};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// How large a history is. Half of its operations are reads.
+/// The size of a history. Half of its operations are reads.
 #[derive(Clone, Copy)]
 pub(crate) struct Shape {
     pub(crate) ops: usize,
@@ -13,7 +13,7 @@ pub(crate) struct Shape {
     pub(crate) keys: usize,
 }
 
-/// What is planned before anything has a value.
+/// An operation before its value is assigned.
 struct Planned {
     client: u64,
     key: usize,
@@ -34,7 +34,7 @@ pub(crate) fn history(seed: u64, shape: Shape) -> History {
             let returned_ns = happens_ns + rng.random_range(1..2000);
             free_ns[client as usize] = returned_ns;
             let is_read: bool = rng.random();
-            // Two percent of the writes are never heard of again.
+            // Two percent of the writes never return.
             let is_unknown = !is_read && rng.random_range(0..50) == 0;
             Planned {
                 client,

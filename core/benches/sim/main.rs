@@ -1,7 +1,7 @@
-//! How fast the simulator is against real time, and the history checker against a search for an
-//! order (Wing and Gong with Lowe's memory), on histories that the search can do.
+//! The simulator's speed relative to real time, and the history checker against the search of Wing
+//! and Gong with Lowe's memoization.
 //!
-//! `cargo bench --bench sim --features sim -- [--json] [--quick]`: a table, or one row a line.
+//! `cargo bench --bench sim --features sim -- [--json] [--quick]` prints a table or JSON lines.
 
 // Measures time, prints a table, and stops at the first failure.
 #![allow(clippy::disallowed_methods, clippy::print_stdout, clippy::unwrap_used)]
@@ -15,7 +15,7 @@ use raftlens_core::history::{Verdict, check};
 use raftlens_core::sim::{RunConfig, run};
 use rustix::time::{ClockId, clock_gettime};
 
-/// One line of the result. A ratio above one is in our favour.
+/// One result row. A ratio above one means that this crate is faster.
 struct Row {
     bench: &'static str,
     case: String,
@@ -39,10 +39,10 @@ fn main() {
     }
 }
 
-/// Seeds with all faults and every oracle, on this one thread.
+/// Runs seeds with all faults and oracles on one thread.
 fn simulate(seeds: u64) -> Vec<Row> {
     let config = RunConfig::default();
-    // Once for the caches and the allocator.
+    // Warm up the caches and the allocator.
     run(0, &config).unwrap();
     let (begin, mut simulated_ns) = (cpu_seconds(), 0);
     for seed in 1..=seeds {
@@ -79,7 +79,8 @@ fn simulate(seeds: u64) -> Vec<Row> {
     rows
 }
 
-/// The checker on a million operations, and against the search on as many as that can do.
+/// Times the checker on a million operations, and against the search on a history that it can
+/// finish.
 fn judge(turns: usize) -> Vec<Row> {
     let history = made::history(1, made::Shape { ops: 1_000_000, clients: 32, keys: 1 });
     let seconds =
@@ -133,7 +134,7 @@ fn cpu_seconds() -> f64 {
     now.tv_sec as f64 + now.tv_nsec as f64 / 1e9
 }
 
-/// The most memory that this process has had, where the system tells.
+/// The peak RSS of this process, where the system reports it.
 fn peak_mb() -> Option<f64> {
     let status = std::fs::read_to_string("/proc/self/status").ok()?;
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"))?;

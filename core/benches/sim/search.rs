@@ -1,8 +1,7 @@
-//! The peer of the history checker: a search for an order of the operations (Wing and Gong), which
-//! remembers what it has tried (Lowe). It can judge any object, and takes exponential time for some
-//! histories; the tests of raftlens hold the checker against a smaller one of its kind.
+//! The baseline for the history checker: the backtracking search of Wing and Gong with Lowe's
+//! memoization. It works for any object type but can take exponential time.
 
-// Only looked up in, never iterated: their order reaches nobody.
+// The hash sets are never iterated, so their order cannot affect the result.
 #![allow(clippy::disallowed_types)]
 
 use std::collections::{BTreeMap, HashSet};
@@ -20,7 +19,7 @@ pub(crate) fn is_linearizable(history: &History) -> bool {
     keys.values().all(|ops| Search::new(ops).run())
 }
 
-/// A call or a return in the list of those that are left.
+/// An invocation or return in the list of remaining events.
 #[derive(Clone, Copy)]
 struct Event {
     op: usize,
@@ -31,9 +30,9 @@ struct Event {
 
 struct Search<'a> {
     ops: &'a [&'a Op],
-    /// By time; the first one is a sentinel.
+    /// Sorted by time. The first is a sentinel.
     events: Vec<Event>,
-    /// Where in `events` each operation returns.
+    /// The position in `events` of each operation's return.
     returns: Vec<usize>,
     done: Vec<u64>,
     value: Option<&'a [u8]>,
@@ -43,21 +42,21 @@ struct Search<'a> {
 impl<'a> Search<'a> {
     fn new(ops: &'a [&'a Op]) -> Self {
         let mut moments: Vec<(u64, bool, usize)> = Vec::with_capacity(2 * ops.len());
-        for (place, op) in ops.iter().enumerate() {
-            // Moments that are equal order nothing: calls come before returns.
-            moments.push((op.invoked_ns, false, place));
-            moments.push((op.returned_ns.unwrap_or(u64::MAX), true, place));
+        for (index, op) in ops.iter().enumerate() {
+            // Equal timestamps imply no order, so invocations sort before returns.
+            moments.push((op.invoked_ns, false, index));
+            moments.push((op.returned_ns.unwrap_or(u64::MAX), true, index));
         }
         moments.sort_unstable();
         let end = moments.len() + 1;
         let mut events = vec![Event { op: 0, is_call: false, previous: 0, next: 1 }];
         let mut returns = vec![0; ops.len()];
         for (number, (_, is_return, op)) in moments.into_iter().enumerate() {
-            let place = number + 1;
+            let index = number + 1;
             if is_return {
-                returns[op] = place;
+                returns[op] = index;
             }
-            events.push(Event { op, is_call: !is_return, previous: place - 1, next: place + 1 });
+            events.push(Event { op, is_call: !is_return, previous: index - 1, next: index + 1 });
         }
         events.push(Event { op: 0, is_call: false, previous: end - 1, next: end });
         let must = ops.iter().filter(|op| op.returned_ns.is_some()).count();
@@ -65,47 +64,47 @@ impl<'a> Search<'a> {
         Search { ops, events, returns, done, value: None, must }
     }
 
-    /// Takes an event out of the list; it remembers its neighbours.
-    fn unlink(&mut self, place: usize) {
-        let Event { previous, next, .. } = self.events[place];
+    /// Unlinks an event, which keeps its neighbours for relinking.
+    fn unlink(&mut self, index: usize) {
+        let Event { previous, next, .. } = self.events[index];
         self.events[previous].next = next;
         self.events[next].previous = previous;
     }
 
-    fn relink(&mut self, place: usize) {
-        let Event { previous, next, .. } = self.events[place];
-        self.events[previous].next = place;
-        self.events[next].previous = place;
+    fn relink(&mut self, index: usize) {
+        let Event { previous, next, .. } = self.events[index];
+        self.events[previous].next = index;
+        self.events[next].previous = index;
     }
 
     fn run(mut self) -> bool {
         let mut tried: HashSet<(Vec<u64>, Option<&[u8]>)> = HashSet::new();
-        // What was put in order, with the value before it.
+        // The linearized operations, each with the previous value.
         let mut order: Vec<(usize, Option<&[u8]>)> = Vec::new();
         let mut left = self.must;
-        let mut place = self.events[0].next;
+        let mut index = self.events[0].next;
         let end = self.events.len() - 1;
         while left > 0 {
-            let Event { op, is_call, next, .. } = self.events[place];
-            let is_candidate = place != end && is_call;
+            let Event { op, is_call, next, .. } = self.events[index];
+            let is_candidate = index != end && is_call;
             if is_candidate && let Some(after) = self.apply(op) {
                 self.done[op / 64] |= 1 << (op % 64);
                 if tried.insert((self.done.clone(), after)) {
-                    order.push((place, self.value));
+                    order.push((index, self.value));
                     self.value = after;
                     left -= usize::from(self.ops[op].returned_ns.is_some());
-                    self.unlink(place);
+                    self.unlink(index);
                     self.unlink(self.returns[op]);
-                    place = self.events[0].next;
+                    index = self.events[0].next;
                     continue;
                 }
                 self.done[op / 64] &= !(1 << (op % 64));
             }
             if is_candidate {
-                place = next;
+                index = next;
                 continue;
             }
-            // Something has returned that is not in order yet: the last choice was wrong.
+            // An operation returned before it was linearized: backtrack.
             let Some((chosen, before)) = order.pop() else { return false };
             let op = self.events[chosen].op;
             self.relink(self.returns[op]);
@@ -113,12 +112,12 @@ impl<'a> Search<'a> {
             self.value = before;
             left += usize::from(self.ops[op].returned_ns.is_some());
             self.done[op / 64] &= !(1 << (op % 64));
-            place = self.events[chosen].next;
+            index = self.events[chosen].next;
         }
         true
     }
 
-    /// The register's value after an operation; nothing if that cannot happen now.
+    /// The register's value after an operation; `None` if it cannot be linearized now.
     fn apply(&self, op: usize) -> Option<Option<&'a [u8]>> {
         match &self.ops[op].kind {
             OpKind::Write(new) => Some(Some(new)),

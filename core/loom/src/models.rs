@@ -1,4 +1,4 @@
-//! The models, and a line about each: how many interleavings it has, and whether it held.
+//! The loom models, and a runner that prints each one's interleavings and result.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::process::ExitCode;
@@ -12,39 +12,39 @@ use loom::thread;
 
 use crate::clock::Instant;
 use crate::lease::Lease;
-use crate::lease::state::{LeaseState, RenewedBy};
 use crate::lease::remote::RemoteLease;
+use crate::lease::state::{LeaseState, RenewedBy};
 
 const LEASE: Duration = Duration::from_nanos(900);
 /// Within the first lease, which is renewed at zero.
 const NOW: Instant = Instant::from_ns(500);
-/// Within the second one, which is renewed at `NOW`, and behind the first.
+/// Within the second lease, which is renewed at `NOW`, and after the first.
 const LATER: Instant = Instant::from_ns(1000);
 
-/// A data version that only another leader, or the removal of the replica, can have made.
+/// A data version that only another leader, or the peer's removal, can have written.
 const FOREIGN: u64 = 2;
 
-/// What must come of a model.
+/// The expected result of a model.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Expected {
     Holds,
-    /// Its order is wrong on purpose.
-    IsFoundOut,
+    /// The model has a deliberately wrong order and must fail.
+    Fails,
 }
 
 pub(crate) fn run() -> ExitCode {
     let models: [(&str, Expected, fn()); 8] = [
         ("an ended lease lets no later reader through", Expected::Holds, ended_before_written),
-        ("  if it ends after the write", Expected::IsFoundOut, ended_after_written),
+        ("  if it ends after the write", Expected::Fails, ended_after_written),
         ("a suspect lease lets no later reader through", Expected::Holds, suspected_before_sent),
         ("a renewal revives no lease that was ended", Expected::Holds, renewed_after_split),
-        ("  if readers keep the same lease", Expected::IsFoundOut, revived_after_split),
+        ("  if readers keep the same lease", Expected::Fails, revived_after_split),
         ("a reader sees one bound or the next", Expected::Holds, renewed_while_inspected),
         ("one reader asks for a renewal", Expected::Holds, one_claim),
         ("a renewal is asked for again", Expected::Holds, claim_after_renewal),
     ];
     let mut is_sound = true;
-    // The models that must fail say so themselves.
+    // Models that must fail report that themselves.
     std::panic::set_hook(Box::new(|_| {}));
     for (name, expected, model) in models {
         let count = StdArc::new(AtomicUsize::new(0));
@@ -58,9 +58,9 @@ pub(crate) fn run() -> ExitCode {
         let count = count.load(StdOrdering::Relaxed);
         let words = match (expected, &ended) {
             (Expected::Holds, Ok(())) => "holds",
-            (Expected::IsFoundOut, Err(_)) => "is found out",
+            (Expected::Fails, Err(_)) => "is found out",
             (Expected::Holds, Err(_)) => "FAILS",
-            (Expected::IsFoundOut, Ok(())) => "is NOT found out",
+            (Expected::Fails, Ok(())) => "is NOT found out",
         };
         is_sound &= (expected == Expected::Holds) == ended.is_ok();
         println!("{name:<48} {count:>8} interleavings  {words}");
@@ -72,7 +72,7 @@ pub(crate) fn run() -> ExitCode {
     if is_sound { ExitCode::SUCCESS } else { ExitCode::FAILURE }
 }
 
-/// A valid lease as its raft thread and its readers have it.
+/// A valid lease and its remote copy.
 fn leased() -> (Lease, RemoteLease) {
     let mut lease = Lease::new(LEASE);
     lease.renew(Instant::from_ns(0), RenewedBy::Election);
@@ -80,15 +80,15 @@ fn leased() -> (Lease, RemoteLease) {
     (lease, remote)
 }
 
-/// The reader of rule S1: its snapshot, the clock, the lease. Taking a snapshot synchronizes with the
-/// writes that it has, as an engine's does.
+/// The reader of rule S1: snapshot, clock, lease. As in an engine, taking the snapshot synchronizes
+/// with the writes that it contains.
 fn read(data: &AtomicU64, remote: &RemoteLease, now: Instant) -> Option<u64> {
     let snapshot = data.load(Ordering::Acquire);
     (remote.inspect(now) == LeaseState::Valid).then_some(snapshot)
 }
 
-/// Two readers that answer with what is no longer theirs to give, if the lease lets them. One whose
-/// call begins after another leader's write was acknowledged finds that write, so this covers it.
+/// Two readers that return stale data if the lease admits them. A read that starts after another
+/// leader's write was acknowledged sees that write, so it is covered too.
 fn two_readers(remote: &RemoteLease, data: &Arc<AtomicU64>) -> [thread::JoinHandle<()>; 2] {
     std::array::from_fn(|_| {
         let (remote, data) = (remote.clone(), Arc::clone(data));
@@ -106,8 +106,8 @@ fn ended(wrong_order: bool, end: fn(&mut Lease)) {
     if !wrong_order {
         end(&mut lease);
     }
-    // What may happen only behind the end of the lease: another leader's write, a range that is
-    // deleted with its replica.
+    // This may happen only after the lease has expired: another leader's write, or the deletion of
+    // a removed peer's range.
     data.store(FOREIGN, Ordering::Release);
     if wrong_order {
         end(&mut lease);
@@ -124,13 +124,13 @@ fn ended_after_written() {
     ended(true, Lease::expire);
 }
 
-/// Rule L6: the suspicion comes before `MsgTimeoutNow` leaves.
+/// Rule L6: the lease becomes suspect before `MsgTimeoutNow` is sent.
 fn suspected_before_sent() {
     ended(false, |lease| lease.suspect(NOW));
 }
 
-/// Rules L10, M4: a split is applied, the remote lease is ended, and the leader renews its lease for
-/// what it has kept. A reader that knows of the split must not be let through by the old lease.
+/// Rules L10, M4: a split is applied, the remote lease is expired, and the leader renews its lease
+/// for the remaining range. The old lease must not admit a reader that has seen the split.
 fn renewed_after_split() {
     let (mut lease, remote) = leased();
     let epoch = Arc::new(AtomicU64::new(1));
@@ -167,8 +167,8 @@ fn two_readers_of_the_old_epoch(
     })
 }
 
-/// A renewal while readers look: none sees an end where there is none, or a longer lease than there
-/// is; one that has seen the new bound does not see the old one again.
+/// A renewal concurrent with readers. None sees a spurious expiry or an overlong lease, and one
+/// that has seen the new bound never sees the old one again.
 fn renewed_while_inspected() {
     let (mut lease, remote) = leased();
     let readers: [_; 2] = std::array::from_fn(|_| {
@@ -187,7 +187,7 @@ fn renewed_while_inspected() {
     assert_eq!(remote.inspect(LATER), LeaseState::Valid);
 }
 
-/// Rule L17: the lease ends soon, and exactly one of two readers asks for a renewal.
+/// Rule L17: exactly one of two readers requests the renewal of an expiring lease.
 fn one_claim() {
     let (_, remote) = leased();
     let claims = Arc::new(AtomicU64::new(0));
@@ -196,14 +196,14 @@ fn one_claim() {
     assert_eq!(claims.load(Ordering::Relaxed), 1);
 }
 
-/// The renewal comes while readers ask: it is asked for once at most, and after the next one, if that
-/// ends soon as well, somebody can ask again.
+/// A renewal concurrent with requests for it. It is requested at most once, and can be requested
+/// again if the renewed lease also expires soon.
 fn claim_after_renewal() {
     let (mut lease, remote) = leased();
     assert!(remote.claims_renewal(NOW, 1000), "the first one");
     let claims = Arc::new(AtomicU64::new(0));
     let readers = two_claimants(&remote, &claims);
-    // It moves the bound by little, and readers get it all the same: one of them has asked.
+    // The renewal is small but is published, because a reader requested it.
     lease.renew(Instant::from_ns(1), RenewedBy::Read);
     readers.into_iter().for_each(|reader| reader.join().expect("a reader"));
     assert!(claims.load(Ordering::Relaxed) <= 1);

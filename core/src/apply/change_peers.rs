@@ -1,7 +1,7 @@
-//! The replicas of a region change: one at once, or several by way of a joint configuration.
+//! Applies membership changes: one peer directly, or several through joint consensus.
 //!
-//! While two configurations are joined, a replica's role says which of them counts its vote, so that
-//! a restart in between finds both of them in the region's state.
+//! In joint consensus a peer's role records which configuration it votes in, so a restart recovers
+//! both configurations from the region state.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::error::Error;
 use crate::region::{PeerMeta, PeerRole, Region, RegionEpoch};
 use crate::request::admin::{ChangePeers, PeerChange, PeerChangeKind};
 
-/// Carries out a change; `epoch` is the one that it was proposed in.
+/// Applies a membership change that was proposed in `epoch`.
 pub(super) fn apply_change_peers(
     ctx: &mut ApplyContext,
     epoch: RegionEpoch,
@@ -29,7 +29,7 @@ pub(super) fn apply_change_peers(
     Ok(())
 }
 
-/// A change as raft-rs has it. Two changes and more join two configurations; none leaves them.
+/// Converts a change for raft-rs. Two or more changes enter joint consensus; none leaves it.
 pub(crate) fn conf_change(change: &ChangePeers) -> ConfChangeV2 {
     let single = |change: &PeerChange| {
         let kind = match (change.kind(), change.peer.role()) {
@@ -45,17 +45,17 @@ pub(crate) fn conf_change(change: &ChangePeers) -> ConfChangeV2 {
     };
     let changes: Vec<_> = change.changes.iter().map(single).collect();
     let transition = match changes.len() {
-        // Left when it is asked for, by an entry of its own: both steps are seen in the log.
+        // Leave joint consensus with an explicit entry, so that both steps appear in the log.
         2.. => ConfChangeTransition::Explicit,
         _ => ConfChangeTransition::Auto,
     };
     ConfChangeV2 { transition: transition as i32, changes, context: Vec::new() }
 }
 
-/// The region after a change of its replicas.
+/// The region after a membership change.
 ///
 /// # Errors
-/// [`Error::InvalidAdmin`] if it cannot be made like this.
+/// [`Error::InvalidAdmin`] if the change is invalid.
 pub(crate) fn change_peers(region: &Region, change: &ChangePeers) -> Result<Region, Error> {
     let refuse = |reason: String| Error::InvalidAdmin { region: region.region_id(), reason };
     let mut after = region.clone();
@@ -102,15 +102,15 @@ pub(crate) fn change_peers(region: &Region, change: &ChangePeers) -> Result<Regi
 
 fn change_one(region: &mut Region, change: &PeerChange, joins: bool) -> Result<(), String> {
     let PeerMeta { id, store_id, .. } = change.peer;
-    let place = region.peers.iter().position(|peer| peer.id == id);
-    match (change.kind(), place) {
+    let position = region.peers.iter().position(|peer| peer.id == id);
+    match (change.kind(), position) {
         (PeerChangeKind::Remove, None) => Err(format!("there is no peer {id} to remove")),
-        (PeerChangeKind::Remove, Some(place)) => {
-            if joins && region.peers[place].role() == PeerRole::Voter {
-                // It still votes in the old configuration, so it has to be in the region's state.
+        (PeerChangeKind::Remove, Some(position)) => {
+            if joins && region.peers[position].role() == PeerRole::Voter {
+                // It still votes in the old configuration, so it must stay in the region state.
                 return Err(format!("peer {id} votes: make it a learner first, then remove it"));
             }
-            region.peers.remove(place);
+            region.peers.remove(position);
             Ok(())
         }
         (PeerChangeKind::Put, None) => {
@@ -127,8 +127,8 @@ fn change_one(region: &mut Region, change: &PeerChange, joins: bool) -> Result<(
             region.peers.push(PeerMeta { role: role as i32, ..change.peer });
             Ok(())
         }
-        (PeerChangeKind::Put, Some(place)) => {
-            let peer = &mut region.peers[place];
+        (PeerChangeKind::Put, Some(position)) => {
+            let peer = &mut region.peers[position];
             if peer.store_id != store_id {
                 return Err(format!("peer {id} is on store {}, not {store_id}", peer.store_id));
             }
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn one_change_is_made_at_once_and_several_go_through_a_joint_configuration() {
+    fn only_multiple_changes_use_joint_consensus() {
         use PeerRole::{DemotingVoter, IncomingVoter, Learner, Voter};
         let one = ChangePeers { changes: vec![put(4, Voter)] };
         let after = change_peers(&region(), &one).unwrap();
@@ -188,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused_with_the_reason() {
+    fn invalid_change_is_rejected_with_reason() {
         use PeerRole::{Learner, Voter};
         let elsewhere = PeerMeta { store_id: 9, ..peer(2, Voter) };
         let elsewhere = PeerChange { kind: PeerChangeKind::Put as i32, peer: elsewhere };
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn raft_is_told_the_same_change() {
+    fn conf_change_matches_region_change() {
         let swap = ChangePeers { changes: vec![put(3, PeerRole::Voter), remove(9)] };
         let change = conf_change(&swap);
         assert_eq!(change.transition(), ConfChangeTransition::Explicit);

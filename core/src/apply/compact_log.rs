@@ -1,7 +1,7 @@
-//! The start of a log is forgotten: what every replica has applied, or what would grow too long.
+//! Applies a `CompactLog` command.
 //!
-//! Nothing is written here: the peer, which reads the log on its own thread and knows where it
-//! begins, moves that and deletes the entries when it hears of it.
+//! Nothing is written here. The peer owns the log, so it updates the truncated state and deletes
+//! the entries when it receives the apply result.
 
 use raft::eraftpb::Entry;
 
@@ -10,7 +10,7 @@ use crate::error::Error;
 use crate::peer_storage::TruncatedState;
 use crate::request::admin::CompactLog;
 
-/// Carries out a compaction.
+/// Validates a compaction and reports it to the peer.
 pub(super) fn apply_compact_log(
     ctx: &mut ApplyContext,
     entry: &Entry,
@@ -18,7 +18,7 @@ pub(super) fn apply_compact_log(
 ) -> Result<(), Error> {
     let CompactLog { index, term } = compact;
     if index == 0 || index >= entry.index {
-        let reason = format!("its log cannot be cut at {index}, which is not applied yet");
+        let reason = format!("its log cannot be compacted to {index}, which is not applied yet");
         return Err(Error::InvalidAdmin { region: ctx.region.region_id(), reason });
     }
     let truncated = TruncatedState { index, term };

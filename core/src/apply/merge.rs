@@ -1,9 +1,9 @@
-//! Two neighbours become one region, in the log of each: the source is made ready, the target takes
-//! it over, or the source takes it back.
+//! Applies `PrepareMerge`, `CommitMerge` and `RollbackMerge`.
 //!
-//! The target's new range and the source's tombstone go into one batch, so that no key is ever in
-//! two regions or in none, and whoever finds the source alive knows that the target has not taken
-//! it. By then the source's replica on this store has applied its log to the end (`peer/region_change/merge`).
+//! The target's new range and the source's tombstone are written in one batch. Every key is
+//! therefore always in exactly one region, and a live source proves that the target has not
+//! absorbed it. By then the local source peer has applied its whole log (see
+//! `peer/region_change/merge`).
 
 use std::sync::Arc;
 
@@ -11,11 +11,13 @@ use raft::eraftpb::Entry;
 
 use super::{ApplyContext, RegionChange};
 use crate::error::Error;
-use crate::peer_storage::{End, MergeState, RegionState, TakenRegion, put_region_state};
+use crate::peer_storage::{
+    MergeState, MergedRegion, RegionState, TombstoneReason, put_region_state,
+};
 use crate::region::{Region, RegionEpoch};
 use crate::request::admin::{CommitMerge, PrepareMerge};
 
-/// Makes a region ready to be taken over: nothing is written to it from here on.
+/// Prepares a source region, which accepts no further writes.
 pub(super) fn apply_prepare_merge(
     ctx: &mut ApplyContext,
     entry: &Entry,
@@ -31,16 +33,16 @@ pub(super) fn apply_prepare_merge(
     Ok(())
 }
 
-/// Takes over a region that was made ready, with what that had `taken` over itself.
+/// Absorbs a prepared source, with the records of the regions merged into it.
 pub(super) fn apply_commit_merge(
     ctx: &mut ApplyContext,
     epoch: RegionEpoch,
     merge: &CommitMerge,
-    taken: &[TakenRegion],
+    taken: &[MergedRegion],
 ) -> Result<(), Error> {
     let (region, source) = (&ctx.region, &merge.source);
     if epoch != region.epoch {
-        // The source sees that the target has moved on, and takes its merge back.
+        // The source will see the target's new epoch and roll back.
         let (requested, current) = (epoch, region.epoch);
         return Err(Error::EpochNotMatch { region: region.region_id(), requested, current });
     }
@@ -54,10 +56,10 @@ pub(super) fn apply_commit_merge(
     }
     let CommitMerge { source, commit, entries } = merge.clone();
     let last = RegionState { taken: taken.to_vec(), ..RegionState::normal(source.clone()) };
-    put_region_state(&last.tombstone(End::Merged), &mut ctx.batch);
+    put_region_state(&last.tombstone(TombstoneReason::Merged), &mut ctx.batch);
     let into = merged.id;
     ctx.taken.extend(taken.iter().cloned());
-    ctx.taken.push(TakenRegion { source, commit, entries, into });
+    ctx.taken.push(MergedRegion { source, commit, entries, into });
     ctx.set_region(merged);
     let (region, source) = (Arc::clone(&ctx.region), merge.source.region_id());
     let taken = ctx.taken.clone();
@@ -65,9 +67,9 @@ pub(super) fn apply_commit_merge(
     Ok(())
 }
 
-/// Forgets regions that were taken over: no store has a replica of them that could ask.
+/// Drops the records of merged regions that have no peer left on any store.
 ///
-/// A region that is about to be taken over itself keeps them: its list is on its way to the target.
+/// A prepared source keeps them, because its list is already being sent to its target.
 pub(super) fn apply_forget(ctx: &mut ApplyContext, gone: &[u64]) {
     if ctx.merging.is_none() {
         ctx.taken.retain(|taken| !gone.contains(&taken.source.id));
@@ -76,10 +78,10 @@ pub(super) fn apply_forget(ctx: &mut ApplyContext, gone: &[u64]) {
     }
 }
 
-/// Takes back a prepared merge that the target has not taken and never will.
+/// Rolls back a prepared merge that the target can no longer commit.
 pub(super) fn apply_rollback_merge(ctx: &mut ApplyContext, commit: u64) -> Result<(), Error> {
     if ctx.merging.as_ref().map(|merging| merging.commit) != Some(commit) {
-        let reason = format!("there is no prepared merge at index {commit} to take back");
+        let reason = format!("there is no prepared merge at index {commit} to roll back");
         return Err(Error::InvalidAdmin { region: ctx.region.region_id(), reason });
     }
     let region = next_epoch(&ctx.region);
@@ -89,21 +91,20 @@ pub(super) fn apply_rollback_merge(ctx: &mut ApplyContext, commit: u64) -> Resul
     Ok(())
 }
 
-/// Both numbers grow: neither reads and writes nor changes of replicas from before may pass.
+/// Increments both epoch fields, to reject earlier reads, writes and membership changes.
 fn next_epoch(region: &Region) -> Region {
     let RegionEpoch { conf_ver, version } = region.epoch;
     let epoch = RegionEpoch { conf_ver: conf_ver + 1, version: version + 1 };
     Region { epoch, ..region.clone() }
 }
 
-/// Whether one region can take over the other: side by side, on the same stores, with the same
-/// kinds of replicas.
+/// Checks that two regions can merge: adjacent, with peers on the same stores in the same roles.
 ///
 /// # Errors
-/// [`Error::InvalidAdmin`], in the name of `source`.
+/// [`Error::InvalidAdmin`] for the region `source`.
 pub(crate) fn check_neighbours(source: &Region, target: &Region) -> Result<(), Error> {
     let refuse = |what: &str| {
-        let reason = format!("it cannot become part of region {}: {what}", target.id);
+        let reason = format!("cannot merge into region {}: {what}", target.id);
         Err(Error::InvalidAdmin { region: source.region_id(), reason })
     };
     if source.id == target.id {
@@ -112,7 +113,7 @@ pub(crate) fn check_neighbours(source: &Region, target: &Region) -> Result<(), E
     let touches =
         |one: &Region, other: &Region| !one.end_key.is_empty() && one.end_key == other.start_key;
     if !touches(source, target) && !touches(target, source) {
-        return refuse("their ranges are not side by side");
+        return refuse("their ranges are not adjacent");
     }
     let places = |region: &Region| {
         let mut places: Vec<_> =
@@ -173,7 +174,7 @@ mod tests {
     }
 
     #[test]
-    fn a_target_that_has_changed_since_does_not_take_it() {
+    fn target_with_changed_epoch_rejects_merge() {
         let target = region(2, "m", "", &[1]);
         let old = RegionEpoch { conf_ver: 0, ..target.epoch };
         let merge = CommitMerge { source: region(1, "a", "m", &[1]), ..CommitMerge::default() };
@@ -182,9 +183,9 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_side_by_side_on_the_same_stores_is_refused() {
+    fn merge_requires_adjacent_colocated_regions() {
         let rows = [
-            (region(1, "a", "c", &[1]), region(2, "d", "", &[1]), "side by side"),
+            (region(1, "a", "c", &[1]), region(2, "d", "", &[1]), "not adjacent"),
             (region(1, "a", "m", &[1]), region(1, "m", "", &[1]), "the same"),
             (region(1, "a", "m", &[1, 2]), region(2, "m", "", &[1, 3]), "same stores"),
             (region(1, "a", "", &[1]), region(2, "", "a", &[1, 2]), "same stores"),
@@ -196,7 +197,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_prepared_merge_is_taken_back() {
+    fn only_a_prepared_merge_is_rolled_back() {
         let mut ctx = context(region(1, "a", "m", &[1]));
         assert!(apply_rollback_merge(&mut ctx, 7).is_err());
         let target = region(2, "m", "", &[1]);

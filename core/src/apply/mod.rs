@@ -1,8 +1,8 @@
-//! The apply loop: committed entries become data, and the state that says how far it got is
-//! written together with them, so that a crash can lose neither alone.
+//! Applies committed entries to the engine.
 //!
-//! The region is read from the engine for each task: an earlier task may have changed it, and the
-//! peer, which hears of that later, has made this task with what it knew.
+//! The data and the apply state are written in one batch, so a crash cannot separate them. Each
+//! task reloads the region from the engine, because an earlier task may have changed it after the
+//! peer created this one.
 
 mod change_peers;
 mod compact_log;
@@ -20,13 +20,15 @@ use crate::error::Error;
 use crate::ids::{PeerId, RegionId};
 use crate::occupied_range::OccupiedRange;
 use crate::peer_storage::{
-    ApplyState, End, MergeState, RegionState, TakenRegion, TruncatedState, load_region,
-    load_region_state, put_apply_state, put_region_state,
+    ApplyState, MergeState, MergedRegion, RegionState, TombstoneReason, TruncatedState,
+    load_region, load_region_state, put_apply_state, put_region_state,
 };
 use crate::region::Region;
 use crate::request::admin::AdminCommand;
-use crate::request::checks::{check_mutations, check_passes, check_shape_may_change};
-use crate::request::{AskedBy, LogCommand};
+use crate::request::checks::{
+    check_flashback_for_range_change, check_flashback_state, check_mutations,
+};
+use crate::request::{CommandOrigin, LogCommand};
 use crate::rules::{Rule, Rules};
 
 pub(crate) use self::change_peers::{change_peers, conf_change};
@@ -34,52 +36,52 @@ pub(crate) use self::merge::check_neighbours;
 pub(crate) use self::snapshot::destroy;
 pub(crate) use self::split::split_region;
 
-/// Committed entries of one region, to be applied in order.
+/// A unit of work for one region's apply worker.
 #[derive(Debug)]
 pub(crate) struct ApplyTask {
     pub(crate) region_id: RegionId,
     pub(crate) peer_id: PeerId,
     pub(crate) work: ApplyWork,
-    /// The safety rules that hold.
+    /// Enabled safety rules.
     pub(crate) rules: Rules,
 }
 
-/// The kinds of work.
+/// The kinds of apply task.
 #[derive(Debug)]
 pub(crate) enum ApplyWork {
     /// Committed entries, in order.
     Entries(Vec<Entry>),
-    /// The first step of a snapshot: the range is cleaned.
+    /// First step of a snapshot installation: delete the range.
     CleanRange,
-    /// The second one: what is staged becomes the region's data.
+    /// Second step: ingest the staged chunks.
     Ingest,
-    /// The replica has ended: so has all that it had.
-    Destroy(Leftover),
+    /// Delete a destroyed peer's data and log.
+    Destroy(DestroyTask),
 }
 
-/// What is left of a replica that has ended, until the apply loop has cleaned up behind it.
+/// The parameters for cleaning up a destroyed peer.
 #[derive(Debug)]
-pub(crate) struct Leftover {
-    /// How it has ended.
-    pub(crate) end: End,
-    /// The `conf_ver` in which a member said that it was none.
+pub(crate) struct DestroyTask {
+    /// Why the peer was destroyed.
+    pub(crate) end: TombstoneReason,
+    /// The `conf_ver` in which a member reported the removal.
     pub(crate) removed_in: u64,
-    /// What that member said was committed.
+    /// The committed position that this member reported.
     pub(crate) committed: ApplyState,
-    /// Nothing else may be put into its range before it is empty.
+    /// Keeps other data out of the range until it is empty.
     pub(crate) range: Option<OccupiedRange>,
 }
 
-impl Leftover {
-    /// What is left of a replica that does not run.
+impl DestroyTask {
+    /// Parameters for a removed peer that is not running.
     pub(crate) fn removed_in(conf_ver: u64) -> Self {
         let committed = ApplyState::default();
-        Leftover { end: End::Removed, removed_in: conf_ver, committed, range: None }
+        DestroyTask { end: TombstoneReason::Removed, removed_in: conf_ver, committed, range: None }
     }
 }
 
 impl ApplyTask {
-    /// The entries that it applies; none for other work.
+    /// The entries to apply; empty for other tasks.
     #[cfg(feature = "sim")]
     pub(crate) fn entries(&self) -> &[Entry] {
         match &self.work {
@@ -89,7 +91,7 @@ impl ApplyTask {
     }
 }
 
-/// What became of one entry.
+/// The result of applying one entry.
 #[derive(Debug)]
 pub(crate) struct Applied {
     pub(crate) index: u64,
@@ -97,41 +99,41 @@ pub(crate) struct Applied {
     pub(crate) result: Result<(), Error>,
 }
 
-/// How far a region has got.
+/// The result of an apply task.
 #[derive(Debug)]
 pub(crate) struct ApplyRes {
     pub(crate) applied_index: u64,
     pub(crate) applied_term: u64,
     pub(crate) results: Vec<Applied>,
-    /// What became of the region, in the order of the entries.
+    /// Changes to the region, in log order.
     pub(crate) changes: Vec<RegionChange>,
 }
 
-/// What an administrative entry has done, for the peer to follow.
+/// The effect of an admin command, which the peer must follow.
 #[derive(Debug)]
 pub(crate) enum RegionChange {
-    /// The region is another one now: its flashback has begun or ended.
+    /// The region metadata changed: a flashback started or ended.
     Region(Arc<Region>),
-    /// The region was split: what it is now, and the new ones.
+    /// The region was split into `derived`, which keeps its ID, and `created`.
     Split { derived: Arc<Region>, created: Vec<Arc<Region>> },
-    /// The region is ready to be taken over by another one.
+    /// The region is prepared as a merge source.
     PrepareMerge { region: Arc<Region>, merging: MergeState },
-    /// The region has taken over another one; `taken` is all that it has taken over.
-    CommitMerge { region: Arc<Region>, source: RegionId, taken: Vec<TakenRegion> },
-    /// Regions that were taken over are gone from every store.
-    Forget { taken: Vec<TakenRegion> },
-    /// A prepared merge was taken back.
+    /// The region absorbed `source`. `taken` lists all regions merged into it.
+    CommitMerge { region: Arc<Region>, source: RegionId, taken: Vec<MergedRegion> },
+    /// Records of merged regions were dropped; `taken` lists the remaining ones.
+    Forget { taken: Vec<MergedRegion> },
+    /// A prepared merge was rolled back.
     RollbackMerge { region: Arc<Region> },
-    /// The region has other replicas, as raft-rs is to be told.
+    /// The membership changed. `change` is for raft-rs.
     ChangePeers { region: Arc<Region>, change: ConfChangeV2 },
-    /// The log begins later.
+    /// The log can be truncated.
     CompactLog { truncated: TruncatedState },
-    /// The data of a snapshot is in.
+    /// A snapshot is installed.
     SnapshotInstalled,
 }
 
 impl RegionChange {
-    /// Its name, for counting.
+    /// The label for counters.
     #[cfg(feature = "sim")]
     pub(crate) fn as_str(&self) -> &'static str {
         match self {
@@ -149,19 +151,19 @@ impl RegionChange {
     }
 }
 
-/// A region while its entries are applied: what they write, and what it has become by it.
+/// The state of a region and the write batch while its entries are applied.
 pub(crate) struct ApplyContext {
     pub(crate) region: Arc<Region>,
-    /// The region's prepared merge, if there is one.
+    /// The region's pending merge, if any.
     pub(crate) merging: Option<MergeState>,
-    /// The regions that it has taken over, as long as a store may have a replica of one.
-    pub(crate) taken: Vec<TakenRegion>,
+    /// Regions merged into this one that may still have a peer on some store.
+    pub(crate) taken: Vec<MergedRegion>,
     pub(crate) batch: WriteBatch,
     pub(crate) changes: Vec<RegionChange>,
 }
 
 impl ApplyContext {
-    /// The region as it is from now on.
+    /// Updates the region and adds its state to the batch.
     fn set_region(&mut self, region: Region) {
         let (merging, taken) = (self.merging.clone(), self.taken.clone());
         let state = RegionState { merging, taken, ..RegionState::normal(region) };
@@ -170,8 +172,8 @@ impl ApplyContext {
     }
 }
 
-/// Does a task. The write is not synced: after a crash the log, which is, gives the same entries
-/// again. `None` when there is nothing to be told of it.
+/// Runs a task. Returns `None` if the peer needs no result. The write is not synced: after a crash
+/// the entries are replayed from the log, which is.
 pub(crate) fn apply<E: Engine>(engine: &E, task: ApplyTask) -> Result<Option<ApplyRes>, Error> {
     let ApplyTask { region_id, peer_id, work, rules } = task;
     match work {
@@ -180,16 +182,16 @@ pub(crate) fn apply<E: Engine>(engine: &E, task: ApplyTask) -> Result<Option<App
         ApplyWork::Ingest => snapshot::ingest(engine, region_id),
         ApplyWork::Destroy(mut leftover) => {
             let state = load_region_state(engine, region_id)?;
-            // One that never knew its region has no state: what is there is that of its successor.
+            // An uninitialized peer has no state, so any state here is its successor's.
             let has_successor = leftover.range.is_none() && state.is_some();
-            // It was told of its removal, and has applied it since: its peers may name its successor.
+            // The peer has since applied its own removal, and its peer list may name its successor.
             if state.is_some_and(|state| state.region.peer(peer_id).is_none()) {
                 leftover.removed_in = 0;
             }
             if !has_successor {
                 destroy(engine, region_id, &leftover)?;
             }
-            // It is empty: other data may come into it.
+            // The range is empty and can be released.
             drop(leftover.range);
             Ok(None)
         }
@@ -214,19 +216,19 @@ fn apply_entries<E: Engine>(
                 );
                 Err(Error::Engine(early))
             }
-            // A snapshot has what these would do.
+            // A snapshot supersedes these entries.
             _ => Ok(None),
         };
     }
     if is_tombstone || region.peer(peer_id).is_none() {
-        // An entry before these has removed the replica.
+        // An earlier entry removed the peer.
         return Ok(None);
     }
     // A witness keeps the log, not the data.
     let has_data = !region.peer(peer_id).is_some_and(|peer| peer.is_witness);
     let (batch, changes) = (WriteBatch::default(), Vec::new());
     let mut ctx = ApplyContext { region: Arc::new(region), merging, taken, batch, changes };
-    // What this store has of a region that a split is about to make is newer (rule M8).
+    // Existing state of a region that this split creates is newer than the split (rule M8).
     let is_known = |region| match rules.holds(Rule::M8) {
         true => Ok(load_region_state(engine, region)?.is_some()),
         false => Ok(false),
@@ -250,11 +252,11 @@ fn apply_entries<E: Engine>(
     Ok(Some(ApplyRes { applied_index, applied_term, results, changes: ctx.changes }))
 }
 
-/// Whether this store has or had a replica of a region.
+/// Whether this store has or had a peer of a region.
 type IsKnown<'a> = &'a dyn Fn(RegionId) -> Result<bool, Error>;
 
-/// One command. Its refusal, which is the inner result, is the same on every replica: it depends on
-/// the log alone. The outer one is a fault of the engine.
+/// Applies one command. The inner error is a rejection, which depends only on the log and is the
+/// same on every peer. The outer error is an engine failure.
 fn apply_command(
     ctx: &mut ApplyContext,
     entry: &Entry,
@@ -271,7 +273,7 @@ fn apply_command(
         merge::apply_forget(ctx, &command.forget);
     }
     let refused =
-        check_mutations(&command.mutations).and_then(|()| check_asker(command, &ctx.region));
+        check_mutations(&command.mutations).and_then(|()| check_origin(command, &ctx.region));
     if let Err(refused) = refused {
         return Ok(Err(refused));
     }
@@ -281,30 +283,30 @@ fn apply_command(
     match &command.admin {
         None => Ok(Ok(())),
         Some(AdminCommand::Split(split)) => {
-            let is_flashback = command.asked_by() == AskedBy::Flashback;
+            let is_flashback = command.origin() == CommandOrigin::Flashback;
             split::apply_split(ctx, split, is_flashback, is_known)
         }
         Some(admin) => Ok(apply_admin(ctx, entry, command, admin)),
     }
 }
 
-/// Whether an entry belongs into the region as it is by now: a flashback may have begun or ended since it
-/// was proposed.
-fn check_asker(command: &LogCommand, region: &Region) -> Result<(), Error> {
-    let is_flashback = match command.asked_by() {
-        AskedBy::Unsaid => return Ok(()),
-        AskedBy::Anybody => false,
-        AskedBy::Flashback => true,
+/// Checks an entry against the current flashback state, which may have changed since it was
+/// proposed.
+fn check_origin(command: &LogCommand, region: &Region) -> Result<(), Error> {
+    let is_flashback = match command.origin() {
+        CommandOrigin::Unspecified => return Ok(()),
+        CommandOrigin::Client => false,
+        CommandOrigin::Flashback => true,
     };
     match &command.admin {
-        None => check_passes(is_flashback, region),
-        Some(AdminCommand::PrepareMerge(_)) => check_shape_may_change(false, region),
-        Some(_) => check_shape_may_change(is_flashback, region),
+        None => check_flashback_state(is_flashback, region),
+        Some(AdminCommand::PrepareMerge(_)) => check_flashback_for_range_change(false, region),
+        Some(_) => check_flashback_for_range_change(is_flashback, region),
     }
 }
 
-/// The command of an entry; `None` for the empty entries of new leaders and lifted suspicions. One
-/// that cannot be read stops the store: to step over it would part this replica from the others.
+/// Decodes an entry; `None` for a no-op. A corrupt entry stops the store, because skipping it would
+/// make this peer diverge.
 fn decode(entry: &Entry) -> Result<Option<LogCommand>, Error> {
     let damaged = |error: prost::DecodeError| {
         let Entry { index, term, .. } = entry;
@@ -315,7 +317,7 @@ fn decode(entry: &Entry) -> Result<Option<LogCommand>, Error> {
         EntryType::EntryConfChangeV2 => {
             ConfChangeV2::decode(entry.data.as_slice()).map_err(damaged)?.context.into()
         }
-        // Never proposed here.
+        // This crate never proposes these.
         EntryType::EntryConfChange => return Ok(None),
     };
     if bytes.is_empty() {
@@ -324,12 +326,12 @@ fn decode(entry: &Entry) -> Result<Option<LogCommand>, Error> {
     LogCommand::decode(bytes.as_ref()).map(Some).map_err(damaged)
 }
 
-/// Whether an entry cuts its region.
+/// Whether an entry is a split.
 pub(crate) fn is_split(entry: &Entry) -> bool {
     matches!(decode(entry), Ok(Some(LogCommand { admin: Some(AdminCommand::Split(_)), .. })))
 }
 
-/// The `conf_ver` in which an entry was proposed that changes the replicas; `None` for any other one.
+/// The `conf_ver` at which a membership change was proposed; `None` for any other entry.
 pub(crate) fn peers_changed_in(entry: &Entry) -> Option<u64> {
     let command = decode(entry).ok().flatten()?;
     matches!(command.admin, Some(AdminCommand::ChangePeers(_))).then_some(command.epoch.conf_ver)
@@ -357,7 +359,7 @@ fn apply_admin(
             ctx.changes.push(RegionChange::Region(Arc::clone(&ctx.region)));
             Ok(())
         }
-        // Looks into the engine, so it is not here.
+        // Handled by the caller, because it reads the engine.
         AdminCommand::Split(_) => Ok(()),
         AdminCommand::PrepareMerge(prepare) => merge::apply_prepare_merge(ctx, entry, prepare),
         AdminCommand::CommitMerge(merge) => {

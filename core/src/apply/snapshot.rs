@@ -1,13 +1,13 @@
-//! A snapshot is installed, in two steps that other work of the apply loop may come between: the
-//! range is cleaned, then what is staged is put in. And a replica is removed with its data.
+//! Installs a snapshot in two apply tasks, and deletes the data of a destroyed peer.
 //!
-//! Between the steps the range is empty, and while the second one goes on it has some of the data:
-//! no read may look at it then (rule P3). The region's state says `applying` from before the first
-//! step until after the last write, so that a crash in between repeats both.
+//! The first task deletes the range and the second ingests the staged chunks; other tasks may run
+//! in between. The data is incomplete throughout, so no read may use it (rule P3). The region state
+//! has `applying` set from before the first step until after the last write, so a crash repeats
+//! both steps.
 
 use prost::Message as _;
 
-use super::{ApplyRes, Leftover, RegionChange};
+use super::{ApplyRes, DestroyTask, RegionChange};
 use crate::engine::{Durability, Engine, Family, WriteBatch, keys};
 use crate::error::Error;
 use crate::ids::RegionId;
@@ -18,10 +18,10 @@ use crate::peer_storage::{
 use crate::region::Region;
 use crate::snapshot::{Pairs, discard_staging};
 
-/// About so many bytes go into one write, so that no snapshot is in memory as a whole.
+/// Approximate size of one ingest batch, in bytes. A snapshot is never loaded whole.
 const BATCH_BYTES: usize = 4 << 20;
 
-/// The first step: what the range had is gone.
+/// First step: deletes the region's range.
 pub(super) fn clean_range<E: Engine>(engine: &E, region: RegionId) -> Result<(), Error> {
     let Some(state) = load_region_state(engine, region)? else { return Ok(()) };
     if state.applying.is_none() {
@@ -32,7 +32,7 @@ pub(super) fn clean_range<E: Engine>(engine: &E, region: RegionId) -> Result<(),
     Ok(engine.write(&batch, Durability::Unsynced)?)
 }
 
-/// The second step: what was staged is the region's data, and the region is as it should be.
+/// Second step: ingests the staged chunks and clears `applying`.
 pub(super) fn ingest<E: Engine>(engine: &E, region: RegionId) -> Result<Option<ApplyRes>, Error> {
     let Some(state) = load_region_state(engine, region)? else { return Ok(None) };
     let Some(applied) = state.applying else { return Ok(None) };
@@ -48,7 +48,7 @@ pub(super) fn ingest<E: Engine>(engine: &E, region: RegionId) -> Result<Option<A
                 }
             }
             Err(error) => {
-                failed = Some(Error::Engine(format!("region {region}: a staged piece: {error}")));
+                failed = Some(Error::Engine(format!("region {region}: a staged chunk: {error}")));
             }
         }
         if failed.is_none() && bytes > BATCH_BYTES {
@@ -70,14 +70,14 @@ pub(super) fn ingest<E: Engine>(engine: &E, region: RegionId) -> Result<Option<A
     Ok(Some(ApplyRes { applied_index, applied_term, results: Vec::new(), changes }))
 }
 
-/// A replica is gone: its tombstone and its vote stay, everything else goes, in one write.
+/// Deletes everything of a peer except its tombstone and its vote, in one write.
 ///
-/// One that never knew its region leaves a tombstone as well: the store must not take the region's
-/// first state from a split that it comes to late (rule M8).
+/// An uninitialized peer also leaves a tombstone, so that a split applied late does not recreate
+/// the region's initial state (rule M8).
 pub(crate) fn destroy<E: Engine>(
     engine: &E,
     region: RegionId,
-    leftover: &Leftover,
+    leftover: &DestroyTask,
 ) -> Result<(), Error> {
     let state = load_region_state(engine, region)?;
     if state.as_ref().is_some_and(|state| state.is_tombstone) {
@@ -89,18 +89,18 @@ pub(crate) fn destroy<E: Engine>(
     if let Some(vote) = vote {
         put_vote(region, vote, &mut batch);
     }
-    let told = Some(leftover.committed).filter(|told| told.applied_index > 0);
+    let reported = Some(leftover.committed).filter(|reported| reported.applied_index > 0);
     let Some(mut state) = state else {
         let nowhere = Region { id: region.0, ..Region::default() };
-        let (removed_in, committed) = (leftover.removed_in, told);
+        let (removed_in, committed) = (leftover.removed_in, reported);
         let last = RegionState { removed_in, committed, ..RegionState::normal(nowhere) };
         put_region_state(&last.tombstone(leftover.end), &mut batch);
         return Ok(engine.write(&batch, Durability::Synced)?);
     };
-    // It may have been removed by an entry that it has and does not know to be committed, while others count
-    // on its vote for that very entry.
+    // The peer may hold the entry that removed it without knowing that it is committed, while
+    // others need its vote to commit that entry.
     let applied = load_apply_state(&engine.snapshot(), region)?;
-    state.committed = applied.into_iter().chain(told).max_by_key(|it| it.applied_index);
+    state.committed = applied.into_iter().chain(reported).max_by_key(|state| state.applied_index);
     state.removed_in = leftover.removed_in;
     batch.delete(Family::State, keys::apply_state(region));
     batch.delete(Family::State, keys::truncated_state(region));

@@ -1,8 +1,8 @@
-//! A region is cut at keys: what the parts are, and what the store writes of them.
+//! Applies a region split.
 //!
-//! The old region's new range and the new regions' states go into one batch, so that no key is ever
-//! without a region or in two. What raft keeps of a new region is not written here: the replica may
-//! be there already, made by a message of one that applied the split earlier, and may have voted.
+//! The parent's new range and the new regions' states are written in one batch, so every key is
+//! always in exactly one region. The new regions' Raft state is not written here: a message from a
+//! store that split earlier may already have created the peer, and it may have voted.
 
 use std::sync::Arc;
 
@@ -12,11 +12,10 @@ use crate::peer_storage::PeerStorage;
 use crate::region::{PeerMeta, Region, RegionEpoch};
 use crate::request::admin::{Split, SplitPiece};
 
-/// Carries out a split. The inner result is the same on every replica.
+/// Applies a split. The inner result is the same on every peer.
 ///
-/// A replica that comes to its split late may find that its store has the new region already, by a
-/// snapshot, or has had it: the region has other keys and other replicas since. What is there stays as
-/// it is (rule M8).
+/// A peer that applies the split late may find that its store has or had the new region through a
+/// snapshot, with another range and membership. That state is left unchanged (rule M8).
 pub(super) fn apply_split(
     ctx: &mut ApplyContext,
     split: &Split,
@@ -27,7 +26,7 @@ pub(super) fn apply_split(
         Ok(parts) => parts,
         Err(refused) => return Ok(Err(refused)),
     };
-    // What a flashback cuts off is flashed back as well.
+    // Regions split off during a flashback are in flashback too.
     created
         .iter_mut()
         .for_each(|region| region.is_in_flashback = is_flashback && derived.is_in_flashback);
@@ -42,10 +41,10 @@ pub(super) fn apply_split(
     Ok(Ok(()))
 }
 
-/// The old region after a split, and the new ones in the order of their pieces.
+/// The parent region after a split, and the new regions in key order.
 ///
 /// # Errors
-/// [`Error::InvalidAdmin`] if the region cannot be cut like this.
+/// [`Error::InvalidAdmin`] if the split is invalid.
 pub(crate) fn split_region(region: &Region, split: &Split) -> Result<(Region, Vec<Region>), Error> {
     let refuse = |reason: String| Error::InvalidAdmin { region: region.region_id(), reason };
     if split.pieces.is_empty() {
@@ -94,7 +93,7 @@ fn check_piece(region: &Region, piece: &SplitPiece, last: &[u8]) -> Result<(), S
         return Err(format!("the split key {key} is not inside its range"));
     }
     if piece.split_key.as_slice() <= last && last != region.start_key {
-        return Err(format!("the split key {key} is not behind the one before it"));
+        return Err(format!("the split key {key} is not after the previous one"));
     }
     if piece.region_id == 0 {
         return Err("a new region needs an id other than 0".to_owned());
@@ -163,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_replica_of_a_part_is_on_the_store_of_the_old_one() {
+    fn new_peers_are_on_the_stores_of_the_parent() {
         let split = Split { pieces: vec![piece("f", 2)], right_derive: false };
         let (_, created) = split_region(&region(), &split).unwrap();
         let peers: Vec<_> = created[0].peers.iter().map(|peer| (peer.id, peer.store_id)).collect();
@@ -171,14 +170,14 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_cut_is_refused_with_the_reason() {
+    fn invalid_split_is_rejected_with_reason() {
         let rows = [
             (vec![], "no key"),
             (vec![piece("c", 2)], "key c is not inside"),
             (vec![piece("x", 2)], "key x is not inside"),
             (vec![piece("a", 2)], "key a is not inside"),
-            (vec![piece("m", 2), piece("f", 3)], "key f is not behind"),
-            (vec![piece("m", 2), piece("m", 3)], "key m is not behind"),
+            (vec![piece("m", 2), piece("f", 3)], "key f is not after"),
+            (vec![piece("m", 2), piece("m", 3)], "key m is not after"),
             (vec![piece("m", 0)], "other than 0"),
             (vec![piece("m", 1)], "a region twice"),
             (vec![piece("f", 2), piece("m", 2)], "a region twice"),

@@ -1,5 +1,4 @@
-//! What the apply loop makes of entries: those that do not belong where they are applied are left out, by
-//! every replica alike, and the ones behind them are applied.
+//! Apply skips invalid entries identically on every peer and continues with the next ones.
 
 use super::*;
 use crate::engine::{MAX_KEY_BYTES, MemoryEngine};
@@ -11,7 +10,7 @@ use crate::request::admin::{Split, SplitPiece};
 
 const EPOCH: RegionEpoch = RegionEpoch { conf_ver: 1, version: 1 };
 
-/// A store with one region that has all keys.
+/// A store with one region that covers all keys.
 fn engine() -> MemoryEngine {
     let peers = vec![PeerMeta { id: 1, store_id: 1, ..PeerMeta::default() }];
     let region = Region { id: 1, epoch: EPOCH, peers, ..Region::default() };
@@ -21,17 +20,17 @@ fn engine() -> MemoryEngine {
     engine
 }
 
-fn write(key: &[u8], asked_by: AskedBy) -> LogCommand {
+fn write(key: &[u8], origin: CommandOrigin) -> LogCommand {
     let mutations = vec![Mutation { key: key.to_vec(), value: Some(b"1".to_vec()) }];
-    LogCommand { epoch: EPOCH, mutations, asked_by: asked_by as i32, ..LogCommand::default() }
+    LogCommand { epoch: EPOCH, mutations, origin: origin as i32, ..LogCommand::default() }
 }
 
-fn admin(admin: AdminCommand, asked_by: AskedBy) -> LogCommand {
+fn admin(admin: AdminCommand, origin: CommandOrigin) -> LogCommand {
     let admin = Some(admin);
-    LogCommand { epoch: EPOCH, admin, asked_by: asked_by as i32, ..LogCommand::default() }
+    LogCommand { epoch: EPOCH, admin, origin: origin as i32, ..LogCommand::default() }
 }
 
-/// What became of each command, applied as one task.
+/// Applies the commands as one task and returns their results.
 fn applied(engine: &MemoryEngine, commands: &[LogCommand]) -> Vec<Result<(), Error>> {
     let entry = |(index, command): (u64, &LogCommand)| Entry {
         index,
@@ -46,36 +45,36 @@ fn applied(engine: &MemoryEngine, commands: &[LogCommand]) -> Vec<Result<(), Err
 }
 
 #[test]
-fn a_key_that_no_engine_takes_is_left_out_with_all_that_was_written_with_it() {
+fn write_with_overlong_key_is_skipped_atomically() {
     let engine = engine();
-    let mut long = write(b"a", AskedBy::Unsaid);
-    long.mutations.extend(write(&[b'k'; MAX_KEY_BYTES + 1], AskedBy::Unsaid).mutations);
-    let results = applied(&engine, &[long, write(b"b", AskedBy::Anybody)]);
+    let mut long = write(b"a", CommandOrigin::Unspecified);
+    long.mutations.extend(write(&[b'k'; MAX_KEY_BYTES + 1], CommandOrigin::Unspecified).mutations);
+    let results = applied(&engine, &[long, write(b"b", CommandOrigin::Client)]);
     assert!(matches!(&results[0], Err(Error::Engine(_))) && results[1].is_ok(), "{results:?}");
     assert_eq!(engine.get(Family::Data, b"a").unwrap(), None);
     assert!(engine.get(Family::Data, b"b").unwrap().is_some());
 }
 
 #[test]
-fn what_a_flashback_has_overtaken_is_left_out() {
+fn entries_overtaken_by_flashback_are_skipped() {
     let engine = engine();
-    let set = |on| admin(AdminCommand::SetFlashback(on), AskedBy::Unsaid);
+    let set = |on| admin(AdminCommand::SetFlashback(on), CommandOrigin::Unspecified);
     let piece = SplitPiece { split_key: b"m".to_vec(), region_id: 2, peer_ids: vec![21] };
     let split = AdminCommand::Split(Split { pieces: vec![piece], right_derive: false });
     let results = applied(
         &engine,
         &[
-            write(b"before", AskedBy::Anybody),
+            write(b"before", CommandOrigin::Client),
             set(true),
-            write(b"late", AskedBy::Anybody),
-            // Version 0.1.0 has applied such an entry, perhaps not on all stores.
-            write(b"of 0.1.0", AskedBy::Unsaid),
-            admin(split.clone(), AskedBy::Anybody),
-            write(b"ours", AskedBy::Flashback),
+            write(b"late", CommandOrigin::Client),
+            // Version 0.1.0 applied such an entry, perhaps not yet on all stores.
+            write(b"of 0.1.0", CommandOrigin::Unspecified),
+            admin(split.clone(), CommandOrigin::Client),
+            write(b"ours", CommandOrigin::Flashback),
             set(false),
-            write(b"too late", AskedBy::Flashback),
+            write(b"too late", CommandOrigin::Flashback),
             set(true),
-            admin(split, AskedBy::Flashback),
+            admin(split, CommandOrigin::Flashback),
         ],
     );
     let region = RegionId(1);
@@ -113,7 +112,7 @@ fn task(data: Vec<u8>) -> ApplyTask {
 }
 
 #[test]
-fn entries_behind_a_snapshot_are_not_taken_for_what_it_has() {
+fn entries_after_a_snapshot_are_not_treated_as_covered() {
     for (applied_index, is_in_it) in [(7, true), (6, false)] {
         let (engine, mut batch) = (engine_without_log(), WriteBatch::new());
         let state = load_region(&engine, RegionId(1)).unwrap();
@@ -126,7 +125,7 @@ fn entries_behind_a_snapshot_are_not_taken_for_what_it_has() {
     }
 }
 
-/// An engine that has the region in its version 2, and nothing else of it.
+/// An engine with only the region state, at version 2.
 fn engine_without_log() -> MemoryEngine {
     let epoch = RegionEpoch { conf_ver: 1, version: 2 };
     let peers = vec![PeerMeta { id: 1, ..PeerMeta::default() }];
@@ -144,7 +143,7 @@ fn command(version: u64) -> Vec<u8> {
 }
 
 #[test]
-fn an_entry_that_cannot_be_read_is_not_stepped_over() {
+fn corrupt_entry_is_not_skipped() {
     let engine = engine_without_log();
     let error = apply(&engine, task(vec![0xff; 3])).expect_err("damage");
     assert!(error.to_string().contains("entry 7 of term 6"), "{error}");
@@ -152,7 +151,7 @@ fn an_entry_that_cannot_be_read_is_not_stepped_over() {
 }
 
 #[test]
-fn an_entry_of_another_epoch_is_applied_as_nothing_everywhere() {
+fn entry_of_another_epoch_is_a_no_op() {
     let engine = engine_without_log();
     let result = apply(&engine, task(command(1))).unwrap().unwrap();
     assert!(matches!(result.results[0].result, Err(Error::EpochNotMatch { .. })));

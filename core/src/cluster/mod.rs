@@ -1,5 +1,5 @@
-//! An embedded cluster: several stores in one process, each with its own RocksDB, joined by a
-//! network whose messages can be held and dropped.
+//! An embedded cluster: several stores in one process, each with its own engine, on a network that
+//! can hold and drop messages.
 
 pub(crate) mod client;
 
@@ -10,7 +10,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use crate::clock::{Clock, MonotonicRawClock};
-use crate::cluster::client::{Client, Doors};
+use crate::cluster::client::{Client, StoreHandles};
 use crate::config::{Config, ConfigError};
 use crate::engine::{BlockCache, Engine, StoreEngine};
 use crate::error::Error;
@@ -22,32 +22,32 @@ use crate::store::{Store, StoreConfig, StoreError};
 use crate::trace::context::Tracer;
 use crate::transport::LocalNetwork;
 
-/// How much all stores of a cluster together keep of what they have read from disk.
+/// Default size of the block cache that all stores share.
 const BLOCK_CACHE_BYTES: usize = 64 << 20;
 
-/// What a cluster is made of.
+/// The configuration of an embedded [`Cluster`].
 #[derive(Clone)]
 pub struct ClusterConfig {
-    /// The folder that holds one folder for each store.
+    /// The parent of the stores' data directories.
     pub path: PathBuf,
-    /// How many stores, with ids from 1; those that were added later count as well.
+    /// Number of stores, including those added later. Their IDs start at 1.
     pub stores: u64,
-    /// The keys at which the key space is split: one region more than keys.
+    /// Split keys of the initial regions. N keys give N + 1 regions.
     pub split_keys: Vec<Vec<u8>>,
-    /// Ticks, lease and the like.
+    /// Raft and lease settings.
     pub config: Config,
     /// The clock of all stores.
     pub clock: Arc<dyn Clock>,
-    /// Carries traces across queues and stores.
+    /// Propagates trace context across queues and stores.
     pub tracer: Tracer,
-    /// Memory for blocks read from disk, which the stores share, in bytes.
+    /// Size of the block cache that all stores share, in bytes.
     pub block_cache_bytes: usize,
-    /// Decides election timeouts and read ids.
+    /// Seed for election timeouts and read IDs.
     pub seed: u64,
 }
 
 impl ClusterConfig {
-    /// Three stores with one region each led by another one, on the machine's clock.
+    /// Three stores on the system clock, with region leaders spread across them.
     pub fn new(path: impl Into<PathBuf>, split_keys: Vec<Vec<u8>>) -> Self {
         ClusterConfig {
             path: path.into(),
@@ -61,9 +61,9 @@ impl ClusterConfig {
         }
     }
 
-    /// The regions of a new cluster, each with a replica on every store.
+    /// The initial regions, each with a peer on every store.
     fn regions(&self) -> Vec<Region> {
-        // In whatever order they are named; none cuts before the first key.
+        // Split keys may come in any order. The empty key splits nothing.
         let split_keys: BTreeSet<&Vec<u8>> =
             self.split_keys.iter().filter(|key| !key.is_empty()).collect();
         let bounds: Vec<Vec<u8>> = std::iter::once(Vec::new())
@@ -72,7 +72,7 @@ impl ClusterConfig {
             .collect();
         let region = |(number, range): (usize, &[Vec<u8>])| {
             let id = number as u64 + 1;
-            // Peer ids are unique in the cluster: 11, 12, 13 for region 1.
+            // Peer IDs are unique in the cluster: 11, 12, 13 for region 1.
             let peer = |store_id| PeerMeta {
                 id: id * 10 + store_id,
                 store_id,
@@ -93,26 +93,51 @@ impl ClusterConfig {
 }
 
 /// A running embedded cluster.
+///
+/// # Examples
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use raftlens_core::{Cluster, ClusterConfig, StoreId};
+///
+/// # #[tokio::main]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// // Three stores and two regions, split at "m".
+/// let directory = tempfile::tempdir()?;
+/// let config = ClusterConfig::new(directory.path(), vec![b"m".to_vec()]);
+/// let mut cluster = Cluster::start(config).await?;
+/// cluster.wait_for_leaders(Duration::from_secs(30)).await?;
+/// cluster.client().write(b"apple", Some(b"red".to_vec())).await?;
+///
+/// // The other two stores still form a quorum.
+/// cluster.stop_store(StoreId(3)).await;
+/// cluster.wait_for_leaders(Duration::from_secs(30)).await?;
+/// assert_eq!(cluster.client().get(b"apple").await?, Some(b"red".to_vec()));
+/// cluster.stop().await;
+/// # Ok(())
+/// # }
+/// ```
 pub struct Cluster {
     config: ClusterConfig,
     regions: Vec<Region>,
     stores: BTreeMap<StoreId, Store>,
-    doors: Doors,
+    handles: StoreHandles,
     network: LocalNetwork<<StoreEngine as Engine>::Snapshot>,
     pd: Pd,
     block_cache: BlockCache,
-    /// Counts starts, so that no store gets the same read ids twice.
+    /// Number of store starts, so that no two starts get the same read IDs.
     starts: u64,
 }
 
 impl Cluster {
     /// Starts every store on the current tokio runtime.
     ///
-    /// One whose folder was emptied since it was part of the cluster stays away, as long as the others are
-    /// enough: [`Cluster::store`] has none then, and [`Cluster::start_store`] says why.
+    /// A store that has lost its data is left out if the others suffice. [`Cluster::store`] then
+    /// returns `None` for it, and [`Cluster::start_store`] returns the reason.
     ///
     /// # Errors
-    /// [`StoreError`] of the first store that does not start; the others are stopped again.
+    /// The [`StoreError`] of the first store that fails to start. The others are stopped again.
     pub async fn start(config: ClusterConfig) -> Result<Cluster, StoreError> {
         if config.stores == 0 {
             let (name, value, must) = ("stores", "0".to_owned(), "at least 1");
@@ -122,9 +147,9 @@ impl Cluster {
         let mut cluster = Cluster {
             regions,
             stores: BTreeMap::new(),
-            doors: Doors::default(),
+            handles: StoreHandles::default(),
             network: LocalNetwork::default(),
-            // The stores say which regions there are: those that they have kept, or those of a new cluster.
+            // The stores report their persisted or initial regions to PD.
             pd: Pd::default(),
             block_cache: BlockCache::new(config.block_cache_bytes),
             starts: 0,
@@ -136,7 +161,7 @@ impl Cluster {
                 return Err(error);
             }
         }
-        // The first leaders need not be left to chance.
+        // Choose the first leaders instead of waiting for election timeouts.
         for region in cluster.pd.regions() {
             let store = StoreId((region.id - 1) % cluster.config.stores + 1);
             if let Some(store) = cluster.stores.get(&store) {
@@ -146,8 +171,8 @@ impl Cluster {
         Ok(cluster)
     }
 
-    /// Opens the data of all stores, and makes the first regions if the cluster is new. Those whose data was
-    /// lost are left out.
+    /// Opens all stores and bootstraps the initial regions if the cluster is new. Skips stores that
+    /// have lost their data.
     fn open_stores(&mut self) -> Result<Vec<OpenStore>, StoreError> {
         let ids = 1..=self.config.stores;
         let mut opened = ids
@@ -158,7 +183,7 @@ impl Cluster {
             is_new = is_new && store.has_never_run()?;
         }
         if is_new {
-            // Also the rest of one whose first start was cut short.
+            // This also completes an interrupted bootstrap.
             opened
                 .iter_mut()
                 .filter(|store| store.has_no_regions())
@@ -184,11 +209,11 @@ impl Cluster {
         }
     }
 
-    /// Starts a store that does not run, on the data that it has left, or a new one on an empty folder.
+    /// Restarts a stopped store on its data, or starts a new store on an empty directory.
     ///
     /// # Errors
-    /// [`StoreError`]; the rest of the cluster goes on. A store that has lost its data does not come back: it
-    /// has forgotten what it has promised, and the others count on it.
+    /// [`StoreError`]; the other stores keep running. A store that has lost its data cannot rejoin,
+    /// because the others rely on its votes and log.
     pub fn start_store(&mut self, id: StoreId) -> Result<(), StoreError> {
         let store = OpenStore::open(self.store_config(id))?;
         store.check_data(self.pd.knows_store(id))?;
@@ -214,14 +239,14 @@ impl Cluster {
     fn run_store(&mut self, store: OpenStore) -> Result<(), StoreError> {
         let id = store.id();
         let store = store.start(&self.network)?;
-        self.doors.write().unwrap_or_else(PoisonError::into_inner).insert(id, store.kv());
+        self.handles.write().unwrap_or_else(PoisonError::into_inner).insert(id, store.kv());
         self.stores.insert(id, store);
         Ok(())
     }
 
-    /// Stops a store as a crash would. Its data stays.
+    /// Stops a store like a crash, keeping its data.
     pub async fn stop_store(&mut self, id: StoreId) {
-        self.doors.write().unwrap_or_else(PoisonError::into_inner).remove(&id);
+        self.handles.write().unwrap_or_else(PoisonError::into_inner).remove(&id);
         if let Some(store) = self.stores.remove(&id) {
             store.stop().await;
         }
@@ -235,13 +260,13 @@ impl Cluster {
         }
     }
 
-    /// A client of the cluster.
+    /// Creates a client.
     pub fn client(&self) -> Client {
         let deadline = self.config.config.deadline;
-        Client::new(Arc::clone(&self.doors), self.pd.clone(), deadline)
+        Client::new(Arc::clone(&self.handles), self.pd.clone(), deadline)
     }
 
-    /// A running store.
+    /// The store with this ID, if it is running.
     pub fn store(&self, id: StoreId) -> Option<&Store> {
         self.stores.get(&id)
     }
@@ -251,32 +276,30 @@ impl Cluster {
         &self.network
     }
 
-    /// The regions and their leaders.
+    /// The placement driver, which knows the regions and their leaders.
     pub fn pd(&self) -> &Pd {
         &self.pd
     }
 
-    /// Waits until every region has a leader that answers reads: those that there are now, however many
-    /// the cluster began with.
+    /// Waits until every current region has a leader that serves reads.
     ///
     /// # Errors
-    /// [`Error::DeadlineExceeded`] when that takes longer than `limit`, or what no asking again can
-    /// change.
+    /// [`Error::DeadlineExceeded`] after `limit`, or any error that is not retryable.
     pub async fn wait_for_leaders(&self, limit: Duration) -> Result<(), Error> {
         let client = self.client();
         let ready = async {
             let mut key = Vec::new();
             loop {
-                // A client gives up at its own deadline; here only `limit` counts.
+                // The client has its own deadline, but only `limit` applies here.
                 while let Err(error) = client.get(&key).await {
                     match error {
-                        // It has a leader, and that is not for everybody now.
+                        // The region has a leader, which currently accepts only flashback requests.
                         Error::FlashbackInProgress(_) => break,
                         error if error.is_retryable() => {}
                         error => return Err(error),
                     }
                 }
-                // Where the region ends the next one begins, whatever is split or merged meanwhile.
+                // Walk by key, which stays correct across concurrent splits and merges.
                 match self.pd.region_for(&key) {
                     Some((region, _)) if region.end_key.is_empty() => return Ok(()),
                     Some((region, _)) => key.clone_from(&region.end_key),

@@ -1,67 +1,82 @@
-//! The settings of a store, and the arithmetic that refuses the unsafe ones.
+//! Store configuration and its validation, including the lease safety bound.
 
 use std::time::Duration;
 
-/// Which consistency the leader's reads have against replica reads.
+/// The consistency of leader reads relative to replica reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Consistency {
-    /// Rule X1: a leader read waits until the leader itself has applied all that was committed when
-    /// the read arrived, so mixed leader and replica reads are linearizable.
+    /// Leader and replica reads are linearizable together: a leader read waits until the leader has
+    /// applied everything committed at its arrival (rule X1).
     #[default]
     Strict,
-    /// As TiKV: a leader read may lag behind what a replica has already shown (hole H1, rule T7).
+    /// TiKV's behaviour: a leader read may miss a write that a replica read has already returned
+    /// (gap H1, rule T7).
     Tikv,
 }
 
-/// Settings of one store; all stores of a cluster must have the same ticks and lease (rule L16).
+/// The configuration of one store.
+///
+/// All stores of a cluster must use the same tick, election timeout and lease (rule L16).
+///
+/// # Examples
+///
+/// ```
+/// use raftlens_core::{Config, ConfigError};
+///
+/// let mut config = Config::default();
+/// assert!(config.validate().is_ok());
+///
+/// // A lease as long as the election timeout could overlap the next leader's.
+/// config.max_leader_lease = config.election_timeout();
+/// assert!(matches!(config.validate(), Err(ConfigError::UnsafeLease { .. })));
+/// ```
 #[derive(Clone, Debug, PartialEq)]
 pub struct Config {
-    /// Length of one Raft tick.
+    /// Duration of one Raft tick.
     pub base_tick: Duration,
-    /// A leader sends heartbeats every so many ticks.
+    /// Heartbeat interval, in ticks.
     pub heartbeat_ticks: usize,
-    /// A follower that has heard nothing for so many ticks, or up to twice as many, campaigns.
+    /// Minimum election timeout, in ticks. The randomized timeout is up to twice as long.
     pub election_ticks: usize,
-    /// How long a leader may answer alone after a quorum has acknowledged it.
+    /// Duration of the leader lease.
     pub max_leader_lease: Duration,
-    /// By which share of its rate any clock may run fast or slow, e.g. 0.01.
+    /// Maximum relative error of any clock's rate; 0.01 is 1%.
     pub allowed_drift: f64,
-    /// Strict, or as TiKV.
+    /// The consistency of leader reads relative to replica reads.
     pub consistency: Consistency,
-    /// A lease that has less than this left is renewed ahead of its end; `None` for a quarter of it.
+    /// Remaining lease time at which the lease is renewed; `None` for a quarter of the lease.
     pub renew_lease_advance: Option<Duration>,
-    /// Whether a tick renews the lease of a leader that nobody writes to.
+    /// Whether an idle leader renews its lease on ticks.
     pub renew_lease_by_tick: bool,
-    /// A replica asks again for a read index that has not come after so many ticks (rule P4).
+    /// Ticks after which a follower retries an unanswered ReadIndex request (rule P4).
     pub read_index_retry_ticks: usize,
-    /// A replica that lags by this many entries or more refuses a read (rule P9).
+    /// A follower that lags by at least this many entries rejects replica reads (rule P9).
     pub follower_read_max_log_gap: u64,
-    /// A region that nobody has used for so many ticks sleeps: it sends no heartbeats until it is
-    /// used again. `None`: regions never sleep.
+    /// Idle ticks after which a region hibernates and stops sending heartbeats until its next
+    /// request. `None` disables hibernation.
     pub hibernate_after_ticks: Option<usize>,
-    /// Whether followers learn of a commit only with the next message, not at once.
+    /// Whether a new commit index is piggybacked on the next message instead of broadcast.
     pub skip_bcast_commit: bool,
-    /// A store whose disk has less room than this takes no new writes, and its followers refuse
-    /// replica reads (rule P11); zero for no such reserve.
+    /// Free disk space, in bytes, below which the store rejects new writes and its followers reject
+    /// replica reads (rule P11). Zero disables the reserve.
     pub disk_reserve_bytes: u64,
-    /// How many commands may wait in one region's mailbox.
+    /// Maximum number of commands queued in one region's mailbox.
     pub mailbox_capacity: usize,
-    /// How many regions one poll round handles, and how many messages of each.
+    /// Maximum number of regions per poll round, and of messages per region.
     pub poll_batch: usize,
-    /// How long a request waits for its answer.
+    /// Default request timeout.
     pub deadline: Duration,
-    /// The start of a log that has so many applied entries is forgotten, as far as all replicas have
-    /// it.
+    /// Number of applied entries that triggers log compaction, up to the index that all peers have.
     pub raft_log_gc_entries: u64,
-    /// A log does not grow beyond this: a replica that lags further behind gets a snapshot.
+    /// Maximum log length, in entries. A peer that lags further behind gets a snapshot.
     pub raft_log_max_entries: u64,
-    /// A snapshot that is not asked for, or does not come, for so many ticks is given up.
+    /// Ticks without progress after which the sender or receiver abandons a snapshot.
     pub snapshot_idle_ticks: usize,
-    /// Whether a leader may be removed from its group while it leads.
+    /// Whether a membership change may remove the current leader.
     pub allow_remove_leader: bool,
-    /// Threads that drive the Raft groups of the store.
+    /// Number of Raft threads.
     pub raft_pollers: usize,
-    /// Threads that apply committed entries.
+    /// Number of apply threads.
     pub apply_workers: usize,
 }
 
@@ -94,46 +109,46 @@ impl Default for Config {
     }
 }
 
-/// Longer than any span that a store measures.
+/// Upper limit for configured durations.
 const WEEK: Duration = Duration::from_secs(7 * 24 * 3600);
 
-/// A setting that would break a rule of the read path, or make no sense.
+/// An unsafe or out-of-range setting.
 #[derive(Clone, Debug, thiserror::Error, PartialEq)]
 pub enum ConfigError {
-    /// A follower could elect another leader while this one still trusts its lease (L2, L3).
+    /// Another leader could be elected while the lease is still valid (rules L2, L3).
     #[error(
         "unsafe lease: max_leader_lease {lease:?} * (1 + drift {drift}) = {stretched:?} exceeds \
          (election_ticks {election_ticks} - 1) * base_tick {tick:?} * (1 - drift) = {silence:?}; \
          shorten the lease or lengthen the election timeout"
     )]
     UnsafeLease {
-        /// The lease as set.
+        /// The configured lease.
         lease: Duration,
-        /// The allowed drift as set.
+        /// The configured drift.
         drift: f64,
-        /// The lease as a slow clock measures it.
+        /// The real duration of the lease on the slowest allowed clock.
         stretched: Duration,
-        /// The election timeout in ticks as set.
+        /// The configured election timeout, in ticks.
         election_ticks: usize,
-        /// The tick as set.
+        /// The configured tick.
         tick: Duration,
-        /// The least time that a fast voter keeps silent.
+        /// The shortest time for which a voter with the fastest allowed clock withholds its vote.
         silence: Duration,
     },
-    /// A number outside its range.
+    /// A value is out of range.
     #[error("{name} is {value}, but it must be {must}")]
     OutOfRange {
-        /// The setting.
+        /// The name of the setting.
         name: &'static str,
-        /// Its value.
+        /// The configured value.
         value: String,
-        /// What it must be.
+        /// The allowed range.
         must: &'static str,
     },
 }
 
 impl Config {
-    /// Settings for tests and demonstrations: an election takes a fraction of a second.
+    /// Short timeouts for tests and demos: an election takes less than a second.
     pub fn fast() -> Self {
         Config {
             base_tick: Duration::from_millis(40),
@@ -143,14 +158,13 @@ impl Config {
         }
     }
 
-    /// The election timeout: what a follower waits at least.
+    /// The minimum election timeout.
     pub fn election_timeout(&self) -> Duration {
         self.base_tick * u32::try_from(self.election_ticks).unwrap_or(u32::MAX)
     }
 
-    /// Stands for the settings that must be the same on all stores of a cluster (rule L16): with a
-    /// shorter election timeout one voter would elect another leader while the lease that the first
-    /// one has measures by its own, longer one still runs.
+    /// A hash of the settings that must be equal on all stores (rule L16). A voter with a shorter
+    /// election timeout could elect a new leader while the old leader's lease is still valid.
     pub fn timing_fingerprint(&self) -> u64 {
         let settings = [
             self.base_tick.as_nanos() as u64,
@@ -164,17 +178,17 @@ impl Config {
         })
     }
 
-    /// How long before its end a lease is renewed.
+    /// The remaining lease time at which the lease is renewed.
     pub fn renew_advance(&self) -> Duration {
         self.renew_lease_advance.unwrap_or(self.max_leader_lease / 4)
     }
 
-    /// Refuses what would break a rule of core/READ_PATH.md, and says the arithmetic.
+    /// Checks the ranges of all settings and the lease safety bound of core/READ_PATH.md.
     ///
-    /// A voter that heard its leader just before a tick counts that tick, so its silence lasts one
-    /// tick less than the election timeout (rule L2); a leader whose clock is slow by `d` stretches
-    /// its lease, a voter whose clock is fast by `d` shortens its silence (rule L3). Hence
-    /// `lease * (1 + d) <= (election_ticks - 1) * tick * (1 - d)`.
+    /// A voter that hears from its leader just before a tick counts that tick, so it withholds its
+    /// vote for one tick less than the election timeout (rule L2). With clock drift `d`, a slow
+    /// leader stretches its lease and a fast voter shortens its timeout (rule L3). Hence `lease *
+    /// (1 + d) <= (election_ticks - 1) * tick * (1 - d)`.
     pub fn validate(&self) -> Result<(), ConfigError> {
         self.validate_ranges()?;
         let drift = self.allowed_drift;
@@ -255,10 +269,10 @@ impl Config {
             self.deadline >= self.base_tick && self.deadline <= WEEK,
             "deadline",
             format!("{:?}", self.deadline),
-            "from one base_tick, at which it is looked at, to a week",
+            "from one base_tick, the interval at which it is checked, to a week",
         )?;
-        // A leader that asks its region to sleep leaves a tick out. Were there no more ticks in
-        // between than from one heartbeat to the next, it would never send one.
+        // A leader skips a tick when it proposes hibernation. If it did so once per heartbeat
+        // interval, it would never send a heartbeat.
         range(
             self.hibernate_after_ticks
                 .is_none_or(|ticks| ticks > self.heartbeat_ticks && ticks <= 1_000_000),

@@ -1,4 +1,4 @@
-//! What a store may be set to, row by row.
+//! Table-driven tests of configuration validation.
 
 use super::*;
 
@@ -41,32 +41,36 @@ fn an_unsafe_lease_is_refused_with_its_arithmetic() {
 fn each_setting_out_of_its_range_is_refused_by_name() {
     type Change = fn(&mut Config);
     let rows: [(&str, Change); 26] = [
-        ("base_tick", |it| it.base_tick = Duration::ZERO),
-        ("base_tick", |it| it.base_tick = Duration::from_micros(999)),
-        ("base_tick", |it| it.base_tick = Duration::MAX),
-        ("heartbeat_ticks", |it| it.heartbeat_ticks = 0),
-        ("election_ticks", |it| it.election_ticks = 0),
-        ("election_ticks", |it| it.election_ticks = it.heartbeat_ticks),
-        ("election_ticks", |it| it.election_ticks = usize::MAX),
-        ("allowed_drift", |it| it.allowed_drift = -0.01),
-        ("allowed_drift", |it| it.allowed_drift = 0.5),
-        ("allowed_drift", |it| it.allowed_drift = f64::NAN),
-        ("allowed_drift", |it| it.allowed_drift = f64::INFINITY),
-        ("max_leader_lease", |it| it.max_leader_lease = Duration::ZERO),
-        ("max_leader_lease", |it| it.max_leader_lease = Duration::MAX),
-        ("renew_lease_advance", |it| it.renew_lease_advance = Some(it.max_leader_lease)),
-        ("deadline", |it| it.deadline = Duration::ZERO),
-        ("deadline", |it| it.deadline = Duration::MAX),
-        ("hibernate_after_ticks", |it| it.hibernate_after_ticks = Some(0)),
-        ("hibernate_after_ticks", |it| it.hibernate_after_ticks = Some(it.heartbeat_ticks)),
-        ("hibernate_after_ticks", |it| it.hibernate_after_ticks = Some(usize::MAX)),
-        ("follower_read_max_log_gap", |it| it.follower_read_max_log_gap = 0),
-        ("read_index_retry_ticks", |it| it.read_index_retry_ticks = 0),
-        ("mailbox_capacity", |it| it.mailbox_capacity = 0),
-        ("poll_batch", |it| it.poll_batch = 0),
-        ("poll_batch", |it| it.poll_batch = usize::MAX),
-        ("raft_pollers", |it| it.raft_pollers = 0),
-        ("apply_workers", |it| it.apply_workers = 0),
+        ("base_tick", |config| config.base_tick = Duration::ZERO),
+        ("base_tick", |config| config.base_tick = Duration::from_micros(999)),
+        ("base_tick", |config| config.base_tick = Duration::MAX),
+        ("heartbeat_ticks", |config| config.heartbeat_ticks = 0),
+        ("election_ticks", |config| config.election_ticks = 0),
+        ("election_ticks", |config| config.election_ticks = config.heartbeat_ticks),
+        ("election_ticks", |config| config.election_ticks = usize::MAX),
+        ("allowed_drift", |config| config.allowed_drift = -0.01),
+        ("allowed_drift", |config| config.allowed_drift = 0.5),
+        ("allowed_drift", |config| config.allowed_drift = f64::NAN),
+        ("allowed_drift", |config| config.allowed_drift = f64::INFINITY),
+        ("max_leader_lease", |config| config.max_leader_lease = Duration::ZERO),
+        ("max_leader_lease", |config| config.max_leader_lease = Duration::MAX),
+        ("renew_lease_advance", |config| {
+            config.renew_lease_advance = Some(config.max_leader_lease)
+        }),
+        ("deadline", |config| config.deadline = Duration::ZERO),
+        ("deadline", |config| config.deadline = Duration::MAX),
+        ("hibernate_after_ticks", |config| config.hibernate_after_ticks = Some(0)),
+        ("hibernate_after_ticks", |config| {
+            config.hibernate_after_ticks = Some(config.heartbeat_ticks)
+        }),
+        ("hibernate_after_ticks", |config| config.hibernate_after_ticks = Some(usize::MAX)),
+        ("follower_read_max_log_gap", |config| config.follower_read_max_log_gap = 0),
+        ("read_index_retry_ticks", |config| config.read_index_retry_ticks = 0),
+        ("mailbox_capacity", |config| config.mailbox_capacity = 0),
+        ("poll_batch", |config| config.poll_batch = 0),
+        ("poll_batch", |config| config.poll_batch = usize::MAX),
+        ("raft_pollers", |config| config.raft_pollers = 0),
+        ("apply_workers", |config| config.apply_workers = 0),
     ];
     for (expected, change) in rows {
         let mut config = Config::default();
@@ -77,10 +81,10 @@ fn each_setting_out_of_its_range_is_refused_by_name() {
         assert!(!value.is_empty() && !must.is_empty());
     }
     let sound: [Change; 4] = [
-        |it| it.hibernate_after_ticks = Some(it.heartbeat_ticks + 1),
-        |it| it.renew_lease_advance = Some(Duration::ZERO),
-        |it| it.deadline = it.base_tick,
-        |it| it.disk_reserve_bytes = 0,
+        |config| config.hibernate_after_ticks = Some(config.heartbeat_ticks + 1),
+        |config| config.renew_lease_advance = Some(Duration::ZERO),
+        |config| config.deadline = config.base_tick,
+        |config| config.disk_reserve_bytes = 0,
     ];
     for change in sound {
         let mut config = Config::default();
@@ -90,22 +94,25 @@ fn each_setting_out_of_its_range_is_refused_by_name() {
 }
 
 #[test]
-fn the_fingerprint_has_what_elections_and_leases_are_measured_by_and_nothing_else() {
+fn fingerprint_covers_only_election_and_lease_settings() {
     type Change = fn(&mut Config);
     let same = Config::default().timing_fingerprint();
     let timing: [Change; 4] = [
-        |it| it.base_tick *= 2,
-        |it| it.election_ticks += 1,
-        |it| it.max_leader_lease -= Duration::from_nanos(1),
-        |it| it.allowed_drift = 0.011,
+        |config| config.base_tick *= 2,
+        |config| config.election_ticks += 1,
+        |config| config.max_leader_lease -= Duration::from_nanos(1),
+        |config| config.allowed_drift = 0.011,
     ];
     for change in timing {
         let mut config = Config::default();
         change(&mut config);
         assert_ne!(config.timing_fingerprint(), same, "{config:?}");
     }
-    let others: [Change; 3] =
-        [|it| it.deadline *= 2, |it| it.raft_pollers = 7, |it| it.hibernate_after_ticks = Some(9)];
+    let others: [Change; 3] = [
+        |config| config.deadline *= 2,
+        |config| config.raft_pollers = 7,
+        |config| config.hibernate_after_ticks = Some(9),
+    ];
     for change in others {
         let mut config = Config::default();
         change(&mut config);

@@ -1,4 +1,4 @@
-//! What one atomic write does, as plain ordered operations that any engine can carry out.
+//! [`WriteBatch`]: an engine-independent list of operations that are written atomically.
 
 use super::{EngineError, Family, MAX_KEY_BYTES};
 
@@ -7,39 +7,39 @@ use super::{EngineError, Family, MAX_KEY_BYTES};
 pub enum WriteOp {
     /// Sets the value of a key.
     Put {
-        /// Where the key lives.
+        /// The column family.
         family: Family,
         /// The key.
         key: Vec<u8>,
-        /// Its new value.
+        /// The new value.
         value: Vec<u8>,
     },
-    /// Removes a key; nothing happens if there is none.
+    /// Deletes a key, if it exists.
     Delete {
-        /// Where the key lives.
+        /// The column family.
         family: Family,
         /// The key.
         key: Vec<u8>,
     },
-    /// Removes every key in `[from, to)`, those put earlier by the same batch too.
+    /// Deletes every key in `[from, to)`, including those put earlier in the same batch.
     DeleteRange {
-        /// Where the keys live.
+        /// The column family.
         family: Family,
-        /// The first key to go.
+        /// Inclusive start key.
         from: Vec<u8>,
-        /// The first key to stay; empty for none.
+        /// Exclusive end key; empty if unbounded.
         to: Vec<u8>,
     },
 }
 
-/// Operations that take effect together, in the order in which they were added.
+/// Operations that take effect atomically, in insertion order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct WriteBatch {
     ops: Vec<WriteOp>,
 }
 
 impl WriteBatch {
-    /// A batch that does nothing yet.
+    /// Creates an empty batch.
     pub fn new() -> Self {
         WriteBatch::default()
     }
@@ -49,12 +49,12 @@ impl WriteBatch {
         self.ops.push(WriteOp::Put { family, key: key.into(), value: value.into() });
     }
 
-    /// Removes `key`.
+    /// Deletes `key`.
     pub fn delete(&mut self, family: Family, key: impl Into<Vec<u8>>) {
         self.ops.push(WriteOp::Delete { family, key: key.into() });
     }
 
-    /// Removes the keys in `[from, to)`; an empty `to` has no bound, as in a scan.
+    /// Deletes the keys in `[from, to)`. An empty `to` is unbounded.
     pub fn delete_range(
         &mut self,
         family: Family,
@@ -64,22 +64,22 @@ impl WriteBatch {
         self.ops.push(WriteOp::DeleteRange { family, from: from.into(), to: to.into() });
     }
 
-    /// How many operations it has.
+    /// The number of operations.
     pub fn len(&self) -> usize {
         self.ops.len()
     }
 
-    /// Whether it does nothing.
+    /// Whether the batch has no operations.
     pub fn is_empty(&self) -> bool {
         self.ops.is_empty()
     }
 
-    /// Forgets its operations and keeps its memory.
+    /// Removes all operations and keeps the allocation.
     pub fn clear(&mut self) {
         self.ops.clear();
     }
 
-    /// Moves the operations of `other` behind its own.
+    /// Moves the operations of `other` to the end of this batch.
     pub fn append(&mut self, other: &mut WriteBatch) {
         self.ops.append(&mut other.ops);
     }
@@ -89,20 +89,19 @@ impl WriteBatch {
         self.ops.iter()
     }
 
-    /// Refuses keys that no engine takes, before anything of the batch is written.
+    /// Rejects overlong keys before anything is written.
     pub(super) fn check_keys(&self) -> Result<(), EngineError> {
         self.ops.iter().try_for_each(|op| match op {
             WriteOp::Put { family, key, .. } | WriteOp::Delete { family, key } => {
                 check_key(*family, key)
             }
-            // The ends of a range are no keys that anything is kept under: a region may have been cut
-            // at a longer one.
+            // Range bounds are not stored keys, and a region may have been split at a longer key.
             WriteOp::DeleteRange { .. } => Ok(()),
         })
     }
 }
 
-/// Refuses a key that no engine takes: to be asked before a write of it is promised to anybody.
+/// Rejects an overlong key. Call it before a write is proposed.
 ///
 /// # Errors
 /// [`EngineError::KeyTooLong`].

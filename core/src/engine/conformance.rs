@@ -1,4 +1,4 @@
-//! One suite that every engine has to pass, and a differential test of all of them from a seed.
+//! The conformance suite for all engines, and a seeded differential test against a `BTreeMap`.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,14 @@ use tempfile::TempDir;
 
 use super::*;
 
-fn pairs(of: &impl EngineSnapshot, family: Family, from: &str, to: &str) -> String {
+fn pairs(snapshot: &impl EngineSnapshot, family: Family, from: &str, to: &str) -> String {
     let mut text = String::new();
-    of.scan(family, from.as_bytes(), to.as_bytes(), &mut |key, value| {
-        text += &format!("{}={} ", key.escape_ascii(), value.escape_ascii());
-        true
-    })
-    .unwrap();
+    snapshot
+        .scan(family, from.as_bytes(), to.as_bytes(), &mut |key, value| {
+            text += &format!("{}={} ", key.escape_ascii(), value.escape_ascii());
+            true
+        })
+        .unwrap();
     text.trim_end().to_owned()
 }
 
@@ -24,7 +25,7 @@ fn write(engine: &impl Engine, fill: impl FnOnce(&mut WriteBatch)) {
     engine.write(&batch, Durability::Synced).unwrap();
 }
 
-fn families_are_apart<E: Engine>(engine: E) {
+fn families_are_isolated<E: Engine>(engine: E) {
     write(&engine, |batch| {
         for family in Family::ALL {
             batch.put(family, "k", family.name());
@@ -40,7 +41,7 @@ fn families_are_apart<E: Engine>(engine: E) {
     assert!(engine.get(Family::State, b"k").unwrap().is_some());
 }
 
-fn a_batch_works_in_its_order<E: Engine>(engine: E) {
+fn batch_applies_in_order<E: Engine>(engine: E) {
     write(&engine, |batch| {
         batch.put(Family::Data, "a", "1");
         batch.put(Family::Data, "b", "1");
@@ -51,14 +52,14 @@ fn a_batch_works_in_its_order<E: Engine>(engine: E) {
         batch.put(Family::Data, "d", "1");
         batch.delete_range(Family::Data, "d", "e");
         batch.put(Family::Data, "d", "2");
-        // Ranges that end before they start remove nothing.
+        // Empty and inverted ranges delete nothing.
         batch.delete_range(Family::Data, "d", "a");
         batch.delete_range(Family::Data, "d", "d");
     });
     assert_eq!(pairs(&engine.snapshot(), Family::Data, "", ""), "a=2 d=2");
 }
 
-fn ranges_have_their_start_and_not_their_end<E: Engine>(engine: E) {
+fn ranges_are_half_open<E: Engine>(engine: E) {
     write(&engine, |batch| {
         for key in ["", "a", "b", "b\0", "c"] {
             batch.put(Family::Data, key, "1");
@@ -77,12 +78,12 @@ fn ranges_have_their_start_and_not_their_end<E: Engine>(engine: E) {
     };
     engine.scan(Family::Data, b"", b"", visit).unwrap();
     assert_eq!(seen, 2, "false stops");
-    // Without an end, the range reaches the longest and greatest key there can be.
+    // An unbounded range includes the greatest possible key.
     write(&engine, |batch| batch.delete_range(Family::Data, "b", ""));
     assert_eq!(pairs(&engine.snapshot(), Family::Data, "", ""), "=1 a=1");
 }
 
-fn a_snapshot_stays_as_it_was<E: Engine>(engine: E) {
+fn snapshot_is_immutable<E: Engine>(engine: E) {
     write(&engine, |batch| batch.put(Family::Data, "a", "1"));
     let first = engine.snapshot();
     write(&engine, |batch| {
@@ -153,8 +154,8 @@ macro_rules! conformance {
         $(mod $engine {
             use super::*;
 
-            conformance!(@case $open, families_are_apart, a_batch_works_in_its_order,
-                ranges_have_their_start_and_not_their_end, a_snapshot_stays_as_it_was,
+            conformance!(@case $open, families_are_isolated, batch_applies_in_order,
+                ranges_are_half_open, snapshot_is_immutable,
                 a_key_that_is_too_long_stops_the_whole_batch, a_range_may_end_at_a_key_that_is_too_long,
                 threads_see_whole_batches);
         })*
@@ -184,7 +185,7 @@ fn open_on_disk() -> (RocksEngine, TempDir) {
     (engine, folder)
 }
 
-/// What a plain map makes of a batch.
+/// Applies a batch to the reference model.
 fn apply(model: &mut BTreeMap<(Family, Vec<u8>), Vec<u8>>, batch: &WriteBatch) {
     for op in batch {
         match op {
@@ -219,7 +220,8 @@ fn random_batch(rng: &mut SmallRng) -> WriteBatch {
     batch
 }
 
-/// The same random batches into all engines and a plain map: gets, scans and old snapshots agree.
+/// Applies the same random batches to all engines and the model, and compares gets, scans and old
+/// snapshots.
 #[test]
 fn engines_agree_with_a_plain_map() {
     for seed in 0..10 {
@@ -258,16 +260,17 @@ fn engines_agree_with_a_plain_map() {
 }
 
 fn collect(
-    of: &impl EngineSnapshot,
+    snapshot: &impl EngineSnapshot,
     family: Family,
     from: &[u8],
     to: &[u8],
 ) -> Vec<(Vec<u8>, Vec<u8>)> {
     let mut found = Vec::new();
-    of.scan(family, from, to, &mut |key, value| {
-        found.push((key.to_vec(), value.to_vec()));
-        true
-    })
-    .unwrap();
+    snapshot
+        .scan(family, from, to, &mut |key, value| {
+            found.push((key.to_vec(), value.to_vec()));
+            true
+        })
+        .unwrap();
     found
 }

@@ -1,67 +1,67 @@
-//! What can go wrong between a store and its disk, and what to do about it.
+//! Storage engine errors, each with its remedy.
 
 use std::path::PathBuf;
 
-/// Why an engine could not do what it was asked to.
+/// The error of a failed engine operation.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum EngineError {
-    /// Another store, of this process or another, has the folder open.
+    /// Another store, in this process or another, has the directory open.
     #[error(
-        "the data folder {} is in use by a store that still runs: stop that one, or give this one \
-         a folder of its own ({detail})", path.display()
+        "the data directory {} is in use by a store that still runs: stop that one, or give this one \
+         a directory of its own ({detail})", path.display()
     )]
     InUse {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What RocksDB says.
+        /// The RocksDB error message.
         detail: String,
     },
-    /// The files are sound but not of a layout that this version reads.
+    /// The files are intact but have a layout that this version cannot read.
     #[error(
-        "the data folder {} was written by another version or another program: open it with the \
-         version that wrote it, or start with an empty folder ({detail})", path.display()
+        "the data directory {} was written by another version or another program: open it with the \
+         version that wrote it, or start with an empty directory ({detail})", path.display()
     )]
     OtherVersion {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What RocksDB says.
+        /// The RocksDB error message.
         detail: String,
     },
-    /// A checksum or a file does not match what was written.
+    /// A file is corrupt.
     #[error(
-        "the data folder {} is damaged ({place}): check the disk, then start a store with a new id \
+        "the data directory {} is damaged ({place}): check the disk, then start a store with a new id \
          in place of this one, and move its replicas there ({detail})", path.display()
     )]
     Corrupted {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What was being done: opening, or the family and key that was read or written.
+        /// The failed operation: opening, or the family and key of a read or write.
         place: String,
-        /// What RocksDB says.
+        /// The RocksDB error message.
         detail: String,
     },
-    /// No space is left.
+    /// The disk is full.
     #[error(
-        "the disk of the data folder {} is full: free space there, then start the store again \
+        "the disk of the data directory {} is full: free space there, then start the store again \
          ({detail})", path.display()
     )]
     DiskFull {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What RocksDB says.
+        /// The RocksDB error message.
         detail: String,
     },
-    /// The operating system refused a file.
+    /// An I/O error.
     #[error(
-        "the data folder {} cannot be read or written ({place}): see that it is a folder this \
-         user may write to and that its disk is well ({detail})", path.display()
+        "the data directory {} cannot be read or written ({place}): check that it is a directory this \
+         user may write to and that its disk is healthy ({detail})", path.display()
     )]
     Io {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What was being done: opening, or the family and key that was read or written.
+        /// The failed operation: opening, or the family and key of a read or write.
         place: String,
-        /// What the system says.
+        /// The operating system's error message.
         detail: String,
     },
     /// A key is longer than [`MAX_KEY_BYTES`](super::MAX_KEY_BYTES).
@@ -70,9 +70,9 @@ pub enum EngineError {
         super::MAX_KEY_BYTES
     )]
     KeyTooLong {
-        /// The family's name.
+        /// The name of the column family.
         family: &'static str,
-        /// How long the key is.
+        /// The length of the key, in bytes.
         bytes: usize,
     },
 }

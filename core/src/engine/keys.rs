@@ -1,6 +1,6 @@
-//! Where everything lies in the engine: the one place that knows how keys are built.
+//! The key layout of the engine. No other module builds keys.
 //!
-//! Numbers are big-endian, so that their order is the order of the keys.
+//! Numbers are big-endian, so that keys sort numerically.
 //!
 //! | family | key | value |
 //! |---|---|---|
@@ -11,15 +11,15 @@
 //! | state | `0x03`, region | [`ApplyState`](crate::peer_storage::ApplyState) |
 //! | state | `0x04`, region | [`TruncatedState`](crate::peer_storage::TruncatedState) |
 //! | state | `0x05`, region | [`StagingState`](crate::snapshot::StagingState) |
-//! | state | `0x06`, region, number | a piece of a snapshot that is not complete yet |
-//! | data | the user's key, as it is | the user's value |
+//! | state | `0x06`, region, number | a staged chunk of an incomplete snapshot |
+//! | data | the user's key, unchanged | the user's value |
 //!
 //! A region's raft state is a prefix of its entries' keys: it sorts right before them, and one
-//! range from [`raft_state`] of a region to that of the next id holds all that raft knows of it.
+//! range from [`raft_state`] of a region to that of the next ID holds its whole Raft state and log.
 
 use crate::ids::RegionId;
 
-/// Where the store's identity lies in the state family.
+/// The key of the store identity, in the state family.
 pub(crate) const STORE_IDENT: [u8; 1] = [1];
 
 const REGION_STATE: u8 = 2;
@@ -28,12 +28,12 @@ const TRUNCATED_STATE: u8 = 4;
 const STAGING_STATE: u8 = 5;
 const STAGED_PIECE: u8 = 6;
 
-/// The key of a region's raft state.
+/// The key of a region's Raft state.
 pub(crate) fn raft_state(region: RegionId) -> [u8; 8] {
     region.0.to_be_bytes()
 }
 
-/// The key of the entry at `index` of a region's raft log.
+/// The key of the entry at `index` in a region's Raft log.
 pub(crate) fn raft_entry(region: RegionId, index: u64) -> [u8; 16] {
     let mut key = [0; 16];
     key[..8].copy_from_slice(&region.0.to_be_bytes());
@@ -41,16 +41,16 @@ pub(crate) fn raft_entry(region: RegionId, index: u64) -> [u8; 16] {
     key
 }
 
-/// The index in the key of an entry; none if it is not the key of one.
+/// The index in an entry key; `None` for any other key.
 pub(crate) fn entry_index(key: &[u8]) -> Option<u64> {
     let key: [u8; 16] = key.try_into().ok()?;
     let index = key.last_chunk::<8>()?;
     Some(u64::from_be_bytes(*index))
 }
 
-/// The key behind the last entry that a region's raft log can have.
+/// The exclusive end key of a region's Raft log.
 pub(crate) fn raft_end(region: RegionId) -> Vec<u8> {
-    // The last region id has no successor: its log ends where the family does.
+    // The highest region ID has no successor, so its log is unbounded.
     region.0.checked_add(1).map_or_else(Vec::new, |next| next.to_be_bytes().to_vec())
 }
 
@@ -62,29 +62,29 @@ pub(crate) fn region_state(region: RegionId) -> [u8; 9] {
 /// The range of all region states.
 pub(crate) const ALL_REGION_STATES: ([u8; 1], [u8; 1]) = ([REGION_STATE], [REGION_STATE + 1]);
 
-/// The region in the key of a region's state; none if it is not the key of one.
+/// The region ID in a region state key; `None` for any other key.
 pub(crate) fn region_of_state(key: &[u8]) -> Option<RegionId> {
     let key: [u8; 9] = key.try_into().ok()?;
     let id = key.last_chunk::<8>()?;
     (key[0] == REGION_STATE).then(|| RegionId(u64::from_be_bytes(*id)))
 }
 
-/// The key of how far a region has applied.
+/// The key of a region's apply state.
 pub(crate) fn apply_state(region: RegionId) -> [u8; 9] {
     tagged(APPLY_STATE, region)
 }
 
-/// The key of where a region's log begins.
+/// The key of a region's truncated state.
 pub(crate) fn truncated_state(region: RegionId) -> [u8; 9] {
     tagged(TRUNCATED_STATE, region)
 }
 
-/// The key of how far a region's snapshot has come.
+/// The key of a region's snapshot transfer progress.
 pub(crate) fn staging_state(region: RegionId) -> [u8; 9] {
     tagged(STAGING_STATE, region)
 }
 
-/// The key of a piece of a region's snapshot.
+/// The key of a staged snapshot chunk.
 pub(crate) fn staged_piece(region: RegionId, number: u64) -> [u8; 17] {
     let mut key = [0; 17];
     key[..9].copy_from_slice(&tagged(STAGED_PIECE, region));
@@ -92,7 +92,7 @@ pub(crate) fn staged_piece(region: RegionId, number: u64) -> [u8; 17] {
     key
 }
 
-/// The range of a region's staged pieces.
+/// The range of a region's staged chunks.
 pub(crate) fn staged_pieces(region: RegionId) -> ([u8; 17], Vec<u8>) {
     let behind = match region.0.checked_add(1) {
         Some(next) => tagged(STAGED_PIECE, RegionId(next)).to_vec(),

@@ -1,11 +1,27 @@
-//! The engine under a store: three families of ordered keys, atomic batches and snapshots.
+//! The storage engine: three column families of ordered keys, atomic batches and snapshots.
 //!
-//! Everything above asks for no more than [`Engine`]: the driver runs on [`StoreEngine`], which is
-//! RocksDB unless the feature `rocksdb` is off, the simulator and most tests on [`MemoryEngine`]. A
-//! read ends here: once the read path has proved that it may, it takes [`Engine::snapshot`] and gets
-//! its key from that.
+//! The rest of the crate depends only on the [`Engine`] trait. Stores run on [`StoreEngine`], which
+//! is RocksDB unless the feature `rocksdb` is off. The simulator and most tests use
+//! [`MemoryEngine`]. A read ends here, with a get or scan on [`Engine::snapshot`].
 //!
-//! Not here: which key means what; only `keys` knows.
+//! # Examples
+//!
+//! ```
+//! use raftlens_core::engine::{
+//!     Durability, Engine, EngineSnapshot, Family, MemoryEngine, WriteBatch,
+//! };
+//!
+//! let engine = MemoryEngine::new();
+//! let before = engine.snapshot();
+//!
+//! let mut batch = WriteBatch::new();
+//! batch.put(Family::Data, "key", "value");
+//! engine.write(&batch, Durability::Synced)?;
+//!
+//! assert_eq!(engine.get(Family::Data, b"key")?, Some(b"value".to_vec()));
+//! assert_eq!(before.get(Family::Data, b"key")?, None);
+//! # Ok::<(), raftlens_core::engine::EngineError>(())
+//! ```
 
 mod batch;
 mod error;
@@ -29,37 +45,37 @@ pub use memory::{MemoryEngine, MemorySnapshot};
 pub use rocks::{BlockCache, RocksEngine, RocksOptions, RocksSnapshot};
 pub use usage::{Care, EngineUsage};
 
-/// What the stores of this build keep their data in: RocksDB, on the disk.
+/// The engine that stores use in this build: RocksDB.
 #[cfg(feature = "rocksdb")]
 pub type StoreEngine = RocksEngine;
-/// What the stores of this build keep their data in: memory, since the feature `rocksdb` is off.
+/// The engine that stores use in this build: in memory, because the feature `rocksdb` is off.
 #[cfg(not(feature = "rocksdb"))]
 pub type StoreEngine = MemoryEngine;
 
-/// Whether the data of a store outlives its process: the feature `rocksdb`.
+/// Whether store data outlives the process. True with the feature `rocksdb`.
 pub const IS_ON_DISK: bool = cfg!(feature = "rocksdb");
 
-/// The longest key an engine takes, in bytes.
+/// Maximum key length, in bytes.
 ///
-/// A bound is what makes "up to the end of the family" a key of its own, see [`WriteBatch`].
+/// The limit lets an unbounded range in a [`WriteBatch`] end at a concrete key.
 pub const MAX_KEY_BYTES: usize = 4096;
 
-/// What a key belongs to. Families have separate key spaces, but a batch spans all of them.
+/// A column family. Families have separate key spaces, and a batch can span all of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Family {
-    /// Raft logs and hard states: written in order, read back seldom.
+    /// Raft logs and hard states: written sequentially and rarely read.
     Raft,
-    /// The store's identity, the regions and how far each has applied.
+    /// The store identity, region states and apply states.
     State,
-    /// What users have written.
+    /// User data.
     Data,
 }
 
 impl Family {
-    /// All of them, from the log to what it leads to.
+    /// All families.
     pub const ALL: [Family; 3] = [Family::Raft, Family::State, Family::Data];
 
-    /// The family's name, as messages and RocksDB's column families have it.
+    /// The name of the family in RocksDB and in error messages.
     pub fn name(self) -> &'static str {
         match self {
             Family::Raft => "raft",
@@ -68,7 +84,7 @@ impl Family {
         }
     }
 
-    /// Its place in [`Family::ALL`].
+    /// The position in [`Family::ALL`].
     pub(crate) fn index(self) -> usize {
         match self {
             Family::Raft => 0,
@@ -78,25 +94,26 @@ impl Family {
     }
 }
 
-/// Whether a write has to outlive the machine losing its power before it is reported as done.
+/// Whether a write must survive a power loss before it returns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Durability {
-    /// On the disk when the call returns, together with every write before it. A vote or an
-    /// entry may be acknowledged only behind such a write.
+    /// The write and all earlier ones are fsynced on return. Required before a vote or an entry is
+    /// acknowledged.
     Synced,
-    /// Outlives the process, not the machine. Enough for what the raft log can bring back.
+    /// The write survives a process crash but not a power loss. Sufficient for data that the Raft
+    /// log can restore.
     Unsynced,
 }
 
-/// Called with each key and value of a scan, in order; `false` ends the scan.
+/// Called with each key and value of a scan, in order. Returning `false` ends the scan.
 pub type Visit<'a> = dyn FnMut(&[u8], &[u8]) -> bool + 'a;
 
-/// The engine as it was at one moment, whatever is written afterwards.
+/// A consistent, immutable view of an engine.
 pub trait EngineSnapshot: Send + Sync + 'static {
-    /// The value of `key`, if it has one.
+    /// The value of `key`, if any.
     fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, EngineError>;
 
-    /// Visits the keys in `[from, to)` in ascending order; an empty `to` has no bound.
+    /// Visits the keys in `[from, to)` in ascending order. An empty `to` is unbounded.
     fn scan(
         &self,
         family: Family,
@@ -105,8 +122,8 @@ pub trait EngineSnapshot: Send + Sync + 'static {
         visit: &mut Visit<'_>,
     ) -> Result<(), EngineError>;
 
-    /// Runs `read` on this thread, and says what its reads of the engine cost; nothing for an engine
-    /// that keeps no count.
+    /// Runs `read` on this thread and returns the statistics of its engine reads, which are empty
+    /// if the engine keeps none.
     fn measure<R>(&self, _care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage)
     where
         Self: Sized,
@@ -115,20 +132,19 @@ pub trait EngineSnapshot: Send + Sync + 'static {
     }
 }
 
-/// An ordered key-value store with atomic batches; clones are handles to the same one.
+/// An ordered key-value store with atomic batches. Clones are handles to the same store.
 pub trait Engine: Clone + Send + Sync + 'static {
-    /// What [`Engine::snapshot`] takes.
+    /// The type of [`Engine::snapshot`].
     type Snapshot: EngineSnapshot;
 
-    /// The engine as it is now. It holds every write that has returned, and may outlive the
-    /// handle it was taken from.
+    /// Takes a snapshot that contains every completed write. It may outlive this handle.
     fn snapshot(&self) -> Self::Snapshot;
 
-    /// The value of `key` now, if it has one.
+    /// The current value of `key`, if any.
     fn get(&self, family: Family, key: &[u8]) -> Result<Option<Vec<u8>>, EngineError>;
 
-    /// Visits the keys in `[from, to)` as they are now, in ascending order; an empty `to` has no
-    /// bound. Writes during the scan are not seen by it.
+    /// Visits the keys in `[from, to)` in ascending order. An empty `to` is unbounded. Concurrent
+    /// writes are not visible.
     fn scan(
         &self,
         family: Family,
@@ -137,16 +153,16 @@ pub trait Engine: Clone + Send + Sync + 'static {
         visit: &mut Visit<'_>,
     ) -> Result<(), EngineError>;
 
-    /// As [`EngineSnapshot::measure`].
+    /// See [`EngineSnapshot::measure`].
     fn measure<R>(&self, _care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
         (read(self), EngineUsage::default())
     }
 
-    /// Whether the disk has so much room left; true if there is none that could fill up.
+    /// Whether the disk has this many bytes free. Always true for an engine without a disk.
     fn has_room(&self, _bytes: u64) -> bool {
         true
     }
 
-    /// Applies the whole batch in its order, or nothing of it.
+    /// Applies a batch atomically and in order.
     fn write(&self, batch: &WriteBatch, durability: Durability) -> Result<(), EngineError>;
 }

@@ -1,28 +1,27 @@
-//! What reads of an engine cost besides their time: blocks that had to be fetched, deleted keys that
-//! had to be passed.
+//! Engine statistics of a read: block cache misses and skipped tombstones.
 //!
-//! The time of a read says that the engine was slow, this says why: a read that fetched blocks waited
-//! for its disk or for a cache that is too small, a scan over deleted keys for a compaction.
+//! They explain a slow engine read. Block reads point to a slow disk or a small cache, and
+//! tombstones to a pending compaction.
 
 use std::time::Duration;
 
-/// What some reads cost their engine.
+/// Engine statistics of one or more reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct EngineUsage {
-    /// Blocks that were not in the cache.
+    /// Number of block cache misses.
     pub block_reads: u64,
-    /// How many bytes those were.
+    /// Total size of those blocks, in bytes.
     pub block_bytes: u64,
-    /// How long reading, checking and unpacking them took; `None` if that was not measured.
+    /// Time to read, verify and decompress them; `None` if not measured.
     pub block_read: Option<Duration>,
-    /// Deleted keys that had to be passed.
+    /// Number of tombstones skipped.
     pub tombstones: u64,
-    /// Keys that a scan has found; `None` for a get.
+    /// Number of keys that a scan returned; `None` for a get.
     pub keys: Option<u64>,
 }
 
 impl EngineUsage {
-    /// What was used since `earlier`, where both count from the same beginning.
+    /// The difference between two readings of the same cumulative counters.
     pub fn since(self, earlier: EngineUsage) -> EngineUsage {
         let then = earlier.block_read.unwrap_or_default();
         EngineUsage {
@@ -35,11 +34,11 @@ impl EngineUsage {
     }
 }
 
-/// How closely the cost of a read is looked at.
+/// The level of detail of engine statistics.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Care {
-    /// Counts alone, which the engine keeps anyway.
+    /// Only counts, which the engine keeps anyway.
     Counts,
-    /// The time for blocks too, at the price of two readings of the clock for each key of a scan.
+    /// Also block read time. Costs two clock readings per scanned key.
     Times,
 }

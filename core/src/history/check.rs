@@ -1,22 +1,22 @@
-//! Decides linearizability by zones (Gibbons and Korach, "Testing Shared Memories", 1997).
+//! A linearizability checker for registers with unique written values, using the zone algorithm of
+//! Gibbons and Korach ("Testing Shared Memories", 1997).
 //!
-//! All operations on one value, its write and the reads that saw it, form a cluster. Let *first*
-//! be the moment when the first of them has returned and *last* the moment when the last of them
-//! is called.
+//! A write and the reads that returned its value form a cluster. Let *first* be the earliest return
+//! and *last* the latest invocation in the cluster.
 //!
-//! - If first lies before last, the key has the value all through `[first, last]`: a *forward*
-//!   zone. Two forward zones may not overlap.
-//! - Else all of them run at once during `[last, first]`, and together they fit any one moment of
-//!   it: a *backward* zone. It needs a moment that no forward zone has taken.
+//! - If first < last, the key must have the value throughout `[first, last]`: a *forward* zone.
+//!   Forward zones must not overlap.
+//! - Otherwise all operations are concurrent during `[last, first]` and can be linearized at any
+//!   one instant in it: a *backward* zone. It must not lie inside a forward zone.
 //!
-//! Together with "no read of a value that was never written, or that returns before its write is
-//! called" this is not only necessary but enough, as long as every written value is a new one. It
-//! takes O(n log n), where a search over orders may take exponential time.
+//! In addition, no read may return a value that was never written, or return before its write is
+//! invoked. With unique values these conditions are necessary and sufficient. The check takes O(n
+//! log n), whereas a search over orderings can take exponential time.
 //!
-//! Moments that are equal order nothing: an operation precedes another only if it has returned
-//! strictly before the other is called.
+//! Equal timestamps imply no order: an operation precedes another only if it returns strictly
+//! before the other is invoked.
 
-// Only looked up in, never iterated: their order reaches nobody.
+// The hash maps are never iterated, so their order cannot affect the result.
 #![allow(clippy::disallowed_types)]
 
 use std::collections::HashMap;
@@ -24,68 +24,69 @@ use std::collections::HashMap;
 use super::explain;
 use super::{History, Op, OpKind};
 
-/// What [`check()`] finds.
+/// The result of [`check()`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// Some order of the operations explains every answer.
+    /// Some sequential order of the operations explains every result.
     Linearizable,
-    /// No order does.
+    /// No such order exists.
     Violation {
-        /// The key on which it shows.
+        /// The key with the violation.
         key: Vec<u8>,
-        /// Which rule is broken.
+        /// The violated condition.
         kind: ViolationKind,
-        /// The operations that prove it, each once: up to four.
+        /// Up to four distinct operations that prove the violation.
         witness: Vec<Op>,
-        /// The proof in words.
+        /// A human-readable proof.
         explanation: String,
     },
-    /// The history is not one that can be judged: a value was written twice to one key, or an
-    /// operation returned before it was called.
+    /// The history cannot be checked: a value was written twice to one key, or an operation
+    /// returned before it was invoked.
     Malformed {
         /// The key.
         key: Vec<u8>,
-        /// The operations concerned.
+        /// The offending operations.
         witness: Vec<Op>,
-        /// What is wrong with them.
+        /// A description of the problem.
         explanation: String,
     },
 }
 
-/// Which rule a history breaks.
+/// The linearizability condition that a history violates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum ViolationKind {
-    /// A read saw a value that nobody wrote.
+    /// A read returned a value that was never written.
     NeverWritten,
-    /// A read returned a value before its write was called.
+    /// A read returned a value before its write was invoked.
     FromTheFuture,
-    /// Two values must both have been there all through spans that overlap.
+    /// Two values must both have been current throughout overlapping intervals.
     TwoAtOnce,
-    /// A value must have been there at a moment when another one was there.
+    /// A value must have been current at some instant of an interval in which another one was
+    /// current throughout.
     NoRoom,
 }
 
-/// A moment: 0 is before all, [`NEVER`] after all, nanosecond `n` of the clock is `n + 1`.
-type Moment = u64;
-const BEFORE_ALL: Moment = 0;
-const NEVER: Moment = u64::MAX;
+/// A timestamp: 0 precedes everything, [`NEVER`] follows everything, and nanosecond `n` is `n + 1`.
+type Timestamp = u64;
+const BEFORE_ALL: Timestamp = 0;
+const NEVER: Timestamp = u64::MAX;
 
 /// The operations on one value of one key.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Cluster<'a> {
-    /// The write; none for the missing value that a key starts with.
+    /// The write; `None` for the initial, absent value.
     pub(super) write: Option<&'a Op>,
-    /// When the write was called.
-    written: Moment,
-    /// The first return, and whose it is.
-    first: Moment,
+    /// When the write was invoked.
+    written: Timestamp,
+    /// The earliest return, and its operation.
+    first: Timestamp,
     pub(super) first_op: Option<&'a Op>,
-    /// The last call, and whose it is.
-    last: Moment,
+    /// The latest invocation, and its operation.
+    last: Timestamp,
     pub(super) last_op: Option<&'a Op>,
 }
 
-/// A rule that is broken, by which operations.
+/// A violated condition and the operations involved.
 pub(super) enum Finding<'a> {
     NeverWritten(&'a Op),
     FromTheFuture { read: &'a Op, write: &'a Op },
@@ -95,19 +96,19 @@ pub(super) enum Finding<'a> {
     Backwards(&'a Op),
 }
 
-/// Whether a register per key, without a value at first, could have given these answers.
+/// Checks that a history is linearizable, treating each key as an initially empty register.
 ///
-/// Of several violations it reports one of the first key in key order, the same one each time.
+/// The result is deterministic: of several violations, it reports one on the smallest key.
 pub fn check(history: &History) -> Verdict {
-    // Only looked up in, never iterated: the order of the map reaches nobody.
-    let mut places: HashMap<&[u8], usize> = HashMap::new();
+    // Never iterated, so the order of the map cannot affect the result.
+    let mut indexes: HashMap<&[u8], usize> = HashMap::new();
     let mut by_key: Vec<(&[u8], Vec<&Op>)> = Vec::new();
     for op in &history.ops {
-        let place = *places.entry(&op.key).or_insert(by_key.len());
-        if place == by_key.len() {
+        let index = *indexes.entry(&op.key).or_insert(by_key.len());
+        if index == by_key.len() {
             by_key.push((&op.key, Vec::new()));
         }
-        by_key[place].1.push(op);
+        by_key[index].1.push(op);
     }
     by_key.sort_by_key(|(key, _)| *key);
     for (key, ops) in by_key {
@@ -121,8 +122,8 @@ pub fn check(history: &History) -> Verdict {
 fn check_key<'a>(ops: &[&'a Op]) -> Result<(), Finding<'a>> {
     let mut clusters = writes(ops)?;
     add_reads(ops, &mut clusters)?;
-    // A write that neither returned nor was seen may never have happened. Its zone is open to
-    // the end of time, where nothing encloses it: it needs no case of its own.
+    // A write that neither returned nor was read may not have happened. Its zone is unbounded, so
+    // nothing encloses it and it needs no special case.
     let (mut forward, backward): (Vec<_>, Vec<_>) =
         clusters.list.into_iter().partition(|cluster| cluster.first < cluster.last);
     forward.sort_by_key(|zone| (zone.first, zone.last));
@@ -132,10 +133,10 @@ fn check_key<'a>(ops: &[&'a Op]) -> Result<(), Finding<'a>> {
         }
     }
     for inner in backward {
-        // Forward zones are apart from here on, so the last one to start before it is the only
-        // one that can enclose it.
-        let behind = forward.partition_point(|outer| outer.first < inner.last);
-        if let Some(outer) = behind.checked_sub(1).map(|place| forward[place])
+        // Forward zones are disjoint here, so only the last one that starts earlier can enclose
+        // this zone.
+        let after = forward.partition_point(|outer| outer.first < inner.last);
+        if let Some(outer) = after.checked_sub(1).map(|index| forward[index])
             && inner.first < outer.last
         {
             return Err(Finding::NoRoom { inner, outer });
@@ -144,25 +145,25 @@ fn check_key<'a>(ops: &[&'a Op]) -> Result<(), Finding<'a>> {
     Ok(())
 }
 
-/// The clusters of a key, and where each value's is.
+/// The clusters of a key, indexed by value.
 struct Clusters<'a> {
     list: Vec<Cluster<'a>>,
-    places: HashMap<&'a [u8], usize>,
+    indexes: HashMap<&'a [u8], usize>,
 }
 
-/// The place of the cluster of the missing value.
+/// The index of the cluster of the initial, absent value.
 const MISSING: usize = 0;
 
-/// A cluster for each write, and one for the missing value that was there before all.
+/// Creates a cluster for each write and one for the initial value.
 fn writes<'a>(ops: &[&'a Op]) -> Result<Clusters<'a>, Finding<'a>> {
     let missing =
         Cluster { first: BEFORE_ALL, last: BEFORE_ALL, written: BEFORE_ALL, ..Cluster::default() };
-    let mut clusters = Clusters { list: vec![missing], places: HashMap::new() };
+    let mut clusters = Clusters { list: vec![missing], indexes: HashMap::new() };
     for &op in ops {
-        let (called, returned) = moments(op)?;
+        let (called, returned) = timestamps(op)?;
         let OpKind::Write(value) = &op.kind else { continue };
-        let place = clusters.list.len();
-        if let Some(earlier) = clusters.places.insert(value, place) {
+        let index = clusters.list.len();
+        if let Some(earlier) = clusters.indexes.insert(value, index) {
             let twice = clusters.list[earlier].write.unwrap_or(op);
             return Err(Finding::WrittenTwice(twice, op));
         }
@@ -178,21 +179,21 @@ fn writes<'a>(ops: &[&'a Op]) -> Result<Clusters<'a>, Finding<'a>> {
     Ok(clusters)
 }
 
-/// Adds each answered read to the cluster of what it saw.
+/// Adds each completed read to the cluster of its value.
 fn add_reads<'a>(ops: &[&'a Op], clusters: &mut Clusters<'a>) -> Result<(), Finding<'a>> {
     for &op in ops {
         let OpKind::Read(value) = &op.kind else { continue };
-        let (called, returned) = moments(op)?;
+        let (called, returned) = timestamps(op)?;
         if returned == NEVER {
             continue;
         }
-        let place = match value {
+        let index = match value {
             None => MISSING,
             Some(value) => {
-                *clusters.places.get(value.as_slice()).ok_or(Finding::NeverWritten(op))?
+                *clusters.indexes.get(value.as_slice()).ok_or(Finding::NeverWritten(op))?
             }
         };
-        let cluster = &mut clusters.list[place];
+        let cluster = &mut clusters.list[index];
         if let Some(write) = cluster.write
             && returned < cluster.written
         {
@@ -208,12 +209,12 @@ fn add_reads<'a>(ops: &[&'a Op], clusters: &mut Clusters<'a>) -> Result<(), Find
     Ok(())
 }
 
-/// When an operation was called and when it returned.
-fn moments<'a>(op: &'a Op) -> Result<(Moment, Moment), Finding<'a>> {
-    // The very last nanoseconds of a clock that runs for 584 years are one moment.
-    let moment = |ns: u64| ns.saturating_add(1).min(NEVER - 1);
-    let called = moment(op.invoked_ns);
-    let returned = op.returned_ns.map_or(NEVER, moment);
+/// The invocation and return times of an operation.
+fn timestamps<'a>(op: &'a Op) -> Result<(Timestamp, Timestamp), Finding<'a>> {
+    // Saturates at the end of the clock's 584-year range.
+    let timestamp = |ns: u64| ns.saturating_add(1).min(NEVER - 1);
+    let called = timestamp(op.invoked_ns);
+    let returned = op.returned_ns.map_or(NEVER, timestamp);
     if returned < called {
         return Err(Finding::Backwards(op));
     }

@@ -1,9 +1,27 @@
-//! What clients asked and what they were answered, and whether a register could have done it.
+//! Records client histories and checks them for linearizability.
 //!
-//! A [`Recorder`] notes calls and returns at the client, [`check()`] decides whether the history is
-//! linearizable: whether each operation could have happened at one moment between its call and its
-//! return. Every value that is written to a key must be a new one, so that a read tells which write
-//! it saw; that makes the question quick to decide, see there.
+//! A [`Recorder`] records invocations and returns at the client. [`check()`] decides whether each
+//! operation can take effect at one instant between the two. Every value written to a key must be
+//! unique, so that each read identifies its write; that makes the check O(n log n).
+//!
+//! # Examples
+//!
+//! ```
+//! use raftlens_core::Instant;
+//! use raftlens_core::history::{HistoryRecord, Verdict, check};
+//!
+//! let record = HistoryRecord::new();
+//! let mut client = record.recorder(1);
+//! let write = client.call_write("key", "value", Instant::from_ns(10));
+//! client.write_returned(write, Instant::from_ns(20));
+//!
+//! // A stale read: it starts after the write has returned, yet finds nothing.
+//! let read = client.call_read("key", Instant::from_ns(30));
+//! client.read_returned(read, None, Instant::from_ns(40));
+//! drop(client);
+//!
+//! assert!(matches!(check(&record.take()), Verdict::Violation { .. }));
+//! ```
 
 mod check;
 mod explain;
@@ -19,28 +37,28 @@ pub use check::{Verdict, ViolationKind, check};
 pub use record::{CallId, HistoryRecord, Recorder};
 pub use text::HistoryTextError;
 
-/// What a client did, and what it learned.
+/// The type and value of an operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpKind {
-    /// Sets the key to a value that no other write of the history gives it.
+    /// Writes a value that no other write in the history gives this key.
     Write(Vec<u8>),
-    /// Reads the key: its value, or `None` if it has none.
+    /// Reads a value; `None` if the key is absent.
     Read(Option<Vec<u8>>),
 }
 
 /// One operation of one client.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Op {
-    /// Who did it; for messages.
+    /// The client ID, used in messages.
     pub client: u64,
     /// The key.
     pub key: Vec<u8>,
-    /// What was done.
+    /// The type and value.
     pub kind: OpKind,
-    /// When it was called, in nanoseconds on a clock that all clients share.
+    /// Invocation time, in nanoseconds on a clock that all clients share.
     pub invoked_ns: u64,
-    /// When it returned; `None` if it never did. Then a write may have happened at any time after
-    /// its call or not at all, and a read says nothing.
+    /// Return time. If `None`, a write may have taken effect at any later time or never, and a read
+    /// is ignored.
     pub returned_ns: Option<u64>,
 }
 
@@ -53,7 +71,7 @@ impl Op {
         }
     }
 
-    /// Whether it is a write.
+    /// Whether this is a write.
     pub fn is_write(&self) -> bool {
         matches!(self.kind, OpKind::Write(_))
     }

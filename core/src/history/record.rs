@@ -1,28 +1,28 @@
-//! Notes operations at the client while they run, without a lock on the way.
+//! Records operations at the client, without locking on the request path.
 
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::{History, Op, OpKind};
 use crate::clock::Instant;
 
-/// The history being recorded; clones are the same one. Each client gets a [`Recorder`].
+/// A history that is being recorded, shared by its clones. Each client gets a [`Recorder`].
 #[derive(Clone, Debug, Default)]
 pub struct HistoryRecord {
     ops: Arc<Mutex<Vec<Op>>>,
 }
 
 impl HistoryRecord {
-    /// An empty record.
+    /// Creates an empty history.
     pub fn new() -> Self {
         HistoryRecord::default()
     }
 
-    /// A recorder for one client. Its operations get here when it is dropped.
+    /// Creates a recorder for one client. Its operations are added when it is dropped.
     pub fn recorder(&self, client: u64) -> Recorder {
         Recorder { client, ops: Vec::new(), record: self.clone() }
     }
 
-    /// Takes what the recorders that are dropped by now have noted, in the order of calls.
+    /// Takes the operations of all dropped recorders, sorted by invocation time.
     pub fn take(&self) -> History {
         let mut ops = std::mem::take(&mut *self.ops.lock().unwrap_or_else(PoisonError::into_inner));
         ops.sort_by_key(|op| (op.invoked_ns, op.client));
@@ -30,21 +30,21 @@ impl HistoryRecord {
     }
 }
 
-/// Notes the operations of one client, any number of them at a time.
+/// Records the operations of one client, which may be concurrent.
 #[derive(Debug)]
 pub struct Recorder {
     client: u64,
-    /// `None` where an operation turned out not to have happened.
+    /// `None` for an operation that was rejected.
     ops: Vec<Option<Op>>,
     record: HistoryRecord,
 }
 
-/// An operation that a [`Recorder`] has seen called.
+/// Identifies an invocation in a [`Recorder`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CallId(usize);
 
 impl Recorder {
-    /// A write is called. Note it before the request leaves.
+    /// Records the invocation of a write. Call it before sending the request.
     pub fn call_write(
         &mut self,
         key: impl Into<Vec<u8>>,
@@ -54,19 +54,19 @@ impl Recorder {
         self.call(key.into(), OpKind::Write(value.into()), now)
     }
 
-    /// A read is called. Note it before the request leaves.
+    /// Records the invocation of a read. Call it before sending the request.
     pub fn call_read(&mut self, key: impl Into<Vec<u8>>, now: Instant) -> CallId {
         self.call(key.into(), OpKind::Read(None), now)
     }
 
-    /// The write is acknowledged. Take `now` after the answer is there.
+    /// Records that a write returned. Read `now` after the response has arrived.
     pub fn write_returned(&mut self, call: CallId, now: Instant) {
         if let Some(op) = self.op(call) {
             op.returned_ns = Some(now.as_ns());
         }
     }
 
-    /// The read is answered. Take `now` after the answer is there.
+    /// Records that a read returned. Read `now` after the response has arrived.
     pub fn read_returned(&mut self, call: CallId, value: Option<Vec<u8>>, now: Instant) {
         if let Some(op) = self.op(call) {
             op.kind = OpKind::Read(value);
@@ -74,8 +74,8 @@ impl Recorder {
         }
     }
 
-    /// The operation was refused, and it is certain that it had and will have no effect. After a
-    /// time-out that is not certain: leave the call open then.
+    /// Removes an operation that certainly had and will have no effect. After a timeout that is not
+    /// certain, so leave the operation pending instead.
     pub fn refused(&mut self, call: CallId) {
         if let Some(op) = self.ops.get_mut(call.0) {
             *op = None;

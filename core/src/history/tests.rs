@@ -1,4 +1,4 @@
-//! The checker complains where it must, agrees with a search for an order, and is quick.
+//! The checker detects violations, agrees with the reference search, and scales.
 
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
@@ -20,7 +20,7 @@ fn verdict(ops: &[Op]) -> Verdict {
     check(&History { ops: ops.to_vec() })
 }
 
-/// The kind of the violation, after a look at what all of them have in common.
+/// The kind of the violation, after checking the properties common to all of them.
 fn violation(ops: &[Op]) -> Option<ViolationKind> {
     match verdict(ops) {
         Verdict::Linearizable => None,
@@ -30,7 +30,7 @@ fn violation(ops: &[Op]) -> Option<ViolationKind> {
             assert!(witness.iter().all(|op| ops.contains(op)), "{witness:?}");
             let alone = verdict(&witness);
             let fits = matches!(&alone, Verdict::Violation { .. });
-            // The witness may lack the write of a value it only reads: that is a violation too.
+            // The witness may omit the write of a value that it reads, which is also a violation.
             assert!(fits, "{explanation}\nbut its witness alone: {alone:?}");
             Some(kind)
         }
@@ -106,7 +106,7 @@ fn histories_that_cannot_be_judged() {
     assert_eq!(verdict(&[write(1, "a", 1, 2), other]), Verdict::Linearizable);
 }
 
-/// A history of few operations with few values, so that both verdicts come up often.
+/// A small history with few values, so that both verdicts are frequent.
 fn random_ops(rng: &mut SmallRng) -> Vec<Op> {
     let count = rng.random_range(1..9);
     let span = rng.random_range(3..25);
@@ -118,7 +118,7 @@ fn random_ops(rng: &mut SmallRng) -> Vec<Op> {
         if rng.random_bool(0.45) {
             ops.push(write(client, &client.to_string(), from, to));
         } else {
-            // Mostly a value that some client may have written.
+            // Usually a value that some client may have written.
             let seen = rng.random_range(0..count + 1);
             let writes = ops.iter().any(|op: &Op| op.value() == Some(seen.to_string().as_bytes()));
             let value = if writes { seen.to_string() } else { "-".to_owned() };
@@ -156,12 +156,12 @@ fn kind_of(ops: &[Op]) -> Option<ViolationKind> {
     }
 }
 
-/// What a sound register does for `count` operations of `clients` clients on one key.
+/// A linearizable history of `count` operations by `clients` clients on one key.
 fn sound_history(count: u64, clients: u64, seed: u64) -> History {
     let mut rng = SmallRng::seed_from_u64(seed);
     let mut value = None;
     let ops = (0..count).map(|number| {
-        // Each takes effect at its own moment, within a span that overlaps those of others.
+        // Each takes effect at its own instant, inside an interval that overlaps others.
         let at = 1_000 + number * 10;
         let (before, after) = (rng.random_range(0..clients * 5), rng.random_range(0..clients * 5));
         let kind = if rng.random_bool(0.5) {
@@ -214,7 +214,7 @@ fn recorders_of_many_threads_make_one_history() {
                 recorder.write_returned(written, at(5));
                 recorder.refused(refused);
                 recorder.read_returned(seen, Some(b"0".to_vec()), at(6));
-                // A second answer to what was refused changes nothing.
+                // A late return of a rejected operation is ignored.
                 recorder.write_returned(refused, at(7));
                 let _ = open;
             });
@@ -228,7 +228,7 @@ fn recorders_of_many_threads_make_one_history() {
 }
 
 #[test]
-fn text_brings_back_the_same_history() {
+fn text_round_trips() {
     let mut history = sound_history(50, 4, 3);
     let odd = Op {
         client: u64::MAX,

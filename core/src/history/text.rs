@@ -1,4 +1,4 @@
-//! A history as lines of text: one operation a line, so that a failing run can be kept and read.
+//! The text format of a history, one operation per line, for saving and reading a failed run.
 //!
 //! ```text
 //! raftlens history 1
@@ -6,8 +6,8 @@
 //! 4 130 - read "k1" -
 //! ```
 //!
-//! Client, called at, returned at (or `-`), what, key, value (or `-` for none). Bytes that are not
-//! printable ASCII are written as in a Rust byte string.
+//! The columns are client, invocation time, return time (or `-`), type, key and value (or `-`).
+//! Bytes other than printable ASCII are escaped as in a Rust byte string.
 
 use std::fmt;
 use std::str::FromStr;
@@ -16,13 +16,13 @@ use super::{History, Op, OpKind};
 
 const HEADER: &str = "raftlens history 1";
 
-/// Why a text is not a history.
+/// A syntax error in the text of a history.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 #[error("line {line} of the history: {what}")]
 pub struct HistoryTextError {
-    /// The line, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// What is wrong with it and what should be there.
+    /// The problem and the expected input.
     pub what: String,
 }
 
@@ -91,7 +91,7 @@ fn number(word: &str) -> Result<u64, String> {
     word.parse().map_err(|_| format!("expected a number, found {word:?}"))
 }
 
-/// What is left of a line.
+/// The unparsed rest of a line.
 struct Fields<'a> {
     rest: &'a str,
 }
@@ -103,7 +103,7 @@ impl<'a> Fields<'a> {
         if word.is_empty() { Err(format!("expected {expected}")) } else { Ok(word) }
     }
 
-    /// Bytes in quotes, none for a dash.
+    /// Parses a quoted byte string, or `-` as `None`.
     fn bytes(&mut self, expected: &str) -> Result<Option<Vec<u8>>, String> {
         if !self.rest.starts_with('"') {
             return match self.word(expected)? {
@@ -120,7 +120,7 @@ impl<'a> Fields<'a> {
                 byte => bytes.push(byte),
             }
         }
-        // What is behind a closing quote starts at a character, since a quote is one.
+        // A quote is ASCII, so the byte after it is a character boundary.
         let used = self.rest.len() - left.len();
         let rest = self.rest.get(used..).unwrap_or_default();
         self.rest = rest.strip_prefix(' ').unwrap_or(rest);
@@ -128,7 +128,7 @@ impl<'a> Fields<'a> {
     }
 }
 
-/// The byte behind a backslash, as `escape_ascii` writes it.
+/// Parses an escape sequence as written by `escape_ascii`.
 fn escaped(left: &mut impl Iterator<Item = u8>) -> Result<u8, String> {
     match left.next() {
         Some(b't') => Ok(b'\t'),

@@ -1,8 +1,13 @@
-//! The leader's lease as its peer keeps it: until when no other leader can have been elected.
+//! The leader lease: the period in which no other leader can be elected.
 //!
-//! A lease starts when the message that renews it is sent, not when its acknowledgement comes back
-//! (rule L1): a voter's promise not to vote starts when that message reaches it. Readers on other
-//! threads see the lease through a [`RemoteLease`], which this one renews and ends.
+//! This is the lease read of Ongaro's dissertation, "Consensus: Bridging Theory and Practice",
+//! section 6.4.1, with the states of TiKV's `Lease`. A voter that hears from its leader grants no
+//! vote for one election timeout. Once a quorum has acknowledged a message, the leader can
+//! therefore serve reads without a round trip for slightly less than that timeout.
+//!
+//! The lease starts when the message is sent, not when it is acknowledged (rule L1), because a
+//! voter's timeout starts as soon as the message arrives. Other threads see the lease through a
+//! [`RemoteLease`], which the [`Lease`] renews and expires.
 
 pub(crate) mod remote;
 pub(crate) mod state;
@@ -21,14 +26,34 @@ enum Bound {
     Valid(Instant),
 }
 
-/// A leader's lease.
+/// A leader lease, owned by the peer.
+///
+/// # Examples
+///
+/// ```
+/// use std::time::Duration;
+///
+/// use raftlens_core::{Instant, Lease, LeaseState, RenewedBy};
+///
+/// let at = |ms| Instant::default() + Duration::from_millis(ms);
+/// let mut lease = Lease::new(Duration::from_millis(850));
+///
+/// // A quorum has acknowledged a message that was sent at 100 ms.
+/// lease.renew(at(100), RenewedBy::Write);
+/// assert_eq!(lease.state_at(at(900)), LeaseState::Valid);
+/// assert_eq!(lease.state_at(at(950)), LeaseState::Expired);
+///
+/// // A leader transfer makes the lease unusable before it expires.
+/// lease.suspect(at(200));
+/// assert_eq!(lease.state_at(at(300)), LeaseState::Suspect);
+/// ```
 #[derive(Debug)]
 pub struct Lease {
-    /// `None`: expired. A suspect bound is the moment that a renewal must reach beyond.
+    /// The expiry time; `None` if expired. A renewal must exceed a suspect bound to clear it.
     bound: Option<Bound>,
     max_lease: Duration,
-    /// The remote lease is refreshed only when the bound has moved by more than this; it bounds no
-    /// clock drift, whatever its name in the charts suggests (rule L3).
+    /// The remote lease is refreshed only when the bound has moved by more than this. Despite its
+    /// name, it does not bound clock drift (rule L3).
     max_drift: Duration,
     last_update: Instant,
     remote: Option<RemoteLease>,
@@ -37,7 +62,7 @@ pub struct Lease {
 }
 
 impl Lease {
-    /// An expired lease that lasts for `max_lease` from each renewal.
+    /// Creates an expired lease. Each renewal lasts `max_lease`.
     pub fn new(max_lease: Duration) -> Self {
         Lease {
             bound: None,
@@ -50,34 +75,34 @@ impl Lease {
         }
     }
 
-    /// The same lease under other rules, for simulations.
+    /// Replaces the enabled safety rules, for simulations.
     pub(crate) fn with_rules(self, rules: Rules) -> Self {
         Lease { rules, ..self }
     }
 
-    /// Until when a lease lasts whose renewing message is sent at `send_at` (rule L1).
+    /// The expiry time of a lease renewed by a message sent at `send_at` (rule L1).
     pub fn next_expired_time(&self, send_at: Instant) -> Instant {
         send_at + self.max_lease
     }
 
-    /// Renews the lease from the moment when the renewing message was sent.
+    /// Renews the lease from the send time of the acknowledged message.
     ///
-    /// A suspect lease is lifted only by something sent after the suspicion (rule L5): its bound
-    /// was set one lease after that moment, so an earlier renewal cannot reach beyond it.
+    /// Only a message sent after the lease became suspect makes it valid again (rule L5). The
+    /// suspect bound lies one lease after that moment, so an earlier renewal cannot exceed it.
     pub fn renew(&mut self, send_at: Instant, by: RenewedBy) {
         let next = self.next_expired_time(send_at);
-        let longer = match self.bound {
+        let extends = match self.bound {
             None => true,
             Some(Bound::Valid(bound)) => next >= bound,
             Some(Bound::Suspect(bound)) => next > bound || !self.rules.holds(Rule::L5b),
         };
-        if !longer {
+        if !extends {
             return;
         }
         self.bound = Some(Bound::Valid(next));
         self.renewed_by = by;
-        // A reader that asked for a renewal gets it, however little it moves the bound: until then
-        // no other one asks.
+        // Always publish a renewal that a reader requested, however small: until then no other
+        // reader can request one.
         if let Some(remote) = &self.remote
             && (next.saturating_since(self.last_update) > self.max_drift || remote.is_renewing())
         {
@@ -86,7 +111,7 @@ impl Lease {
         }
     }
 
-    /// Lets readers see the whole bound, of which they may be told less after small renewals.
+    /// Publishes the current bound to the remote lease, which may lag after small renewals.
     pub(crate) fn refresh_remote(&mut self) {
         if let (Some(remote), Some(Bound::Valid(bound))) = (&self.remote, self.bound) {
             self.last_update = bound;
@@ -94,8 +119,8 @@ impl Lease {
         }
     }
 
-    /// Marks the lease as not to be trusted: something sent at `send_at` lets another peer campaign
-    /// at once (rule L6). The remote lease ends with it (rule L7).
+    /// Marks the lease suspect, because a message sent at `send_at` lets another peer campaign
+    /// immediately (rule L6). Also expires the remote lease (rule L7).
     pub fn suspect(&mut self, send_at: Instant) {
         if self.rules.holds(Rule::L7) {
             self.expire_remote_lease();
@@ -103,7 +128,7 @@ impl Lease {
         self.bound = Some(Bound::Suspect(self.next_expired_time(send_at)));
     }
 
-    /// Reads the clock and says what the lease is worth.
+    /// The state of the lease at the clock's current time.
     pub fn inspect(&self, clock: &dyn Clock) -> LeaseState {
         let span = function_span!(
             "inspect",
@@ -122,7 +147,7 @@ impl Lease {
         state
     }
 
-    /// What the lease is worth at `now`.
+    /// The state of the lease at `now`.
     pub fn state_at(&self, now: Instant) -> LeaseState {
         match self.bound {
             Some(Bound::Suspect(_)) => LeaseState::Suspect,
@@ -131,7 +156,7 @@ impl Lease {
         }
     }
 
-    /// Nanoseconds until the bound, negative when it has passed; `None` without one.
+    /// Nanoseconds until the bound, negative once it has passed; `None` if there is no bound.
     pub fn remaining_ns(&self, now: Instant) -> Option<i64> {
         match self.bound {
             Some(Bound::Suspect(bound) | Bound::Valid(bound)) => Some(bound.signed_ns_since(now)),
@@ -139,23 +164,23 @@ impl Lease {
         }
     }
 
-    /// What renewed it last.
+    /// The source of the last renewal.
     pub fn renewed_by(&self) -> RenewedBy {
         self.renewed_by
     }
 
-    /// Ends the lease and its remote copy: on step-down (rule L8) and when it was found expired.
+    /// Expires the lease and its remote copy: on step-down (rule L8), or once it has timed out.
     pub fn expire(&mut self) {
         self.expire_remote_lease();
         self.bound = None;
     }
 
-    /// Whether it is under suspicion.
+    /// Whether the lease is suspect.
     pub fn is_suspect(&self) -> bool {
         matches!(self.bound, Some(Bound::Suspect(_)))
     }
 
-    /// Whether less than `advance` is left of a valid lease, or nothing (rule L17, liveness only).
+    /// Whether the lease is expired, or valid for at most `advance` (rule L17, liveness only).
     pub fn needs_renewal(&self, now: Instant, advance: Duration) -> bool {
         match self.bound {
             Some(Bound::Valid(bound)) => bound.saturating_since(now) <= advance,
@@ -164,8 +189,8 @@ impl Lease {
         }
     }
 
-    /// A remote lease for readers if they have none for `term`; one per term, and one that was ended
-    /// is never revived (rule L10).
+    /// Creates a remote lease if the lease is valid and none exists for `term`. An expired remote
+    /// lease is never revived (rule L10).
     pub fn maybe_new_remote_lease(&mut self, term: u64) -> Option<RemoteLease> {
         if let Some(remote) = &self.remote {
             if remote.term() == term {
@@ -180,7 +205,7 @@ impl Lease {
         Some(remote)
     }
 
-    /// Ends the remote copy alone; the next renewal makes a new one (rules L7, L10, M4).
+    /// Expires only the remote lease; the next renewal creates a new one (rules L7, L10, M4).
     pub fn expire_remote_lease(&mut self) {
         if let Some(remote) = &self.remote {
             remote.expire();
@@ -191,7 +216,7 @@ impl Lease {
     }
 }
 
-/// The `case` event of a lease state, as the charts draw it.
+/// Emits the `case` event that the charts draw for a lease state.
 pub(crate) fn trace_lease_state(state: LeaseState) {
     case!(state.title(), "Peer");
 }
@@ -208,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lease_starts_when_its_message_is_sent() {
+    fn lease_starts_at_send_time() {
         let mut lease = Lease::new(LEASE);
         assert_eq!(lease.state_at(at(0)), LeaseState::Expired);
         lease.renew(at(100), RenewedBy::Write);
@@ -222,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn suspicion_is_lifted_only_by_what_was_sent_after_it() {
+    fn suspect_lease_is_renewed_only_by_later_message() {
         let mut lease = Lease::new(LEASE);
         lease.renew(at(100), RenewedBy::Election);
         lease.suspect(at(200));
@@ -235,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn suspicion_and_expiry_end_the_remote_lease_for_good() {
+    fn expired_remote_lease_is_never_revived() {
         let mut lease = Lease::new(LEASE);
         lease.renew(at(0), RenewedBy::Election);
         let first = lease.maybe_new_remote_lease(3).unwrap();
@@ -281,18 +306,18 @@ mod tests {
     }
 
     #[test]
-    fn a_reader_that_asks_for_a_renewal_is_told_of_it() {
+    fn requested_renewal_is_published() {
         let mut lease = Lease::new(LEASE);
         lease.renew(at(0), RenewedBy::Election);
         let remote = lease.maybe_new_remote_lease(1).unwrap();
         lease.renew(at(100), RenewedBy::Write);
         assert!(remote.claims_renewal(at(850), 225));
-        // The peer finds that its own bound is far enough off: nothing to propose, all to tell.
+        // The peer's own bound is far enough away: it proposes nothing and publishes the bound.
         assert!(!lease.needs_renewal(at(750), Duration::from_nanos(225)));
         lease.refresh_remote();
         assert_eq!(remote.inspect(at(950)), LeaseState::Valid);
         assert!(remote.claims_renewal(at(950), 225), "the next one may ask again");
-        // A renewal that moves the bound by less than a third counts when it was asked for.
+        // A requested renewal is published even if it moves the bound by less than a third.
         lease.renew(at(150), RenewedBy::Read);
         assert_eq!(remote.inspect(at(1040)), LeaseState::Valid);
         lease.suspect(at(200));
@@ -301,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn inspecting_reads_the_clock_it_is_given() {
+    fn inspect_uses_injected_clock() {
         let clock = ManualClock::new(at(0));
         let mut lease = Lease::new(LEASE);
         lease.renew(at(0), RenewedBy::Election);

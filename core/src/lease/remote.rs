@@ -1,10 +1,10 @@
-//! The lease as reader threads see it: one atomic moment, shared by all delegates of a term.
+//! [`RemoteLease`]: the leader lease as an atomic expiry time, shared by all delegates of a term.
 //!
-//! Only the peer's thread renews or ends it; any number of readers inspect it. Ending is final:
-//! a lease that is trusted again gets a new `RemoteLease` (rule L10), so a reader that still holds
-//! the old one, with an old region epoch beside it, can never be let through by a later renewal.
+//! Only the peer's thread renews or expires it; any number of readers inspect it. Expiring it is
+//! final, and a lease that becomes valid again gets a new `RemoteLease` (rule L10). A later renewal
+//! therefore never admits a reader that still holds the old lease with a stale epoch.
 
-// `core/loom` compiles this file with loom's atomics, and tries every interleaving.
+// `core/loom` compiles this file with loom's atomics and explores every interleaving.
 #[cfg(loom)]
 use loom::sync::{
     Arc,
@@ -21,14 +21,14 @@ use crate::lease::state::{LeaseState, RenewedBy};
 
 #[derive(Debug)]
 struct Shared {
-    /// Nanoseconds; zero is "ended", which no clock reading lies before.
+    /// Expiry time in nanoseconds. Zero means expired, since no clock reading is smaller.
     expires_at_ns: AtomicU64,
-    /// Set while a renewal ahead of time is on its way, so that readers do not all ask for one.
+    /// Set while a requested renewal is in flight, so that only one reader requests it.
     renewing: AtomicBool,
     renewed_by: AtomicU8,
 }
 
-/// A reader's view of a leader's lease.
+/// A reader's view of a leader lease.
 #[derive(Clone, Debug)]
 pub struct RemoteLease {
     shared: Arc<Shared>,
@@ -45,21 +45,21 @@ impl RemoteLease {
         RemoteLease { shared: Arc::new(shared), term }
     }
 
-    /// Whether a read whose snapshot was taken before `now` may be answered locally.
+    /// The state at `now`. If valid, a snapshot taken before `now` may be served locally.
     #[inline]
     pub fn inspect(&self, now: Instant) -> LeaseState {
-        // Acquire pairs with the Release of `expire`: a reader that still sees the lease as valid
-        // took its snapshot before whatever the peer did after ending it.
+        // Acquire pairs with the Release in `expire`: a reader that still sees a valid lease took
+        // its snapshot before anything the peer did after expiring it.
         let expires_at_ns = self.shared.expires_at_ns.load(Ordering::Acquire);
         if now.as_ns() < expires_at_ns { LeaseState::Valid } else { LeaseState::Expired }
     }
 
-    /// The term it belongs to; a delegate of another term must not use it (rule L9).
+    /// The term of the lease. A delegate of another term must not use it (rule L9).
     pub fn term(&self) -> u64 {
         self.term
     }
 
-    /// Nanoseconds until it ends, negative when it has; `None` when it was ended early.
+    /// Nanoseconds until expiry, negative afterwards; `None` if the peer expired it early.
     pub fn remaining_ns(&self, now: Instant) -> Option<i64> {
         match self.shared.expires_at_ns.load(Ordering::Acquire) {
             0 => None,
@@ -67,7 +67,7 @@ impl RemoteLease {
         }
     }
 
-    /// What renewed it last.
+    /// The source of the last renewal.
     pub fn renewed_by(&self) -> RenewedBy {
         match self.shared.renewed_by.load(Ordering::Relaxed) {
             by if by == RenewedBy::Election as u8 => RenewedBy::Election,
@@ -77,7 +77,8 @@ impl RemoteLease {
         }
     }
 
-    /// True for the one reader that should ask for a renewal, when less than `advance_ns` is left.
+    /// Returns true to exactly one reader when at most `advance_ns` remain. That reader must
+    /// request a renewal.
     #[inline]
     pub fn claims_renewal(&self, now: Instant, advance_ns: u64) -> bool {
         let expires_at_ns = self.shared.expires_at_ns.load(Ordering::Acquire);
@@ -86,7 +87,7 @@ impl RemoteLease {
             && !self.shared.renewing.swap(true, Ordering::AcqRel)
     }
 
-    /// Whether a reader has asked for a renewal that has not come yet.
+    /// Whether a requested renewal is in flight.
     pub(crate) fn is_renewing(&self) -> bool {
         self.shared.renewing.load(Ordering::Acquire)
     }
@@ -107,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_reader_claims_a_renewal_until_it_came() {
+    fn only_one_reader_claims_each_renewal() {
         let lease = RemoteLease::new(Instant::from_ns(1000), 1, RenewedBy::Election);
         let now = Instant::from_ns(800);
         assert!(!lease.claims_renewal(now, 100), "enough is left");
@@ -119,7 +120,7 @@ mod tests {
     }
 
     #[test]
-    fn an_ended_lease_is_expired_at_any_time() {
+    fn expired_lease_is_invalid_at_any_time() {
         let lease = RemoteLease::new(Instant::from_ns(1000), 1, RenewedBy::Write);
         assert_eq!(lease.remaining_ns(Instant::from_ns(1)), Some(999));
         lease.expire();

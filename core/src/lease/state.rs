@@ -1,9 +1,9 @@
-//! What a lease says at one moment, and what renewed it last.
+//! The state of a lease and the source of its last renewal.
 
-/// What a lease says at one moment.
+/// The state of a lease at one instant.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum LeaseState {
-    /// The leadership may be gone sooner than the lease's end: a transfer or merge is on its way.
+    /// A leader transfer or merge is in progress: leadership may end before the lease expires.
     Suspect,
     /// No other leader can exist: a local read is safe.
     Valid,
@@ -12,7 +12,7 @@ pub enum LeaseState {
 }
 
 impl LeaseState {
-    /// The box of a chart that stands for this state.
+    /// The ID of the chart node for this state.
     pub fn title(self) -> &'static str {
         match self {
             LeaseState::Suspect => "LeaseState::Suspect",
@@ -22,17 +22,17 @@ impl LeaseState {
     }
 }
 
-/// What renewed a lease last.
+/// The source of a lease's last renewal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum RenewedBy {
-    /// Nothing yet.
+    /// Never renewed.
     #[default]
     Nothing,
     /// The election that made this peer the leader.
     Election,
     /// A committed write.
     Write,
-    /// A confirmed read index.
+    /// A confirmed ReadIndex request.
     Read,
 }
 

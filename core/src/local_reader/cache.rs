@@ -1,5 +1,5 @@
-//! What one reader keeps between reads: the delegates of the regions that it has read, and the snapshot
-//! of the batch that it is working on.
+//! Per-reader caches: the delegates of recently read regions, and the snapshot of the current
+//! batch.
 
 use std::sync::{Arc, PoisonError};
 
@@ -16,10 +16,10 @@ use crate::local_reader::snapshot_cache::{SnapCache, ThreadReadId};
 use crate::peer_storage::load_apply_state;
 use crate::rules::Rule;
 
-/// How many regions one reader remembers.
+/// Capacity of one reader's delegate cache, in regions.
 const DELEGATES_MAX: usize = 1024;
 
-/// What one reader keeps between reads.
+/// The caches of one reader.
 pub(super) struct Cache<S> {
     delegates: Delegates,
     pub(super) snapshots: SnapCache<S>,
@@ -27,16 +27,16 @@ pub(super) struct Cache<S> {
 
 impl<S> Cache<S> {
     pub(super) fn new() -> Self {
-        // Grows as it is used: a clone of a reader often serves but one read.
+        // Allocated on demand: a cloned reader often serves a single read.
         let delegates = Delegates { by_region: LruCache::unbounded(), last: None };
         Cache { delegates, snapshots: SnapCache::default() }
     }
 }
 
-/// The delegates that were used lately.
+/// LRU cache of read delegates.
 struct Delegates {
     by_region: LruCache<RegionId, Arc<ReadDelegate>>,
-    /// The one that was used last: most reads of a thread are of the region of the one before.
+    /// The most recently used delegate. Consecutive reads of a thread usually hit the same region.
     last: Option<Arc<ReadDelegate>>,
 }
 
@@ -57,7 +57,7 @@ impl Delegates {
         found
     }
 
-    /// Remembers what was found in the store.
+    /// Caches the result of a lookup in [`StoreMeta`](super::delegate::StoreMeta).
     fn put(&mut self, region: RegionId, delegate: Option<&Arc<ReadDelegate>>) {
         self.last = delegate.cloned();
         match delegate {
@@ -75,11 +75,12 @@ impl Delegates {
 }
 
 impl<E: Engine> LocalReader<E> {
-    /// The region's facts: from this reader's memory while they are current, else from the store.
+    /// The region's delegate: from the cache if it is current, otherwise from the store.
     pub(super) fn get_delegate(&self, region: RegionId) -> Option<Arc<ReadDelegate>> {
         let mut cache = self.cache.lock().unwrap_or_else(PoisonError::into_inner);
-        // What has changed at its source is not used any more (rule S3).
-        let is_current = |it: &ReadDelegate| !it.track_ver.any_new() || !self.rules.holds(Rule::S3);
+        // A delegate whose source has changed is stale (rule S3).
+        let is_current =
+            |cached: &ReadDelegate| !cached.track_ver.any_new() || !self.rules.holds(Rule::S3);
         if let Some(delegate) = cache.delegates.find(region, is_current) {
             return Some(delegate);
         }
@@ -89,7 +90,8 @@ impl<E: Engine> LocalReader<E> {
         delegate
     }
 
-    /// The batch of an earlier request: none, since its snapshot is not for this one (rule S2).
+    /// The read ID of the previous batch. Always `None` unless rule S2 is disabled: a snapshot must
+    /// not outlive its batch.
     pub(super) fn kept_read_id(&self) -> Option<ThreadReadId> {
         if self.rules.holds(Rule::S2b) {
             return None;
@@ -98,10 +100,11 @@ impl<E: Engine> LocalReader<E> {
         cache.snapshots.read_id().cloned()
     }
 
-    /// The batch's snapshot, if this region may be read from it (rule S2): the lease is checked at
-    /// the time when it was taken, and it must not be older than the delegate's last change. In
-    /// strict consistency it must also show all that is committed in *this* region, which the
-    /// region that it was taken for says nothing about.
+    /// The batch's snapshot, if it is valid for this region (rule S2).
+    ///
+    /// The lease is checked against the time of the snapshot, which must not predate the delegate's
+    /// last change. Under strict consistency the snapshot must also contain every committed entry
+    /// of *this* region; it may have been taken for another one.
     pub(super) fn cached_snapshot(
         &self,
         read_id: &ThreadReadId,
@@ -122,7 +125,8 @@ impl<E: Engine> LocalReader<E> {
         Some((snapshot, taken_at))
     }
 
-    /// Forgets the batch's snapshot, so that it does not hold back the engine's clean-up.
+    /// Releases the batch's snapshot, which would otherwise keep the engine from dropping old
+    /// versions.
     pub(crate) fn release_snapshot_cache(&self) {
         if self.rules.holds(Rule::S2b) {
             self.cache.lock().unwrap_or_else(PoisonError::into_inner).snapshots.clear();

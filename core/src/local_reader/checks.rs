@@ -1,6 +1,6 @@
-//! What a reader's thread checks before it answers a read: whether the request fits what it knows of the
-//! region, and whether the lease is a way to answer it at all. Whether the lease is valid comes later,
-//! after the snapshot (`local_reader`).
+//! Validates a request against the read delegate and decides whether a lease read applies.
+//!
+//! The lease's expiry is checked later, after the snapshot is taken (see the parent module).
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use crate::request::policy::{NotLocal, RequestInspector, RequestPolicy};
 use crate::rules::{Rule, Rules};
 use crate::trace::spans::{enter_function, lean_stage_span};
 
-/// A region's delegate that is asked how to serve a request.
+/// [`RequestInspector`] over a read delegate.
 struct Inspector<'a>(&'a ReadDelegate, Rules);
 
 impl RequestInspector for Inspector<'_> {
@@ -24,14 +24,14 @@ impl RequestInspector for Inspector<'_> {
     }
 
     fn inspect_lease(&mut self) -> LeaseState {
-        // Only whether there is one: its time is checked after the snapshot was taken (rule S1).
+        // Only checks that a lease exists. Its expiry is checked after the snapshot (rule S1).
         if self.0.leader_lease.is_some() { LeaseState::Valid } else { LeaseState::Expired }
     }
 }
 
 impl<E: Engine> LocalReader<E> {
-    /// Finds the delegate and checks the request against it; the checks in the order of TiKV:
-    /// store, delegate, replica, term, epoch, witness, data, flashback, policy.
+    /// Looks up the delegate and validates the request, in TiKV's order: store, delegate, peer,
+    /// term, epoch, witness, data, flashback, policy.
     pub(super) fn pre_propose_raft_command(
         &self,
         request: &RaftCmdRequest,
@@ -55,7 +55,7 @@ impl<E: Engine> LocalReader<E> {
         match self.inspect(request, &delegate) {
             (RequestPolicy::ReadLocal, _) => Ok(delegate),
             (RequestPolicy::StaleRead, _) => {
-                let reason = "there is no safe timestamp for a read of the past";
+                let reason = "there is no safe timestamp for a stale read";
                 let error = Error::DataIsNotReady { region: header.region_id, reason };
                 Err(NotHere::refuse(RejectReason::SafeTs, error))
             }
@@ -69,14 +69,14 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Decides how the request is served. The stage is made when that is known, which takes a few
-    /// comparisons: so its policy needs no writing of its own.
+    /// Chooses the request policy. The span is created after the decision, which takes only a few
+    /// comparisons, so that the policy needs no separate `record` call.
     fn inspect(
         &self,
         request: &RaftCmdRequest,
         delegate: &ReadDelegate,
     ) -> (RequestPolicy, Option<NotLocal>) {
-        let (policy, why) = Inspector(delegate, self.rules).policy_of(request);
+        let (policy, why) = Inspector(delegate, self.rules).policy_for(request);
         let _stage = lean_stage_span!(
             "inspect",
             "LocalReader",
@@ -104,7 +104,8 @@ impl<E: Engine> LocalReader<E> {
             .map_err(|error| NotHere::refuse(RejectReason::TermMismatch, error))
     }
 
-    /// A mismatch is sent on: the raft thread may know a newer region than this delegate (rule M5).
+    /// A mismatch is redirected: the Raft thread may have a newer epoch than this delegate (rule
+    /// M5).
     fn check_region_epoch(
         request: &RaftCmdRequest,
         delegate: &ReadDelegate,
@@ -115,7 +116,7 @@ impl<E: Engine> LocalReader<E> {
             .map_err(|_| NotHere::Redirect(RejectReason::Epoch))
     }
 
-    /// Whether this replica has the data, and may show it.
+    /// Checks that this peer has the data and may serve it.
     fn check_data(request: &RaftCmdRequest, delegate: &ReadDelegate) -> Result<(), NotHere> {
         let region = delegate.region.region_id();
         if delegate.is_witness {

@@ -1,8 +1,8 @@
-//! What a reader's thread knows of a region: a copy of the peer's facts, refreshed by version.
+//! [`ReadDelegate`], a versioned copy of the peer state that a local read needs.
 //!
-//! The peer writes into the source delegate in [`StoreMeta`]; readers keep copies and compare one
-//! version number before each use (rule S3). Taking the source away changes the version too, so no
-//! copy outlives the peer unnoticed (rule S4).
+//! The peer updates the source delegate in [`StoreMeta`]. Readers cache copies and compare one
+//! version number before each use (rule S3). Dropping the source also bumps the version, so a copy
+//! cannot outlive its peer unnoticed (rule S4).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -21,10 +21,12 @@ use crate::region::Region;
 use crate::request::callback::{ReadMode, ReadResponse, ReadValue, ReadWaits};
 use crate::request::region_snapshot::{MaybeShared, RegionSnapshot, check_key_in_region};
 use crate::request::{RaftCmdRequest, ReadCommand};
-use crate::trace::spans::{Entered, draws_functions, enter_function};
+use crate::trace::spans::{Entered, enter_function, function_spans_enabled};
 
-/// How far the peer has got, published for rule X1: `commit` before any message that could show it
-/// to another node leaves, `applied` after the engine has the data and before a write is answered.
+/// A peer's commit and applied index, published to readers for rule X1.
+///
+/// `commit` is stored before any message that could reveal it to another node is sent. `applied` is
+/// stored after the engine has the data and before the write is acknowledged.
 #[derive(Debug, Default)]
 pub struct ReadProgress {
     commit: AtomicU64,
@@ -40,15 +42,15 @@ impl ReadProgress {
         self.applied.fetch_max(index, Ordering::Release);
     }
 
-    /// Whether nothing beyond `applied_index` is committed so far.
+    /// Whether the commit index is at most `applied_index`.
     pub(crate) fn commit_is_within(&self, applied_index: u64) -> bool {
         self.commit.load(Ordering::Acquire) <= applied_index
     }
 
-    /// Whether all that was committed when this was called is applied.
+    /// Whether every entry that was committed at the time of the call is applied.
     ///
-    /// The commit index is loaded first: a reader that then finds it applied, and takes its
-    /// snapshot after that, sees everything that any node had shown before the read began.
+    /// The commit index is loaded first. A reader that finds it applied and then takes a snapshot
+    /// sees everything that any node returned before the read began.
     #[inline]
     pub fn has_applied_all(&self) -> bool {
         let commit = self.commit.load(Ordering::Acquire);
@@ -56,7 +58,7 @@ impl ReadProgress {
     }
 }
 
-/// The version of a source delegate, and the one that a copy was made at.
+/// The shared version of a source delegate, and the version at which this copy was made.
 #[derive(Debug)]
 pub(crate) struct TrackVer {
     current: Arc<AtomicU64>,
@@ -98,7 +100,7 @@ impl Drop for TrackVer {
     }
 }
 
-/// The facts about one region that a local read needs.
+/// The state of one region that a local read needs: region, term and lease.
 #[derive(Clone, Debug)]
 pub struct ReadDelegate {
     pub(crate) region: Arc<Region>,
@@ -106,9 +108,9 @@ pub struct ReadDelegate {
     pub(crate) term: u64,
     pub(crate) applied_term: u64,
     pub(crate) leader_lease: Option<RemoteLease>,
-    /// Set while a hand-over puts the lease under suspicion, to name the reason of a refusal.
+    /// Set while a leader transfer makes the lease suspect. Only selects the reject reason.
     pub(crate) suspect: bool,
-    /// A cached snapshot that is older than this must not be used for this region (rule S2).
+    /// Time of the last update. An older cached snapshot is invalid for this region (rule S2).
     pub(crate) last_valid_ts: Instant,
     pub(crate) is_witness: bool,
     pub(crate) wait_data: bool,
@@ -116,7 +118,7 @@ pub struct ReadDelegate {
     pub(crate) track_ver: TrackVer,
 }
 
-/// One changed fact.
+/// An update to a read delegate.
 #[derive(Debug)]
 pub(crate) enum Progress {
     Region(Arc<Region>),
@@ -149,7 +151,7 @@ impl ReadDelegate {
         }
     }
 
-    /// Takes over one changed fact; readers notice by the version.
+    /// Applies one state change and bumps the version.
     pub(crate) fn update(&mut self, progress: Progress, now: Instant) {
         self.last_valid_ts = now;
         match progress {
@@ -168,12 +170,12 @@ impl ReadDelegate {
         self.track_ver.bump();
     }
 
-    /// Whether the leader's lease covers a snapshot that was taken before `snapshot_at`; else why not.
+    /// Checks that the leader lease covers a snapshot taken before `snapshot_at`.
     #[inline]
     pub(crate) fn is_in_leader_lease(&self, snapshot_at: Instant) -> Result<(), RejectReason> {
         let _span = self.enter_is_in_leader_lease(snapshot_at);
         let Some(lease) = &self.leader_lease else { return Err(RejectReason::NoLease) };
-        // A lease of another term says nothing about this one (rule L9).
+        // A lease is valid only for its own term (rule L9).
         if lease.term() != self.term {
             return Err(RejectReason::TermMismatch);
         }
@@ -184,16 +186,16 @@ impl ReadDelegate {
         }
     }
 
-    /// The span of [`Self::is_in_leader_lease`], which says how much of the lease is left.
+    /// Enters the span of [`Self::is_in_leader_lease`], which records the remaining lease time.
     #[inline]
     fn enter_is_in_leader_lease(&self, snapshot_at: Instant) -> Entered {
-        if !draws_functions() {
+        if !function_spans_enabled() {
             return Entered::new(None);
         }
         let lease = self.leader_lease.as_ref();
         let remaining_ns = lease.and_then(|lease| lease.remaining_ns(snapshot_at));
         let renewed_by =
-            lease.filter(|_| remaining_ns.is_some()).map(|it| it.renewed_by().as_str());
+            lease.filter(|_| remaining_ns.is_some()).map(|lease| lease.renewed_by().as_str());
         enter_function!(
             "is_in_leader_lease",
             "LocalReader/leader lease",
@@ -203,7 +205,7 @@ impl ReadDelegate {
         )
     }
 
-    /// Answers a read from a snapshot that the lease covers.
+    /// Executes a read on a snapshot that the lease covers.
     pub(crate) fn execute<S: EngineSnapshot>(
         &self,
         request: &RaftCmdRequest,
@@ -221,14 +223,15 @@ impl ReadDelegate {
                     Ok(ReadValue::Value(found?))
                 })
             }
-            Some(ReadCommand::Snap) => {
-                Ok(ReadValue::Snapshot(RegionSnapshot::of(snapshot, Arc::clone(&self.region))))
-            }
-            // These two never get a local policy.
+            Some(ReadCommand::Snap) => Ok(ReadValue::Snapshot(RegionSnapshot::from_shared(
+                snapshot,
+                Arc::clone(&self.region),
+            ))),
+            // The policy of these commands is never `ReadLocal`.
             Some(ReadCommand::ReadIndex | ReadCommand::Renew) | None => {
                 Err(Error::ReadIndexNotReady {
                     region: self.region.region_id(),
-                    reason: "a reader's thread cannot make one",
+                    reason: "the local reader cannot produce one",
                 })
             }
         };
@@ -236,61 +239,61 @@ impl ReadDelegate {
     }
 }
 
-/// Who says that a replica was left behind by a merge.
+/// The evidence that a peer was orphaned by a merge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum LeftOverBy {
-    /// Every other store of its group: nothing will come to its log any more.
+pub(crate) enum OrphanEvidence {
+    /// Every other store of its group reported the region gone: its log will receive nothing more.
     Group,
-    /// The placement driver, which knows newer regions with all of its keys. Others may speak to it yet.
+    /// PD knows newer regions that cover its whole range. The peer may still receive messages.
     Driver,
 }
 
-/// The source delegates of a store, shared by its peers and readers.
+/// Store-wide state shared by peers and readers, mainly the source delegates.
 #[derive(Clone, Default)]
 pub(crate) struct StoreMeta {
     delegates: Arc<Mutex<BTreeMap<RegionId, ReadDelegate>>>,
-    /// How many pieces of snapshots were refused, by why.
+    /// Number of rejected snapshot chunks, by reason.
     piece_faults: Arc<Mutex<BTreeMap<&'static str, u64>>>,
-    /// Regions whose replica has ended, and whose data is still to go.
+    /// Ranges of destroyed peers whose data is not deleted yet.
     occupied: OccupiedRanges,
-    /// Regions that are nowhere else any more, and whose replica here was left behind.
-    left_over: Arc<Mutex<BTreeMap<RegionId, LeftOverBy>>>,
-    /// Regions whose replica here has applied all that it has, and whose leader has only a snapshot for it.
-    beyond_the_log: Arc<Mutex<BTreeSet<RegionId>>>,
+    /// Regions that no longer exist elsewhere but still have an orphaned peer here.
+    orphan: Arc<Mutex<BTreeMap<RegionId, OrphanEvidence>>>,
+    /// Regions whose peer here has applied its whole log and needs a snapshot from the leader.
+    needs_snapshot: Arc<Mutex<BTreeSet<RegionId>>>,
 }
 
 impl StoreMeta {
     fn lock(&self) -> MutexGuard<'_, BTreeMap<RegionId, ReadDelegate>> {
-        // Nothing inside can be left half changed by a panic elsewhere.
+        // A panic elsewhere cannot leave the map half updated.
         self.delegates.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A copy for a reader.
+    /// Clones a region's delegate for a reader.
     pub(crate) fn delegate(&self, region: RegionId) -> Option<ReadDelegate> {
         self.lock().get(&region).cloned()
     }
 
-    /// Looks at a region's delegate without making a copy.
+    /// Calls `read` on a region's delegate without cloning it.
     #[cfg(feature = "sim")]
-    pub(crate) fn look<R>(
+    pub(crate) fn with_delegate<R>(
         &self,
         region: RegionId,
-        look: impl FnOnce(&ReadDelegate) -> Option<R>,
+        read: impl FnOnce(&ReadDelegate) -> Option<R>,
     ) -> Option<R> {
-        self.lock().get(&region).and_then(look)
+        self.lock().get(&region).and_then(read)
     }
 
     pub(crate) fn insert(&self, region: RegionId, delegate: ReadDelegate) {
         self.lock().insert(region, delegate);
     }
 
-    /// Takes the source away, before any of its data goes (rule S6).
+    /// Removes the source delegate. Must precede the deletion of the region's data (rule S6).
     pub(crate) fn remove(&self, region: RegionId) {
         self.lock().remove(&region);
-        self.set_beyond_the_log(region, false);
+        self.set_needs_snapshot(region, false);
     }
 
-    /// The regions of this store, other than `region` itself, that have keys of its range.
+    /// The other regions on this store that overlap `region`.
     pub(crate) fn overlapping(&self, region: &Region) -> Vec<Arc<Region>> {
         let delegates = self.lock();
         let others = delegates.values().map(|delegate| &delegate.region);
@@ -299,12 +302,12 @@ impl StoreMeta {
         others.filter(overlaps).cloned().collect()
     }
 
-    /// The regions that have a replica on this store.
+    /// The regions that have a peer on this store.
     pub(crate) fn regions(&self) -> Vec<Arc<Region>> {
         self.lock().values().map(|delegate| Arc::clone(&delegate.region)).collect()
     }
 
-    /// Keeps a range until what the function returns is dropped.
+    /// Reserves a range until the returned guard is dropped.
     pub(crate) fn occupy(&self, region: Arc<Region>) -> OccupiedRange {
         let mut occupied = self.occupied.lock().unwrap_or_else(PoisonError::into_inner);
         let number = occupied.last_key_value().map_or(0, |(last, _)| last + 1);
@@ -312,44 +315,44 @@ impl StoreMeta {
         OccupiedRange { number, all: Arc::clone(&self.occupied) }
     }
 
-    /// Whether data of a replica that has ended is still to go from this range.
+    /// Whether the range overlaps data of a destroyed peer that is not deleted yet.
     pub(crate) fn is_occupied(&self, region: &Region) -> bool {
         let occupied = self.occupied.lock().unwrap_or_else(PoisonError::into_inner);
         occupied.values().any(|other| region.overlaps(other))
     }
 
-    /// A replica was left behind by a merge that nobody remembers.
-    pub(crate) fn note_left_over(&self, region: RegionId, by: LeftOverBy) {
-        let mut left_over = self.left_over.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = left_over.entry(region).or_insert(by);
-        if by == LeftOverBy::Driver {
+    /// Marks a peer as orphaned by a merge of which no record exists.
+    pub(crate) fn mark_orphaned(&self, region: RegionId, by: OrphanEvidence) {
+        let mut orphan = self.orphan.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = orphan.entry(region).or_insert(by);
+        if by == OrphanEvidence::Driver {
             *known = by;
         }
     }
 
-    /// Its group has not ended after all; what the driver knows stays true.
-    pub(crate) fn forget_left_over(&self, region: RegionId) {
-        let mut left_over = self.left_over.lock().unwrap_or_else(PoisonError::into_inner);
-        left_over.retain(|known, by| *known != region || *by == LeftOverBy::Driver);
+    /// Clears the mark because the peer's group is still alive. Evidence from PD stays valid.
+    pub(crate) fn unmark_orphaned(&self, region: RegionId) {
+        let mut orphan = self.orphan.lock().unwrap_or_else(PoisonError::into_inner);
+        orphan.retain(|known, by| *known != region || *by == OrphanEvidence::Driver);
     }
 
-    /// Whether a replica was left behind, and who says so.
-    pub(crate) fn left_over(&self, region: RegionId) -> Option<LeftOverBy> {
-        self.left_over.lock().unwrap_or_else(PoisonError::into_inner).get(&region).copied()
+    /// The evidence that a peer is orphaned, if any.
+    pub(crate) fn orphan_evidence(&self, region: RegionId) -> Option<OrphanEvidence> {
+        self.orphan.lock().unwrap_or_else(PoisonError::into_inner).get(&region).copied()
     }
 
-    /// A replica can only go on by a snapshot, or that is over.
-    pub(crate) fn set_beyond_the_log(&self, region: RegionId, is_so: bool) {
-        let mut regions = self.beyond_the_log.lock().unwrap_or_else(PoisonError::into_inner);
-        match is_so {
+    /// Sets whether a peer can catch up only through a snapshot.
+    pub(crate) fn set_needs_snapshot(&self, region: RegionId, needed: bool) {
+        let mut regions = self.needs_snapshot.lock().unwrap_or_else(PoisonError::into_inner);
+        match needed {
             true => regions.insert(region),
             false => regions.remove(&region),
         };
     }
 
-    /// Whether a replica can only go on by a snapshot.
-    pub(crate) fn is_beyond_the_log(&self, region: RegionId) -> bool {
-        self.beyond_the_log.lock().unwrap_or_else(PoisonError::into_inner).contains(&region)
+    /// Whether a peer can catch up only through a snapshot.
+    pub(crate) fn needs_snapshot(&self, region: RegionId) -> bool {
+        self.needs_snapshot.lock().unwrap_or_else(PoisonError::into_inner).contains(&region)
     }
 
     pub(crate) fn count_piece_fault(&self, name: &'static str) {
@@ -357,7 +360,7 @@ impl StoreMeta {
         *faults.entry(name).or_default() += 1;
     }
 
-    /// How many pieces of snapshots were refused, by why.
+    /// Number of rejected snapshot chunks, by reason.
     #[cfg(feature = "sim")]
     pub(crate) fn piece_faults(&self) -> BTreeMap<&'static str, u64> {
         self.piece_faults.lock().unwrap_or_else(PoisonError::into_inner).clone()
@@ -387,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_notices_a_change_and_the_end_of_its_source() {
+    fn copy_detects_update_and_removal_of_source() {
         let meta = StoreMeta::default();
         let region = RegionId(1);
         meta.insert(region, delegate());
@@ -399,13 +402,13 @@ mod tests {
         let copy = meta.delegate(region).unwrap();
         assert_eq!((copy.term, copy.last_valid_ts), (3, Instant::from_ns(5)));
         drop(meta.delegate(region));
-        assert!(!copy.track_ver.any_new(), "a copy's end is no news");
+        assert!(!copy.track_ver.any_new(), "dropping a copy must not bump the version");
         meta.remove(region);
         assert!(copy.track_ver.any_new());
     }
 
     #[test]
-    fn each_lease_fault_has_its_reason() {
+    fn lease_check_reports_reject_reason() {
         let (now, mut delegate) = (Instant::from_ns(50), delegate());
         delegate.term = 2;
         assert_eq!(delegate.is_in_leader_lease(now), Err(RejectReason::NoLease));

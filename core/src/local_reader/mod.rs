@@ -1,9 +1,10 @@
-//! A reader's thread answers a read itself while the leader's lease lasts, and sends it to the raft
-//! thread when it may not.
+//! [`LocalReader`]: serves lease reads on the caller's thread and redirects all other reads to the
+//! Raft thread.
 //!
-//! The order is the safety argument, and is kept in one file: snapshot, then clock, then lease (rule
-//! S1). What is checked before is in `local_reader/checks`, what is kept from one read for the next in
-//! `local_reader/cache`.
+//! Safety depends on one order, which this file keeps: take the snapshot, read the clock, check the
+//! lease (rule S1). A lease that is valid after the snapshot was valid when the snapshot was taken,
+//! however long the thread was paused in between. Request validation is in `checks`, the caches are
+//! in `cache`.
 
 mod cache;
 mod checks;
@@ -34,18 +35,18 @@ use crate::router::message::{CasualMessage, PeerMsg};
 use crate::rules::{Rule, Rules};
 use crate::trace::spans::{enter_function, record};
 
-/// What the readers of a store share.
+/// State shared by all local readers of a store.
 #[derive(Clone)]
 pub(crate) struct ReadContext {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) config: Arc<Config>,
     pub(crate) meta: StoreMeta,
     pub(crate) rejects: Arc<RejectCounters>,
-    /// The safety rules that hold: all of them, outside a simulation.
+    /// Enabled safety rules: all of them, except in a simulation.
     pub(crate) rules: Rules,
 }
 
-/// Answers reads on the thread that asks. Each thread should have its own clone.
+/// Serves reads on the caller's thread. Each thread should have its own clone.
 pub(crate) struct LocalReader<E: Engine> {
     store_id: StoreId,
     engine: E,
@@ -55,9 +56,9 @@ pub(crate) struct LocalReader<E: Engine> {
     router: RaftRouter<E::Snapshot>,
     rejects: Arc<RejectCounters>,
     rules: Rules,
-    /// A lease that has less than this left is renewed; worked out once.
+    /// Remaining lease time below which a reader requests a renewal, precomputed.
     renew_advance_ns: u64,
-    /// Locked by the thread that reads; contended only if clones are shared between threads.
+    /// Contended only if several threads share one reader.
     cache: Mutex<Cache<E::Snapshot>>,
 }
 
@@ -78,54 +79,54 @@ impl<E: Engine> Clone for LocalReader<E> {
     }
 }
 
-/// A read as its caller hands it over.
+/// A read as submitted by its caller.
 pub(crate) struct LocalRead<'a, S> {
     pub(crate) request: &'a RaftCmdRequest,
-    /// The batch that the read belongs to, whose reads share a snapshot.
+    /// The batch that the read belongs to. Reads of a batch share a snapshot.
     pub(crate) read_id: Option<&'a ThreadReadId>,
-    /// Where the answer is written.
-    pub(crate) place: &'a mut ResponseSlot<S>,
+    /// Receives the response.
+    pub(crate) slot: &'a mut ResponseSlot<S>,
     pub(crate) callback: Callback<S>,
-    /// How long the caller waits from now on.
+    /// Timeout, measured from now.
     pub(crate) deadline: Option<Duration>,
 }
 
-/// What the checks of a read have found.
+/// The result of validating a read.
 pub(crate) struct Checked {
     found: Result<Arc<ReadDelegate>, NotHere>,
-    /// The lease was looked at already, before the snapshot: without rule S1 alone.
+    /// The lease was checked before the snapshot. True only with rule S1 disabled.
     lease_was_valid: bool,
 }
 
-/// A snapshot, and when it was taken: what the lease must cover.
+/// An engine snapshot and the time that the lease must cover.
 struct SnapshotInLease<S> {
     snapshot: MaybeShared<S>,
     mode: ReadMode,
     taken_at: Instant,
-    /// How long it took to get it; nothing for that of an earlier read.
+    /// Time spent taking the snapshot; zero for a cached one.
     took: Duration,
 }
 
-/// Why a reader's thread did not answer, and what it did for nothing.
+/// Why the local reader did not serve a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct NotLocalRead {
+pub(crate) struct LocalRejection {
     pub(crate) reason: RejectReason,
-    /// How long it took to get a snapshot that no lease covers.
+    /// Time lost on a snapshot that the lease did not cover.
     pub(crate) snapshot: Duration,
 }
 
-/// Why a read is not answered here.
+/// The ways in which a local read fails.
 enum NotHere {
-    /// The raft thread may still answer it.
+    /// The Raft thread may still serve the read.
     Redirect(RejectReason),
-    /// So may it, after a snapshot that took so long and that no lease covers.
+    /// Like `Redirect`, after spending this long on a snapshot that the lease did not cover.
     NotInLease(RejectReason, Duration),
-    /// Nobody on this store can.
+    /// This store cannot serve the read.
     Refuse(RejectReason, Box<Error>),
 }
 
 impl NotHere {
-    /// Boxed, so that the way of a read that is answered is not paved with room for errors.
+    /// Boxes the error to keep the `Result` small on the hot path.
     #[cold]
     fn refuse(reason: RejectReason, error: Error) -> NotHere {
         NotHere::Refuse(reason, Box::new(error))
@@ -157,23 +158,23 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Reads. Says why the read was not answered on this thread, if it was not.
-    pub(crate) fn read(&self, asked: LocalRead<'_, E::Snapshot>) -> Option<NotLocalRead> {
+    /// Serves or redirects a read. Returns the reason if it was not served on this thread.
+    pub(crate) fn read(&self, read: LocalRead<'_, E::Snapshot>) -> Option<LocalRejection> {
         let _span = enter_function!("read", "LocalReader", "LocalReader::read");
-        self.propose_raft_command(asked)
+        self.propose_raft_command(read)
     }
 
-    fn propose_raft_command(&self, asked: LocalRead<'_, E::Snapshot>) -> Option<NotLocalRead> {
+    fn propose_raft_command(&self, read: LocalRead<'_, E::Snapshot>) -> Option<LocalRejection> {
         let _span = enter_function!(
             "propose_raft_command",
             "LocalReader",
             "LocalReader::propose_raft_command"
         );
-        let checked = self.check(asked.request);
-        self.answer(checked, asked)
+        let checked = self.check(read.request);
+        self.answer(checked, read)
     }
 
-    /// The first half of a read: its checks, by what this reader knows of the region now.
+    /// First half of a read: validates it against the current delegate.
     pub(crate) fn check(&self, request: &RaftCmdRequest) -> Checked {
         let found = self.pre_propose_raft_command(request);
         let is_valid = |delegate: &Arc<ReadDelegate>| {
@@ -183,81 +184,82 @@ impl<E: Engine> LocalReader<E> {
         Checked { found, lease_was_valid }
     }
 
-    /// The second half. Any time may pass between the two, whatever becomes of the region: the lease
-    /// alone decides whether what was checked still counts (rules S1, M4, L10).
+    /// Second half of a read. The region may change arbitrarily between the two halves; the lease
+    /// alone decides whether the validation still holds (rules S1, M4, L10).
     pub(crate) fn answer(
         &self,
         checked: Checked,
-        mut asked: LocalRead<'_, E::Snapshot>,
-    ) -> Option<NotLocalRead> {
+        mut read: LocalRead<'_, E::Snapshot>,
+    ) -> Option<LocalRejection> {
         let Checked { found, lease_was_valid } = checked;
         let delegate = match found {
             Ok(delegate) => delegate,
-            Err(why) => return self.reject_or_redirect(asked, why),
+            Err(rejection) => return self.reject_or_redirect(read, rejection),
         };
-        match self.try_local_leader_read(&mut asked, &delegate, lease_was_valid) {
+        match self.try_local_leader_read(&mut read, &delegate, lease_was_valid) {
             Ok(()) => {
-                asked.callback.invoke_read(asked.place);
+                read.callback.invoke_read(read.slot);
                 None
             }
-            Err(why) => self.reject_or_redirect(asked, why),
+            Err(rejection) => self.reject_or_redirect(read, rejection),
         }
     }
 
     #[cold]
     fn reject_or_redirect(
         &self,
-        asked: LocalRead<'_, E::Snapshot>,
-        why: NotHere,
-    ) -> Option<NotLocalRead> {
-        let (reason, snapshot) = match why {
+        read: LocalRead<'_, E::Snapshot>,
+        rejection: NotHere,
+    ) -> Option<LocalRejection> {
+        let (reason, snapshot) = match rejection {
             NotHere::Refuse(reason, error) => {
                 self.rejects.count(reason);
-                *asked.place = ResponseSlot::Ready(ReadResponse::error(*error, 0));
-                asked.callback.invoke_read(asked.place);
-                return Some(NotLocalRead { reason, snapshot: Duration::ZERO });
+                *read.slot = ResponseSlot::Ready(ReadResponse::error(*error, 0));
+                read.callback.invoke_read(read.slot);
+                return Some(LocalRejection { reason, snapshot: Duration::ZERO });
             }
             NotHere::Redirect(reason) => (reason, Duration::ZERO),
             NotHere::NotInLease(reason, snapshot) => (reason, snapshot),
         };
         self.rejects.count(reason);
-        let reason = self.redirect(asked).unwrap_or(reason);
-        Some(NotLocalRead { reason, snapshot })
+        let reason = self.redirect(read).unwrap_or(reason);
+        Some(LocalRejection { reason, snapshot })
     }
 
-    /// Answers from a snapshot if the lease covers it. The answer is written where it stays.
+    /// Serves the read from a snapshot if the lease covers it, writing the response in place.
     fn try_local_leader_read(
         &self,
-        asked: &mut LocalRead<'_, E::Snapshot>,
+        read: &mut LocalRead<'_, E::Snapshot>,
         delegate: &ReadDelegate,
         lease_was_valid: bool,
     ) -> Result<(), NotHere> {
         let strict = self.config.consistency == Consistency::Strict && self.rules.holds(Rule::X1);
-        // Rule X1, and before the snapshot: a write that any node has shown by now is in it then.
+        // Rule X1. Checked before the snapshot, which then contains every write that any node has
+        // returned so far.
         if strict && !delegate.progress.has_applied_all() {
             return Err(NotHere::Redirect(RejectReason::ApplyLag));
         }
-        // Rule S1: the snapshot, then the clock, then the lease. A lease that is valid after the
-        // snapshot was taken was valid when it was taken.
+        // Rule S1: snapshot, then clock, then lease. A lease that is valid after the snapshot was
+        // valid when the snapshot was taken.
         let SnapshotInLease { snapshot, mode, taken_at, took } =
-            self.take_snapshot(asked.read_id, delegate);
+            self.take_snapshot(read.read_id, delegate);
         if !lease_was_valid {
             let in_lease = delegate.is_in_leader_lease(taken_at);
             in_lease.map_err(|reason| NotHere::NotInLease(reason, took))?;
         }
-        let reads_engine = matches!(asked.request.read(), Some(ReadCommand::Get { .. }));
+        let reads_engine = matches!(read.request.read(), Some(ReadCommand::Get { .. }));
         let executes_at = reads_engine.then(|| self.clock.monotonic_raw_now());
-        let mut response = delegate.execute(asked.request, snapshot, mode);
+        let mut response = delegate.execute(read.request, snapshot, mode);
         if let Some(at) = executes_at {
             response.waits.engine = self.clock.monotonic_raw_now().saturating_since(at);
         }
         response.waits.snapshot = took;
-        *asked.place = ResponseSlot::Ready(response);
+        *read.slot = ResponseSlot::Ready(response);
         self.maybe_renew_lease_advance(delegate, taken_at);
         Ok(())
     }
 
-    /// The snapshot of the read's batch, or a new one, and the time when it was taken, read after it.
+    /// The batch's cached snapshot or a new one, with a clock reading from after it was taken.
     fn take_snapshot(
         &self,
         read_id: Option<&ThreadReadId>,
@@ -288,7 +290,7 @@ impl<E: Engine> LocalReader<E> {
         SnapshotInLease { snapshot, mode: ReadMode::LeaseLocal, taken_at, took }
     }
 
-    /// Asks for a renewal when the lease ends soon, one reader for all (rule L17).
+    /// Requests a renewal if the lease is about to expire. Only one reader does so (rule L17).
     fn maybe_renew_lease_advance(&self, delegate: &ReadDelegate, now: Instant) {
         let Some(lease) = &delegate.leader_lease else { return };
         if lease.claims_renewal(now, self.renew_advance_ns) {
@@ -297,15 +299,15 @@ impl<E: Engine> LocalReader<E> {
         }
     }
 
-    /// Sends the read to the raft thread. A full mailbox or a missing region is its answer, and a
-    /// reason of its own.
-    fn redirect(&self, asked: LocalRead<'_, E::Snapshot>) -> Option<RejectReason> {
+    /// Sends the read to the Raft thread. If the mailbox is full or missing, fails the read and
+    /// returns that reason.
+    fn redirect(&self, read: LocalRead<'_, E::Snapshot>) -> Option<RejectReason> {
         let _span = enter_function!("redirect", "LocalReader", "LocalReader::redirect");
-        let region = asked.request.header.region_id;
+        let region = read.request.header.region_id;
         let sent_at = self.clock.monotonic_raw_now();
-        let deadline = asked.deadline.map(|deadline| sent_at + deadline);
-        let (request, mut callback) = (asked.request.clone(), asked.callback);
-        callback.send_elsewhere(asked.place);
+        let deadline = read.deadline.map(|deadline| sent_at + deadline);
+        let (request, mut callback) = (read.request.clone(), read.callback);
+        callback.switch_to_channel(read.slot);
         let command = RaftCommand { request, callback, sent_at, trace: None, deadline };
         record!("RaftCommand", "LocalReader");
         let (command, reason, error) = match self.router.send(command) {

@@ -1,18 +1,19 @@
-//! Why a reader's thread did not answer a read itself: TiKV's reasons, and those that it leaves without
-//! a label, each counted and recorded as `reject.reason`.
+//! Reasons for rejecting a local read, counted and recorded as `reject.reason`.
+//!
+//! The labels are TiKV's, plus some for cases that TiKV does not label.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 macro_rules! reasons {
     ($($(#[$doc:meta])* $variant:ident = $label:literal,)*) => {
-        /// Why a local read was refused, or sent on to the raft thread.
+        /// Why the local reader failed a read or redirected it to the Raft thread.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum RejectReason {
             $($(#[$doc])* $variant,)*
         }
 
         impl RejectReason {
-            /// Every reason.
+            /// All reasons.
             pub const ALL: &[RejectReason] = &[$(RejectReason::$variant,)*];
 
             /// The value of the attribute `reject.reason`.
@@ -26,47 +27,47 @@ macro_rules! reasons {
 }
 
 reasons! {
-    /// The request names another store: error.
+    /// The request is for another store. Fails.
     StoreIdMismatch = "store_id_mismatch",
-    /// The delegate was not in the reader's cache, or out of date: loaded again, no rejection.
+    /// The cached delegate was missing or stale and was reloaded. Not a rejection.
     CacheMiss = "cache_miss",
-    /// No delegate for the region: sent on.
+    /// The region has no delegate. Redirected.
     NoRegion = "no_region",
-    /// The replica here has another id: error.
+    /// The peer ID does not match. Fails.
     PeerIdMismatch = "peer_id_mismatch",
-    /// The header's term is too old: error. Or the lease is of another term: sent on (rule L9).
+    /// The header's term is stale (fails), or the lease is from another term (redirected, rule L9).
     TermMismatch = "term_mismatch",
-    /// The region's version differs: sent on (rule M5).
+    /// The epoch's version does not match. Redirected (rule M5).
     Epoch = "epoch",
-    /// The replica has no data: error.
+    /// The peer is a witness and has no data. Fails.
     Witness = "witness",
-    /// The replica still waits for its data: error.
+    /// The peer is still waiting for its data. Fails.
     WaitData = "wait_data",
-    /// Only flashback requests pass: error.
+    /// The region accepts only flashback requests. Fails.
     FlashbackInProgress = "flashback_in_progress",
-    /// A flashback request without a prepared flashback: error.
+    /// A flashback request reached a region that is not in flashback. Fails.
     FlashbackNotPrepared = "flashback_not_prepared",
-    /// No entry of the term is applied yet: sent on (rule T1).
+    /// No entry of the current term is applied yet. Redirected (rule T1).
     AppliedTerm = "applied_term",
-    /// The delegate has no lease: sent on.
+    /// The delegate has no lease. Redirected.
     NoLease = "no_lease",
-    /// The lease has run out: sent on.
+    /// The lease has expired. Redirected.
     LeaseExpire = "lease_expire",
-    /// A stale read without a safe timestamp: error.
+    /// A stale read has no safe timestamp. Fails.
     SafeTs = "safe_ts",
-    /// The mailbox is full: error.
+    /// The mailbox is full. Fails.
     ChannelFull = "channel_full",
-    /// The request asks for a quorum: sent on. TiKV has no label for it.
+    /// The request sets `read_quorum`. Redirected. TiKV has no label for this.
     ReadQuorum = "read_quorum",
-    /// The request may be served by a replica: sent on. TiKV has no label for it.
+    /// The request sets `replica_read`. Redirected. TiKV has no label for this.
     ReplicaRead = "replica_read",
-    /// The lease is under suspicion: sent on. TiKV counts it as `lease_expire`.
+    /// The lease is suspect. Redirected. TiKV counts this as `lease_expire`.
     Suspect = "suspect",
-    /// Committed entries are not applied yet: sent on (rule X1).
+    /// Committed entries are not applied yet. Redirected (rule X1).
     ApplyLag = "apply_lag",
 }
 
-/// How often each reason occurred, shared by the readers of a store.
+/// One counter per [`RejectReason`], shared by the readers of a store.
 #[derive(Debug)]
 pub struct RejectCounters([AtomicU64; RejectReason::ALL.len()]);
 
@@ -81,7 +82,7 @@ impl RejectCounters {
         self.0[reason as usize].fetch_add(1, Ordering::Relaxed);
     }
 
-    /// How often `reason` occurred since the store started.
+    /// The count for `reason` since the store started.
     pub fn get(&self, reason: RejectReason) -> u64 {
         self.0[reason as usize].load(Ordering::Relaxed)
     }
@@ -92,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn labels_are_distinct_and_counted_apart() {
+    fn labels_are_unique_and_counted_separately() {
         let labels: std::collections::BTreeSet<_> =
             RejectReason::ALL.iter().map(|reason| reason.as_str()).collect();
         assert_eq!(labels.len(), RejectReason::ALL.len());

@@ -1,5 +1,4 @@
-//! Where reads and writes of one store go in: reads to the reader on this thread, all else to the
-//! raft threads.
+//! Dispatches a store's requests: reads to the local reader, everything else to the Raft threads.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,20 +8,20 @@ use crate::config::Config;
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::local_reader::reject::RejectCounters;
-use crate::local_reader::{LocalRead, LocalReader, NotLocalRead, ReadContext};
+use crate::local_reader::{LocalRead, LocalReader, LocalRejection, ReadContext};
 use crate::request::RaftCmdRequest;
 use crate::request::callback::{Callback, RaftCommand};
 use crate::router::RaftRouter;
 use crate::router::mailbox::TrySendError;
 use crate::trace::spans::enter_function;
 
-/// Takes reads, and answers them here or elsewhere.
+/// Serves reads locally or redirects them.
 pub(crate) trait LocalReadRouter<E: Engine> {
-    /// Reads; says why the read was not answered on this thread, if it was not.
-    fn read(&self, asked: LocalRead<'_, E::Snapshot>) -> Option<NotLocalRead>;
+    /// Serves or redirects a read. Returns the reason if it was not served on this thread.
+    fn read(&self, read: LocalRead<'_, E::Snapshot>) -> Option<LocalRejection>;
 }
 
-/// The router of one store, one clone for each thread that reads.
+/// The request router of one store. Each reading thread has a clone.
 pub(crate) struct ServerRaftStoreRouter<E: Engine> {
     local_reader: LocalReader<E>,
     router: RaftRouter<E::Snapshot>,
@@ -40,9 +39,9 @@ impl<E: Engine> Clone for ServerRaftStoreRouter<E> {
 }
 
 impl<E: Engine> LocalReadRouter<E> for ServerRaftStoreRouter<E> {
-    fn read(&self, asked: LocalRead<'_, E::Snapshot>) -> Option<NotLocalRead> {
+    fn read(&self, read: LocalRead<'_, E::Snapshot>) -> Option<LocalRejection> {
         let _span = enter_function!("read", "LocalReader", "LocalReadRouter::read");
-        self.local_reader.read(asked)
+        self.local_reader.read(read)
     }
 }
 
@@ -55,7 +54,7 @@ impl<E: Engine> ServerRaftStoreRouter<E> {
         ServerRaftStoreRouter { local_reader, router, context }
     }
 
-    /// Sends a write to its region; a full mailbox or a missing region is its answer.
+    /// Sends a write to its region, or fails it if the mailbox is full or missing.
     pub(crate) fn send(
         &self,
         request: RaftCmdRequest,

@@ -1,24 +1,23 @@
-//! One snapshot for all reads of a batch (mode 2).
+//! Shares one engine snapshot among the reads of a batch (mode 2).
 //!
-//! A `ThreadReadId` is made once for each batch request, never kept from one request to the next
-//! (rule S2): a read that begins after the snapshot was taken must not be answered from it, unless
-//! it is part of the same request.
+//! A [`ThreadReadId`] is created for each batch request and never reused (rule S2). A read that
+//! starts after a snapshot was taken may use it only if it belongs to the same request.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::clock::{Clock, Instant};
 
-/// Names a batch of reads.
+/// Identifies a batch of reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ThreadReadId {
     sequence: u64,
-    /// A snapshot must not be used for a region that has changed since (rule S2).
+    /// The batch's snapshot is invalid for a region that changed after this time (rule S2).
     pub(crate) create_time: Instant,
 }
 
 impl ThreadReadId {
-    /// A new batch that begins now.
+    /// Starts a new batch.
     pub fn new(clock: &dyn Clock) -> Self {
         static SEQUENCE: AtomicU64 = AtomicU64::new(0);
         let sequence = SEQUENCE.fetch_add(1, Ordering::Relaxed);
@@ -26,7 +25,7 @@ impl ThreadReadId {
     }
 }
 
-/// The snapshot of the batch that a reader is working on.
+/// The snapshot of a reader's current batch.
 pub(crate) struct SnapCache<S>(Option<Cached<S>>);
 
 struct Cached<S> {
@@ -42,8 +41,7 @@ impl<S> Default for SnapCache<S> {
 }
 
 impl<S> SnapCache<S> {
-    /// The snapshot of this batch and when it was taken, if the batch is younger than the last
-    /// change of the delegate that wants to use it.
+    /// The batch's snapshot and its time, if the batch started after the delegate's last update.
     pub(crate) fn get(
         &self,
         read_id: &ThreadReadId,
@@ -58,7 +56,7 @@ impl<S> SnapCache<S> {
         self.0 = Some(Cached { read_id, snapshot, taken_at });
     }
 
-    /// The batch that the snapshot was taken for.
+    /// The batch that the cached snapshot belongs to.
     pub(crate) fn read_id(&self) -> Option<&ThreadReadId> {
         self.0.as_ref().map(|cached| &cached.read_id)
     }
@@ -76,7 +74,7 @@ mod tests {
     use crate::clock::ManualClock;
 
     #[test]
-    fn a_snapshot_serves_its_own_batch_and_no_changed_region() {
+    fn snapshot_is_valid_for_same_batch_and_unchanged_region() {
         let clock = ManualClock::new(Instant::from_ns(100));
         let (first, second) = (ThreadReadId::new(&clock), ThreadReadId::new(&clock));
         let mut cache = SnapCache::default();

@@ -1,8 +1,8 @@
-//! What a peer is given while it handles messages, and what it gives back.
+//! The inputs ([`PollContext`]) and outputs ([`Effects`]) of the sans-IO peer.
 //!
-//! A peer owns no clock, thread, socket or random source. The driver hands it this context, and
-//! carries out the [`Effects`] in their order: messages that may leave at once, then what must be
-//! durable, then the apply tasks.
+//! A peer owns no clock, thread, socket or source of randomness. The driver passes it the context
+//! and executes the effects in order: messages that need not wait for the disk, then writes, then
+//! apply tasks.
 
 use std::sync::Arc;
 
@@ -18,7 +18,7 @@ use crate::ids::{ReadIdGen, RegionId, StoreId};
 use crate::local_reader::delegate::StoreMeta;
 use crate::occupied_range::OccupiedRange;
 use crate::pd::{Pd, PdTask};
-use crate::peer::disk_room::DiskRoom;
+use crate::peer::disk_space::DiskSpace;
 use crate::region::Region;
 use crate::request::callback::{ReadValue, ReadWaits};
 use crate::request::region_snapshot::{RegionSnapshot, check_key_in_region};
@@ -30,44 +30,44 @@ use crate::trace::context::Tracer;
 use crate::trace::spans::{case, enter_function};
 use crate::trace::thread_log::ThreadLog;
 
-/// A replica that the store is to run from now on; the engine has its states.
+/// A request to start a peer whose state is already in the engine.
 #[derive(Debug)]
 pub(crate) struct PeerCreation {
     pub(crate) region: RegionId,
-    /// It should campaign at once: it was beside the leader when its region came to be.
+    /// Campaign immediately: the parent region's leader was on this store at the split.
     pub(crate) campaigns: bool,
-    /// No other region's data comes into its range before it is there.
+    /// Keeps other regions' data out of the range until the peer is running.
     pub(crate) range: OccupiedRange,
 }
 
-/// What a peer wants done.
+/// Side effects that the driver executes for its peers.
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
-    /// Messages that may leave now.
+    /// Messages that may be sent before `writes` are persisted.
     pub(crate) messages: Vec<RaftMessage>,
-    /// What must be durable before [`crate::peer::Peer::on_persisted`] is called.
+    /// Writes to persist before [`crate::peer::Peer::on_persisted`] is called.
     pub(crate) writes: WriteBatch,
-    /// Whether `writes` must reach the disk, or may wait for the next write that does.
+    /// Whether `writes` need an fsync, or may become durable with a later one.
     pub(crate) must_sync: bool,
     /// Committed entries to apply, in order.
     pub(crate) apply: Vec<ApplyTask>,
     /// Messages to other regions of this store.
     pub(crate) local: Vec<(RegionId, CasualMessage)>,
-    /// Replicas to take up, once the writes are done.
+    /// Peers to start after the writes.
     pub(crate) creations: Vec<PeerCreation>,
-    /// Replicas to let go, once the writes are done.
-    pub(crate) deaths: Vec<RegionId>,
-    /// Questions and reports to the placement driver.
+    /// Peers to drop after the writes.
+    pub(crate) destroyed: Vec<RegionId>,
+    /// Queries and heartbeats for PD.
     pub(crate) pd: Vec<PdTask>,
-    /// Something that the store must not go on after.
+    /// A fatal error, after which the store must stop.
     pub(crate) fault: Option<Error>,
-    /// Which way decisions about regions went, for a simulation that wants to see each of them.
+    /// Branches taken in split, merge and membership code, for the simulator's coverage checks.
     #[cfg(feature = "sim")]
     pub(crate) decided: Vec<(RegionId, &'static str)>,
 }
 
 impl Effects {
-    /// Notes which way a decision about a region went: for simulations alone.
+    /// Records a branch for the simulator's coverage checks. A no-op without the feature `sim`.
     #[inline]
     pub(crate) fn decide(&mut self, region: RegionId, what: &'static str) {
         #[cfg(feature = "sim")]
@@ -77,55 +77,55 @@ impl Effects {
     }
 }
 
-/// The surroundings of a store's peers during one round of polling.
+/// The environment of a store's peers during one poll round.
 #[derive(Debug)]
 pub(crate) struct PollContext<E: Engine> {
     pub(crate) store_id: StoreId,
     pub(crate) config: Arc<Config>,
-    /// Goes with every message.
+    /// Attached to every outgoing message.
     pub(crate) cluster: ClusterTag,
-    /// Whether the disk takes more.
-    pub(crate) disk_room: DiskRoom,
-    /// Counts the messages that are refused.
+    /// Whether the disk has free space.
+    pub(crate) disk_space: DiskSpace,
+    /// Counters of rejected messages.
     pub(crate) refused: Arc<RefusedMessages>,
     pub(crate) engine: E,
     pub(crate) clock: ClockHandle,
-    /// The time at which this round of polling began: the "sent at" of all that it proposes (L1).
+    /// Start of this poll round, used as the send time of all its proposals (rule L1).
     pub(crate) now: Instant,
     pub(crate) ids: ReadIdGen,
     pub(crate) meta: StoreMeta,
-    /// What the cluster knows of its regions and stores, to refuse what cannot be.
+    /// The cluster's regions and stores, used to reject invalid admin commands.
     pub(crate) pd: Pd,
     pub(crate) tracer: Tracer,
-    /// What this store's raft threads did for long.
+    /// Recent slow activity of this store's Raft threads.
     pub(crate) log: ThreadLog,
-    /// Until then a restarted store grants no vote: it has forgotten what it promised (rule L15).
+    /// A restarted store grants no vote before this time: a lease may rely on it (rule L15).
     pub(crate) votes_from: Instant,
-    /// The safety rules that hold: all of them, outside a simulation.
+    /// Enabled safety rules: all of them, except in a simulation.
     pub(crate) rules: Rules,
-    /// Decides what replicas that are taken up later draw from.
+    /// Source of the seeds of peers that are created later.
     pub(crate) seeds: SmallRng,
     pub(crate) effects: Effects,
 }
 
 impl<E: Engine> PollContext<E> {
-    /// The present moment, read anew.
+    /// Reads the clock.
     pub(crate) fn monotonic_raw_now(&self) -> Instant {
         self.clock.0.monotonic_raw_now()
     }
 
-    /// What a new replica draws its election timeouts from.
+    /// The seed for a new peer's election timeouts.
     pub(crate) fn next_seed(&mut self) -> u64 {
         self.seeds.random()
     }
 
-    /// Whether this store may have forgotten a promise not to vote (rule L15).
+    /// Whether a lease from before the restart may still rely on this store not voting (rule L15).
     pub(crate) fn maybe_in_unsafe_vote_period(&self) -> bool {
         self.rules.holds(Rule::L15) && self.monotonic_raw_now() < self.votes_from
     }
 
-    /// Answers a read from the engine as it is now; `read_index` is what a `ReadIndex` is told. How
-    /// long the engine took goes into `waits`.
+    /// Executes a read on the current state of the engine and adds the engine time to `waits`. A
+    /// `ReadIndex` command returns `read_index`.
     pub(crate) fn execute(
         &self,
         request: &RaftCmdRequest,

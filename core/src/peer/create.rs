@@ -1,10 +1,9 @@
-//! How a replica comes to be on a running store: from the states that the engine holds of it.
+//! Creates a peer from its persisted state.
 //!
-//! A store takes up all of its replicas like this when it starts, and one of them when a split or a
-//! first message has made it. Both drivers, `store` and `sim`, call this and then give the replica a
-//! mailbox.
+//! A store loads all of its peers this way at startup, and single peers after a split or a first
+//! message. Both drivers, `store` and `sim`, call this and then register a mailbox.
 
-use crate::apply::{Leftover, destroy};
+use crate::apply::{DestroyTask, destroy};
 use crate::engine::Engine;
 use crate::error::Error;
 use crate::ids::StoreId;
@@ -13,10 +12,10 @@ use crate::peer::{Installing, Merging, Peer, PeerFsm, Resident};
 use crate::peer_storage::{PeerStorage, RegionState, load_region_state};
 use crate::rules::Rule;
 
-/// The replica of `state`'s region on this store; `None` if it is gone, or not of this store.
+/// Loads this store's peer of a region; `None` if it was destroyed or is on another store.
 ///
 /// # Errors
-/// What is damaged in its states, in words.
+/// Fails with a description if the persisted state is corrupt.
 pub(crate) fn load_peer<E: Engine>(
     ctx: &PollContext<E>,
     state: &RegionState,
@@ -26,8 +25,8 @@ pub(crate) fn load_peer<E: Engine>(
     ctx.pd.learn(state);
     let Some(meta) = replica_on(state, ctx.store_id) else {
         if !state.is_tombstone {
-            // It was removed, and its store went down before it had gone.
-            let leftover = Leftover::removed_in(0);
+            // The peer was removed, and the store stopped before destroying it.
+            let leftover = DestroyTask::removed_in(0);
             destroy(&ctx.engine, region, &leftover)?;
         }
         return Ok(None);
@@ -47,32 +46,32 @@ fn replica_on(state: &RegionState, store: StoreId) -> Option<crate::region::Peer
     state.region.peer_on(store).copied().filter(|_| !state.is_tombstone)
 }
 
-/// Carries out a [`PeerCreation`]; `None` if there is nothing to take up any more.
+/// Executes a [`PeerCreation`]; `None` if there is no longer a peer to start.
 ///
-/// A replica that a first message had made gives way to the one with the region's data. What it has
-/// voted is on the disk, but that it has heard a leader, and promised not to vote for another one, it
-/// takes with it: as after a restart, this one then votes for nobody for a while (rule L15).
+/// The new peer replaces an uninitialized one created by a message. That peer's vote is persisted,
+/// but its last contact with a leader is not, so the new peer grants no vote for one election
+/// timeout, as after a restart (rule L15).
 ///
-/// Unless that message was for a later member than the one that the split has made: that one was
-/// removed before it was there.
+/// If the message was for a later member than the one the split creates, the split's peer has
+/// already been removed and is destroyed instead.
 pub(crate) fn create_peer<E: Engine>(
     ctx: &mut PollContext<E>,
     creation: &PeerCreation,
     resident: Resident,
 ) -> Result<Option<PeerFsm<E>>, Error> {
-    if resident == Resident::Settled {
+    if resident == Resident::Initialized {
         return Ok(None);
     }
     let Some(state) = load_region_state(&ctx.engine, creation.region)? else { return Ok(None) };
-    if let Resident::Waits { peer, begun_in } = resident
-        && begun_in > state.region.epoch.conf_ver
-        && state.region.peer_on(ctx.store_id).is_some_and(|made| made.id != peer)
+    if let Resident::Uninitialized { peer, created_in_conf_ver } = resident
+        && created_in_conf_ver > state.region.epoch.conf_ver
+        && state.region.peer_on(ctx.store_id).is_some_and(|created| created.id != peer)
     {
-        let leftover = Leftover::removed_in(begun_in);
+        let leftover = DestroyTask::removed_in(created_in_conf_ver);
         destroy(&ctx.engine, creation.region, &leftover)?;
         return Ok(None);
     }
-    let replaces = resident != Resident::Nobody;
+    let replaces = resident != Resident::Absent;
     let seed = ctx.next_seed();
     let mut fsm = load_peer(ctx, &state, seed)?;
     if let Some(fsm) = fsm.as_mut().filter(|_| replaces && ctx.rules.holds(Rule::L15)) {

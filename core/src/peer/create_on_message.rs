@@ -1,15 +1,15 @@
-//! A message for a region that this store has no replica of: a new replica may be meant.
+//! Creates an uninitialized peer on the first message for a region that this store does not host.
 //!
-//! A leader that has a new member sends to it as to any other; the replica comes to be by the first
-//! message, knows nothing, and waits for its first snapshot. A replica that was removed must not come
-//! back like that: its tombstone says in which epoch it was removed.
+//! A leader sends to a new member like to any other. The first message creates the peer, which then
+//! waits for a snapshot. A removed peer must not be recreated this way; its tombstone records the
+//! epoch of its removal.
 
 use std::sync::Arc;
 
 use crate::engine::Engine;
 use crate::ids::StoreId;
 use crate::peer::context::PollContext;
-use crate::peer::{Peer, PeerFsm, answer_from_tombstone, inherits, is_for_successor};
+use crate::peer::{Peer, PeerFsm, is_for_successor, may_replace_orphan, respond_from_tombstone};
 use crate::peer_storage::{PeerStorage, load_region_state};
 use crate::region::Region;
 use crate::router::message::{CasualMessage, Payload, RaftMessage};
@@ -21,16 +21,16 @@ use crate::rules::Rule;
 enum Rejected {
     /// It is for another store.
     OtherStore,
-    /// It does not begin anything.
+    /// Its type cannot create a peer.
     NotInitial,
-    /// The replica that it is for was removed, or its region merged.
+    /// Its target peer was removed, or the region was merged.
     Removed,
-    /// The replica is on its way out, or on its way in.
+    /// A peer is being created or destroyed.
     Busy,
 }
 
 impl Rejected {
-    /// Its name, for counting.
+    /// The label for logs.
     fn as_str(self) -> &'static str {
         match self {
             Rejected::OtherStore => "other-store",
@@ -41,16 +41,16 @@ impl Rejected {
     }
 }
 
-/// The replica that a message begins; if it begins none, it is refused and counted.
+/// Creates the peer that a message is for, or rejects and counts the message.
 pub(crate) fn create_or_reject<E: Engine>(
     ctx: &mut PollContext<E>,
     message: &RaftMessage,
 ) -> Option<PeerFsm<E>> {
-    match begin(ctx, message) {
+    match try_create(ctx, message) {
         Ok(fsm) => Some(fsm),
-        Err(unwanted) => {
+        Err(rejected) => {
             let region = message.region_id;
-            tracing::debug!(%region, why = unwanted.as_str(), "no replica begins");
+            tracing::debug!(%region, why = rejected.as_str(), "peer not created");
             let why = RefusedMessage::UnknownRegion { region };
             ctx.refused.refuse(ctx.store_id, message, &why);
             None
@@ -58,7 +58,7 @@ pub(crate) fn create_or_reject<E: Engine>(
     }
 }
 
-fn begin<E: Engine>(
+fn try_create<E: Engine>(
     ctx: &mut PollContext<E>,
     message: &RaftMessage,
 ) -> Result<PeerFsm<E>, Rejected> {
@@ -71,27 +71,28 @@ fn begin<E: Engine>(
         if !state.is_tombstone {
             return Err(Rejected::Busy);
         }
-        // A question after the replica that was here is for its tombstone, in whatever epoch its sender is:
-        // that may be another region's.
-        let is_question = matches!(message.payload, Payload::Fate(_));
-        if is_question || !is_for_successor(&state, message) {
-            answer_from_tombstone(ctx, message, &state);
+        // The tombstone answers a query about the old peer, whatever the sender's epoch, which may
+        // belong to another region.
+        let is_query = matches!(message.payload, Payload::Fate(_));
+        if is_query || !is_for_successor(&state, message) {
+            respond_from_tombstone(ctx, message, &state);
             return Err(Rejected::Removed);
         }
     }
-    // The region's keys belong to another one here: a split that is not applied yet makes the
-    // replica, with its data. Until then nobody is told that it has nothing.
-    if let Some(meant) = &message.region {
-        let others = ctx.meta.overlapping(meant);
-        if !others.iter().all(|other| is_source_of(ctx, other, meant)) {
-            // Whoever has them may have been removed in its sleep, and never come to that split.
+    // Another region here still covers the range. A split that is not applied yet will create the
+    // peer with its data, so do not report an empty log until then.
+    if let Some(target) = &message.region {
+        let others = ctx.meta.overlapping(target);
+        if !others.iter().all(|other| is_source_of(ctx, other, target)) {
+            // The overlapping peer may have been removed while hibernating and never apply that
+            // split.
             let wake = |other: &Arc<Region>| (other.region_id(), CasualMessage::Wake);
             ctx.effects.local.extend(others.iter().map(wake));
             ctx.effects.decide(region, "replica that would be too early");
             return Err(Rejected::Busy);
         }
     }
-    let begins = match &message.payload {
+    let is_initial = match &message.payload {
         Payload::Raft(raft) => matches!(
             raft.msg_type(),
             raft::eraftpb::MessageType::MsgAppend
@@ -102,24 +103,24 @@ fn begin<E: Engine>(
         ),
         _ => false,
     };
-    if !begins {
+    if !is_initial {
         return Err(Rejected::NotInitial);
     }
     let storage = PeerStorage::uninitialized(ctx.engine.clone(), region);
     let storage = storage.map_err(|_| Rejected::Busy)?;
     let seed = ctx.next_seed();
     let mut peer = Peer::new(message.to, storage, false, ctx, seed).map_err(|_| Rejected::Busy)?;
-    peer.begun_in = message.epoch.conf_ver;
+    peer.created_in_conf_ver = message.epoch.conf_ver;
     Ok(PeerFsm { peer, has_ready: true })
 }
 
-/// Whether a region on this store waits to be taken over by the one that is meant, so that this one's
-/// snapshot can do it.
-fn is_source_of<E: Engine>(ctx: &PollContext<E>, other: &Region, meant: &Region) -> bool {
+/// Whether `other` is being merged into `target`, so that the target's snapshot may replace it.
+fn is_source_of<E: Engine>(ctx: &PollContext<E>, other: &Region, target: &Region) -> bool {
     if !ctx.rules.holds(Rule::M7) {
-        return meant.supersedes(other);
+        return target.supersedes(other);
     }
     let state = load_region_state(&ctx.engine, other.region_id());
     let merging = state.ok().flatten().and_then(|state| state.merging);
-    merging.is_some_and(|merging| merging.target.id == meant.id) || inherits(ctx, meant, other)
+    merging.is_some_and(|merging| merging.target.id == target.id)
+        || may_replace_orphan(ctx, target, other)
 }

@@ -1,5 +1,5 @@
-//! The entry of the raft thread: messages of one region's mailbox, one after the other, then the
-//! Ready that they led to.
+//! The peer's entry point on the Raft thread: handles its mailbox in order, then collects the
+//! resulting Ready.
 
 use std::time::Duration;
 
@@ -16,37 +16,37 @@ use crate::router::message::{CasualMessage, PeerMsg};
 use crate::trace::spans::{record, round_span};
 use crate::trace::thread_log::WaitParts;
 
-/// What the driver keeps of one region.
+/// The driver's state for one region.
 pub(crate) struct PeerFsm<E: Engine> {
     pub(crate) peer: Peer<E>,
-    /// Messages have come since the last Ready was collected.
+    /// Messages have arrived since the last Ready was collected.
     pub(crate) has_ready: bool,
 }
 
-/// A region's state machine together with its surroundings, for one round of polling.
+/// A peer paired with its context for one poll round.
 pub(crate) struct PeerFsmDelegate<'a, E: Engine> {
     pub(crate) fsm: &'a mut PeerFsm<E>,
     pub(crate) ctx: &'a mut PollContext<E>,
 }
 
-/// When a command reached the raft thread, and how long it had waited for that.
+/// When a command was dequeued, and its time in the mailbox.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Dequeued {
     pub(crate) at: Instant,
     pub(crate) mailbox_wait: Duration,
-    /// What the raft threads did in that time.
+    /// The activity of the Raft threads during that wait.
     pub(crate) parts: WaitParts,
 }
 
 impl<E: Engine> PeerFsmDelegate<'_, E> {
-    /// Handles what has come for the region.
+    /// Handles a batch of mailbox messages.
     pub(crate) fn handle_msgs(&mut self, messages: &mut Vec<PeerMsg<E::Snapshot>>) {
         for message in messages.drain(..) {
             if self.fsm.peer.is_gone {
-                refuse_gone(&self.fsm.peer, message);
+                reject_after_destroy(&self.fsm.peer, message);
                 continue;
             }
-            let Some(message) = self.fsm.peer.passes_by(self.ctx, message) else { continue };
+            let Some(message) = self.fsm.peer.filter_if_frozen(self.ctx, message) else { continue };
             self.fsm.has_ready = true;
             match message {
                 PeerMsg::RaftCommand(command) => {
@@ -67,14 +67,14 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         let mailbox_wait = at.saturating_since(command.sent_at);
         let parts = self.ctx.log.split(command.sent_at, at);
         let dequeued = Dequeued { at, mailbox_wait, parts };
-        if command.is_late(at) {
-            // Nobody waits any more: answering late would only make others late (rule N5).
-            return command.fail_late(at, self.fsm.peer.term());
+        if command.is_expired(at) {
+            // The caller has timed out. Serving it would only delay other requests (rule N5).
+            return command.fail_expired(at, self.fsm.peer.term());
         }
         self.propose_raft_command(command, dequeued);
     }
 
-    /// Checks a command against what this replica is, and proposes it.
+    /// Validates a command against the peer's state and proposes it.
     pub(crate) fn propose_raft_command(
         &mut self,
         command: RaftCommand<E::Snapshot>,
@@ -87,7 +87,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         self.fsm.peer.propose(self.ctx, command, dequeued);
     }
 
-    /// The checks that need no raft: store, replica, role, witness, flashback, term, epoch.
+    /// Checks store, peer, role, witness, flashback, term and epoch.
     fn pre_propose_raft_command(&self, request: &RaftCmdRequest) -> Result<(), Error> {
         let (peer, header) = (&self.fsm.peer, &request.header);
         let region = peer.region();
@@ -104,8 +104,8 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
                 found: peer.meta.peer_id(),
             });
         }
-        let replica_may_answer = header.replica_read || is_read_index(request);
-        if !peer.is_leader() && !replica_may_answer {
+        let allows_replica_read = header.replica_read || is_read_index(request);
+        if !peer.is_leader() && !allows_replica_read {
             let (region, leader) = (region.region_id(), peer.leader());
             return Err(Error::NotLeader { region, leader });
         }
@@ -127,25 +127,25 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
 
     fn on_tick(&mut self) {
         let peer = &mut self.fsm.peer;
-        let sleeps = peer.sleeps_through_tick(self.ctx);
-        if !sleeps {
+        let hibernating = peer.hibernate_on_tick(self.ctx);
+        if !hibernating {
             if peer.snapshots.installing.is_none() {
-                // Else it could campaign with a log whose start is not there yet.
+                // No ticks during a snapshot: the peer could campaign with an incomplete log.
                 peer.raft_group.tick();
             }
             peer.retry_pending_reads(self.ctx);
         }
-        peer.fail_late_commands(self.ctx);
+        peer.fail_expired_commands(self.ctx);
         peer.report_leadership(self.ctx);
-        peer.hand_over_if_witness();
+        peer.transfer_leader_if_witness();
         peer.check_merge(self.ctx);
-        peer.ask_if_member(self.ctx);
+        peer.check_stale_peer(self.ctx);
         peer.leave_joint_configuration(self.ctx);
         peer.compact_if_needed(self.ctx);
         peer.check_incoming_snapshot(self.ctx);
         peer.check_outgoing_snapshot(self.ctx);
-        // A lease of a region that sleeps may end: nobody reads under it.
-        if self.ctx.config.renew_lease_by_tick && !sleeps {
+        // A hibernating region serves no reads, so its lease may expire.
+        if self.ctx.config.renew_lease_by_tick && !hibernating {
             self.renew_lease_if_needed();
         }
     }
@@ -157,7 +157,7 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
                 let advance = self.ctx.config.renew_advance();
                 let lease = &mut self.fsm.peer.leader_lease;
                 if !lease.needs_renewal(self.ctx.now, advance) {
-                    // Readers were told of less than there is.
+                    // The remote lease lags behind the real bound.
                     lease.refresh_remote();
                 }
                 self.renew_lease_if_needed();
@@ -165,9 +165,9 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
             CasualMessage::QueryRegionLeaderResp { leader } => {
                 self.fsm.peer.wake_up(self.ctx, leader);
             }
-            CasualMessage::TakeOver(take_over) => {
+            CasualMessage::RequestMerge(merge_request) => {
                 self.fsm.peer.wake(self.ctx, WokenBy::Request);
-                self.fsm.peer.take_over(self.ctx, *take_over);
+                self.fsm.peer.on_merge_request(self.ctx, *merge_request);
             }
             CasualMessage::CatchUp(catch_up) => self.fsm.peer.catch_up(self.ctx, *catch_up),
             CasualMessage::CaughtUp { source, commit } => {
@@ -175,28 +175,28 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
             }
             CasualMessage::Superseded { by } => self.fsm.peer.end_superseded(self.ctx, by),
             CasualMessage::Merged { into } => self.fsm.peer.end_merged(self.ctx, into),
-            CasualMessage::MakeWay { by, request } => self.fsm.peer.make_way(self.ctx, by, request),
-            CasualMessage::MadeWay { source, request } => {
-                self.fsm.peer.on_way_made(self.ctx, source, request);
+            CasualMessage::Freeze { by, request } => self.fsm.peer.freeze(self.ctx, by, request),
+            CasualMessage::Frozen { source, request } => {
+                self.fsm.peer.on_source_frozen(self.ctx, source, request);
             }
-            CasualMessage::GoOn | CasualMessage::Wake => {}
-            // A replica that may have forgotten a promise not to vote must not vote for itself
-            // either (rule L15).
-            CasualMessage::Campaign if self.fsm.peer.may_have_promised(self.ctx) => {}
+            CasualMessage::Unfreeze | CasualMessage::Wake => {}
+            // A peer that must withhold its vote must not vote for itself either (rule L15).
+            CasualMessage::Campaign if self.fsm.peer.must_withhold_vote(self.ctx) => {}
             CasualMessage::Campaign if self.fsm.peer.snapshots.installing.is_some() => {}
-            // Who campaigns forgets its leader, and with it the promise that the lease rests on
-            // (rule L13).
+            // Campaigning clears the known leader, and with it the vote protection that the lease
+            // relies on (rule L13).
             CasualMessage::Campaign
                 if self.fsm.peer.raft_group.raft.leader_id != raft::INVALID_ID => {}
             CasualMessage::Campaign => {
                 if let Err(error) = self.fsm.peer.raft_group.campaign() {
-                    tracing::debug!(target: "raft", %error, "no campaign");
+                    tracing::debug!(target: "raft", %error, "campaign failed");
                 }
             }
         }
     }
 
-    /// Renews a lease that ends soon with a read that nobody waits for (mode 15, rule L17).
+    /// Renews a lease that is about to expire, with an internal ReadIndex request (mode 15, rule
+    /// L17).
     fn renew_lease_if_needed(&mut self) {
         let peer = &self.fsm.peer;
         let advance = self.ctx.config.renew_advance();
@@ -223,14 +223,14 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         self.fsm.peer.propose(self.ctx, command, dequeued);
     }
 
-    /// Collects what raft-rs wants done, if anything has come since the last time. True when there
-    /// is something to persist before [`PeerFsmDelegate::post_persist`] is called.
+    /// Handles the peer's Ready, if there is one. Returns true if its writes must be persisted and
+    /// [`PeerFsmDelegate::post_persist`] called.
     pub(crate) fn collect_ready(&mut self) -> bool {
         let peer = &mut self.fsm.peer;
         if !std::mem::take(&mut self.fsm.has_ready) || !peer.raft_group.has_ready() {
             return false;
         }
-        // A background Ready is of no interest to a reader of traces: only one that reads wait for.
+        // Trace a Ready only if reads are waiting for it.
         let span = if peer.pending_reads.is_empty() {
             tracing::Span::none()
         } else {
@@ -242,21 +242,21 @@ impl<E: Engine> PeerFsmDelegate<'_, E> {
         true
     }
 
-    /// Continues after the writes of the last Ready have reached the disk.
+    /// Continues after the writes of the last Ready are persisted.
     pub(crate) fn post_persist(&mut self) {
         if self.fsm.peer.is_gone {
-            // raft-rs looks for the leader among its members, and it may be none any more.
+            // raft-rs expects the leader to be a member, which a removed peer no longer is.
             return;
         }
         self.fsm.peer.on_persisted(self.ctx);
         self.fsm.peer.redraw_election_timeout(&self.ctx.config);
-        // What was persisted may have committed something at once, in a group of one.
+        // In a single-voter group, persisting an entry commits it.
         self.fsm.has_ready |= self.fsm.peer.raft_group.has_ready();
     }
 }
 
-/// What comes in the round in which a replica has ended is answered, not kept (rule N3).
-fn refuse_gone<E: Engine>(peer: &Peer<E>, message: PeerMsg<E::Snapshot>) {
+/// Fails a command that arrives in the round in which its peer was destroyed (rule N3).
+fn reject_after_destroy<E: Engine>(peer: &Peer<E>, message: PeerMsg<E::Snapshot>) {
     if let PeerMsg::RaftCommand(command) = message {
         command.callback.fail(Error::RegionNotFound(peer.region_id()), peer.term());
     }

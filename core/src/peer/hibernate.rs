@@ -1,18 +1,19 @@
-//! The sleep of a region that nobody uses: no ticks and no heartbeats, until something wakes it.
+//! Region hibernation, as in TiKV: an idle region stops ticking and sending heartbeats until a
+//! request or message wakes it.
 //!
-//! The leader asks when its region has been quiet, every other replica agrees and sleeps, and the
-//! leader sleeps when all have agreed. Nothing that a read relies on changes: a lease ends by the
-//! clock whether somebody ticks or not, and a voter that does not tick keeps its promise the longer
-//! (rule L13). What could go wrong is the waking, hence the rules:
+//! After an idle period the leader proposes hibernation. Each follower acknowledges and hibernates,
+//! and the leader hibernates once all have. Reads stay safe: a lease expires by the clock, not by
+//! ticks, and a voter that does not tick only withholds its vote longer (rule L13). Two rules cover
+//! waking up:
 //!
-//! - Hb1: nothing may be on its way when a region falls asleep, since nobody would ask for it again.
-//! - Hb2: ticks that a replica has slept through count when it wakes, or a leader that died
-//!   meanwhile would be missed late; but never so many that it campaigns before a living leader had
-//!   the time of a heartbeat to speak up, and none of those before a leader's message.
+//! - Hb1: nothing may be in flight when a region hibernates, because nothing would retry it.
+//! - Hb2: missed ticks are replayed on waking, or a leader that died in the meantime would be
+//!   detected late. The replay leaves a live leader one heartbeat interval before the follower
+//!   campaigns, and is skipped if the leader's own message woke the follower.
 //!
-//! Check-quorum: a leader that sleeps does not look for its quorum, so it does not step down. It
-//! falls asleep only when everybody was heard of since it last looked, so the first look after
-//! waking finds them alive, and there is a whole election timeout until the next one.
+//! A hibernating leader does not run check-quorum and so does not step down. It hibernates only if
+//! all peers were recently active. The first check after waking therefore passes, and the next is a
+//! full election timeout later.
 
 use std::collections::BTreeSet;
 
@@ -26,32 +27,32 @@ use crate::peer::context::PollContext;
 use crate::region::PeerMeta;
 use crate::router::message::{Payload, RaftMessage, SleepPoint};
 
-/// Whether a replica sleeps, and what it takes to fall asleep or wake up.
+/// The hibernation state of a peer.
 #[derive(Debug, Default)]
 pub(crate) struct Hibernation {
     is_asleep: bool,
     /// Ticks since the region was last used.
-    quiet_ticks: usize,
-    /// Ticks slept through that raft-rs will be told of (rule Hb2).
+    idle_ticks: usize,
+    /// Ticks missed while hibernating, to be replayed into raft-rs (rule Hb2).
     missing_ticks: usize,
-    /// The leader has asked the others to sleep.
-    asked: Option<SleepRequest>,
+    /// The leader's pending hibernation request.
+    request: Option<HibernateRequest>,
 }
 
 #[derive(Debug)]
-struct SleepRequest {
+struct HibernateRequest {
     at: SleepPoint,
     agreed: BTreeSet<u64>,
 }
 
-/// What wakes a replica.
+/// The event that wakes a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum WokenBy {
-    /// Somebody wants something of it.
+    /// A client request or a local message.
     Request,
-    /// Its leader has spoken, and from then on its silence counts.
+    /// A message from the leader, which resets the election timer.
     Leader,
-    /// Another replica.
+    /// A message from another peer.
     Replica,
 }
 
@@ -62,24 +63,25 @@ impl Hibernation {
 }
 
 impl<E: Engine> Peer<E> {
-    /// Whether raft-rs is not told of this tick: the replica sleeps, or asks the others to.
-    pub(crate) fn sleeps_through_tick(&mut self, ctx: &mut PollContext<E>) -> bool {
+    /// Whether to withhold this tick from raft-rs: the peer is hibernating, or has just proposed
+    /// it.
+    pub(crate) fn hibernate_on_tick(&mut self, ctx: &mut PollContext<E>) -> bool {
         let Some(after_ticks) = ctx.config.hibernate_after_ticks else { return false };
         if self.hibernation.is_asleep {
             self.count_missing_tick(&ctx.config);
             return true;
         }
-        self.hibernation.quiet_ticks = self.hibernation.quiet_ticks.saturating_add(1);
-        if self.hibernation.quiet_ticks < after_ticks || !self.may_sleep() {
+        self.hibernation.idle_ticks = self.hibernation.idle_ticks.saturating_add(1);
+        if self.hibernation.idle_ticks < after_ticks || !self.may_hibernate() {
             return false;
         }
-        // Instead of a tick: one that sent heartbeats would wake whoever has just agreed.
-        self.ask_to_sleep(ctx);
+        // This replaces the tick, whose heartbeats would wake the followers that have just agreed.
+        self.propose_hibernation(ctx);
         true
     }
 
-    /// Rule Hb2: after the next tick there must be time left for the heartbeat of a leader that
-    /// somebody has woken.
+    /// Counts a missed tick, leaving time after the next one for a woken leader's heartbeat (rule
+    /// Hb2).
     fn count_missing_tick(&mut self, config: &Config) {
         let elapsed = self.raft_group.raft.election_elapsed + self.hibernation.missing_ticks;
         let is_follower = !self.is_leader();
@@ -88,8 +90,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether this replica leads and nothing is on its way that would be forgotten (rule Hb1).
-    fn may_sleep(&self) -> bool {
+    /// Whether this peer is the leader and has nothing in flight (rule Hb1).
+    fn may_hibernate(&self) -> bool {
         let (raft, last) = (&self.raft_group.raft, self.storage().last_index());
         let is_idle = self.pending_reads.is_empty()
             && self.lagging_reads.is_empty()
@@ -97,15 +99,15 @@ impl<E: Engine> Peer<E> {
             && self.forwarded_reads.is_empty()
             && raft.lead_transferee.is_none()
             && self.unpersisted.is_none();
-        let is_settled = raft.raft_log.last_index() == last
+        let is_fully_applied = raft.raft_log.last_index() == last
             && self.storage().commit_index() == last
             && self.storage().applied_index() == last
             && raft.commit_to_current_term();
-        // Those that only learn as well: a leader that sleeps sends them nothing.
+        // Learners count too: a hibernating leader sends them nothing.
         let mut others = raft.prs().iter().filter(|(id, _)| **id != self.meta.id);
         self.is_leader()
             && is_idle
-            && is_settled
+            && is_fully_applied
             && others.all(|(_, progress)| {
                 progress.matched == last
                     && progress.recent_active
@@ -115,19 +117,19 @@ impl<E: Engine> Peer<E> {
             && !self.region().is_joint()
     }
 
-    fn ask_to_sleep(&mut self, ctx: &mut PollContext<E>) {
+    fn propose_hibernation(&mut self, ctx: &mut PollContext<E>) {
         let at = SleepPoint { term: self.term(), index: self.storage().last_index() };
-        self.hibernation.quiet_ticks = 0;
-        self.hibernation.asked = Some(SleepRequest { at, agreed: BTreeSet::new() });
+        self.hibernation.idle_ticks = 0;
+        self.hibernation.request = Some(HibernateRequest { at, agreed: BTreeSet::new() });
         for to in self.others() {
-            let message = self.own_message(ctx, to, Payload::Hibernate(at));
+            let message = self.extra_message(ctx, to, Payload::Hibernate(at));
             ctx.effects.messages.push(message);
         }
-        self.sleep_if_all_agree();
+        self.hibernate_if_all_agree();
     }
 
-    /// The leader asks this replica to sleep. One that has something to do, or has not seen what
-    /// the leader has, goes on; so does one whose store does not hibernate.
+    /// Handles the leader's hibernation request. The peer ignores it if it is busy, lags behind the
+    /// leader, or has hibernation disabled.
     pub(crate) fn on_hibernate(
         &mut self,
         ctx: &mut PollContext<E>,
@@ -137,46 +139,50 @@ impl<E: Engine> Peer<E> {
         let is_from_leader = !self.is_leader()
             && self.term() == at.term
             && self.raft_group.raft.leader_id == from.id;
-        let has_all =
+        let is_caught_up =
             self.storage().last_index() == at.index && self.storage().commit_index() == at.index;
         let is_idle = self.pending_reads.is_empty()
             && self.lagging_reads.is_empty()
             && self.unpersisted.is_none();
-        if ctx.config.hibernate_after_ticks.is_none() || !is_from_leader || !has_all || !is_idle {
+        if ctx.config.hibernate_after_ticks.is_none()
+            || !is_from_leader
+            || !is_caught_up
+            || !is_idle
+        {
             return;
         }
         self.hibernation =
             Hibernation { is_asleep: true, missing_ticks: 0, ..Hibernation::default() };
-        let message = self.own_message(ctx, from, Payload::HibernateAgreed(at));
+        let message = self.extra_message(ctx, from, Payload::HibernateAgreed(at));
         ctx.effects.messages.push(message);
     }
 
-    /// A replica agrees to sleep.
+    /// Handles a follower's acknowledgement of the hibernation request.
     pub(crate) fn on_hibernate_agreed(&mut self, from: PeerMeta, at: SleepPoint) {
-        if let Some(asked) = &mut self.hibernation.asked
-            && asked.at == at
+        if let Some(request) = &mut self.hibernation.request
+            && request.at == at
         {
-            asked.agreed.insert(from.id);
-            self.sleep_if_all_agree();
+            request.agreed.insert(from.id);
+            self.hibernate_if_all_agree();
         }
     }
 
-    fn sleep_if_all_agree(&mut self) {
-        let Some(SleepRequest { at, agreed }) = &self.hibernation.asked else { return };
+    fn hibernate_if_all_agree(&mut self) {
+        let Some(HibernateRequest { at, agreed }) = &self.hibernation.request else { return };
         let all_agree = self.others().iter().all(|other| agreed.contains(&other.id));
-        if all_agree && self.term() == at.term && self.may_sleep() {
+        if all_agree && self.term() == at.term && self.may_hibernate() {
             self.hibernation = Hibernation { is_asleep: true, ..Hibernation::default() };
         }
     }
 
-    /// The region is used, or another replica has something to say: nobody sleeps now.
+    /// Ends hibernation and resets the idle counter.
     pub(crate) fn wake(&mut self, ctx: &mut PollContext<E>, by: WokenBy) {
         let Hibernation { is_asleep, missing_ticks, .. } = std::mem::take(&mut self.hibernation);
         if !is_asleep {
             return;
         }
         if self.is_leader() {
-            // The others may have woken first, and count how long it is silent.
+            // Followers may have woken first, and their election timers are running.
             return self.raft_group.ping();
         }
         if by != WokenBy::Leader {
@@ -185,7 +191,7 @@ impl<E: Engine> Peer<E> {
             }
         }
         if by == WokenBy::Request {
-            // Whoever asked may be sent to a leader that sleeps, or is gone: now that is found out.
+            // The client may be redirected to a leader that is hibernating or dead. Probe it now.
             match self.leader() {
                 Some(leader) => self.send_wake_up(ctx, leader),
                 None => self.bcast_wake_up_message(ctx),
@@ -193,22 +199,21 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// At every tick: a replica that has started again while its region sleeps hears nothing, and does not
-    /// know what is committed. A voter campaigns; one that only learns wakes the others, and its leader
-    /// speaks to it (rule P7).
-    pub(crate) fn wake_leader_if_unheard(&mut self, ctx: &mut PollContext<E>) {
+    /// Runs on every tick. A peer that restarts while its region hibernates receives nothing and
+    /// does not know the commit index. A voter campaigns; a learner wakes the others so that the
+    /// leader contacts it (rule P7).
+    pub(crate) fn wake_leader_if_unknown(&mut self, ctx: &mut PollContext<E>) {
         let raft = &self.raft_group.raft;
-        let is_unheard = raft.leader_id == raft::INVALID_ID
+        let needs_leader = raft.leader_id == raft::INVALID_ID
             && !raft.promotable()
             && !self.hibernation.is_asleep
             && self.silent_ticks.is_multiple_of(ctx.config.election_ticks);
-        if is_unheard {
+        if needs_leader {
             self.bcast_wake_up_message(ctx);
         }
     }
 
-    /// Wakes the replica for a message, unless it is one of those that come while a region falls
-    /// asleep.
+    /// Wakes the peer for a message, except for the messages that occur while entering hibernation.
     pub(crate) fn wake_for(&mut self, ctx: &mut PollContext<E>, message: &RaftMessage) {
         let kind = match &message.payload {
             Payload::Hibernate(_)
@@ -223,7 +228,7 @@ impl<E: Engine> Peer<E> {
         };
         let is_from_leader = message.from.id == self.raft_group.raft.leader_id;
         match kind {
-            // A renewal of the lease or the last heartbeat: that is no use of the region.
+            // A response to a lease renewal or to the last heartbeat does not count as activity.
             Some(MessageType::MsgHeartbeatResponse) if self.is_leader() => {}
             Some(MessageType::MsgHeartbeat | MessageType::MsgAppend | MessageType::MsgSnapshot)
                 if is_from_leader =>
@@ -234,13 +239,13 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// The other replicas of the region.
+    /// The other peers of the region.
     pub(crate) fn others(&self) -> Vec<PeerMeta> {
         self.region().peers.iter().filter(|peer| peer.id != self.meta.id).copied().collect()
     }
 
-    /// A message that is not raft-rs's.
-    pub(crate) fn own_message(
+    /// Builds a message with a payload that is not from raft-rs.
+    pub(crate) fn extra_message(
         &self,
         ctx: &PollContext<E>,
         to: PeerMeta,

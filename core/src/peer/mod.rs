@@ -1,15 +1,16 @@
-//! One replica of a region: a state machine fed with messages, commands, ticks and apply results.
+//! [`Peer`], one replica of a region: a sans-IO state machine driven by messages, commands, ticks
+//! and apply results.
 //!
-//! It owns raft-rs's group, the lease and the reads that wait. It is given time and ids, and leaves
-//! what it wants done in the context's effects, so a tokio driver and a simulator run the same
-//! code. A read passes through these files in this order: `fsm`, `propose`, `read/inspect`,
-//! then `read/read_local` or `read/read_index`; back through `ready`, `read/apply_reads` and
-//! `read/response_read`.
+//! It owns the raft-rs node, the lease and the pending reads. Time and IDs are injected and side
+//! effects are returned in the context, so the tokio driver and the simulator run the same code.
+//!
+//! A read passes through `fsm`, `propose`, `read/inspect`, and then `read/read_local` or
+//! `read/read_index`. It returns through `ready`, `read/apply_reads` and `read/response_read`.
 
 pub(crate) mod context;
 pub(crate) mod create;
 pub(crate) mod create_on_message;
-pub(crate) mod disk_room;
+pub(crate) mod disk_space;
 mod fsm;
 mod hibernate;
 mod propose;
@@ -33,12 +34,12 @@ pub(crate) use self::fsm::{PeerFsm, PeerFsmDelegate};
 pub(crate) use self::hibernate::Hibernation;
 pub(crate) use self::read::forwarded_reads::ForwardedReads;
 pub(crate) use self::read::inspect::can_amend_read;
-pub(crate) use self::region_change::fate::{answer_from_tombstone, is_for_successor};
-pub(crate) use self::region_change::leftover::inherits;
+pub(crate) use self::region_change::fate::{is_for_successor, respond_from_tombstone};
+pub(crate) use self::region_change::leftover::may_replace_orphan;
 pub(crate) use self::region_change::merge::Merging;
 pub(crate) use self::region_change::snapshot::{Installing, Snapshots};
 pub(crate) use self::round::{
-    Outlets, Polled, Resident, Round, Settle, begin_replicas, handle_messages,
+    EffectSink, Polled, ReplacePeer, Resident, Round, create_peers_on_messages, handle_messages,
 };
 use crate::clock::Instant;
 use crate::config::{Config, Consistency};
@@ -61,14 +62,14 @@ use crate::trace::context::TraceContext;
 pub(crate) struct Proposal<S> {
     pub(crate) index: u64,
     pub(crate) term: u64,
-    /// The poll round's time, taken before the entry went to raft-rs (rule L1).
+    /// Start of the poll round, before the entry was passed to raft-rs (rule L1).
     pub(crate) propose_time: Instant,
     pub(crate) kind: ProposalKind,
-    /// `None` for entries of our own, such as the one that lifts a suspicion.
+    /// `None` for internal entries, such as the no-op that renews a suspect lease.
     pub(crate) command: Option<RaftCommand<S>>,
 }
 
-/// What a committed entry means for reads, before it is applied.
+/// The kind of a proposal. Some kinds affect reads as soon as they are committed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum ProposalKind {
     Normal,
@@ -79,11 +80,11 @@ pub(crate) enum ProposalKind {
     CommitMerge,
     RollbackMerge,
     CompactLog,
-    /// Of regions that were taken over.
+    /// Drops the records of merged regions.
     Forget,
 }
 
-/// A local read that waits until all that was committed when it arrived is applied (rule X1).
+/// A lease read that waits until everything committed at its arrival is applied (rule X1).
 #[derive(Debug)]
 pub(crate) struct LaggingRead<S> {
     pub(crate) index: u64,
@@ -92,49 +93,49 @@ pub(crate) struct LaggingRead<S> {
     pub(crate) command: RaftCommand<S>,
 }
 
-/// A confirmed read that those behind it wait for, whether they must or not.
+/// A confirmed read at the head of the queue that blocks the reads behind it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct HeadOfLine {
     pub(crate) id: uuid::Uuid,
     pub(crate) trace: Option<TraceContext>,
-    /// What was applied then.
+    /// The applied index at that time.
     pub(crate) applied_index: u64,
-    /// When that was.
+    /// When it was found blocked.
     pub(crate) at: Instant,
 }
 
-/// What a message that a read caused carries on, until the answer has left.
+/// The trace context of each ReadIndex request passing through this peer, by read context.
 #[derive(Debug, Default)]
-pub(crate) struct MessageTraces(BTreeMap<Vec<u8>, Carried>);
+pub(crate) struct MessageTraces(BTreeMap<Vec<u8>, TracedRequest>);
 
-/// The trace of a read index, and since when it has been on its way out of this replica.
+/// A request's trace context, and the time since which its message has been waiting to be sent.
 #[derive(Clone, Copy, Debug)]
-struct Carried {
+struct TracedRequest {
     trace: TraceContext,
-    /// `None` once a message has left with it.
+    /// `None` once a message has been sent with this context.
     since: Option<Instant>,
-    /// A message leaves with it in this round.
-    leaves: bool,
+    /// A message with this context is sent in the current round.
+    is_sending: bool,
 }
 
 impl MessageTraces {
-    /// More than reads can be on their way between two Readies; beyond it traces lose a hop.
+    /// Above the number of reads in flight between two Readies. Beyond it, traces lose a hop.
     const MAX: usize = 4096;
 
     pub(crate) fn insert(&mut self, read_context: &[u8], trace: TraceContext, now: Instant) {
-        self.put(read_context, Carried { trace, since: Some(now), leaves: false });
+        self.put(read_context, TracedRequest { trace, since: Some(now), is_sending: false });
     }
 
-    /// The same for a read index whose first messages have left without a trace.
+    /// Like `insert`, for a request whose first messages were sent without a trace.
     pub(crate) fn adopt(&mut self, read_context: &[u8], trace: TraceContext) {
-        self.put(read_context, Carried { trace, since: None, leaves: false });
+        self.put(read_context, TracedRequest { trace, since: None, is_sending: false });
     }
 
-    fn put(&mut self, read_context: &[u8], carried: Carried) {
+    fn put(&mut self, read_context: &[u8], traced: TracedRequest) {
         if self.0.len() >= Self::MAX {
             self.0.pop_first();
         }
-        self.0.insert(read_context.to_vec(), carried);
+        self.0.insert(read_context.to_vec(), traced);
     }
 
     pub(crate) fn has(&self, read_context: &[u8]) -> bool {
@@ -142,39 +143,41 @@ impl MessageTraces {
     }
 
     pub(crate) fn get(&self, read_context: &[u8]) -> Option<TraceContext> {
-        self.0.get(read_context).map(|carried| carried.trace)
+        self.0.get(read_context).map(|traced| traced.trace)
     }
 
     pub(crate) fn remove(&mut self, read_context: &[u8]) -> Option<TraceContext> {
-        self.0.remove(read_context).map(|carried| carried.trace)
+        self.0.remove(read_context).map(|traced| traced.trace)
     }
 
-    /// The trace that a message leaves with, and since when it has waited to leave; an answer is the
-    /// last message of its read index. The messages of one round leave together.
-    pub(crate) fn leave(
+    /// The trace context for an outgoing message, and the time since which it has waited.
+    ///
+    /// A response is the last message of its request and removes the entry. All messages of one
+    /// round share the same wait.
+    pub(crate) fn on_send(
         &mut self,
         read_context: &[u8],
         is_last: bool,
     ) -> Option<(TraceContext, Option<Instant>)> {
-        let Carried { trace, since, .. } = match is_last {
+        let TracedRequest { trace, since, .. } = match is_last {
             true => self.0.remove(read_context)?,
             false => {
-                let carried = self.0.get_mut(read_context)?;
-                carried.leaves = true;
-                *carried
+                let traced = self.0.get_mut(read_context)?;
+                traced.is_sending = true;
+                *traced
             }
         };
         Some((trace, since))
     }
 
-    /// What leaves next is not the first message of the read indexes whose messages have left now.
-    pub(crate) fn have_left(&mut self) {
-        for carried in self.0.values_mut().filter(|carried| carried.leaves) {
-            *carried = Carried { since: None, leaves: false, ..*carried };
+    /// Ends the round: later messages of the requests sent in it report no wait.
+    pub(crate) fn end_round(&mut self) {
+        for traced in self.0.values_mut().filter(|traced| traced.is_sending) {
+            *traced = TracedRequest { since: None, is_sending: false, ..*traced };
         }
     }
 
-    /// Forgets all: what they belong to has ended with the leader or term (rule T9).
+    /// Drops all contexts after a change of leader or term (rule T9).
     pub(crate) fn clear(&mut self) {
         self.0.clear();
     }
@@ -191,58 +194,57 @@ pub(crate) struct Peer<E: Engine> {
     pub(crate) raft_group: RawNode<PeerStorage<E>>,
     pub(crate) leader_lease: Lease,
     pub(crate) pending_reads: ReadIndexQueue<E::Snapshot>,
-    /// Writes in the order of their log index.
+    /// Pending proposals, in log order.
     pub(crate) proposals: VecDeque<Proposal<E::Snapshot>>,
-    /// Local reads that wait for the apply loop, in the order of their index.
+    /// Lease reads waiting for apply, in index order.
     pub(crate) lagging_reads: VecDeque<LaggingRead<E::Snapshot>>,
-    /// The confirmed read in front that could not be answered when it was last tried.
+    /// The confirmed read at the head of the queue that was last found blocked.
     pub(crate) head_of_line: Option<HeadOfLine>,
     pub(crate) progress: Arc<ReadProgress>,
     pub(crate) message_traces: MessageTraces,
-    /// How many entries of the log were given to the apply loop.
+    /// Index of the last entry passed to the apply worker.
     pub(crate) last_applying_index: u64,
     /// The index of the last split that is known to be committed (rule M1).
     pub(crate) last_committed_split_index: u64,
-    /// What this region keeps of merges with its neighbours.
+    /// Merge state, as source and as target.
     pub(crate) merging: Merging,
-    /// The snapshots that it gets.
+    /// State of incoming snapshots.
     pub(crate) snapshots: Snapshots,
-    /// It was removed or merged: the driver lets it go after this round.
+    /// The peer was removed or merged. The driver drops it after this round.
     pub(crate) is_gone: bool,
-    /// Until then it votes for nobody: it has promised that to a leader whom raft-rs has forgotten, or the
-    /// replica that it has replaced may have.
+    /// The peer grants no vote before this time. A lease may rely on that although raft-rs has
+    /// cleared the leader, or may rely on the peer that this one replaced.
     pub(crate) votes_from: Instant,
-    /// What a member said was committed when it said that this replica was removed.
-    pub(crate) told_committed: ApplyState,
-    /// The `conf_ver` of the message that has made this replica; 0 if a split or a restart has.
-    pub(crate) begun_in: u64,
-    /// Ticks since a member has sent it something.
+    /// The committed position that a member reported along with this peer's removal.
+    pub(crate) reported_commit: ApplyState,
+    /// The `conf_ver` of the message that created this peer; 0 after a split or restart.
+    pub(crate) created_in_conf_ver: u64,
+    /// Ticks since the last message from a member.
     pub(crate) silent_ticks: usize,
-    /// Who has sent it messages and is no member that it knows.
+    /// Senders that are not members in this peer's view of the region.
     pub(crate) senders: BTreeMap<u64, PeerMeta>,
-    /// The Ready whose writes are on their way to the disk.
+    /// The Ready whose writes are being persisted.
     pub(crate) unpersisted: Option<raft::Ready>,
-    /// Read contexts that were answered from the lease, for the outgoing response (rule P13).
-    pub(crate) lease_answers: Vec<Vec<u8>>,
-    /// What other replicas have asked this leader for (hole H5).
+    /// Read contexts that the leader answered from its lease (rule P13).
+    pub(crate) lease_responses: Vec<Vec<u8>>,
+    /// ReadIndex requests of other peers (gap H5).
     pub(crate) forwarded_reads: ForwardedReads,
     pub(crate) hibernation: Hibernation,
-    /// The replica still waits for its data, so it answers no read (rule P12).
+    /// The peer is waiting for its data and serves no reads (rule P12).
     pub(crate) wait_data: bool,
-    /// Ticks until a leader reports itself again.
+    /// Ticks until the leader's next heartbeat to PD.
     ticks_to_report: usize,
-    /// Election timeouts are drawn from here, not from raft-rs's thread-local source.
+    /// Seeded source of election timeouts, replacing the thread-local one in raft-rs.
     rng: SmallRng,
     election_timeout_ticks: usize,
     last_term_and_role: (u64, StateRole),
-    /// The safety rules that hold: all of them, outside a simulation.
+    /// Enabled safety rules: all of them, except in a simulation.
     rules: Rules,
     strict: bool,
 }
 
 impl<E: Engine> Peer<E> {
-    /// A replica on top of what `storage` has kept, which may still wait for its data. `seed`
-    /// decides its election timeouts.
+    /// Creates a peer on `storage`. `seed` determines its election timeouts.
     pub(crate) fn new(
         meta: PeerMeta,
         storage: PeerStorage<E>,
@@ -251,21 +253,21 @@ impl<E: Engine> Peer<E> {
         seed: u64,
     ) -> Result<Self, Error> {
         let (config, rules) = (&ctx.config, ctx.rules);
-        // The longest that a lease may be is what validation allows (rule L2).
+        // The configured lease has been validated against the election timeout (rule L2).
         let max_lease =
             if rules.holds(Rule::L2) { config.max_leader_lease } else { config.election_timeout() };
         let mut rng = SmallRng::seed_from_u64(seed ^ meta.id);
         let election_timeout_ticks = random_election_timeout(&mut rng, config, rules);
         let applied_index = storage.applied_index();
         let raft_config = raft::Config {
-            // Rule L13: without it voters keep no promise and there is no lease (rule L14).
+            // Rule L13. Without it voters vote at any time, and there is no lease (rule L14).
             check_quorum: rules.holds(Rule::L13),
             ..raft_config(&meta, applied_index, config)
         };
         let raft_config = if rules.holds(Rule::L16) {
             raft_config
         } else {
-            // As long as it takes a voter to forget its leader.
+            // This timeout decides how long a voter withholds its vote.
             let election_tick = config.election_ticks / 2;
             raft::Config { election_tick, min_election_tick: election_tick, ..raft_config }
         };
@@ -300,12 +302,12 @@ impl<E: Engine> Peer<E> {
             snapshots: Snapshots::default(),
             is_gone: false,
             votes_from: Instant::default(),
-            told_committed: ApplyState::default(),
-            begun_in: 0,
+            reported_commit: ApplyState::default(),
+            created_in_conf_ver: 0,
             silent_ticks: 0,
             senders: BTreeMap::new(),
             unpersisted: None,
-            lease_answers: Vec::new(),
+            lease_responses: Vec::new(),
             forwarded_reads: ForwardedReads::default(),
             hibernation: Hibernation::default(),
             wait_data,
@@ -338,7 +340,7 @@ impl<E: Engine> Peer<E> {
         self.raft_group.raft.term
     }
 
-    /// The leader's replica, if one is known.
+    /// The leader, if known.
     pub(crate) fn leader(&self) -> Option<PeerMeta> {
         self.region().peer(PeerId(self.raft_group.raft.leader_id)).copied()
     }
@@ -352,18 +354,19 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether there may be a promise not to vote that raft-rs does not know (rules L13, L15).
-    pub(crate) fn may_have_promised(&self, ctx: &PollContext<E>) -> bool {
+    /// Whether this peer must withhold its vote for a lease that raft-rs does not know about (rules
+    /// L13, L15).
+    pub(crate) fn must_withhold_vote(&self, ctx: &PollContext<E>) -> bool {
         ctx.maybe_in_unsafe_vote_period() || ctx.monotonic_raw_now() < self.votes_from
     }
 
-    /// Tells readers of a changed fact.
+    /// Updates the read delegate.
     pub(crate) fn publish(&self, ctx: &PollContext<E>, progress: Progress) {
         ctx.meta.update(self.region_id(), ctx.monotonic_raw_now(), progress);
     }
 
-    /// Draws a new election timeout at every change of term or role, and puts it in place of the one
-    /// that raft-rs has drawn from its thread's random source, which no seed reaches.
+    /// Draws a new election timeout after a change of term or role, overriding the unseeded one
+    /// that raft-rs draws.
     pub(crate) fn redraw_election_timeout(&mut self, config: &Config) {
         let now = (self.raft_group.raft.term, self.raft_group.raft.state);
         if now != self.last_term_and_role {
@@ -377,8 +380,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// The next election timeout, instead of the one that was drawn: until the role or term changes.
-    /// It is kept within what may be drawn.
+    /// Overrides the election timeout until the role or term changes, clamped to the valid range.
     #[cfg(feature = "sim")]
     pub(crate) fn set_election_timeout(&mut self, config: &Config, ticks: usize) {
         let drawn = election_timeouts(config, self.rules);
@@ -387,31 +389,30 @@ impl<E: Engine> Peer<E> {
         self.raft_group.raft.set_randomized_election_timeout(ticks);
     }
 
-    /// Answers what has waited beyond its deadline. Whoever asked is gone; without this a replica
-    /// that is cut off would collect commands for as long as it is. A write keeps its place, since
-    /// it may still be committed, and its time, which may still renew the lease.
-    pub(crate) fn fail_late_commands(&mut self, ctx: &PollContext<E>) {
+    /// Fails commands whose deadline has passed, so that a partitioned peer does not accumulate
+    /// them. A write keeps its proposal: it may still be committed and renew the lease.
+    pub(crate) fn fail_expired_commands(&mut self, ctx: &PollContext<E>) {
         let (now, term) = (ctx.now, self.term());
-        for read in self.pending_reads.take_late(now) {
-            read.command.fail_late(now, term);
+        for read in self.pending_reads.take_expired(now) {
+            read.command.fail_expired(now, term);
         }
-        if self.lagging_reads.iter().any(|read| read.command.is_late(now)) {
+        if self.lagging_reads.iter().any(|read| read.command.is_expired(now)) {
             let (late, waiting) = std::mem::take(&mut self.lagging_reads)
                 .into_iter()
-                .partition(|read| read.command.is_late(now));
+                .partition(|read| read.command.is_expired(now));
             self.lagging_reads = waiting;
             let late: VecDeque<LaggingRead<E::Snapshot>> = late;
-            late.into_iter().for_each(|read| read.command.fail_late(now, term));
+            late.into_iter().for_each(|read| read.command.fail_expired(now, term));
         }
         for proposal in &mut self.proposals {
-            if let Some(command) = proposal.command.take_if(|command| command.is_late(now)) {
-                command.fail_late(now, term);
+            if let Some(command) = proposal.command.take_if(|command| command.is_expired(now)) {
+                command.fail_expired(now, term);
             }
         }
     }
 
-    /// A leader reports itself now and then, not only when it is elected: the placement driver may
-    /// have been led to believe that another one leads.
+    /// Sends periodic leader heartbeats to PD, whose view of the leader may have become wrong since
+    /// the election.
     pub(crate) fn report_leadership(&mut self, ctx: &mut PollContext<E>) {
         self.ticks_to_report = self.ticks_to_report.saturating_sub(1);
         if self.ticks_to_report == 0 {
@@ -427,16 +428,16 @@ impl<E: Engine> Peer<E> {
         ctx.effects.pd.push(PdTask::RegionHeartbeat { region, leader, term: self.term() });
     }
 
-    /// Answers everything that waits, when the replica's store stops.
+    /// Fails all pending requests when the store stops.
     pub(crate) fn stop(&mut self) {
         let region = self.region_id();
         self.fail_all(|| Error::Stopped(region), || Error::Stopped(region));
         self.leader_lease.expire();
     }
 
-    /// Answers everything that waits, because this replica will not (rule N3). A write that waits may
-    /// have been committed.
-    pub(crate) fn fail_all(&mut self, error: impl Fn() -> Error, of_write: impl Fn() -> Error) {
+    /// Fails all pending requests (rule N3). Writes get a separate error because they may have been
+    /// committed.
+    pub(crate) fn fail_all(&mut self, error: impl Fn() -> Error, write_error: impl Fn() -> Error) {
         let term = self.term();
         for request in self.pending_reads.take_all() {
             request.reads.into_iter().for_each(|read| read.command.callback.fail(error(), term));
@@ -445,16 +446,16 @@ impl<E: Engine> Peer<E> {
             read.command.callback.fail(error(), term);
         }
         for command in self.proposals.drain(..).filter_map(|proposal| proposal.command) {
-            command.callback.fail(of_write(), term);
+            command.callback.fail(write_error(), term);
         }
     }
 }
 
-/// Between one and two election timeouts (rule L16: never less than one).
+/// The range of election timeouts, in ticks: one to two times the configured one (rule L16).
 fn election_timeouts(config: &Config, rules: Rules) -> std::ops::Range<usize> {
     let ticks = config.election_ticks;
-    let least = if rules.holds(Rule::L16) { ticks } else { ticks / 2 };
-    least..ticks * 2
+    let min = if rules.holds(Rule::L16) { ticks } else { ticks / 2 };
+    min..ticks * 2
 }
 
 fn random_election_timeout(rng: &mut SmallRng, config: &Config, rules: Rules) -> usize {
@@ -466,12 +467,12 @@ fn raft_config(meta: &PeerMeta, applied: u64, config: &Config) -> raft::Config {
         id: meta.id,
         election_tick: config.election_ticks,
         heartbeat_tick: config.heartbeat_ticks,
-        // Never less than one timeout (rule L16).
+        // Never less than the configured timeout (rule L16).
         min_election_tick: config.election_ticks,
         max_election_tick: config.election_ticks * 2,
         applied,
         max_size_per_msg: 1024 * 1024,
-        // A leader that is cut off refuses writes beyond this instead of collecting them.
+        // A partitioned leader rejects writes beyond this instead of accumulating them.
         max_uncommitted_size: 64 << 20,
         max_inflight_msgs: 256,
         pre_vote: true,

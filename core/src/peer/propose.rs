@@ -1,4 +1,4 @@
-//! Stage `propose`: from a checked command to one of its ways.
+//! Stage `propose`: dispatches a validated command according to its policy.
 
 use crate::engine::Engine;
 use crate::error::Error;
@@ -11,15 +11,15 @@ use crate::trace::context::HandOver;
 use crate::trace::spans::stage_span;
 
 impl<E: Engine> Peer<E> {
-    /// Decides how the command is served, and starts it on that way. Its callback gets exactly one
-    /// answer, now or later.
+    /// Chooses the policy of a command and starts it. Its callback gets exactly one response, now
+    /// or later.
     pub(crate) fn propose(
         &mut self,
         ctx: &mut PollContext<E>,
         mut command: RaftCommand<E::Snapshot>,
         dequeued: Dequeued,
     ) {
-        // A command of our own, such as a renewal, belongs to no trace.
+        // An internal command, such as a lease renewal, belongs to no trace.
         let span = if command.callback.is_none() {
             tracing::Span::none()
         } else {
@@ -50,7 +50,7 @@ impl<E: Engine> Peer<E> {
             RequestPolicy::ReadIndex => self.read_index(ctx, command, dequeued),
             RequestPolicy::StaleRead => {
                 let region = self.region_id();
-                let reason = "there is no safe timestamp for a read of the past";
+                let reason = "there is no safe timestamp for a stale read";
                 let term = self.term();
                 command.callback.fail(Error::DataIsNotReady { region, reason }, term);
             }

@@ -1,5 +1,5 @@
-//! What raft-rs wants done, in the order that the rules demand: role, commit index, messages,
-//! reads, committed entries, then the disk.
+//! Handles a raft-rs Ready, in the order that safety requires: role, commit index, messages, reads,
+//! committed entries, log writes.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::rules::Rule;
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
-    /// Handles one Ready up to the point where its writes must reach the disk.
+    /// Handles a Ready up to the point where its writes must be persisted.
     pub(crate) fn handle_raft_ready_append(&mut self, ctx: &mut PollContext<E>) {
         let _span =
             enter_function!("handle_raft_ready_append", "Peer", "Peer::handle_raft_ready_append");
@@ -44,27 +44,27 @@ impl<E: Engine> Peer<E> {
         if let Err(error) =
             self.raft_group.mut_store().append(ready.entries(), &mut ctx.effects.writes)
         {
-            // The log and raft-rs have parted; nothing after this could be trusted.
+            // The stored log has diverged from raft-rs, so the store must stop.
             ctx.effects.fault = Some(Error::Engine(error.to_string()));
         }
         ctx.effects.must_sync |= ready.must_sync();
         self.unpersisted = Some(ready);
     }
 
-    /// Continues once the writes of the last Ready have reached the disk.
+    /// Continues after the writes of the last Ready are persisted.
     pub(crate) fn on_persisted(&mut self, ctx: &mut PollContext<E>) {
         let Some(mut ready) = self.unpersisted.take() else { return };
         let messages = ready.take_persisted_messages();
         self.send_raft_messages(ctx, messages);
-        let leads = ready.ss().is_some_and(|state| state.raft_state == StateRole::Leader);
-        if leads && !self.rules.holds(Rule::L12) {
+        let became_leader = ready.ss().is_some_and(|state| state.raft_state == StateRole::Leader);
+        if became_leader && !self.rules.holds(Rule::L12) {
             let now = ctx.monotonic_raw_now();
             self.maybe_renew_leader_lease(ctx, now, RenewedBy::Election);
         }
         if ready.ss().is_some() {
-            // Reads of the last term or leader will not be heard of again (rule T9).
+            // Requests of the previous term or leader will get no response (rule T9).
             self.message_traces.clear();
-            self.lease_answers.clear();
+            self.lease_responses.clear();
         }
         let mut light = self.raft_group.advance_append(ready);
         if let Some(commit) = light.commit_index() {
@@ -83,17 +83,18 @@ impl<E: Engine> Peer<E> {
         if role == StateRole::Leader {
             self.publish(ctx, Progress::Term(self.term()));
             self.publish(ctx, Progress::AppliedTerm(self.storage().applied_index_term()));
-            // Before the no-op of this term leaves, so its voters promise at a later time (L12).
-            // It cannot be used before an entry of the term is applied (T1).
+            // Start the lease before this term's no-op is sent, so that every voter's timeout
+            // starts later (rule L12). It is unusable until an entry of the term is applied (rule
+            // T1).
             if self.rules.holds(Rule::L12) {
                 let now = ctx.monotonic_raw_now();
                 self.maybe_renew_leader_lease(ctx, now, RenewedBy::Election);
             }
             self.send_region_heartbeat(ctx);
         } else {
-            // Readers check no role: their lease is all that stops them (rule L8).
+            // Readers do not check the role; only the lease stops them (rule L8).
             if self.leader_lease.is_suspect() {
-                // The reason is gone with the leadership.
+                // A follower has no lease to be suspect.
                 self.publish(ctx, Progress::Suspect(false));
             }
             if self.rules.holds(Rule::L8) {
@@ -102,8 +103,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Publishes the commit index before any message that could show it to another node leaves
-    /// (rules M1, X1).
+    /// Publishes the commit index before any message can reveal it to another node (rules M1, X1).
     fn on_commit_idx_changed(&mut self, ctx: &PollContext<E>, before: u64) {
         if self.rules.holds(Rule::M1) {
             self.note_committed_changes(ctx, before);
@@ -132,7 +132,7 @@ impl<E: Engine> Peer<E> {
         self.give_to_apply(ctx, entries);
     }
 
-    /// Takes over how far the apply loop has got, and answers what has waited for it.
+    /// Handles an apply result and responds to the requests that were waiting for it.
     pub(crate) fn post_apply(&mut self, ctx: &mut PollContext<E>, result: ApplyRes) {
         let (index, term) = (result.applied_index, result.applied_term);
         let term_changed = self.storage().applied_index_term() != term;
@@ -141,7 +141,8 @@ impl<E: Engine> Peer<E> {
         for change in result.changes {
             self.on_region_change(ctx, change);
         }
-        // Before writes are answered: whoever got an answer must find it covered (rule X1).
+        // Publish before acknowledging writes, so that a client's next read finds its write applied
+        // (rule X1).
         self.progress.set_applied(index);
         if term_changed && self.is_leader() {
             self.publish(ctx, Progress::AppliedTerm(term));
@@ -158,7 +159,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Follows what an administrative entry has done.
+    /// Updates the peer after an admin command was applied.
     fn on_region_change(&mut self, ctx: &mut PollContext<E>, change: RegionChange) {
         match change {
             RegionChange::Region(region) => self.set_region(ctx, region),
@@ -171,7 +172,7 @@ impl<E: Engine> Peer<E> {
             RegionChange::CommitMerge { region, source, taken } => {
                 self.on_commit_merge_applied(ctx, region, source, taken);
             }
-            RegionChange::Forget { taken } => self.set_taken(taken),
+            RegionChange::Forget { taken } => self.set_merged_regions(taken),
             RegionChange::ChangePeers { region, change } => {
                 self.on_peers_changed(ctx, region, &change);
             }
@@ -182,7 +183,7 @@ impl<E: Engine> Peer<E> {
     }
 
     pub(crate) fn set_region(&mut self, ctx: &PollContext<E>, region: Arc<crate::region::Region>) {
-        // Readers that still hold the old region must not be let through by its lease (rule M4).
+        // The old lease must not admit readers that still hold the old region (rule M4).
         if self.rules.holds(Rule::M4) {
             self.leader_lease.expire_remote_lease();
         }

@@ -1,17 +1,16 @@
-//! A round of a store's raft thread, without the thread: what is done for the regions that have
-//! something to do, in the order that the rules demand.
+//! One poll round of a Raft thread, independent of the thread that runs it.
 //!
 //! ```text
-//!   messages of every region
-//!   Readies of every region     up to READIES_MAX times, until none has one
-//!     messages that may leave
-//!     the disk                  the round stops here, and goes on when the write is done
-//!     apply tasks, messages to other regions, replicas that begin and end
-//!     what had to wait for the disk, and the same order again
+//! handle the messages of every region
+//! collect the Ready of every region (repeated up to READIES_MAX times)
+//! send the messages that need not wait for the disk
+//! write: the round yields here and resumes when the write is done
+//! dispatch apply tasks and local messages; create and destroy peers
+//! finish the persisted Readies, and execute their effects in the same order
 //! ```
 //!
-//! The order is part of the safety argument, so it is written down once: `store::poller` drives it on
-//! threads, and `sim` in simulated time, where a node can lose its power while the disk writes.
+//! Safety depends on this order, so it is implemented once. `store::poller` drives it on threads,
+//! and `sim` in simulated time, where a node can lose power during the write.
 
 use crate::apply::ApplyTask;
 use crate::engine::{Durability, Engine};
@@ -25,78 +24,83 @@ use crate::peer::{PeerFsm, PeerFsmDelegate};
 use crate::router::mailbox::Mailbox;
 use crate::router::message::{CasualMessage, PeerMsg, RaftMessage};
 
-/// Two persists in one round are enough for a group of one replica; more wait for the next round.
+/// Maximum Readies per region and round. A single-voter group needs two; the rest wait for the next
+/// round.
 const READIES_MAX: usize = 4;
 
-/// The regions of a round: those that have ended in it are still among them.
+/// The regions of a round, including those destroyed during it.
 pub(crate) trait Polled<E: Engine> {
-    /// Shows each of them, with a note of whether its last Ready waits for the disk.
+    /// Visits each region with a flag that tells whether its last Ready is being persisted.
     fn each(&mut self, visit: &mut dyn FnMut(&mut PeerFsm<E>, &mut bool));
 }
 
-/// What runs on a store of a region.
+/// The peer that a store currently runs for a region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Resident {
-    /// Nothing.
-    Nobody,
-    /// A replica that a first message has made, which waits for its first snapshot.
-    Waits {
-        /// The replica.
+    /// None.
+    Absent,
+    /// An uninitialized peer, created by a message and waiting for its first snapshot.
+    Uninitialized {
+        /// Its peer ID.
         peer: u64,
         /// The `conf_ver` of that message.
-        begun_in: u64,
+        created_in_conf_ver: u64,
     },
-    /// A replica that knows its region.
-    Settled,
+    /// An initialized peer.
+    Initialized,
 }
 
-/// Makes the replica that is to run from now on, given what runs; `None` leaves that alone.
-pub(crate) type Settle<'a, E> = dyn FnMut(Resident) -> Result<Option<PeerFsm<E>>, Error> + 'a;
+/// Given the current peer of a region, returns its replacement, or `None` to keep it.
+pub(crate) type ReplacePeer<'a, E> = dyn FnMut(Resident) -> Result<Option<PeerFsm<E>>, Error> + 'a;
 
-/// Where the effects of a round go: the queues and threads of a store, or their stand-ins.
-pub(crate) trait Outlets<E: Engine> {
-    /// To other stores.
+/// The destinations of a round's effects: a store's queues and threads, or their simulation.
+pub(crate) trait EffectSink<E: Engine> {
+    /// Sends messages to other stores.
     fn send(&mut self, messages: Vec<RaftMessage>);
-    /// To the apply loop.
+    /// Schedules an apply task.
     fn apply(&mut self, task: ApplyTask);
-    /// To a region of this store.
+    /// Sends a message to a region of this store.
     fn post(&mut self, region: RegionId, message: PeerMsg<E::Snapshot>);
-    /// To the placement driver.
-    fn ask_pd(&mut self, task: PdTask);
-    /// Ends the replica of a region.
-    fn let_go(&mut self, region: RegionId);
-    /// Decides what runs of a region, while nobody else can; false if another thread is busy with it,
-    /// and it has to be tried again.
-    fn settle(&mut self, region: RegionId, settle: &mut Settle<'_, E>) -> Result<bool, Error>;
+    /// Schedules a PD task.
+    fn schedule_pd(&mut self, task: PdTask);
+    /// Drops the peer of a region.
+    fn drop_peer(&mut self, region: RegionId);
+    /// Calls `replace` with exclusive access to a region. Returns false if another thread holds the
+    /// region and the caller must retry.
+    fn replace_peer(
+        &mut self,
+        region: RegionId,
+        replace: &mut ReplacePeer<'_, E>,
+    ) -> Result<bool, Error>;
 }
 
-/// How far a round is.
+/// The progress of a round.
 #[derive(Debug, Default)]
 pub(crate) struct Round {
     next: Step,
     readies: usize,
-    /// Some region had a Ready this time.
+    /// Whether any region had a Ready in this iteration.
     any: bool,
 }
 
-/// What comes next.
+/// The next step of a round.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Step {
     #[default]
     Collect,
-    /// What the Readies want written is on the disk.
+    /// The writes of the Readies are persisted.
     Persisted,
-    /// So is what followed from that.
-    Followed,
+    /// The writes made while finishing those Readies are persisted.
+    Finished,
 }
 
 impl Round {
-    /// Goes on until something has to be written: the caller writes `ctx.effects.writes`, as durable as
-    /// is said, clears them, and calls again. `None` when the round is over.
-    pub(crate) fn go_on<E: Engine>(
+    /// Runs until the next write, or returns `None` when the round is over. The caller writes
+    /// `ctx.effects.writes` with the returned durability, clears them, and calls again.
+    pub(crate) fn resume<E: Engine>(
         &mut self,
         ctx: &mut PollContext<E>,
-        store: &mut (impl Polled<E> + Outlets<E>),
+        store: &mut (impl Polled<E> + EffectSink<E>),
     ) -> Result<Option<Durability>, Error> {
         loop {
             match self.next {
@@ -111,7 +115,7 @@ impl Round {
                     self.next = Step::Persisted;
                 }
                 Step::Persisted => {
-                    hand_on(ctx, store)?;
+                    dispatch_after_write(ctx, store)?;
                     if !self.any {
                         return Ok(None);
                     }
@@ -120,22 +124,22 @@ impl Round {
                             PeerFsmDelegate { fsm, ctx }.post_persist();
                         }
                     });
-                    self.next = Step::Followed;
+                    self.next = Step::Finished;
                 }
-                Step::Followed => {
-                    hand_on(ctx, store)?;
+                Step::Finished => {
+                    dispatch_after_write(ctx, store)?;
                     self.next = Step::Collect;
                     continue;
                 }
             }
-            if let Some(durability) = let_leave(ctx, store)? {
+            if let Some(durability) = send_before_write(ctx, store)? {
                 return Ok(Some(durability));
             }
         }
     }
 }
 
-/// The messages of one region.
+/// Handles the queued messages of one region.
 pub(crate) fn handle_messages<E: Engine>(
     ctx: &mut PollContext<E>,
     mailbox: &Mailbox<E::Snapshot>,
@@ -146,41 +150,43 @@ pub(crate) fn handle_messages<E: Engine>(
     PeerFsmDelegate { fsm, ctx }.handle_msgs(messages);
 }
 
-/// Messages for regions without a replica here, before a round: some of them begin one.
-pub(crate) fn begin_replicas<E: Engine>(
+/// Handles messages for regions without a peer here, creating peers where needed. Runs before a
+/// round.
+pub(crate) fn create_peers_on_messages<E: Engine>(
     ctx: &mut PollContext<E>,
     messages: impl IntoIterator<Item = Box<RaftMessage>>,
-    outlets: &mut impl Outlets<E>,
+    sink: &mut impl EffectSink<E>,
 ) -> Result<(), Error> {
     for message in messages {
         let region = message.region_id;
-        let mut is_there = true;
-        outlets.settle(region, &mut |resident| {
-            let begun = match resident {
-                Resident::Nobody => create_or_reject(ctx, &message),
-                Resident::Waits { .. } | Resident::Settled => return Ok(None),
+        let mut exists = true;
+        sink.replace_peer(region, &mut |resident| {
+            let created = match resident {
+                Resident::Absent => create_or_reject(ctx, &message),
+                Resident::Uninitialized { .. } | Resident::Initialized => return Ok(None),
             };
-            is_there = begun.is_some();
-            Ok(begun)
+            exists = created.is_some();
+            Ok(created)
         })?;
-        if is_there {
-            outlets.post(region, PeerMsg::RaftMessage(message));
+        if exists {
+            sink.post(region, PeerMsg::RaftMessage(message));
         }
     }
     Ok(())
 }
 
-/// What may leave before anything is written; how durable the write has to be, if there is one.
-fn let_leave<E: Engine>(
+/// Sends the messages that need not wait for the disk. Returns the durability of the pending write,
+/// if there is one.
+fn send_before_write<E: Engine>(
     ctx: &mut PollContext<E>,
-    outlets: &mut impl Outlets<E>,
+    sink: &mut impl EffectSink<E>,
 ) -> Result<Option<Durability>, Error> {
     let effects = &mut ctx.effects;
     if let Some(fault) = effects.fault.take() {
         return Err(fault);
     }
     if !effects.messages.is_empty() {
-        outlets.send(std::mem::take(&mut effects.messages));
+        sink.send(std::mem::take(&mut effects.messages));
     }
     let durability = match std::mem::take(&mut effects.must_sync) {
         true => Durability::Synced,
@@ -189,35 +195,35 @@ fn let_leave<E: Engine>(
     Ok((!effects.writes.is_empty()).then_some(durability))
 }
 
-/// What had to wait until the writes were done.
-fn hand_on<E: Engine>(
+/// Executes the effects that had to wait for the write.
+fn dispatch_after_write<E: Engine>(
     ctx: &mut PollContext<E>,
-    outlets: &mut impl Outlets<E>,
+    sink: &mut impl EffectSink<E>,
 ) -> Result<(), Error> {
     for task in std::mem::take(&mut ctx.effects.apply) {
-        outlets.apply(task);
+        sink.apply(task);
     }
     for (region, message) in std::mem::take(&mut ctx.effects.local) {
-        outlets.post(region, PeerMsg::Casual(message));
+        sink.post(region, PeerMsg::Casual(message));
     }
     for task in std::mem::take(&mut ctx.effects.pd) {
-        outlets.ask_pd(task);
+        sink.schedule_pd(task);
     }
-    for region in std::mem::take(&mut ctx.effects.deaths) {
-        outlets.let_go(region);
+    for region in std::mem::take(&mut ctx.effects.destroyed) {
+        sink.drop_peer(region);
     }
     for creation in std::mem::take(&mut ctx.effects.creations) {
         let region = creation.region;
-        let is_settled =
-            outlets.settle(region, &mut |resident| create_peer(ctx, &creation, resident))?;
-        if !is_settled {
+        let is_done =
+            sink.replace_peer(region, &mut |resident| create_peer(ctx, &creation, resident))?;
+        if !is_done {
             ctx.effects.creations.push(creation);
             continue;
         }
-        // It is there, or will not come: other data may.
+        // The peer now exists or never will, so release its range.
         drop(creation.range);
         if creation.campaigns {
-            outlets.post(region, PeerMsg::Casual(CasualMessage::Campaign));
+            sink.post(region, PeerMsg::Casual(CasualMessage::Campaign));
         }
     }
     Ok(())

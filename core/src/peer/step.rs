@@ -1,5 +1,5 @@
-//! Messages from the other replicas on their way into raft-rs, and the leader's shortcut for
-//! replica reads.
+//! Steps incoming Raft messages into raft-rs and sends outgoing ones. Includes the leader's lease
+//! shortcut for replica reads.
 
 use crate::ids::PeerId;
 use raft::eraftpb::{Message, MessageType};
@@ -21,7 +21,7 @@ use crate::trace::spans::case;
 use crate::trace::thread_log::WaitParts;
 
 impl<E: Engine> Peer<E> {
-    /// Handles a message from another replica; one that is refused has no effect but a count.
+    /// Handles a message from another peer. A rejected message is only counted.
     pub(crate) fn on_raft_message(&mut self, ctx: &mut PollContext<E>, message: RaftMessage) {
         if matches!(message.payload, Payload::Removed) {
             let is_for_me =
@@ -32,12 +32,12 @@ impl<E: Engine> Peer<E> {
             return;
         }
         if let Payload::Fate(fate) = &message.payload {
-            // From a store that need have no replica of this region.
+            // The sending store need not have a peer of this region.
             return self.on_fate(ctx, &message, fate);
         }
         if self.has_successor(&message) {
             ctx.effects.decide(self.region_id(), "replica that was replaced");
-            return self.ask_whether_member(ctx, message.from);
+            return self.query_membership(ctx, message.from);
         }
         let receiver = Receiver {
             region: self.region(),
@@ -47,22 +47,21 @@ impl<E: Engine> Peer<E> {
             is_leader: self.is_leader(),
         };
         if let Err(why) = check_for_replica(receiver, &message) {
-            self.tell_the_rest(ctx, &message);
+            self.respond_to_stale_peer(ctx, &message);
             return ctx.refused.refuse(ctx.store_id, &message, &why);
         }
         self.silent_ticks = 0;
-        self.is_not_left_over(ctx);
+        self.clear_orphan_mark(ctx);
         if self.region().peer(message.from.peer_id()).is_none()
             && (!self.is_initialized() || self.rules.holds(Rule::F2))
         {
-            // A member that this replica has yet to hear of; the leader may be one, and waits for answers
-            // (rule F2).
+            // The sender may be a new member, even the leader, and needs responses (rule F2).
             self.senders.insert(message.from.id, message.from);
         }
         self.wake_for(ctx, &message);
         let RaftMessage { payload, from, from_lease, trace, received_at, kept, .. } = message;
         match payload {
-            // A leader that is woken makes itself heard at once (rule P7).
+            // A woken leader sends a heartbeat immediately (rule P7).
             Payload::RegionWakeUp if self.is_leader() => self.raft_group.ping(),
             Payload::RegionWakeUp => {}
             Payload::ReadIndexDropped(context) => self.on_read_index_dropped(ctx, &context),
@@ -75,7 +74,7 @@ impl<E: Engine> Peer<E> {
             Payload::Hibernate(at) => self.on_hibernate(ctx, from, at),
             Payload::HibernateAgreed(at) => self.on_hibernate_agreed(from, at),
             Payload::Raft(raft_message) => {
-                let trace = trace.or_else(|| self.trace_of_answer(&raft_message));
+                let trace = trace.or_else(|| self.response_trace(&raft_message));
                 if trace.is_none() {
                     return self.step(ctx, *raft_message, from_lease);
                 }
@@ -106,33 +105,33 @@ impl<E: Engine> Peer<E> {
                     ctx.log.split(received_at, now).record(&span);
                 }
                 ctx.tracer.follow(&span, trace, HandOver::Message);
-                let carried = ctx.tracer.context_of(&span).or(trace);
+                let propagated = ctx.tracer.context_of(&span).or(trace);
                 let _entered = span.enter();
-                self.carry_on_trace(&raft_message, carried, ctx.monotonic_raw_now());
+                self.propagate_trace(&raft_message, propagated, ctx.monotonic_raw_now());
                 self.step(ctx, *raft_message, from_lease);
             }
         }
     }
 
-    /// The trace of a read that joined a round of our own after the round had left without one.
-    fn trace_of_answer(&self, message: &Message) -> Option<TraceContext> {
+    /// The trace of a read that joined an internal request after its heartbeats were sent.
+    fn response_trace(&self, message: &Message) -> Option<TraceContext> {
         self.message_traces.get(acknowledged_read(message)?)
     }
 
-    /// Remembers the trace of a message for what it leads to: its answer, or a confirmed read.
-    fn carry_on_trace(&mut self, message: &Message, trace: Option<TraceContext>, now: Instant) {
+    /// Keeps a message's trace context for its response, or for the read that it confirms.
+    fn propagate_trace(&mut self, message: &Message, trace: Option<TraceContext>, now: Instant) {
         let (Some(context), Some(trace)) = (read_context(message), trace) else { return };
-        // An answer to a question that was answered already leads to nothing.
-        let is_late = matches!(
+        // Ignore a response to a request that is already complete.
+        let is_expired = matches!(
             message.msg_type(),
             MessageType::MsgHeartbeatResponse | MessageType::MsgReadIndexResp
         ) && !self.message_traces.has(context);
-        // Of two heartbeats of a round that come in together, the first one is acknowledged.
+        // If two heartbeats of one request arrive together, keep the trace of the first.
         let is_own = read_id(context).is_some_and(|id| self.pending_reads.has(id));
-        let is_again = message.msg_type() == MessageType::MsgHeartbeat
+        let is_duplicate = message.msg_type() == MessageType::MsgHeartbeat
             && self.message_traces.has(context)
             && !is_own;
-        if !is_late && !is_again {
+        if !is_expired && !is_duplicate {
             self.message_traces.insert(context, trace, now);
         }
     }
@@ -145,15 +144,15 @@ impl<E: Engine> Peer<E> {
     ) {
         let kind = message.msg_type();
         let is_vote = matches!(kind, MessageType::MsgRequestVote | MessageType::MsgRequestPreVote);
-        if is_vote && self.may_have_promised(ctx) {
+        if is_vote && self.must_withhold_vote(ctx) {
             return;
         }
         if kind == MessageType::MsgTimeoutNow && self.snapshots.installing.is_some() {
-            // It would campaign with a log whose start is not there yet.
+            // The peer would campaign with an incomplete log.
             return;
         }
         if kind == MessageType::MsgReadIndex {
-            // One that comes back to its own sender would be confirmed here and found in no queue
+            // A request that returns to its sender would be confirmed without being in any queue
             // (rule T13).
             if message.from == self.meta.id || message.from == raft::INVALID_ID {
                 return;
@@ -168,7 +167,7 @@ impl<E: Engine> Peer<E> {
         }
         if kind == MessageType::MsgPropose {
             let entries = message.entries.iter();
-            return entries.for_each(|entry| self.on_take_over_passed_on(ctx, entry));
+            return entries.for_each(|entry| self.on_forwarded_merge_request(ctx, entry));
         }
         if kind == MessageType::MsgSnapStatus {
             return self.raft_group.report_snapshot(message.from, SnapshotStatus::Failure);
@@ -176,30 +175,30 @@ impl<E: Engine> Peer<E> {
         if kind == MessageType::MsgReadIndexResp
             && from_lease
             && let Some(context) = read_context(&message)
-            && self.lease_answers.len() < LEASE_ANSWERS_MAX
+            && self.lease_responses.len() < LEASE_RESPONSES_MAX
         {
-            self.lease_answers.push(context.to_vec());
+            self.lease_responses.push(context.to_vec());
         }
         if kind == MessageType::MsgHeartbeatResponse {
             self.misattribute(&mut message);
         }
-        let promised_ticks = self.promised_ticks(ctx);
+        let no_vote_ticks = self.no_vote_ticks(ctx);
         if let Err(error) = self.raft_group.step(message) {
-            tracing::debug!(target: "raft", region = self.region().id, %error, "message refused");
+            tracing::debug!(target: "raft", region = self.region().id, %error, "message rejected");
         }
-        // A transfer ends the promise, and so does what the leader says itself.
-        let is_handed_over = is_vote || kind == MessageType::MsgTimeoutNow;
-        let forgets = self.raft_group.raft.leader_id == raft::INVALID_ID && !is_handed_over;
-        if forgets && promised_ticks > 0 && self.rules.holds(Rule::L13) {
-            // It has heard of a later term, by a late answer for example. raft-rs forgets the leader then,
-            // who still counts on not being replaced so soon.
-            let promise_ends = ctx.monotonic_raw_now() + ctx.config.base_tick * promised_ticks;
-            self.votes_from = self.votes_from.max(promise_ends);
+        // A leader transfer releases the voter, as does the leader's own message.
+        let is_transfer = is_vote || kind == MessageType::MsgTimeoutNow;
+        let cleared_leader = self.raft_group.raft.leader_id == raft::INVALID_ID && !is_transfer;
+        if cleared_leader && no_vote_ticks > 0 && self.rules.holds(Rule::L13) {
+            // The peer saw a higher term, for example in a delayed response. raft-rs then clears
+            // the leader, whose lease still relies on this peer not voting.
+            let no_vote_until = ctx.monotonic_raw_now() + ctx.config.base_tick * no_vote_ticks;
+            self.votes_from = self.votes_from.max(no_vote_until);
         }
     }
 
-    /// For so many ticks more this replica has promised its leader to vote for nobody else.
-    fn promised_ticks(&self, ctx: &PollContext<E>) -> u32 {
+    /// Remaining ticks for which this follower must withhold its vote.
+    fn no_vote_ticks(&self, ctx: &PollContext<E>) -> u32 {
         let raft = &self.raft_group.raft;
         match raft.leader_id {
             raft::INVALID_ID => 0,
@@ -208,14 +207,16 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// What raft-rs would take an acknowledgement for, if it broke its rules: one of a voter (rule R2),
-    /// one of the newest read index (rule R3).
+    /// Simulates a faulty raft-rs by rewriting an acknowledgement as one from a voter (rule R2 off)
+    /// or for the newest request (rule R3 off).
     fn misattribute(&mut self, message: &mut Message) {
         if !self.rules.holds(Rule::R2) {
             let peers = &self.region().peers;
-            let learns = |peer: &&PeerMeta| peer.role == PeerRole::Learner as i32;
-            let is_learner = peers.iter().filter(learns).any(|peer| peer.id == message.from);
-            let voter = peers.iter().find(|peer| peer.id != self.meta.id && !learns(peer));
+            let has_learner_role = |peer: &&PeerMeta| peer.role == PeerRole::Learner as i32;
+            let is_learner =
+                peers.iter().filter(has_learner_role).any(|peer| peer.id == message.from);
+            let voter =
+                peers.iter().find(|peer| peer.id != self.meta.id && !has_learner_role(peer));
             if let Some(voter) = voter.filter(|_| is_learner) {
                 message.from = voter.id;
             }
@@ -228,16 +229,16 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Answers a replica's read index from the lease, without asking the quorum (rule P13). Needs a
-    /// valid lease and a committed entry of this term, both judged by the storage's commit index,
-    /// which is also the answer (rules T2, T3).
+    /// Answers a follower's `MsgReadIndex` from the lease, without a heartbeat round (rule P13).
+    /// Requires a valid lease and a committed entry of this term. The storage's commit index is
+    /// both checked and returned (rules T2, T3).
     fn answer_from_lease(&mut self, ctx: &mut PollContext<E>, message: &Message) -> bool {
         let is_valid = |peer: &mut Self| peer.inspect_lease(ctx) == LeaseState::Valid;
         if !self.is_leader() || (self.rules.holds(Rule::P13) && !is_valid(self)) {
             return false;
         }
         let commit = self.storage().commit_index();
-        // Not raft-rs's own view of it, which runs ahead of the index that is answered (rule T3).
+        // The commit index in raft-rs can be ahead of the index that is returned (rule T3).
         let in_term = if self.rules.holds(Rule::T3a) {
             self.storage().term(commit).ok() == Some(self.term())
         } else {
@@ -248,26 +249,26 @@ impl<E: Engine> Peer<E> {
         }
         let Some(to) = self.region().peer(PeerId(message.from)).copied() else { return true };
         case!("answer_from_lease", "Peer", from = "Peer::step");
-        let mut answer = Message::default();
-        answer.set_msg_type(MessageType::MsgReadIndexResp);
-        answer.to = message.from;
-        answer.from = self.meta.id;
-        answer.term = self.term();
-        answer.index = commit;
-        answer.entries = message.entries.clone();
-        let mut answer = self.raft_message(ctx, to, answer);
-        answer.from_lease = true;
-        ctx.effects.messages.push(answer);
+        let mut response = Message::default();
+        response.set_msg_type(MessageType::MsgReadIndexResp);
+        response.to = message.from;
+        response.from = self.meta.id;
+        response.term = self.term();
+        response.index = commit;
+        response.entries = message.entries.clone();
+        let mut response = self.raft_message(ctx, to, response);
+        response.from_lease = true;
+        ctx.effects.messages.push(response);
         true
     }
 
-    /// Sends what raft-rs has to say.
+    /// Sends the outgoing messages of raft-rs.
     pub(crate) fn send_raft_messages(&mut self, ctx: &mut PollContext<E>, messages: Vec<Message>) {
         for message in messages {
-            // It lets its receiver campaign without the voters' promise, so the lease must not be
-            // trusted from before it leaves (rule L6).
-            let lets_campaign = message.msg_type() == MessageType::MsgTimeoutNow;
-            if lets_campaign && self.rules.holds(Rule::L6) {
+            // Its receiver campaigns and voters grant their votes immediately, so the lease must be
+            // suspect before it is sent (rule L6).
+            let is_timeout_now = message.msg_type() == MessageType::MsgTimeoutNow;
+            if is_timeout_now && self.rules.holds(Rule::L6) {
                 self.suspect_lease(ctx);
             }
             if message.msg_type() == MessageType::MsgReadIndexResp
@@ -281,7 +282,7 @@ impl<E: Engine> Peer<E> {
                 ctx.effects.messages.push(message);
             }
         }
-        self.message_traces.have_left();
+        self.message_traces.end_round();
     }
 
     fn raft_message(
@@ -290,16 +291,17 @@ impl<E: Engine> Peer<E> {
         to: PeerMeta,
         message: Message,
     ) -> RaftMessage {
-        let is_answer = matches!(
+        let is_response = matches!(
             message.msg_type(),
             MessageType::MsgHeartbeatResponse | MessageType::MsgReadIndexResp
         );
-        let left = read_context(&message).and_then(|context| {
-            // A replica acknowledges the round of its own read as well; that one still waits.
+        let sent = read_context(&message).and_then(|context| {
+            // A follower also acknowledges the heartbeat for its own request, which is still
+            // pending.
             let is_own = read_id(context).is_some_and(|id| self.pending_reads.has(id));
-            self.message_traces.leave(context, is_answer && !is_own)
+            self.message_traces.on_send(context, is_response && !is_own)
         });
-        let kept = left.and_then(|(_, since)| {
+        let kept = sent.and_then(|(_, since)| {
             let (since, now) = (since?, ctx.monotonic_raw_now());
             let WaitParts { disk, poller, .. } = ctx.log.split(since, now);
             Some(Kept { wait: now.saturating_since(since), disk, poller })
@@ -313,13 +315,13 @@ impl<E: Engine> Peer<E> {
             epoch: self.last_epoch_as_member(),
             payload: Payload::Raft(Box::new(message)),
             from_lease: false,
-            trace: left.map(|(trace, _)| trace),
+            trace: sent.map(|(trace, _)| trace),
             received_at: None,
             kept,
         }
     }
 
-    /// When the entry at `index` was proposed, if it was proposed here in this term.
+    /// The propose time of the entry at `index`, if this peer proposed it in `term`.
     pub(crate) fn find_propose_time(&self, term: u64, index: u64) -> Option<Instant> {
         let position = self
             .proposals
@@ -329,10 +331,10 @@ impl<E: Engine> Peer<E> {
     }
 }
 
-/// More answers than reads can wait for; beyond it a read only loses the name of its mode.
-const LEASE_ANSWERS_MAX: usize = 4096;
+/// Above the number of pending reads. Beyond it, a read only reports the wrong mode.
+const LEASE_RESPONSES_MAX: usize = 4096;
 
-/// The read id that a message carries, as raft-rs has it.
+/// The ReadIndex context of a message.
 fn read_context(message: &Message) -> Option<&[u8]> {
     let context = match message.msg_type() {
         MessageType::MsgHeartbeat | MessageType::MsgHeartbeatResponse => &message.context,

@@ -1,4 +1,4 @@
-//! Writes: into the log, and answered when they are applied.
+//! Proposes writes and admin commands, and responds once they are applied.
 
 use prost::Message as _;
 
@@ -14,15 +14,15 @@ use crate::request::admin::{AdminCommand, Split};
 use crate::request::callback::{RaftCommand, WriteResponse};
 use crate::request::checks::{check_entry_size, check_mutations};
 use crate::request::region_snapshot::check_key_in_region;
-use crate::request::{AskedBy, Body, LogCommand, RaftCmdRequest, TAKES_OVER};
+use crate::request::{Body, COMMIT_MERGE_CONTEXT, CommandOrigin, LogCommand, RaftCmdRequest};
 use crate::trace::spans::enter_function;
 
-/// Whether a replica can be asked to lead: it votes and has the data.
+/// Whether a peer can be the target of a leader transfer: a voter with data.
 fn may_lead(peer: &PeerMeta) -> bool {
     matches!(peer.role(), PeerRole::Voter | PeerRole::IncomingVoter) && !peer.is_witness
 }
 
-/// What the entry of a request will mean for reads once it is committed.
+/// The [`ProposalKind`] of a request.
 fn kind_of(request: &RaftCmdRequest) -> ProposalKind {
     match &request.body {
         Body::Admin(AdminCommand::Split(_)) => ProposalKind::Split,
@@ -32,7 +32,7 @@ fn kind_of(request: &RaftCmdRequest) -> ProposalKind {
 }
 
 impl<E: Engine> Peer<E> {
-    /// Proposes a write or an administrative change; it is answered after it was applied (rule T5).
+    /// Proposes a write or admin command. The response is sent after apply (rule T5).
     pub(crate) fn propose_entry(
         &mut self,
         ctx: &PollContext<E>,
@@ -40,7 +40,7 @@ impl<E: Engine> Peer<E> {
     ) {
         let _span = enter_function!("propose_entry", "Peer", "Peer::propose_entry");
         if matches!(command.request.body, Body::Write(_))
-            && let Err(error) = ctx.disk_room.check()
+            && let Err(error) = ctx.disk_space.check()
         {
             return command.callback.fail(error, self.term());
         }
@@ -57,7 +57,7 @@ impl<E: Engine> Peer<E> {
             Ok(index) => self.proposals.push_back(Proposal {
                 index,
                 term: self.term(),
-                // The round's time, from before the entry went to raft-rs (rule L1).
+                // Start of the poll round, before the entry was passed to raft-rs (rule L1).
                 propose_time: ctx.now,
                 kind: kind_of(&command.request),
                 command: Some(command),
@@ -66,18 +66,17 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Proposes an entry without content, which lifts a suspicion when it is committed (rule L5).
-    /// One on its way is enough.
+    /// Proposes a no-op whose commit renews a suspect lease (rule L5), unless one is in flight.
     pub(crate) fn propose_empty_entry(&mut self, ctx: &PollContext<E>) {
         let last_index = self.raft_group.raft.raft_log.last_index();
-        let on_its_way = self
+        let in_flight = self
             .proposals
             .back()
             .is_some_and(|last| last.command.is_none() && last.index == last_index);
-        if on_its_way {
+        if in_flight {
             return;
         }
-        // Refused while a transfer is on its way; the next read tries again.
+        // raft-rs drops proposals during a leader transfer. The next read retries.
         if let Ok(index) = self.propose_data(Vec::new(), Vec::new()) {
             let (term, propose_time) = (self.term(), ctx.now);
             let kind = ProposalKind::Normal;
@@ -85,13 +84,13 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Asks raft-rs to hand over the leadership. The answer says only that it was asked.
+    /// Starts a leader transfer and responds without waiting for it to complete.
     pub(crate) fn propose_transfer_leader(&mut self, command: RaftCommand<E::Snapshot>) {
         if let Body::TransferLeader(to) = command.request.body {
             if !self.region().peer(to).is_some_and(may_lead) {
                 let region = self.region_id();
                 let reason =
-                    format!("peer {to} has no vote in it or no data, so it cannot lead it");
+                    format!("peer {to} has no vote or no data, so it cannot be the leader");
                 return command.callback.fail(Error::InvalidAdmin { region, reason }, self.term());
             }
             self.raft_group.transfer_leader(to.0);
@@ -100,28 +99,29 @@ impl<E: Engine> Peer<E> {
         command.callback.invoke_write(WriteResponse { result: Ok(index), trace: command.trace });
     }
 
-    /// At every tick: a witness can be elected, since it may be the only one that has the end of the log. It
-    /// has no data to read, so it hands over to one that has.
-    pub(crate) fn hand_over_if_witness(&mut self) {
+    /// Runs on every tick. A witness can be elected because it may be the only peer with the whole
+    /// log. It cannot serve reads, so it transfers leadership to a peer with data.
+    pub(crate) fn transfer_leader_if_witness(&mut self) {
         let raft = &self.raft_group.raft;
         if !self.meta.is_witness || !self.is_leader() || raft.lead_transferee.is_some() {
             return;
         }
         let others = self.region().peers.iter().filter(|peer| may_lead(peer));
-        let matched = |peer: &&PeerMeta| raft.prs().get(peer.id).map_or(0, |it| it.matched);
+        let matched =
+            |peer: &&PeerMeta| raft.prs().get(peer.id).map_or(0, |progress| progress.matched);
         if let Some(next) = others.max_by_key(matched).map(|peer| peer.id) {
             self.raft_group.transfer_leader(next);
         }
     }
 
     fn encode(&self, ctx: &PollContext<E>, request: &RaftCmdRequest) -> Result<Vec<u8>, Error> {
-        if let Some(target) = self.merging.prepared.as_ref().map(|it| it.target.region_id()) {
+        if let Some(target) = self.merging.prepared.as_ref().map(|merge| merge.target.region_id()) {
             return Err(Error::RegionMerging { region: self.region_id(), target });
         }
         let mut log = LogCommand { epoch: request.header.epoch, ..LogCommand::default() };
-        let asked_by = match request.header.flashback {
-            true => AskedBy::Flashback,
-            false => AskedBy::Anybody,
+        let origin = match request.header.flashback {
+            true => CommandOrigin::Flashback,
+            false => CommandOrigin::Client,
         };
         match &request.body {
             Body::Write(mutations) => {
@@ -130,18 +130,18 @@ impl<E: Engine> Peer<E> {
                 }
                 check_mutations(mutations)?;
                 log.mutations.clone_from(mutations);
-                log.asked_by = asked_by as i32;
+                log.origin = origin as i32;
             }
             Body::Admin(AdminCommand::Split(split)) => {
-                // Applied, it would be refused in the same words; here it costs no entry.
+                // Apply would fail with the same error; failing here saves a log entry.
                 split_region(self.region(), split)?;
                 self.check_pieces(ctx, split)?;
-                log.asked_by = asked_by as i32;
+                log.origin = origin as i32;
                 log.admin = Some(AdminCommand::Split(split.clone()));
             }
             Body::Admin(AdminCommand::PrepareMerge(prepare)) => {
                 let prepare = self.complete_prepare_merge(ctx, prepare)?;
-                log.asked_by = asked_by as i32;
+                log.origin = origin as i32;
                 log.admin = Some(AdminCommand::PrepareMerge(prepare));
             }
             Body::Admin(
@@ -149,7 +149,10 @@ impl<E: Engine> Peer<E> {
                 | AdminCommand::RollbackMerge(_)
                 | AdminCommand::CompactLog(_)),
             ) => {
-                let reason = format!("{} is for its replicas to propose", admin.as_str());
+                let reason = format!(
+                    "{} is an internal command that only its replicas propose",
+                    admin.as_str()
+                );
                 return Err(Error::InvalidAdmin { region: self.region_id(), reason });
             }
             Body::Admin(admin) => log.admin = Some(admin.clone()),
@@ -158,33 +161,32 @@ impl<E: Engine> Peer<E> {
         Ok(log.encode_to_vec())
     }
 
-    /// What can be said of new regions before they are there, but not when the split is applied: then each
-    /// store would have to know all others.
+    /// Validates the new regions of a split. This cannot run on apply, where each store would need
+    /// to know all the others.
     fn check_pieces(&self, ctx: &PollContext<E>, split: &Split) -> Result<(), Error> {
         let region = self.region_id();
         for piece in &split.pieces {
             check_key(Family::Data, &piece.split_key)?;
             let id = RegionId(piece.region_id);
-            let was_here = load_region_state(&ctx.engine, id)?.is_some();
-            if was_here || !ctx.pd.reserve_id(id, region) {
+            let exists = load_region_state(&ctx.engine, id)?.is_some();
+            if exists || !ctx.pd.reserve_id(id, region) {
                 let reason =
-                    format!("region {id} is there already, or was: each new one needs its own id");
+                    format!("region {id} exists or has existed: a new region needs an unused id");
                 return Err(Error::InvalidAdmin { region, reason });
             }
         }
         Ok(())
     }
 
-    /// Proposes a change of the region that nobody has asked for but its replicas. One that is
-    /// refused is proposed again at a later tick, if it is still wanted.
-    pub(crate) fn propose_own(
+    /// Proposes an internal admin command. If it is dropped, a later tick proposes it again.
+    pub(crate) fn propose_internal(
         &mut self,
         ctx: &PollContext<E>,
         log: &LogCommand,
         kind: ProposalKind,
     ) {
         let context = match kind {
-            ProposalKind::CommitMerge => TAKES_OVER.to_vec(),
+            ProposalKind::CommitMerge => COMMIT_MERGE_CONTEXT.to_vec(),
             _ => Vec::new(),
         };
         if let Ok(index) = self.propose_data(context, log.encode_to_vec()) {
@@ -203,8 +205,8 @@ impl<E: Engine> Peer<E> {
         Ok(index)
     }
 
-    /// Answers the write at an applied index. Proposals before it in the order of terms and
-    /// indexes will never be applied: a later term's entry stands at or before their place.
+    /// Responds to the write at an applied index. Proposals with a lower (term, index) were
+    /// overwritten by a later leader and fail.
     pub(crate) fn answer_write(&mut self, applied: Applied) {
         let region = self.region_id();
         let last = (applied.term, applied.index);
@@ -216,7 +218,7 @@ impl<E: Engine> Peer<E> {
             let result = if (index, term) == (applied.index, applied.term) {
                 applied.result.clone().map(|()| index)
             } else {
-                let reason = "another leader's entry stands at its place in the log";
+                let reason = "another leader overwrote its log entry";
                 Err(Error::StaleCommand { region, reason })
             };
             let trace = command.trace;

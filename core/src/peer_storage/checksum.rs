@@ -1,32 +1,31 @@
-//! The checksum behind every entry and state that raft must find again as it was.
+//! End-to-end checksums on persisted log entries and states.
 //!
-//! RocksDB has checksums of its own, for its files and its log. This one is taken where the bytes
-//! are made and looked at where they are used, so it also covers what lies between: memory, another
-//! engine, a tool that wrote to the folder. A vote or an entry with one flipped bit would be worse
-//! than none.
+//! RocksDB checksums its own files and WAL. This checksum is computed where a value is encoded and
+//! verified where it is decoded, so it also covers memory, other engines and tools that write to
+//! the directory. A vote or entry with a flipped bit is worse than a missing one.
 
 use crate::engine::{Family, WriteBatch};
 
 const BYTES: usize = 4;
 
-/// Why stored bytes are not used.
+/// Why a stored value failed verification.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum Unsound {
-    /// Not even the checksum is there.
+pub(super) enum ChecksumError {
+    /// The value is shorter than a checksum.
     #[error("cut off after {0} bytes")]
-    CutOff(usize),
-    /// The bytes are not those that were written.
+    Truncated(usize),
+    /// The checksum does not match.
     #[error("damaged: its checksum is {stored:08x}, that of its bytes {computed:08x}")]
     Checksum {
-        /// As it was written.
+        /// The stored checksum.
         stored: u32,
-        /// Of the bytes as they are now.
+        /// The checksum of the stored bytes.
         computed: u32,
     },
 }
 
-/// Puts a value with its checksum into a batch.
-pub(super) fn put_sealed(
+/// Adds a value and its checksum to a batch.
+pub(super) fn put_checksummed(
     batch: &mut WriteBatch,
     family: Family,
     key: impl Into<Vec<u8>>,
@@ -37,10 +36,10 @@ pub(super) fn put_sealed(
     batch.put(family, key, value);
 }
 
-/// The value without its checksum.
-pub(super) fn open(sealed: &[u8]) -> Result<&[u8], Unsound> {
+/// Verifies and strips the checksum.
+pub(super) fn open(sealed: &[u8]) -> Result<&[u8], ChecksumError> {
     let (value, stored) =
-        sealed.split_last_chunk::<BYTES>().ok_or(Unsound::CutOff(sealed.len()))?;
+        sealed.split_last_chunk::<BYTES>().ok_or(ChecksumError::Truncated(sealed.len()))?;
     let (stored, computed) = (u32::from_le_bytes(*stored), crc32fast::hash(value));
-    if stored == computed { Ok(value) } else { Err(Unsound::Checksum { stored, computed }) }
+    if stored == computed { Ok(value) } else { Err(ChecksumError::Checksum { stored, computed }) }
 }

@@ -1,45 +1,45 @@
-//! The latest entries of a log in memory: what followers are sent and what is applied next.
+//! An in-memory cache of the log tail, for replication and apply.
 
 use std::collections::VecDeque;
 
 use prost::Message;
 use raft::eraftpb::Entry;
 
-/// The end of a log, without gaps and bounded in bytes.
+/// A contiguous tail of the log, bounded in bytes.
 #[derive(Debug)]
 pub(super) struct EntryCache {
     entries: VecDeque<Entry>,
-    /// The size of all of them, as they would be sent.
+    /// Total encoded size of the entries.
     bytes: usize,
-    /// What `bytes` may not exceed.
+    /// The limit for `bytes`.
     max_bytes: usize,
 }
 
 impl EntryCache {
-    /// An empty cache for entries of `max_bytes` together.
+    /// Creates an empty cache with a capacity of `max_bytes`.
     pub(super) fn new(max_bytes: usize) -> Self {
         EntryCache { entries: VecDeque::new(), bytes: 0, max_bytes }
     }
 
-    /// The index of the first entry it has.
+    /// The index of the first cached entry.
     pub(super) fn first_index(&self) -> Option<u64> {
         self.entries.front().map(|entry| entry.index)
     }
 
-    /// The entry at `index`, if it is there.
+    /// The entry at `index`, if cached.
     pub(super) fn get(&self, index: u64) -> Option<&Entry> {
-        let place = usize::try_from(index.checked_sub(self.first_index()?)?).ok()?;
-        self.entries.get(place)
+        let offset = usize::try_from(index.checked_sub(self.first_index()?)?).ok()?;
+        self.entries.get(offset)
     }
 
-    /// The entries from `low` on; nothing if it does not have the one at `low`.
+    /// The entries from `low` on; empty if the entry at `low` is not cached.
     pub(super) fn from(&self, low: u64) -> impl Iterator<Item = &Entry> {
         let skip = self.first_index().and_then(|first| low.checked_sub(first));
         let skip = skip.and_then(|skip| usize::try_from(skip).ok()).unwrap_or(usize::MAX);
         self.entries.iter().skip(skip)
     }
 
-    /// Takes the new end of the log, dropping what it replaces and then what is oldest.
+    /// Appends entries, dropping conflicting ones and then evicting the oldest.
     pub(super) fn append(&mut self, new: &[Entry]) {
         let Some(first) = new.first() else { return };
         while self.entries.back().is_some_and(|last| last.index >= first.index)
@@ -58,7 +58,7 @@ impl EntryCache {
         }
     }
 
-    /// Forgets the entries up to `index`.
+    /// Evicts the entries up to `index`.
     pub(super) fn drop_up_to(&mut self, index: u64) {
         while self.entries.front().is_some_and(|first| first.index <= index)
             && let Some(first) = self.entries.pop_front()
@@ -67,7 +67,7 @@ impl EntryCache {
         }
     }
 
-    /// How many bytes it holds.
+    /// Total encoded size of the entries, in bytes.
     #[cfg(test)]
     pub(super) fn bytes(&self) -> usize {
         self.bytes

@@ -1,4 +1,4 @@
-//! Takes a replica up again after a restart, and refuses what no sound run can have left.
+//! Loads a peer's storage after a restart and rejects inconsistent state.
 
 use std::sync::Arc;
 
@@ -14,52 +14,52 @@ use crate::engine::{Durability, Engine, EngineError, EngineSnapshot, Family, Wri
 use crate::error::Error;
 use crate::ids::{PeerId, RegionId};
 
-/// Why a replica cannot be taken up again.
+/// Why a peer's storage cannot be loaded.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StorageLoadError {
-    /// The region does not have this replica.
+    /// The peer is not a member of the stored region.
     #[error(
-        "region {region} has no peer {peer}: start the store with the folder of the store that has \
+        "region {region} has no peer {peer}: start the store with the directory of the store that has \
          it, or have a peer added to the region"
     )]
     NoSuchPeer {
         /// The region.
         region: RegionId,
-        /// The replica that was looked for.
+        /// The requested peer.
         peer: PeerId,
     },
-    /// A state is missing or cannot be read.
+    /// A state is missing or corrupt.
     #[error(
-        "region {region}: its {state} {what}: the data folder is damaged; start a store with a \
+        "region {region}: its {state} {what}: the data directory is damaged; start a store with a \
          new id in place of this one, and move its replicas there"
     )]
     State {
         /// The region.
         region: RegionId,
-        /// Which state.
+        /// The name of the state.
         state: &'static str,
-        /// What is wrong with it.
+        /// The problem.
         what: String,
     },
     /// Two states contradict each other.
     #[error(
         "region {region}: {smaller} ({smaller_is}) should not be above {larger} ({larger_is}): the \
-         data folder is damaged; start a store with a new id in place of this one, and move its \
+         data directory is damaged; start a store with a new id in place of this one, and move its \
          replicas there"
     )]
     Contradiction {
         /// The region.
         region: RegionId,
-        /// What should be the smaller number.
+        /// The name of the value that must be smaller.
         smaller: &'static str,
-        /// What it is.
+        /// Its value.
         smaller_is: u64,
-        /// What should be the larger number.
+        /// The name of the value that must be larger.
         larger: &'static str,
-        /// What it is.
+        /// Its value.
         larger_is: u64,
     },
-    /// An entry that was acknowledged may be gone.
+    /// An acknowledged entry may be lost.
     #[error(transparent)]
     Log(#[from] LogDamage),
     /// The engine failed.
@@ -67,7 +67,7 @@ pub enum StorageLoadError {
     Engine(#[from] EngineError),
 }
 
-/// All regions that have a state on this store, tombstones too, by id.
+/// All region states on this store, including tombstones, ordered by ID.
 pub(crate) fn load_regions(engine: &impl Engine) -> Result<Vec<RegionState>, StorageLoadError> {
     let (from, to) = keys::ALL_REGION_STATES;
     let mut regions = Vec::new();
@@ -83,12 +83,12 @@ pub(crate) fn load_regions(engine: &impl Engine) -> Result<Vec<RegionState>, Sto
     failed.map_or(Ok(regions), Err)
 }
 
-/// A region as this store knows it now; it must have a replica of it.
+/// The current state of a region, which must exist on this store.
 pub(crate) fn load_region(engine: &impl Engine, region: RegionId) -> Result<RegionState, Error> {
     load_region_state(engine, region)?.ok_or(Error::RegionNotFound(region))
 }
 
-/// A region's state on this store, a tombstone too.
+/// The state or tombstone of a region on this store.
 pub(crate) fn load_region_state(
     engine: &impl Engine,
     region: RegionId,
@@ -97,7 +97,7 @@ pub(crate) fn load_region_state(
     bytes.map(|bytes| decode(region, "region state", &bytes)).transpose()
 }
 
-/// A region's state as of a snapshot; a tombstone too.
+/// The state or tombstone of a region in an engine snapshot.
 pub(super) fn load_region_state_at(
     snapshot: &impl EngineSnapshot,
     region: RegionId,
@@ -106,7 +106,7 @@ pub(super) fn load_region_state_at(
     bytes.map(|bytes| decode(region, "region state", &bytes)).transpose()
 }
 
-/// How far a region has applied as of a snapshot, none if the store does not hold the region.
+/// The apply state of a region in an engine snapshot; `None` if the store does not host it.
 pub(crate) fn load_apply_state(
     snapshot: &impl EngineSnapshot,
     region: RegionId,
@@ -115,8 +115,7 @@ pub(crate) fn load_apply_state(
     bytes.map(|bytes| decode(region, "apply state", &bytes)).transpose()
 }
 
-/// Whether a replica is as the first start of its cluster has made it: it has voted for nobody, and has no
-/// entry.
+/// Whether a peer is unchanged since bootstrap: it has no vote and no entry.
 pub(crate) fn is_unused(
     engine: &impl Engine,
     state: &RegionState,
@@ -126,7 +125,7 @@ pub(crate) fn is_unused(
     Ok(is_first && raft_state.is_some_and(|raft_state| raft_state == first_raft_state()))
 }
 
-/// What raft has kept of a replica that has nothing else: its vote.
+/// The Raft state of a peer that has persisted only its vote.
 pub(crate) fn load_vote(
     engine: &impl Engine,
     region: RegionId,
@@ -153,13 +152,13 @@ pub(super) fn load<E: Engine>(
     let raft_state = get(Family::Raft, &keys::raft_state(region))?;
     let apply_state = get(Family::State, &keys::apply_state(region))?;
     let apply_state: ApplyState = match state.applying {
-        // It is written when the snapshot's data is in.
+        // The apply state is written only after the snapshot is ingested.
         Some(applying) => applying,
         None => required(region, "apply state", apply_state)?,
     };
     let truncated = get(Family::State, &keys::truncated_state(region))?;
     let truncated: TruncatedState = required(region, "truncated state", truncated)?;
-    // A region that a split has made starts without a log, perhaps with a vote (see `apply/split`).
+    // A region created by a split starts without a log, possibly with a vote (see `apply/split`).
     let is_new = state.is_from_split && apply_state.applied_index == INITIAL_INDEX;
     let known: Option<RaftState> =
         raft_state.map(|bytes| decode(region, "raft state", &bytes)).transpose()?;
@@ -171,8 +170,8 @@ pub(super) fn load<E: Engine>(
     check_order(region, &raft_state, &apply_state, &truncated)?;
     let tail = read_tail(&engine, region, &raft_state, &apply_state, &truncated)?;
     check_terms(region, &raft_state, &apply_state, &truncated, &tail)?;
-    // Only what is committed is applied, and the applied entry is the one in the log, as just
-    // checked. So the commit index reached that far and was not written in time.
+    // Only committed entries are applied, and the applied entry matches the log. So the commit
+    // index reached it but was not persisted in time.
     let commit = &mut raft_state.hard_state.commit;
     *commit = apply_state.applied_index.max(*commit);
     let last_term = tail.last().map_or(truncated.term, |entry| entry.term);
@@ -191,7 +190,7 @@ pub(super) fn load<E: Engine>(
     }))
 }
 
-/// The numbers that have to be in order: truncated, applied and committed up to the last index.
+/// Checks the order of the truncated, applied, commit and last index.
 fn check_order(
     region: RegionId,
     raft: &RaftState,
@@ -208,8 +207,8 @@ fn check_order(
     Ok(())
 }
 
-/// The terms that have to be in order or equal: entries rise, none is above raft's own term, and
-/// the applied one is the one that the applier has recorded.
+/// Checks that entry terms never decrease or exceed the current term, and that the applied entry
+/// has the recorded applied term.
 fn check_terms(
     region: RegionId,
     raft: &RaftState,
@@ -245,8 +244,8 @@ fn in_order(
     Err(StorageLoadError::Contradiction { region, smaller, smaller_is, larger, larger_is })
 }
 
-/// The entries from the last applied one to the end of the log, without a gap; what lies behind
-/// the recorded end is removed.
+/// Reads the contiguous entries from the applied index to the last index, and deletes any beyond
+/// it.
 fn read_tail<E: Engine>(
     engine: &E,
     region: RegionId,
@@ -277,18 +276,18 @@ fn read_tail<E: Engine>(
     }
     let next = first + tail.len() as u64;
     if next <= raft.last_index {
-        // It may have been acknowledged, and a leader may count on it: nothing to repair here.
+        // The entry may have been acknowledged to a leader, so this cannot be repaired.
         return Err(LogDamage { region, index: next, what: "missing".to_owned() }.into());
     }
     if !strays.is_empty() {
         let count = strays.len();
-        tracing::warn!(region = region.0, count, "removed log entries nobody was told of");
+        tracing::warn!(region = region.0, count, "removed unacknowledged log entries");
         engine.write(&strays, Durability::Unsynced)?;
     }
     Ok(tail)
 }
 
-/// The entry at `index` from its bytes.
+/// Verifies and decodes the entry at `index`.
 pub(super) fn decode_entry(region: RegionId, index: u64, bytes: &[u8]) -> Result<Entry, LogDamage> {
     let damage = |what| LogDamage { region, index, what };
     let bytes = checksum::open(bytes).map_err(|error| damage(error.to_string()))?;

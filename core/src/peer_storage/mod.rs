@@ -1,13 +1,12 @@
-//! What raft keeps of one region: `raft::Storage` over an engine.
+//! [`PeerStorage`]: the `raft::Storage` of one peer, on top of an engine.
 //!
-//! raft-rs reads its log and its members from here. The peer puts what a `Ready` holds into a batch
-//! ([`append`](PeerStorage::append), [`set_hard_state`](PeerStorage::set_hard_state)), writes that
-//! batch synced, and only then lets the messages out that promise it.
+//! raft-rs reads its log and membership from here. The peer adds the contents of a `Ready` to a
+//! batch ([`append`](PeerStorage::append), [`set_hard_state`](PeerStorage::set_hard_state)), writes
+//! it with fsync, and only then sends the messages that depend on it.
 //!
-//! For reads two numbers matter: the commit index *here*, which is the largest that anybody outside
-//! can have seen (rule T3), and the applied index, which a read waits for.
-//!
-//! Not here: what of a snapshot travels, see `snapshot`.
+//! Reads depend on two indexes: the commit index *here*, which is the highest that another node can
+//! have seen (rule T3), and the applied index, which a read waits for. Snapshot transfer is in the
+//! crate's `snapshot` module.
 
 mod checksum;
 mod entry_cache;
@@ -33,52 +32,52 @@ pub(crate) use load::{
     load_vote,
 };
 pub(crate) use state::{
-    ApplyState, End, MergeState, RaftState, RegionState, TakeOverAnswer, TakenRegion,
+    ApplyState, MergeState, MergeStatus, MergedRegion, RaftState, RegionState, TombstoneReason,
     TruncatedState, conf_state, put_apply_state, put_region_state, put_vote,
 };
 
-/// How many bytes of its latest entries a region keeps in memory.
+/// Capacity of a region's entry cache, in bytes.
 pub(crate) const ENTRY_CACHE_BYTES: usize = 1 << 20;
 
-/// The log and the states of one replica.
+/// The log and persisted states of one peer.
 #[derive(Debug)]
 pub(crate) struct PeerStorage<E: Engine> {
     engine: E,
     region: Arc<Region>,
-    /// What the engine holds once the batches handed out so far are written.
+    /// The state that the engine has once all batches so far are written.
     raft_state: RaftState,
     apply_state: ApplyState,
     truncated: TruncatedState,
     /// The term of the last entry.
     last_term: u64,
     cache: EntryCache,
-    /// It keeps the log alone: whoever needs data does not get it from here.
+    /// A witness has only the log, so it cannot send a snapshot.
     is_witness: bool,
-    /// The snapshot that is being sent, if there is one.
+    /// The snapshot that is being sent, if any.
     outgoing: std::sync::Mutex<Option<Outgoing<E::Snapshot>>>,
 }
 
-/// Why entries were not taken. raft-rs never asks for that: it means that the log and raft's view
-/// of it have parted, and the peer must stop.
+/// Why an append was rejected. raft-rs never causes this, so the log has diverged from raft-rs and
+/// the peer must stop.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum AppendError {
-    /// Entries would leave a hole.
+    /// The entries would leave a gap.
     #[error(
         "region {region}: the entry at {index} does not follow the one at {after}: stop the peer, \
-         its log and raft's view of it have parted"
+         its log and raft-rs have diverged"
     )]
     Gap {
         /// The region.
         region: RegionId,
         /// The index of the entry.
         index: u64,
-        /// The index of the entry it was put behind.
+        /// The index of the preceding entry.
         after: u64,
     },
-    /// Entries would replace what is applied.
+    /// The entries would overwrite applied ones.
     #[error(
         "region {region}: an entry at {index} would replace an applied one, the applied index is \
-         {applied}: stop the peer, its log and raft's view of it have parted"
+         {applied}: stop the peer, its log and raft-rs have diverged"
     )]
     Applied {
         /// The region.
@@ -90,10 +89,10 @@ pub(crate) enum AppendError {
     },
 }
 
-/// A log entry that should be there and is not, or cannot be read.
+/// A log entry that is missing or corrupt.
 #[derive(Debug, Clone, thiserror::Error)]
 #[error(
-    "region {region}: the log entry at {index} is {what}: the data folder is damaged; start a \
+    "region {region}: the log entry at {index} is {what}: the data directory is damaged; start a \
      store with a new id in place of this one, and move its replicas there"
 )]
 pub struct LogDamage {
@@ -101,37 +100,36 @@ pub struct LogDamage {
     pub region: RegionId,
     /// The index of the entry.
     pub index: u64,
-    /// What is wrong with it.
+    /// The problem.
     pub what: String,
 }
 
 impl<E: Engine> PeerStorage<E> {
-    /// Puts a new region into a batch: its state and an empty log behind [`state::INITIAL_INDEX`].
+    /// Adds a new region to a batch: its state and an empty log after [`state::INITIAL_INDEX`].
     ///
-    /// Every store that holds one of its first replicas does this, with the same region; who
-    /// votes follows from the roles of `region.peers`.
+    /// Every store with an initial peer does this with the same region. The roles in `region.peers`
+    /// determine the voters.
     pub(crate) fn bootstrap(batch: &mut WriteBatch, region: &Region) {
         state::bootstrap(batch, region);
     }
 
-    /// Puts a region that a split has made into the batch that applies the split: all but what raft
-    /// keeps of it, which [`PeerStorage::load`] makes up for.
+    /// Adds a region created by a split to the batch that applies the split. The Raft state is left
+    /// out; [`PeerStorage::load`] derives it.
     pub(crate) fn bootstrap_applied(batch: &mut WriteBatch, region: &Region) {
         state::bootstrap_applied(batch, region);
     }
 
-    /// The replica `peer` of a region as it was left, none if this store does not hold the region
-    /// or no longer does.
+    /// Loads the storage of `peer`; `None` if this store does not host the region.
     ///
-    /// The part of the log that is not applied yet is checked from end to end, the part before
-    /// when it is read. Entries behind the recorded end of the log are removed: an entry is
-    /// acknowledged only when it and the end that includes it are written, so nobody counts on
-    /// them. A commit index that was lost with the last writes is taken from what is applied.
+    /// Unapplied entries are verified now, and earlier ones when they are read. Entries beyond the
+    /// recorded last index are deleted: an entry is acknowledged only after both it and the last
+    /// index are written, so nothing relies on them. A commit index lost with the last writes is
+    /// restored from the applied index.
     ///
     /// # Errors
     ///
-    /// [`StorageLoadError`] when what is found cannot have been left by a sound run; to go on
-    /// could break what this replica has promised.
+    /// [`StorageLoadError`] if the state is inconsistent. Continuing could violate this peer's
+    /// earlier votes and acknowledgements.
     pub(crate) fn load(
         engine: E,
         region: RegionId,
@@ -140,27 +138,27 @@ impl<E: Engine> PeerStorage<E> {
         load::load(engine, region, peer)
     }
 
-    /// The largest index that anybody outside can have seen committed (rule T3).
+    /// The highest commit index that another node can have seen from this peer (rule T3).
     ///
-    /// raft-rs may know of a larger one already. This one moves only when it is told to, by
-    /// [`set_hard_state`](PeerStorage::set_hard_state) or
-    /// [`set_commit_index`](PeerStorage::set_commit_index), so that the peer can do first what
-    /// has to be done before a commit shows.
+    /// raft-rs may already know a higher one. This one advances only through
+    /// [`set_hard_state`](PeerStorage::set_hard_state) and
+    /// [`set_commit_index`](PeerStorage::set_commit_index), so the peer can act before a commit
+    /// becomes visible.
     pub(crate) fn commit_index(&self) -> u64 {
         self.raft_state.hard_state.commit
     }
 
-    /// The index of the last entry whose effect is in the engine, as the peer was told.
+    /// The applied index, as last reported to the peer.
     pub(crate) fn applied_index(&self) -> u64 {
         self.apply_state.applied_index
     }
 
-    /// The term of that entry.
+    /// The term of the entry at the applied index.
     pub(crate) fn applied_index_term(&self) -> u64 {
         self.apply_state.applied_term
     }
 
-    /// How far the region has applied, in the form the applier writes.
+    /// The apply state, as the apply worker writes it.
     #[cfg(test)]
     pub(crate) fn apply_state(&self) -> ApplyState {
         self.apply_state
@@ -182,17 +180,19 @@ impl<E: Engine> PeerStorage<E> {
         &self.region
     }
 
-    /// The region's id.
+    /// The region ID.
     pub(crate) fn region_id(&self) -> RegionId {
         self.region.region_id()
     }
 
-    /// Takes entries to the end of the log, in place of any that stand there from their first
-    /// index on. It does not matter whether the hard state of the same `Ready` came before. They count from now on; the batch must be written before anybody hears of them.
+    /// Appends entries, replacing any from their first index on.
+    ///
+    /// The order relative to the hard state of the same `Ready` does not matter. The entries are
+    /// visible immediately; the batch must be written before they are acknowledged.
     ///
     /// # Errors
     ///
-    /// [`AppendError`], and nothing has changed.
+    /// [`AppendError`]; nothing is changed.
     pub(crate) fn append(
         &mut self,
         entries: &[Entry],
@@ -203,7 +203,7 @@ impl<E: Engine> PeerStorage<E> {
         let region = self.region_id();
         for entry in entries {
             let key = keys::raft_entry(region, entry.index);
-            checksum::put_sealed(batch, Family::Raft, key, entry.encode_to_vec());
+            checksum::put_checksummed(batch, Family::Raft, key, entry.encode_to_vec());
         }
         for replaced in last.index + 1..=self.last_index() {
             batch.delete(Family::Raft, keys::raft_entry(region, replaced));
@@ -216,7 +216,7 @@ impl<E: Engine> PeerStorage<E> {
     }
 
     fn check_append(&self, first: u64, entries: &[Entry]) -> Result<(), AppendError> {
-        // Not the commit index: it may have come with the same `Ready` as these very entries.
+        // Compare with the applied index: the commit index may come from the same `Ready`.
         let (region, applied) = (self.region_id(), self.applied_index());
         if first <= applied {
             return Err(AppendError::Applied { region, index: first, applied });
@@ -231,40 +231,40 @@ impl<E: Engine> PeerStorage<E> {
         Ok(())
     }
 
-    /// Takes term, vote and commit index. The batch must be written before anybody hears of them.
+    /// Sets term, vote and commit index. The batch must be written before any message reveals them.
     pub(crate) fn set_hard_state(&mut self, state: &HardState, batch: &mut WriteBatch) {
-        // A commit index that was shown stays shown.
+        // A published commit index never decreases.
         let commit = state.commit.max(self.commit_index());
         self.raft_state.hard_state = HardState { commit, ..state.clone() };
         state::put_raft_state(self.region_id(), &self.raft_state, batch);
     }
 
-    /// Moves the commit index forward: what a `LightReady` reports. Nobody has to wait for the
-    /// batch; if it is lost, raft finds the index again.
+    /// Advances the commit index from a `LightReady`. The batch need not be synced, since Raft
+    /// recovers a lost commit index.
     pub(crate) fn set_commit_index(&mut self, index: u64, batch: &mut WriteBatch) {
         let commit = &mut self.raft_state.hard_state.commit;
         *commit = index.max(*commit);
         state::put_raft_state(self.region_id(), &self.raft_state, batch);
     }
 
-    /// Records how far the applier has come; it has written its own state with the data.
+    /// Records apply progress. The apply worker has already persisted it with the data.
     pub(crate) fn set_applied(&mut self, index: u64, term: u64) {
         self.apply_state.applied_index = index;
         self.apply_state.applied_term = term;
     }
 
-    /// Takes the region as an applied change has left it; the applier has written its state.
+    /// Updates the region after an applied change, which the apply worker has already persisted.
     pub(crate) fn set_region(&mut self, region: Arc<Region>, is_witness: bool) {
         self.region = region;
         self.is_witness = is_witness;
     }
 
-    /// The members as raft-rs wants them, from the roles of the region's peers.
+    /// The raft-rs configuration, derived from the roles of the region's peers.
     pub(crate) fn conf_state(&self) -> ConfState {
         conf_state(&self.region)
     }
 
-    /// Takes the entries in `[low, high)` from the engine, as many as fit.
+    /// Reads the entries in `[low, high)` from the engine, up to the size limit.
     fn read_entries(&self, low: u64, high: u64, found: &mut Bounded) -> raft::Result<()> {
         let region = self.region_id();
         let (from, to) = (keys::raft_entry(region, low), keys::raft_entry(region, high));
@@ -289,7 +289,7 @@ impl<E: Engine> PeerStorage<E> {
     }
 }
 
-/// Entries up to a number of bytes, but at least one.
+/// Collects entries up to a size limit, but at least one.
 struct Bounded {
     entries: Vec<Entry>,
     bytes_left: u64,
@@ -301,7 +301,7 @@ impl Bounded {
         Bounded { entries: Vec::new(), bytes_left: max_bytes, is_full: false }
     }
 
-    /// Takes the entry if it fits; whether it did.
+    /// Adds the entry if it fits, and returns whether it did.
     fn push(&mut self, entry: Entry) -> bool {
         let bytes = entry.encoded_len() as u64;
         self.is_full = bytes > self.bytes_left && !self.entries.is_empty();
@@ -386,7 +386,7 @@ impl<E: Engine> Storage for PeerStorage<E> {
     }
 }
 
-/// An error of ours in raft-rs's clothes.
+/// Wraps an error for raft-rs.
 fn other(error: impl std::error::Error + Send + Sync + 'static) -> raft::Error {
     StorageError::Other(Box::new(error)).into()
 }

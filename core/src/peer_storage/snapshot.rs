@@ -1,4 +1,5 @@
-//! Snapshots from the storage's side: what one is of, and what the log becomes when one is taken.
+//! The storage side of snapshots: creating their metadata, and resetting the log when one is
+//! installed.
 
 use std::sync::{Arc, MutexGuard, PoisonError};
 
@@ -17,15 +18,15 @@ use crate::ids::RegionId;
 use crate::region::Region;
 use crate::snapshot::{Outgoing, SnapshotAsk, SnapshotMeta, SnapshotPiece};
 
-/// The sender.
+/// The sending side.
 impl<E: Engine> PeerStorage<E> {
     fn outgoing(&self) -> MutexGuard<'_, Option<Outgoing<E::Snapshot>>> {
-        // What is inside is replaced as a whole.
+        // The value is only ever replaced as a whole.
         self.outgoing.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What raft-rs is told of a snapshot as of now, or of the one that is being sent if that will
-    /// do: whoever has some of its pieces then goes on with the others.
+    /// The snapshot metadata for raft-rs. Reuses the current outgoing snapshot if it is recent
+    /// enough, so that partial transfers can resume.
     pub(super) fn make_snapshot(&self, request_index: u64) -> raft::Result<Snapshot> {
         let temporarily = || StorageError::SnapshotTemporarilyUnavailable.into();
         if self.region.peers.is_empty() || self.is_witness {
@@ -40,7 +41,7 @@ impl<E: Engine> PeerStorage<E> {
                 return Ok(known.raft.clone());
             }
         }
-        // Region and applied index are written with the data, so they are those of the snapshot.
+        // The region and applied index are written with the data, so they match the snapshot.
         let snapshot = self.engine.snapshot();
         let region_id = self.region_id();
         let state = load_region_state_at(&snapshot, region_id).map_err(other)?;
@@ -65,7 +66,7 @@ impl<E: Engine> PeerStorage<E> {
         Ok(raft)
     }
 
-    /// A piece of the snapshot that is being sent; `None` if it is not the one that is asked for.
+    /// Reads a chunk of the outgoing snapshot; `None` if the request is for another snapshot.
     pub(crate) fn snapshot_piece(
         &self,
         ask: &SnapshotAsk,
@@ -75,7 +76,8 @@ impl<E: Engine> PeerStorage<E> {
         Some(outgoing.piece(ask))
     }
 
-    /// Counts a tick; true when nobody has asked for a piece for so many, and it is let go.
+    /// Counts a tick. Drops the outgoing snapshot and returns true after `idle_max` ticks without a
+    /// request.
     pub(crate) fn is_snapshot_idle(&self, idle_max: usize) -> bool {
         let mut outgoing = self.outgoing();
         let Some(known) = outgoing.as_mut() else { return false };
@@ -88,8 +90,8 @@ impl<E: Engine> PeerStorage<E> {
     }
 }
 
-/// Two replicas that have applied the same have the same data in the region's range, so whoever
-/// sends it, its pieces fit together.
+/// A deterministic snapshot ID. Peers at the same applied index have the same data, so chunks from
+/// different senders are interchangeable.
 fn snapshot_id(region: &Region, index: u64, term: u64) -> Vec<u8> {
     [region.id, region.epoch.version, region.epoch.conf_ver, index, term]
         .into_iter()
@@ -97,9 +99,9 @@ fn snapshot_id(region: &Region, index: u64, term: u64) -> Vec<u8> {
         .collect()
 }
 
-/// The receiver.
+/// The receiving side.
 impl<E: Engine> PeerStorage<E> {
-    /// A replica that a first message has made: it has nothing, but may have voted before.
+    /// The storage of a peer created by a message. It is empty except for a possible earlier vote.
     pub(crate) fn uninitialized(engine: E, region: RegionId) -> Result<Self, StorageLoadError> {
         let mut raft_state = load_vote(&engine, region)?.unwrap_or_default();
         (raft_state.last_index, raft_state.hard_state.commit) = (0, 0);
@@ -116,8 +118,8 @@ impl<E: Engine> PeerStorage<E> {
         })
     }
 
-    /// The log starts behind a snapshot, whose data is about to be put in: until that is done the
-    /// region's state says so, also after a crash.
+    /// Resets the log to a snapshot and marks the region as applying it, durably until the ingest
+    /// completes.
     pub(crate) fn begin_install(
         &mut self,
         meta: &SnapshotMeta,
@@ -147,7 +149,7 @@ impl<E: Engine> PeerStorage<E> {
         put_region_state(&state, batch);
     }
 
-    /// The log begins later: what lies before is removed.
+    /// Deletes the log up to the truncated index.
     pub(crate) fn compact_to(&mut self, truncated: TruncatedState, batch: &mut WriteBatch) {
         if truncated.index <= self.truncated.index {
             return;

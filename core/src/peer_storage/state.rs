@@ -1,26 +1,26 @@
-//! What a store keeps of a region besides its log, and how a region starts.
+//! The persisted states of a region other than its log, and their initial values.
 
 use prost::Message;
 use raft::eraftpb::{ConfState, HardState};
 
-use super::checksum::put_sealed;
+use super::checksum::put_checksummed;
 use crate::engine::{Family, WriteBatch, keys};
 use crate::ids::RegionId;
-pub(crate) use crate::merged_region::{MergeState, TakenRegion};
+pub(crate) use crate::merged_region::{MergeState, MergedRegion};
 use crate::region::{PeerRole, Region, RegionEpoch};
 
-/// The index that the first replicas of a region start behind: their log begins at the next one.
+/// The truncated index of a new region. Its log starts at the next index.
 ///
-/// Not 0, and for all of them the same. raft-rs takes only a log with an index behind it for one
-/// that was set up. And a replica that joins later starts at 0 with nothing, so the leader, which
-/// has no entry 1 to offer, must send it a snapshot: the log alone would never tell it the range
-/// and the members that the region began with. TiKV starts its regions at 5 for the same reason.
+/// It is nonzero and equal on all initial peers, for two reasons. raft-rs treats only a log with a
+/// nonzero index as initialized. And a peer added later starts at 0, so the leader, which has no
+/// entry 1, must send a snapshot; the log alone does not contain the initial range and membership.
+/// TiKV starts its regions at 5 for the same reason.
 pub(super) const INITIAL_INDEX: u64 = 5;
 
 /// The term of the entry at [`INITIAL_INDEX`].
 pub(super) const INITIAL_TERM: u64 = 5;
 
-/// What raft must find again after a restart, written together with the entries it speaks of.
+/// The Raft state that must survive a restart, written in the same batch as the entries.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct RaftState {
     /// Term, vote and commit index.
@@ -31,8 +31,7 @@ pub(crate) struct RaftState {
     pub(crate) last_index: u64,
 }
 
-/// How far a region has applied its log. The applier writes it in one batch with the data, so the
-/// two never disagree.
+/// The apply progress of a region, written in the same batch as the data.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub(crate) struct ApplyState {
     /// The index of the last applied entry.
@@ -43,11 +42,11 @@ pub(crate) struct ApplyState {
     pub(crate) applied_term: u64,
 }
 
-/// Where a region's log begins. Apart from [`ApplyState`], which is written with each batch of
-/// entries, because it changes only when the log is compacted.
+/// The start of a region's log. Separate from [`ApplyState`], which every apply writes, because it
+/// changes only on compaction.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub(crate) struct TruncatedState {
-    /// The index of the last entry that the log no longer has.
+    /// The index of the last discarded entry.
     #[prost(uint64, tag = "1")]
     pub(crate) index: u64,
     /// The term of that entry.
@@ -55,74 +54,74 @@ pub(crate) struct TruncatedState {
     pub(crate) term: u64,
 }
 
-/// A region as its replica on this store knows it.
+/// The local state of a region.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct RegionState {
-    /// Range, epoch and replicas.
+    /// Range, epoch and peers.
     #[prost(message, required, tag = "1")]
     pub(crate) region: Region,
-    /// The replica is gone; kept so that a late message does not bring it back.
+    /// The peer is destroyed. The tombstone keeps a late message from recreating it.
     #[prost(bool, tag = "2")]
     pub(crate) is_tombstone: bool,
-    /// The replica waits for the data of the region, so it answers no read.
+    /// The peer is waiting for the region's data and serves no reads.
     #[prost(bool, tag = "3")]
     pub(crate) wait_data: bool,
-    /// The region is ready to be taken over by another one.
+    /// Set while the region is a prepared merge source.
     #[prost(message, optional, tag = "4")]
     pub(crate) merging: Option<MergeState>,
-    /// A split has made the region, and it has not changed since: raft may have kept nothing of it.
+    /// The region is unchanged since a split created it, so it may have no Raft state yet.
     #[prost(bool, tag = "5")]
     pub(crate) is_from_split: bool,
-    /// A snapshot is being put in: how far the region has applied when that is done.
+    /// Set while a snapshot is being installed: the apply state after the installation.
     #[prost(message, optional, tag = "6")]
     pub(crate) applying: Option<ApplyState>,
-    /// The regions that this one has taken over, as long as a store may still have a replica of one.
+    /// Regions merged into this one that may still have a peer on some store.
     #[prost(message, repeated, tag = "7")]
-    pub(crate) taken: Vec<TakenRegion>,
-    /// Of a tombstone: how the replica ended.
-    #[prost(enumeration = "End", tag = "8")]
+    pub(crate) taken: Vec<MergedRegion>,
+    /// For a tombstone: why the peer was destroyed.
+    #[prost(enumeration = "TombstoneReason", tag = "8")]
     pub(crate) end: i32,
-    /// Of a tombstone: the `conf_ver` in which a member said that the replica was no member; its own
-    /// region may be older.
+    /// For a tombstone: the `conf_ver` in which a member reported the removal. `region` may be
+    /// older.
     #[prost(uint64, tag = "9")]
     pub(crate) removed_in: u64,
-    /// Of a tombstone: an entry that is certain to be committed, the last one that was applied here or that a
-    /// member spoke of.
+    /// For a tombstone: an entry known to be committed, either applied here or reported by a
+    /// member.
     #[prost(message, optional, tag = "10")]
     pub(crate) committed: Option<ApplyState>,
 }
 
-/// How a replica ended.
+/// Why a peer was destroyed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
 #[repr(i32)]
-pub(crate) enum End {
-    /// Not said: the tombstones of version 0.1.0.
-    Unsaid = 0,
-    /// The region has become part of another one, and is nowhere any more.
+pub(crate) enum TombstoneReason {
+    /// Unknown: a tombstone of version 0.1.0.
+    Unspecified = 0,
+    /// The region was merged into another and no longer exists.
     Merged = 1,
-    /// The replica was removed, and the region lives on.
+    /// The peer was removed; the region still exists.
     Removed = 2,
 }
 
-/// What became of a prepared merge.
+/// The status of a prepared merge, according to a state of its target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum TakeOverAnswer {
-    /// The target may still take the source over, or has, and it is not known here.
-    Open,
-    /// The target has taken it over.
-    Taken,
-    /// The target has changed without it, and never will.
-    Never,
+pub(crate) enum MergeStatus {
+    /// The target may still commit the merge, or has done so elsewhere.
+    Pending,
+    /// The target has committed the merge.
+    Committed,
+    /// The target has changed without the source and can never commit the merge.
+    Rejected,
 }
 
 impl RegionState {
-    /// The state of a replica that is there and has its data.
+    /// The state of a live peer that has its data.
     pub(crate) fn normal(region: Region) -> Self {
         RegionState { region, ..RegionState::default() }
     }
 
-    /// What is left of a replica that has ended: `self` is its last state.
-    pub(crate) fn tombstone(self, end: End) -> Self {
+    /// Converts a peer's last state to its tombstone.
+    pub(crate) fn tombstone(self, end: TombstoneReason) -> Self {
         let RegionState { region, taken, removed_in, committed, .. } = self;
         let end = end as i32;
         let is_tombstone = true;
@@ -136,56 +135,55 @@ impl RegionState {
         }
     }
 
-    /// What this region has done about a `source` that was made ready for it at the index `commit`,
-    /// when its own epoch was `expected`.
+    /// The status of merging `source` into this region, for a `PrepareMerge` at index `commit` with
+    /// the target epoch `expected`.
     ///
-    /// A region takes another one over only in the epoch in which it was asked for that, so once that
-    /// is over, the answer is final. A region that this store has never heard of, and a replica that
-    /// was removed before, say nothing: they are no answer (rule M6).
-    pub(crate) fn answer_to(
+    /// A merge is committed only in that epoch, so the status is final once the epoch has passed.
+    /// An unknown region, or a peer removed earlier, is no evidence (rule M6).
+    pub(crate) fn merge_status(
         &self,
         source: RegionId,
         commit: u64,
         expected: RegionEpoch,
-    ) -> TakeOverAnswer {
-        let is_it = |taken: &TakenRegion| taken.source.id == source.0 && taken.commit == commit;
+    ) -> MergeStatus {
+        let is_it = |taken: &MergedRegion| taken.source.id == source.0 && taken.commit == commit;
         if self.taken.iter().any(is_it) {
-            return TakeOverAnswer::Taken;
+            return MergeStatus::Committed;
         }
         let epoch = self.region.epoch;
         let has_moved_on = epoch.version > expected.version || epoch.conf_ver > expected.conf_ver;
-        let is_nowhere = self.is_tombstone && self.end() != End::Removed;
-        if has_moved_on || is_nowhere { TakeOverAnswer::Never } else { TakeOverAnswer::Open }
+        let is_nowhere = self.is_tombstone && self.end() != TombstoneReason::Removed;
+        if has_moved_on || is_nowhere { MergeStatus::Rejected } else { MergeStatus::Pending }
     }
 }
 
-/// Puts a region's raft state into a batch.
+/// Adds a region's Raft state to a batch.
 pub(super) fn put_raft_state(region: RegionId, state: &RaftState, batch: &mut WriteBatch) {
-    put_sealed(batch, Family::Raft, keys::raft_state(region), state.encode_to_vec());
+    put_checksummed(batch, Family::Raft, keys::raft_state(region), state.encode_to_vec());
 }
 
-/// Keeps the vote alone of what raft knows of a region.
+/// Reduces a region's Raft state to its term and vote.
 pub(crate) fn put_vote(region: RegionId, state: RaftState, batch: &mut WriteBatch) {
     let hard_state = HardState { commit: 0, ..state.hard_state };
     put_raft_state(region, &RaftState { hard_state, last_index: 0 }, batch);
 }
 
-/// Puts how far a region has applied into the batch that has the data.
+/// Adds a region's apply state to the batch that has the data.
 pub(crate) fn put_apply_state(region: RegionId, state: &ApplyState, batch: &mut WriteBatch) {
-    put_sealed(batch, Family::State, keys::apply_state(region), state.encode_to_vec());
+    put_checksummed(batch, Family::State, keys::apply_state(region), state.encode_to_vec());
 }
 
-/// Puts where a region's log begins into a batch.
+/// Adds a region's truncated state to a batch.
 pub(super) fn put_truncated_state(
     region: RegionId,
     state: &TruncatedState,
     batch: &mut WriteBatch,
 ) {
-    put_sealed(batch, Family::State, keys::truncated_state(region), state.encode_to_vec());
+    put_checksummed(batch, Family::State, keys::truncated_state(region), state.encode_to_vec());
 }
 
-/// What raft keeps of a region that a split has made: the empty log of all its first replicas, and
-/// the vote of one that was asked before the split was applied here, if it gave one.
+/// The Raft state of a region created by a split: the initial empty log, plus any vote cast before
+/// the split was applied here.
 pub(super) fn after_split(voted: Option<RaftState>) -> RaftState {
     let voted = voted.unwrap_or_default().hard_state;
     let term = voted.term.max(INITIAL_TERM);
@@ -193,27 +191,27 @@ pub(super) fn after_split(voted: Option<RaftState>) -> RaftState {
     RaftState { hard_state, last_index: INITIAL_INDEX }
 }
 
-/// Puts a region as its replica knows it into a batch.
+/// Adds a region state to a batch.
 pub(crate) fn put_region_state(state: &RegionState, batch: &mut WriteBatch) {
     let key = keys::region_state(state.region.region_id());
-    put_sealed(batch, Family::State, key, state.encode_to_vec());
+    put_checksummed(batch, Family::State, key, state.encode_to_vec());
 }
 
-/// What raft keeps of a replica that has done nothing yet.
+/// The Raft state of a newly bootstrapped peer.
 pub(super) fn first_raft_state() -> RaftState {
     let hard_state = HardState { term: INITIAL_TERM, vote: 0, commit: INITIAL_INDEX };
     RaftState { hard_state, last_index: INITIAL_INDEX }
 }
 
-/// Puts a new region into a batch: its state, and an empty log behind [`INITIAL_INDEX`].
+/// Adds a new region to a batch: its state and an empty log after [`INITIAL_INDEX`].
 ///
-/// Each of the stores that hold its first replicas does this with the same region.
+/// Every store with an initial peer does this with the same region.
 pub(super) fn bootstrap(batch: &mut WriteBatch, region: &Region) {
     put_raft_state(region.region_id(), &first_raft_state(), batch);
     put_start(batch, &RegionState::normal(region.clone()));
 }
 
-/// The part of [`bootstrap`] that belongs to the apply loop: for a region that a split has made.
+/// The part of [`bootstrap`] that the apply worker writes for a region created by a split.
 pub(super) fn bootstrap_applied(batch: &mut WriteBatch, region: &Region) {
     put_start(batch, &RegionState { is_from_split: true, ..RegionState::normal(region.clone()) });
 }
@@ -227,8 +225,8 @@ fn put_start(batch: &mut WriteBatch, state: &RegionState) {
     put_region_state(state, batch);
 }
 
-/// The members of a region as raft-rs wants them: a role it does not know counts as a learner,
-/// because a vote too few delays an election and a vote too many breaks one.
+/// The raft-rs configuration of a region. An unknown role counts as a learner: a missing voter only
+/// delays an election, whereas an extra one is unsafe.
 pub(crate) fn conf_state(region: &Region) -> ConfState {
     let mut state = ConfState::default();
     let is_joint = region.is_joint();

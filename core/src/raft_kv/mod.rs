@@ -1,4 +1,4 @@
-//! The door of one store: a linearizable read from the caller's side, stage `async_snapshot`.
+//! [`RaftKv`], the entry point for reads and writes on one store (stage `async_snapshot`).
 
 pub(crate) mod record;
 
@@ -11,7 +11,7 @@ use crate::ids::{PeerId, RegionId};
 use crate::local_reader::reject::{RejectCounters, RejectReason};
 use crate::local_reader::router::{LocalReadRouter, ServerRaftStoreRouter};
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::local_reader::{LocalRead, NotLocalRead};
+use crate::local_reader::{LocalRead, LocalRejection};
 use crate::raft_kv::record::{record_engine, record_error, record_outcome, record_reject};
 use crate::request::admin::AdminCommand;
 use crate::request::callback::{
@@ -22,41 +22,70 @@ use crate::request::{Body, Mutation, RaftCmdRequest, ReadCommand, RequestHeader}
 use crate::trace::context::{HandOver, Tracer};
 use crate::trace::spans::{enter_function, lean_stage_span};
 
-/// Whom to ask, and how.
+/// Target region, peer and options of a request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct SnapContext {
-    /// The region, the replica, the epoch, and the conditions of the read.
+    /// Region, peer, epoch and read options.
     pub header: RequestHeader,
-    /// The batch that the read belongs to; its reads share a snapshot.
+    /// The batch that the read belongs to. Reads of a batch share an engine snapshot.
     pub read_id: Option<ThreadReadId>,
-    /// How long to wait for the answer; `None` for the store's own deadline.
+    /// Timeout of the request; `None` uses [`Config::deadline`](crate::Config::deadline).
     pub deadline: Option<Duration>,
 }
 
-/// An answer, and how it came about.
+/// The result of a successful read, with its mode and wait times.
 #[derive(Debug)]
 pub struct Answer<T> {
-    /// What was asked for.
+    /// The value, snapshot, key-value pairs or index that was requested.
     pub value: T,
-    /// The term of the replica that answered.
+    /// Term of the peer that served the read.
     pub term: u64,
-    /// How it was served.
+    /// The path that served the read.
     pub mode: ReadMode,
-    /// Where the time went.
+    /// Time spent in each wait state.
     pub waits: ReadWaits,
-    /// Why the caller's thread did not answer it, if it did not.
+    /// Why the local reader did not serve the read; `None` if it did.
     pub reject: Option<RejectReason>,
 }
 
-/// A read that was asked for.
-pub(crate) struct AskedRead {
-    /// Its stage, which lasts until its answer is recorded.
+/// A read that has been submitted and may still be pending.
+pub(crate) struct SubmittedRead {
+    /// The `async_snapshot` span, open until the response is recorded.
     pub(crate) span: tracing::Span,
-    /// Why the caller's thread did not answer it, if it did not.
+    /// Why the local reader did not serve the read; `None` if it did.
     pub(crate) reject: Option<RejectReason>,
 }
 
-/// Reads and writes of one store. Each thread that reads should have its own clone.
+/// Entry point for reads and writes on one store.
+///
+/// Each clone has its own delegate and snapshot cache, so give every reading thread a clone.
+///
+/// # Examples
+///
+/// ```
+/// # use raftlens_core::{Cluster, ClusterConfig};
+/// use raftlens_core::{ReadFrom, ScanRange};
+///
+/// # #[tokio::main]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let directory = tempfile::tempdir()?;
+/// # let cluster = Cluster::start(ClusterConfig::new(directory.path(), Vec::new())).await?;
+/// # cluster.wait_for_leaders(std::time::Duration::from_secs(30)).await?;
+/// let client = cluster.client();
+/// client.write(b"key", Some(b"old".to_vec())).await?;
+///
+/// // The leader's store and the request header for the key's region. Unlike `Client`,
+/// // `RaftKv` does not retry.
+/// let (kv, context) = client.context(b"key", ReadFrom::Leader)?;
+/// let snapshot = kv.async_snapshot(context).await?.value;
+///
+/// client.write(b"key", Some(b"new".to_vec())).await?;
+/// assert_eq!(snapshot.scan(&ScanRange::all())?, [(b"key".to_vec(), b"old".to_vec())]);
+/// # drop((kv, snapshot));
+/// # cluster.stop().await;
+/// # Ok(())
+/// # }
+/// ```
 #[derive(Clone, Debug)]
 pub struct RaftKv<E: Engine> {
     router: ServerRaftStoreRouter<E>,
@@ -68,92 +97,95 @@ impl<E: Engine> RaftKv<E> {
         RaftKv { router, tracer }
     }
 
-    /// What is behind the door, for the simulator.
+    /// The store's router, for the simulator.
     #[cfg(feature = "sim")]
     pub(crate) fn router(&self) -> &ServerRaftStoreRouter<E> {
         &self.router
     }
 
-    /// A linearizable snapshot of a region.
+    /// Takes a linearizable snapshot of a region.
     ///
     /// # Errors
-    /// Any [`Error`]; [`Error::is_retryable`] says whether asking again can help.
+    /// Any [`Error`]; see [`Error::is_retryable`].
     pub async fn async_snapshot(
         &self,
         ctx: SnapContext,
     ) -> Result<Answer<RegionSnapshot<E::Snapshot>>, Error> {
-        let mut place = ResponseSlot::Empty;
-        let asked = self.ask(&ctx, ReadCommand::Snap, &mut place);
-        self.wait(&ctx, &asked, &mut place).await;
-        into_answer(place, asked.reject, &ctx, |value| match value {
+        let mut slot = ResponseSlot::Empty;
+        let read = self.submit(&ctx, ReadCommand::Snap, &mut slot);
+        self.wait(&ctx, &read, &mut slot).await;
+        into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Snapshot(snapshot) => Some(snapshot),
             _ => None,
         })
     }
 
-    /// The value of one key, read as [`RaftKv::async_snapshot`] reads.
+    /// Reads one key, with the guarantees of [`RaftKv::async_snapshot`].
     ///
     /// # Errors
-    /// As there, and [`Error::KeyNotInRegion`].
+    /// Those of [`RaftKv::async_snapshot`], and [`Error::KeyNotInRegion`].
     pub async fn get(
         &self,
         ctx: SnapContext,
         key: Vec<u8>,
     ) -> Result<Answer<Option<Vec<u8>>>, Error> {
-        let mut place = ResponseSlot::Empty;
-        let asked = self.ask(&ctx, ReadCommand::Get { key }, &mut place);
-        self.wait(&ctx, &asked, &mut place).await;
-        into_answer(place, asked.reject, &ctx, |value| match value {
+        let mut slot = ResponseSlot::Empty;
+        let read = self.submit(&ctx, ReadCommand::Get { key }, &mut slot);
+        self.wait(&ctx, &read, &mut slot).await;
+        into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Value(value) => Some(value),
             _ => None,
         })
     }
 
-    /// The keys of a range, read from a snapshot as [`RaftKv::async_snapshot`] gives it. The caller's
-    /// thread reads them, so that a long scan holds up no region; its time belongs to the read.
+    /// Scans a key range in a snapshot from [`RaftKv::async_snapshot`].
+    ///
+    /// The scan runs on the caller's thread, so a long one blocks no region. Its time counts
+    /// towards the read.
     ///
     /// # Errors
-    /// As there, and [`Error::KeyNotInRegion`] for a range that begins or ends outside the region.
+    /// Those of [`RaftKv::async_snapshot`], and [`Error::KeyNotInRegion`] if the range starts or
+    /// ends outside the region.
     pub async fn scan(
         &self,
         ctx: SnapContext,
         range: ScanRange,
     ) -> Result<Answer<Vec<KeyValue>>, Error> {
-        let mut place = ResponseSlot::Empty;
-        let asked = self.ask(&ctx, ReadCommand::Snap, &mut place);
-        self.wait(&ctx, &asked, &mut place).await;
-        if let ResponseSlot::Ready(response) = place {
-            place = ResponseSlot::Ready(self.scanned(&asked.span, response, &range));
+        let mut slot = ResponseSlot::Empty;
+        let read = self.submit(&ctx, ReadCommand::Snap, &mut slot);
+        self.wait(&ctx, &read, &mut slot).await;
+        if let ResponseSlot::Ready(response) = slot {
+            slot = ResponseSlot::Ready(self.scan_response(&read.span, response, &range));
         }
-        into_answer(place, asked.reject, &ctx, |value| match value {
+        into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Pairs(pairs) => Some(pairs),
             _ => None,
         })
     }
 
-    /// Only the index that a reader elsewhere must have applied (mode 13).
+    /// Returns only the read index, which a remote reader must apply before it reads (mode 13).
     ///
     /// # Errors
-    /// As [`RaftKv::async_snapshot`].
+    /// Those of [`RaftKv::async_snapshot`].
     pub async fn read_index(&self, mut ctx: SnapContext) -> Result<Answer<u64>, Error> {
-        // The reader's thread has no index that others may rely on.
+        // The local reader has no index that another node could rely on.
         ctx.header.read_quorum |= !ctx.header.replica_read;
-        let mut place = ResponseSlot::Empty;
-        let asked = self.ask(&ctx, ReadCommand::ReadIndex, &mut place);
-        self.wait(&ctx, &asked, &mut place).await;
-        into_answer(place, asked.reject, &ctx, |value| match value {
+        let mut slot = ResponseSlot::Empty;
+        let read = self.submit(&ctx, ReadCommand::ReadIndex, &mut slot);
+        self.wait(&ctx, &read, &mut slot).await;
+        into_answer(slot, read.reject, &ctx, |value| match value {
             ReadValue::Index(index) => Some(index),
             _ => None,
         })
     }
 
-    /// The first half of a read: asks, and leaves the answer in `place`, or where that will be.
-    pub(crate) fn ask(
+    /// First half of a read: submits it and leaves the response, or its channel, in `slot`.
+    pub(crate) fn submit(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
-        place: &mut ResponseSlot<E::Snapshot>,
-    ) -> AskedRead {
+        slot: &mut ResponseSlot<E::Snapshot>,
+    ) -> SubmittedRead {
         let span = lean_stage_span!(
             "async_snapshot",
             "RaftKV",
@@ -165,58 +197,58 @@ impl<E: Engine> RaftKv<E> {
             "engine.block_reads", "engine.block_read_ns", "engine.tombstones", "engine.keys",
             "otel.status_code", "error.type", "error"
         );
-        // Entered once for a read that is answered right here: a read has few microseconds.
+        // The span is entered only once for a local read, which takes a few microseconds in total.
         let entered = span.enter();
         let callback = Self::box_new_cb(ctx.header.region_id);
-        let not_local = self.exec_snapshot(ctx, read, callback, place);
-        if let Some(not_local) = not_local {
-            record_reject(&span, not_local);
-            take_if_answered(place);
+        let rejection = self.exec_snapshot(ctx, read, callback, slot);
+        if let Some(rejection) = rejection {
+            record_reject(&span, rejection);
+            poll_response(slot);
         }
-        if let ResponseSlot::Ready(response) = place {
-            let reader = if not_local.is_none() { "caller" } else { "raft" };
+        if let ResponseSlot::Ready(response) = slot {
+            let reader = if rejection.is_none() { "caller" } else { "raft" };
             record_outcome(&self.tracer, &span, response, reader);
         }
         drop(entered);
-        AskedRead { span, reject: not_local.map(|it| it.reason) }
+        SubmittedRead { span, reject: rejection.map(|rejection| rejection.reason) }
     }
 
-    /// Waits for the answer to a read, if it was not answered at once.
+    /// Waits for the response if the read was redirected.
     async fn wait(
         &self,
         ctx: &SnapContext,
-        asked: &AskedRead,
-        place: &mut ResponseSlot<E::Snapshot>,
+        read: &SubmittedRead,
+        slot: &mut ResponseSlot<E::Snapshot>,
     ) {
-        if let ResponseSlot::Pending(receiver) = place {
+        if let ResponseSlot::Pending(receiver) = slot {
             let (region, deadline) = (ctx.header.region_id, self.deadline(ctx));
             let response = match tokio::time::timeout(deadline, receiver).await {
-                Err(_) => ReadResponse::error(too_late(region, deadline), 0),
+                Err(_) => ReadResponse::error(deadline_exceeded(region, deadline), 0),
                 Ok(Err(_)) => ReadResponse::error(Error::Stopped(region), 0),
                 Ok(Ok(response)) => response,
             };
-            Self::answered(&self.tracer, &asked.span, &response);
-            *place = ResponseSlot::Ready(response);
+            Self::record_response(&self.tracer, &read.span, &response);
+            *slot = ResponseSlot::Ready(response);
         }
     }
 
-    /// How long whoever asks so waits.
+    /// The timeout of a request.
     fn deadline(&self, ctx: &SnapContext) -> Duration {
         ctx.deadline.unwrap_or(self.router.config().deadline)
     }
 
-    /// The second half of a read that was not answered at once.
-    pub(crate) fn answered(
+    /// Second half of a redirected read: records its response.
+    pub(crate) fn record_response(
         tracer: &Tracer,
         span: &tracing::Span,
         response: &ReadResponse<E::Snapshot>,
     ) {
-        // Entered once more, since a span ends when it is left for the last time.
+        // Entered again because a span ends at its last exit.
         span.in_scope(|| record_outcome(tracer, span, response, "raft"));
     }
 
-    /// Scans the snapshot that a read has got, on this thread and in the read's stage.
-    pub(crate) fn scanned(
+    /// Scans the snapshot in a response, on this thread and inside the read's span.
+    pub(crate) fn scan_response(
         &self,
         span: &tracing::Span,
         response: ReadResponse<E::Snapshot>,
@@ -239,48 +271,51 @@ impl<E: Engine> RaftKv<E> {
         ReadResponse { result, term, mode, waits, trace }
     }
 
-    /// What a caller gets whose time is over.
+    /// The response to a read that timed out.
     #[cfg(feature = "sim")]
-    pub(crate) fn late_answer(region: RegionId, deadline: Duration) -> ReadResponse<E::Snapshot> {
-        ReadResponse::error(too_late(region, deadline), 0)
+    pub(crate) fn timeout_response(
+        region: RegionId,
+        deadline: Duration,
+    ) -> ReadResponse<E::Snapshot> {
+        ReadResponse::error(deadline_exceeded(region, deadline), 0)
     }
 
-    /// The way back to whoever asked (boxed in TiKV, hence the chart's name for it).
+    /// Creates the read callback. TiKV boxes it, hence the name.
     fn box_new_cb(region: RegionId) -> Callback<E::Snapshot> {
         let _span = enter_function!("box_new_cb", "RaftKV", "RaftKv::box_new_cb");
-        Callback::read_here(region, Self::store_callback)
+        Callback::local_read(region, Self::store_callback)
     }
 
-    /// Leaves the answer to the caller, or wakes the waiting future.
-    fn callback(way: ReplyTo<E::Snapshot>, place: &mut ResponseSlot<E::Snapshot>) {
+    /// Leaves the response in the caller's slot, or wakes the waiting future.
+    fn callback(reply_to: ReplyTo<E::Snapshot>, slot: &mut ResponseSlot<E::Snapshot>) {
         let _span = enter_function!("callback", "RaftKV", "RaftKv::callback");
-        way.take(place);
+        reply_to.take(slot);
     }
 
-    /// Sends the read off; the callback gets its one answer.
+    /// Submits the read. The callback receives exactly one response.
     fn exec_snapshot(
         &self,
         ctx: &SnapContext,
         read: ReadCommand,
         callback: Callback<E::Snapshot>,
-        place: &mut ResponseSlot<E::Snapshot>,
-    ) -> Option<NotLocalRead> {
+        slot: &mut ResponseSlot<E::Snapshot>,
+    ) -> Option<LocalRejection> {
         let _span = enter_function!("exec_snapshot", "RaftKV", "RaftKv::exec_snapshot");
         let request = &RaftCmdRequest { header: ctx.header.clone(), body: Body::Read(read) };
         let (read_id, deadline) = (ctx.read_id.as_ref(), Some(self.deadline(ctx)));
-        self.router.read(LocalRead { request, read_id, place, callback, deadline })
+        self.router.read(LocalRead { request, read_id, slot, callback, deadline })
     }
 
-    /// What is done with the answer, on the thread that gives it.
-    fn store_callback(way: ReplyTo<E::Snapshot>, place: &mut ResponseSlot<E::Snapshot>) {
+    /// The read callback; runs on the thread that produces the response.
+    fn store_callback(reply_to: ReplyTo<E::Snapshot>, slot: &mut ResponseSlot<E::Snapshot>) {
         let _span = enter_function!("Callback::Read", "RaftKV", "Callback::Read");
-        if let ResponseSlot::Ready(response) = place {
+        if let ResponseSlot::Ready(response) = slot {
             Self::on_read_result(response);
         }
-        Self::callback(way, place);
+        Self::callback(reply_to, slot);
     }
 
-    /// Looks at an answer, and binds the snapshot to the term that gave it (rule T8).
+    /// Binds the snapshot in a response to the term that served it (rule T8).
     fn on_read_result(response: &mut ReadResponse<E::Snapshot>) {
         let _span = enter_function!("on_read_result", "RaftKV", "RaftKv::on_read_result");
         let term = response.term;
@@ -289,7 +324,7 @@ impl<E: Engine> RaftKv<E> {
         }
     }
 
-    /// What the answer holds, if it is no error.
+    /// The value in a response, or `None` for an error.
     fn check_raft_cmd_response(
         response: &mut ReadResponse<E::Snapshot>,
     ) -> Option<&mut ReadValue<E::Snapshot>> {
@@ -298,26 +333,26 @@ impl<E: Engine> RaftKv<E> {
         response.result.as_mut().ok()
     }
 
-    /// Changes keys of one region, all or none. Answered when the change is applied.
+    /// Writes keys of one region atomically. Returns the log index once the entry is applied.
     ///
     /// # Errors
-    /// Any [`Error`]; [`Error::is_undetermined`] says whether it may have taken effect all the same.
+    /// Any [`Error`]. If [`Error::is_undetermined`], the write may still have taken effect.
     pub async fn write(&self, ctx: SnapContext, mutations: Vec<Mutation>) -> Result<u64, Error> {
         self.async_write(ctx, Body::Write(mutations)).await
     }
 
-    /// Changes the region itself. Answered when the change is applied.
+    /// Proposes an admin command. Returns the log index once the entry is applied.
     ///
     /// # Errors
-    /// As [`RaftKv::write`].
+    /// Those of [`RaftKv::write`].
     pub async fn admin(&self, ctx: SnapContext, command: AdminCommand) -> Result<u64, Error> {
         self.async_write(ctx, Body::Admin(command)).await
     }
 
-    /// Asks the leader to hand its leadership to `to`. The answer says only that it was asked.
+    /// Starts a leader transfer to `to`. Success does not mean that the transfer has completed.
     ///
     /// # Errors
-    /// As [`RaftKv::write`].
+    /// Those of [`RaftKv::write`].
     pub async fn transfer_leader(&self, ctx: SnapContext, to: PeerId) -> Result<(), Error> {
         self.async_write(ctx, Body::TransferLeader(to)).await.map(drop)
     }
@@ -344,7 +379,7 @@ impl<E: Engine> RaftKv<E> {
         });
         let waited = tokio::time::timeout(deadline, receiver).await;
         let result = match waited {
-            Err(_) => Err(too_late(region, deadline)),
+            Err(_) => Err(deadline_exceeded(region, deadline)),
             Ok(Err(_)) => Err(Error::Stopped(region)),
             Ok(Ok(response)) => {
                 self.tracer.link(&span, response.trace, HandOver::Callback);
@@ -359,57 +394,56 @@ impl<E: Engine> RaftKv<E> {
         result
     }
 
-    /// A name for a batch of reads on this thread, which share a snapshot; ends with
-    /// [`RaftKv::end_batch`].
+    /// Starts a batch of reads that share an engine snapshot. End it with [`RaftKv::end_batch`].
     pub fn begin_batch(&self) -> ThreadReadId {
         ThreadReadId::new(self.router.clock().as_ref())
     }
 
-    /// Lets go of the snapshot of the last batch.
+    /// Releases the snapshot of the last batch.
     pub fn end_batch(&self) {
         self.router.reader().release_snapshot_cache();
     }
 
-    /// Why reads were not answered on their own thread, and how often.
+    /// Counts of local read rejections, by reason.
     pub fn rejects(&self) -> &RejectCounters {
         self.router.rejects()
     }
 
-    /// The present moment on this store's clock.
+    /// The current time on this store's clock.
     pub fn now(&self) -> Instant {
         self.router.clock().monotonic_raw_now()
     }
 }
 
-/// What the caller of a read gets, once it is answered; `pick` takes what was asked for out of it.
+/// Converts a response to the caller's result; `pick` extracts the requested value.
 #[inline]
 fn into_answer<S, T>(
-    place: ResponseSlot<S>,
+    slot: ResponseSlot<S>,
     reject: Option<RejectReason>,
     ctx: &SnapContext,
     pick: impl FnOnce(ReadValue<S>) -> Option<T>,
 ) -> Result<Answer<T>, Error> {
     let region = ctx.header.region_id;
-    let ResponseSlot::Ready(ReadResponse { result, term, mode, waits, .. }) = place else {
+    let ResponseSlot::Ready(ReadResponse { result, term, mode, waits, .. }) = slot else {
         return Err(Error::Stopped(region));
     };
-    // A command and its answer always fit; this is here so that a fault shows as an error.
-    let reason = "the answer does not fit the question";
+    // A response always matches its command. If a bug breaks that, fail instead of panicking.
+    let reason = "the response does not match the command";
     let value = pick(result?).ok_or(Error::StaleCommand { region, reason })?;
     Ok(Answer { value, term, mode: mode.unwrap_or(ReadMode::ReadIndex), waits, reject })
 }
 
-/// Takes the answer out of its channel, if a read that was sent on a moment ago has it already.
+/// Moves the response into the slot if a redirected read has already completed.
 #[cold]
-fn take_if_answered<S>(place: &mut ResponseSlot<S>) {
-    if let ResponseSlot::Pending(receiver) = place
+fn poll_response<S>(slot: &mut ResponseSlot<S>) {
+    if let ResponseSlot::Pending(receiver) = slot
         && let Ok(response) = receiver.try_recv()
     {
-        *place = ResponseSlot::Ready(response);
+        *slot = ResponseSlot::Ready(response);
     }
 }
 
-fn too_late(region: RegionId, deadline: Duration) -> Error {
+fn deadline_exceeded(region: RegionId, deadline: Duration) -> Error {
     let waited_ms = u64::try_from(deadline.as_millis()).unwrap_or(u64::MAX);
     Error::DeadlineExceeded { region, waited_ms }
 }

@@ -1,40 +1,41 @@
-//! Changes of a region itself, as they stand in its Raft log: its range, its replicas, its log.
+//! Admin commands as stored in the Raft log: split, merge, membership change, log compaction and
+//! flashback.
 //!
-//! `peer/` checks and proposes them, `apply/` carries them out, one file for each kind.
+//! `peer/` validates and proposes them; `apply/` executes them, with one file per command.
 
 use prost::Message;
 use raft::eraftpb::Entry;
 
 use crate::region::{PeerMeta, Region};
 
-/// A change of a region.
+/// A command that changes a region's range, membership, log or flashback state.
 #[derive(Clone, PartialEq, prost::Oneof)]
 pub enum AdminCommand {
-    /// Begins or ends a flashback: in between, only flashback requests pass.
+    /// Starts or ends a flashback, during which only flashback requests are accepted.
     #[prost(bool, tag = "4")]
     SetFlashback(bool),
-    /// Cuts the region at keys.
+    /// Splits the region at one or more keys.
     #[prost(message, tag = "5")]
     Split(Split),
-    /// Makes the region ready to become part of its neighbour.
+    /// Prepares the source region for a merge into an adjacent region.
     #[prost(message, tag = "6")]
     PrepareMerge(PrepareMerge),
-    /// Takes over a neighbour that was made ready.
+    /// Merges a prepared source region into this one.
     #[prost(message, tag = "7")]
     CommitMerge(CommitMerge),
-    /// Takes back a prepared merge.
+    /// Rolls back a prepared merge.
     #[prost(message, tag = "8")]
     RollbackMerge(RollbackMerge),
-    /// Forgets the start of the log.
+    /// Truncates a prefix of the Raft log.
     #[prost(message, tag = "9")]
     CompactLog(CompactLog),
-    /// Adds, removes, promotes or demotes replicas, all of them at once.
+    /// Adds, removes, promotes or demotes peers atomically.
     #[prost(message, tag = "10")]
     ChangePeers(ChangePeers),
 }
 
 impl AdminCommand {
-    /// Its name.
+    /// The name of the command.
     pub fn as_str(&self) -> &'static str {
         match self {
             AdminCommand::SetFlashback(_) => "set-flashback",
@@ -48,14 +49,14 @@ impl AdminCommand {
     }
 }
 
-/// Cuts a region at one key for each piece, a piece being a new region.
+/// Splits a region, creating one new region per split key.
 #[derive(Clone, PartialEq, Message)]
 pub struct Split {
-    /// The new regions, in the order of their ranges.
+    /// The new regions, in key order.
     #[prost(message, repeated, tag = "1")]
     pub pieces: Vec<SplitPiece>,
-    /// Whether the old region keeps the rightmost part and each piece ends at its key. Otherwise it
-    /// keeps the leftmost part, and each piece begins at its key.
+    /// If true, the original region keeps the rightmost range and each new region ends at its split
+    /// key. Otherwise it keeps the leftmost range and each new region starts at its split key.
     #[prost(bool, tag = "2")]
     pub right_derive: bool,
 }
@@ -63,62 +64,62 @@ pub struct Split {
 /// One new region of a [`Split`].
 #[derive(Clone, PartialEq, Message)]
 pub struct SplitPiece {
-    /// Where the range is cut.
+    /// The split key.
     #[prost(bytes = "vec", tag = "1")]
     pub split_key: Vec<u8>,
-    /// The id of the new region.
+    /// The ID of the new region.
     #[prost(uint64, tag = "2")]
     pub region_id: u64,
-    /// The ids of its replicas, one for each of the old region's, in their order.
+    /// The new region's peer IDs, one per peer of the original region and in the same order.
     #[prost(uint64, repeated, tag = "3")]
     pub peer_ids: Vec<u64>,
 }
 
-/// Makes a region ready to be merged into its neighbour `target`.
+/// First phase of a merge: prepares this region to be merged into the adjacent `target`.
 #[derive(Clone, PartialEq, Message)]
 pub struct PrepareMerge {
-    /// The neighbour, as it must still be when the merge is committed.
+    /// The target region. It must be unchanged when the merge is committed.
     #[prost(message, required, tag = "1")]
     pub target: Region,
-    /// Every replica of the source has the log from here on.
+    /// Every peer of the source has the log from this index on.
     #[prost(uint64, tag = "2")]
     pub min_index: u64,
 }
 
-/// Takes over the region `source`.
+/// Second phase of a merge: the target region absorbs `source`.
 #[derive(Clone, PartialEq, Message)]
 pub struct CommitMerge {
-    /// The source, as its prepared merge has left it.
+    /// The source region after its `PrepareMerge` was applied.
     #[prost(message, required, tag = "1")]
     pub source: Region,
-    /// The index of the source's prepared merge: what it has committed ends there.
+    /// The index of the source's `PrepareMerge`, where its committed log ends.
     #[prost(uint64, tag = "2")]
     pub commit: u64,
-    /// The end of the source's log, for replicas that lack it.
+    /// The tail of the source's log, for peers that lack it.
     #[prost(message, repeated, tag = "3")]
     pub entries: Vec<Entry>,
 }
 
-/// Takes back the prepared merge at an index.
+/// Rolls back a prepared merge.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct RollbackMerge {
-    /// The index of the prepared merge.
+    /// The index of the `PrepareMerge` entry.
     #[prost(uint64, tag = "1")]
     pub commit: u64,
 }
 
-/// Forgets the log up to an index.
+/// Truncates the Raft log up to an index.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct CompactLog {
-    /// The last index to be forgotten.
+    /// The last index to discard.
     #[prost(uint64, tag = "1")]
     pub index: u64,
-    /// Its term.
+    /// The term of that entry.
     #[prost(uint64, tag = "2")]
     pub term: u64,
 }
 
-/// A change of the replicas. More than one change goes through joint consensus; none leaves it.
+/// A membership change. Several changes enter joint consensus; an empty list leaves it.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct ChangePeers {
     /// The changes.
@@ -126,13 +127,13 @@ pub struct ChangePeers {
     pub changes: Vec<PeerChange>,
 }
 
-/// What becomes of one replica.
+/// A membership change for one peer.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct PeerChange {
-    /// Which change.
+    /// The [`PeerChangeKind`].
     #[prost(enumeration = "PeerChangeKind", tag = "1")]
     pub kind: i32,
-    /// The replica, with the role that it is to have.
+    /// The peer, with its new role.
     #[prost(message, required, tag = "2")]
     pub peer: PeerMeta,
 }
@@ -141,8 +142,8 @@ pub struct PeerChange {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
 #[repr(i32)]
 pub enum PeerChangeKind {
-    /// The replica is to be there, as a voter or a learner.
+    /// Add the peer as a voter or learner, or change its role.
     Put = 0,
-    /// The replica is to be gone.
+    /// Remove the peer.
     Remove = 1,
 }

@@ -1,7 +1,7 @@
-//! The way back: who gets the one answer of a request.
+//! Responses, and the callback that delivers exactly one response per request.
 //!
-//! A callback that is dropped without an answer still answers, with an error (rule N2): a read that
-//! got lost shows up as one, and never as a hang.
+//! A callback that is dropped without being invoked responds with an error (rule N2), so a lost
+//! read fails instead of hanging.
 
 use std::fmt;
 use std::time::Duration;
@@ -17,24 +17,24 @@ use crate::request::region_snapshot::{KeyValue, RegionSnapshot};
 use crate::trace::context::TraceContext;
 use crate::trace::spans::enter_function;
 
-/// How a read was served (the modes of core/READ_PATH.md).
+/// The path that served a read. The mode numbers are those of core/READ_PATH.md.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum ReadMode {
-    /// Mode 1: by the reader's own thread, under the leader's lease.
+    /// Mode 1: lease read on the caller's thread.
     LeaseLocal,
-    /// Mode 2: the same, with the snapshot of an earlier read of the batch.
+    /// Mode 2: like mode 1, reusing the snapshot of an earlier read in the batch.
     LeaseShared,
-    /// Mode 3: by the raft thread, under the leader's lease.
+    /// Mode 3: lease read on the Raft thread.
     ReadLocal,
-    /// Mode 4: after a quorum confirmed the leader.
+    /// Mode 4: ReadIndex on the leader.
     ReadIndex,
-    /// Mode 5: the same, on the round of an earlier read.
+    /// Mode 5: like mode 4, joining the heartbeat round of an earlier read.
     ReadIndexBatched,
-    /// Mode 6: after a quorum, because the request said so.
+    /// Mode 6: ReadIndex forced by `read_quorum`.
     ReadQuorum,
-    /// Mode 7: by a replica, the leader asked its quorum.
+    /// Mode 7: replica read; the leader confirmed the index with a quorum.
     ReplicaQuorum,
-    /// Mode 8: by a replica, the leader answered from its lease.
+    /// Mode 8: replica read; the leader returned the index under its lease.
     ReplicaLease,
 }
 
@@ -54,14 +54,14 @@ impl ReadMode {
     }
 }
 
-/// What a read found.
+/// The result of a read command.
 #[derive(Debug)]
 pub enum ReadValue<S> {
     /// For [`ReadCommand::Get`](crate::ReadCommand::Get).
     Value(Option<Vec<u8>>),
     /// For [`ReadCommand::Snap`](crate::ReadCommand::Snap).
     Snapshot(RegionSnapshot<S>),
-    /// For a scan of such a snapshot.
+    /// For a scan.
     Pairs(Vec<KeyValue>),
     /// For [`ReadCommand::ReadIndex`](crate::ReadCommand::ReadIndex).
     Index(u64),
@@ -69,49 +69,49 @@ pub enum ReadValue<S> {
     Nothing,
 }
 
-/// The answer to a read.
+/// The response to a read.
 #[derive(Debug)]
 pub struct ReadResponse<S> {
-    /// What it found, or why it found nothing.
+    /// The value or the error.
     pub result: Result<ReadValue<S>, Error>,
-    /// The answering replica's term; zero when unknown (`on_read_result` binds it, rule T8).
+    /// The term of the responding peer; zero if unknown. `on_read_result` binds it (rule T8).
     pub term: u64,
-    /// How it was served; `None` for an error.
+    /// The path that served the read; `None` for an error.
     pub mode: Option<ReadMode>,
-    /// Where the time went.
+    /// Time spent in each wait state.
     pub waits: ReadWaits,
-    /// The span that gave the answer.
+    /// The span that produced the response.
     pub trace: Option<TraceContext>,
 }
 
 impl<S> ReadResponse<S> {
-    /// An answer that says only what went wrong.
+    /// Creates an error response.
     pub fn error(error: Error, term: u64) -> Self {
         let (mode, waits, trace) = (None, ReadWaits::default(), None);
         ReadResponse { result: Err(error), term, mode, waits, trace }
     }
 }
 
-/// The answer to a write: the log index at which it was applied.
+/// The response to a write.
 #[derive(Debug)]
 pub struct WriteResponse {
-    /// The index, or why it was not applied.
+    /// The log index at which the write was applied, or the error.
     pub result: Result<u64, Error>,
-    /// The span that gave the answer.
+    /// The span that produced the response.
     pub trace: Option<TraceContext>,
 }
 
-/// Where the answer to a read is. It is large, and stands on the stack of whoever asks: in a box it would
-/// be an allocation for every read.
+/// The caller's slot for a read response. It is large and lives on the caller's stack, because
+/// boxing it would cost an allocation per read.
 #[allow(clippy::large_enum_variant)]
 #[derive(Debug)]
 pub(crate) enum ResponseSlot<S> {
-    /// With somebody else, or lost.
+    /// No response yet, or it was moved out.
     Empty,
-    /// Here: the thread that asked has found it itself.
+    /// The response is available.
     Ready(ReadResponse<S>),
-    /// It will come through this channel, which is made when the read is sent on: a read that is
-    /// answered by the thread that asks needs none.
+    /// The response will arrive on this channel. It is created on redirect, so a local read needs
+    /// none.
     Pending(oneshot::Receiver<ReadResponse<S>>),
 }
 
@@ -121,28 +121,27 @@ impl<S> From<ReadResponse<S>> for ResponseSlot<S> {
     }
 }
 
-/// The way back to whoever asked.
+/// The destination of a read response.
 pub(crate) enum ReplyTo<S> {
-    /// None: whoever asked has lent the place that the answer is written to.
+    /// The caller's [`ResponseSlot`], where the response is written in place.
     Slot,
-    /// To a waiting future.
+    /// A waiting future.
     Channel(oneshot::Sender<ReadResponse<S>>),
 }
 
 impl<S> ReplyTo<S> {
-    /// Whoever asked finds the answer in `place`, or gets it out of there; or may have stopped
-    /// waiting, which is no error.
-    pub(crate) fn take(self, place: &mut ResponseSlot<S>) {
+    /// Delivers the response in `slot`. It is not an error if the caller has stopped waiting.
+    pub(crate) fn take(self, slot: &mut ResponseSlot<S>) {
         if let ReplyTo::Channel(sender) = self
-            && let ResponseSlot::Ready(response) = std::mem::replace(place, ResponseSlot::Empty)
+            && let ResponseSlot::Ready(response) = std::mem::replace(slot, ResponseSlot::Empty)
         {
             drop(sender.send(response));
         }
     }
 }
 
-/// Hands over the answer to a read, on the thread that gives it. A plain function: a closure would
-/// have to be boxed, for every read. An answer is large, so it stays where it was written.
+/// Delivers a read response on the thread that produced it. This is a function pointer because a
+/// closure would be boxed for every read. The response is large, so it is passed by reference.
 pub(crate) type DeliverRead<S> = fn(ReplyTo<S>, &mut ResponseSlot<S>);
 
 enum Receiver<S> {
@@ -151,30 +150,30 @@ enum Receiver<S> {
     Write(oneshot::Sender<WriteResponse>),
 }
 
-/// Who gets the answer of a request.
+/// Receives the one response to a request.
 pub struct Callback<S> {
     receiver: Receiver<S>,
     region: RegionId,
 }
 
 impl<S> Callback<S> {
-    /// For requests that nobody waits for, such as lease renewals.
+    /// A callback that discards the response, for requests such as lease renewals.
     pub fn none() -> Self {
         Callback { receiver: Receiver::None, region: RegionId(0) }
     }
 
-    /// Whether nobody waits for the answer.
+    /// Whether the response is discarded.
     pub(crate) fn is_none(&self) -> bool {
         matches!(self.receiver, Receiver::None)
     }
 
-    /// A callback for a read whose answer is looked at by `deliver`, and stays in the place that was
-    /// lent for it as long as the read stays on the thread that asks.
-    pub(crate) fn read_here(region: RegionId, deliver: DeliverRead<S>) -> Self {
+    /// A read callback that calls `deliver`. The response stays in the caller's slot unless the
+    /// read is redirected.
+    pub(crate) fn local_read(region: RegionId, deliver: DeliverRead<S>) -> Self {
         Callback { receiver: Receiver::Read(ReplyTo::Slot, deliver), region }
     }
 
-    /// A callback for a read and the place where its answer arrives.
+    /// Creates a read callback and the channel that receives its response.
     pub fn read(region: RegionId) -> (Self, oneshot::Receiver<ReadResponse<S>>) {
         let (sender, receiver) = oneshot::channel();
         (
@@ -183,30 +182,28 @@ impl<S> Callback<S> {
         )
     }
 
-    /// A callback for a write and the place where its answer arrives.
+    /// Creates a write callback and the channel that receives its response.
     pub fn write(region: RegionId) -> (Self, oneshot::Receiver<WriteResponse>) {
         let (sender, receiver) = oneshot::channel();
         (Callback { receiver: Receiver::Write(sender), region }, receiver)
     }
 
-    /// Makes it one that another thread can answer: in the place that was lent there is the end of a
-    /// channel then.
-    pub(crate) fn send_elsewhere(&mut self, place: &mut ResponseSlot<S>) {
-        if let Receiver::Read(way @ ReplyTo::Slot, _) = &mut self.receiver {
+    /// Switches to a channel so that another thread can respond, and puts the receiver in `slot`.
+    pub(crate) fn switch_to_channel(&mut self, slot: &mut ResponseSlot<S>) {
+        if let Receiver::Read(reply_to @ ReplyTo::Slot, _) = &mut self.receiver {
             let (sender, receiver) = oneshot::channel();
-            *way = ReplyTo::Channel(sender);
-            *place = ResponseSlot::Pending(receiver);
+            *reply_to = ReplyTo::Channel(sender);
+            *slot = ResponseSlot::Pending(receiver);
         }
     }
 
-    /// Gives the answer of a read, which is in `place`. Whoever asked may have stopped waiting; that is
-    /// no error.
-    pub(crate) fn invoke_read(mut self, place: &mut ResponseSlot<S>) {
+    /// Delivers the read response in `slot`. It is not an error if the caller has stopped waiting.
+    pub(crate) fn invoke_read(mut self, slot: &mut ResponseSlot<S>) {
         let _span = enter_function!("invoke_read", "Callback", "Callback::invoke_read");
         match std::mem::replace(&mut self.receiver, Receiver::None) {
-            Receiver::Read(way, deliver) => deliver(way, place),
+            Receiver::Read(reply_to, deliver) => deliver(reply_to, slot),
             Receiver::Write(sender) => {
-                if let ResponseSlot::Ready(response) = std::mem::replace(place, ResponseSlot::Empty)
+                if let ResponseSlot::Ready(response) = std::mem::replace(slot, ResponseSlot::Empty)
                 {
                     let result = response.result.map(|_| 0);
                     drop(sender.send(WriteResponse { result, trace: response.trace }));
@@ -216,11 +213,11 @@ impl<S> Callback<S> {
         }
     }
 
-    /// Gives the answer of a write.
+    /// Delivers a write response.
     pub fn invoke_write(mut self, response: WriteResponse) {
         match std::mem::replace(&mut self.receiver, Receiver::None) {
             Receiver::Write(sender) => drop(sender.send(response)),
-            Receiver::Read(way, deliver) => {
+            Receiver::Read(reply_to, deliver) => {
                 let result = response.result.map(|_| ReadValue::Nothing);
                 let response = ReadResponse {
                     result,
@@ -229,13 +226,13 @@ impl<S> Callback<S> {
                     waits: ReadWaits::default(),
                     trace: response.trace,
                 };
-                deliver(way, &mut ResponseSlot::Ready(response));
+                deliver(reply_to, &mut ResponseSlot::Ready(response));
             }
             Receiver::None => {}
         }
     }
 
-    /// Gives an error as the answer, whatever was asked.
+    /// Fails the request, whether it is a read or a write.
     pub fn fail(self, error: Error, term: u64) {
         match self.receiver {
             Receiver::Write(_) => {
@@ -247,13 +244,15 @@ impl<S> Callback<S> {
         }
     }
 
-    /// Only a store that stops drops commands unanswered.
+    /// Fails a dropped command. Only a stopping store drops commands.
     #[cold]
-    fn answer_unasked(&mut self) {
+    fn fail_dropped(&mut self) {
         let error = Error::Stopped(self.region);
         match std::mem::replace(&mut self.receiver, Receiver::None) {
             Receiver::None => {}
-            Receiver::Read(way, deliver) => deliver(way, &mut ReadResponse::error(error, 0).into()),
+            Receiver::Read(reply_to, deliver) => {
+                deliver(reply_to, &mut ReadResponse::error(error, 0).into())
+            }
             Receiver::Write(sender) => {
                 drop(sender.send(WriteResponse { result: Err(error), trace: None }));
             }
@@ -265,7 +264,7 @@ impl<S> Drop for Callback<S> {
     #[inline(always)]
     fn drop(&mut self) {
         if !self.is_none() {
-            self.answer_unasked();
+            self.fail_dropped();
         }
     }
 }
@@ -280,29 +279,29 @@ impl<S> fmt::Debug for Callback<S> {
     }
 }
 
-/// A request on its way through a mailbox, with the callback that gets its one answer.
+/// A request and its callback, as queued in a mailbox.
 #[derive(Debug)]
 pub struct RaftCommand<S> {
     /// The request.
     pub request: RaftCmdRequest,
-    /// Who gets the answer.
+    /// Receives the response.
     pub callback: Callback<S>,
-    /// When it was put into the mailbox.
+    /// When the command was enqueued.
     pub sent_at: Instant,
-    /// The `route` span, which the raftstore's spans follow from.
+    /// The `route` span, which the spans on the Raft thread follow from.
     pub trace: Option<TraceContext>,
-    /// After this moment nobody waits for the answer any more.
+    /// The time at which the caller stops waiting.
     pub deadline: Option<Instant>,
 }
 
 impl<S> RaftCommand<S> {
-    /// Whether nobody waits for the answer any more.
-    pub(crate) fn is_late(&self, now: Instant) -> bool {
+    /// Whether the deadline has passed.
+    pub(crate) fn is_expired(&self, now: Instant) -> bool {
         self.deadline.is_some_and(|deadline| now >= deadline)
     }
 
-    /// Answers a command that is late (rule N5).
-    pub(crate) fn fail_late(self, now: Instant, term: u64) {
+    /// Fails the command with `DeadlineExceeded` (rule N5).
+    pub(crate) fn fail_expired(self, now: Instant, term: u64) {
         let waited = now.saturating_since(self.sent_at);
         let waited_ms = u64::try_from(waited.as_millis()).unwrap_or(u64::MAX);
         let region = self.request.get_region_id();
@@ -310,20 +309,20 @@ impl<S> RaftCommand<S> {
     }
 }
 
-/// Where the time of a read went, as far as the raftstore saw it.
+/// Time that a read spent in each wait state, as measured by the store.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ReadWaits {
-    /// From the mailbox to the raft thread.
+    /// Queueing time in the mailbox.
     pub mailbox: Duration,
-    /// From the proposed read index to its confirmation: quorum, or the leader's answer.
+    /// From proposing the ReadIndex request until a quorum or the leader confirmed it.
     pub quorum: Duration,
-    /// From the confirmation until this replica had applied what it must.
+    /// From the confirmation until the peer had applied far enough.
     pub apply: Duration,
-    /// Taking the engine's snapshot.
+    /// Time to take the engine snapshot.
     pub snapshot: Duration,
-    /// Reading from the engine: a value, or the keys of a scan.
+    /// Time to read the value or scan the keys.
     pub engine: Duration,
-    /// What that cost besides time.
+    /// Engine statistics of that read.
     pub usage: EngineUsage,
 }
 
@@ -332,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_dropped_callback_answers_with_an_error() {
+    fn dropped_callback_responds_with_error() {
         let (callback, mut receiver) = Callback::<()>::read(RegionId(7));
         drop(callback);
         let response = receiver.try_recv().expect("an answer");
@@ -344,27 +343,27 @@ mod tests {
     }
 
     #[test]
-    fn an_answer_stays_in_its_place_until_its_read_is_sent_elsewhere() {
-        let callback = || Callback::<()>::read_here(RegionId(7), ReplyTo::take);
-        let mut place =
+    fn response_stays_in_slot_until_redirect() {
+        let callback = || Callback::<()>::local_read(RegionId(7), ReplyTo::take);
+        let mut slot =
             ResponseSlot::from(ReadResponse::error(Error::RegionNotFound(RegionId(1)), 0));
-        callback().invoke_read(&mut place);
-        let ResponseSlot::Ready(response) = &place else { panic!("no answer") };
+        callback().invoke_read(&mut slot);
+        let ResponseSlot::Ready(response) = &slot else { panic!("no answer") };
         assert_eq!(response.result.as_ref().unwrap_err(), &Error::RegionNotFound(RegionId(1)));
 
-        let (mut callback, mut place) = (callback(), ResponseSlot::Empty);
-        callback.send_elsewhere(&mut place);
-        let ResponseSlot::Pending(mut receiver) = place else { panic!("no channel") };
-        let mut place = ResponseSlot::Empty;
-        callback.send_elsewhere(&mut place);
-        assert!(matches!(place, ResponseSlot::Empty), "it has its channel");
+        let (mut callback, mut slot) = (callback(), ResponseSlot::Empty);
+        callback.switch_to_channel(&mut slot);
+        let ResponseSlot::Pending(mut receiver) = slot else { panic!("no channel") };
+        let mut slot = ResponseSlot::Empty;
+        callback.switch_to_channel(&mut slot);
+        assert!(matches!(slot, ResponseSlot::Empty), "it has its channel");
         assert!(receiver.try_recv().is_err(), "not answered yet");
         std::thread::scope(|scope| scope.spawn(|| drop(callback)).join().unwrap());
         assert_eq!(receiver.try_recv().unwrap().result.unwrap_err(), Error::Stopped(RegionId(7)));
     }
 
     #[test]
-    fn an_answer_nobody_waits_for_is_dropped_quietly() {
+    fn response_without_receiver_is_dropped() {
         let (callback, receiver) = Callback::<()>::read(RegionId(1));
         drop(receiver);
         callback

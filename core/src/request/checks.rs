@@ -1,4 +1,4 @@
-//! The checks that several share: the reader's thread and the raft thread, that one and the apply loop.
+//! Request validation shared by the local reader, the Raft thread and the apply worker.
 
 use crate::engine::{Family, check_key};
 use crate::error::Error;
@@ -6,17 +6,17 @@ use crate::region::Region;
 use crate::request::admin::AdminCommand;
 use crate::request::{Body, Mutation, RaftCmdRequest, RequestHeader};
 
-/// The longest entry that a log takes, in bytes. An engine keeps no value of 4 GiB, and a merge puts the
-/// end of one log into an entry of another one.
+/// Maximum size of a log entry, in bytes. The engine cannot store a 4 GiB value, and a merge embeds
+/// the tail of one log in an entry of another.
 pub(crate) const MAX_ENTRY_BYTES: usize = 1 << 30;
 
-/// Refuses changes that no engine would take. Asked before they are proposed, and again when they are
-/// applied: an earlier version did not ask, and each replica must then leave the same ones out.
+/// Rejects mutations that the engine would reject. Runs before propose and again on apply: an
+/// earlier version proposed them unchecked, and every peer must skip the same ones.
 pub(crate) fn check_mutations(mutations: &[Mutation]) -> Result<(), Error> {
     mutations.iter().try_for_each(|mutation| Ok(check_key(Family::Data, &mutation.key)?))
 }
 
-/// Refuses an entry of more than [`MAX_ENTRY_BYTES`].
+/// Rejects an entry larger than [`MAX_ENTRY_BYTES`].
 pub(crate) fn check_entry_size(bytes: usize) -> Result<(), Error> {
     match bytes {
         0..=MAX_ENTRY_BYTES => Ok(()),
@@ -26,32 +26,35 @@ pub(crate) fn check_entry_size(bytes: usize) -> Result<(), Error> {
     }
 }
 
-/// Only flashback requests pass a region that is being flashed back, and only there. Who leads it and where
-/// its replicas are is no matter of its data.
+/// Accepts flashback requests only during a flashback, and other requests only outside one. Leader
+/// transfers and membership changes do not touch the data and are always accepted.
 #[inline]
 pub(crate) fn check_flashback(request: &RaftCmdRequest, region: &Region) -> Result<(), Error> {
     let is_flashback = request.header.flashback;
     match &request.body {
-        Body::Read(_) | Body::Write(_) => check_passes(is_flashback, region),
+        Body::Read(_) | Body::Write(_) => check_flashback_state(is_flashback, region),
         Body::Admin(AdminCommand::Split(_) | AdminCommand::PrepareMerge(_)) => {
-            check_shape_may_change(is_flashback, region)
+            check_flashback_for_range_change(is_flashback, region)
         }
         Body::Admin(_) | Body::TransferLeader(_) => Ok(()),
     }
 }
 
-/// Refuses to split or merge a region that is being flashed back, unless the flashback itself asks for it.
-pub(crate) fn check_shape_may_change(is_flashback: bool, region: &Region) -> Result<(), Error> {
+/// Rejects a split or merge during a flashback, unless it is a flashback request.
+pub(crate) fn check_flashback_for_range_change(
+    is_flashback: bool,
+    region: &Region,
+) -> Result<(), Error> {
     match region.is_in_flashback && !is_flashback {
         true => Err(Error::FlashbackInProgress(region.region_id())),
         false => Ok(()),
     }
 }
 
-/// As [`check_flashback`], for what is read or written: when it is asked for, and again when it is applied,
-/// since the flashback may have begun or ended in between.
+/// [`check_flashback`] for reads and writes. Runs on arrival and again on apply, since the
+/// flashback may have started or ended in between.
 #[inline]
-pub(crate) fn check_passes(is_flashback: bool, region: &Region) -> Result<(), Error> {
+pub(crate) fn check_flashback_state(is_flashback: bool, region: &Region) -> Result<(), Error> {
     match (region.is_in_flashback, is_flashback) {
         (true, false) => Err(Error::FlashbackInProgress(region.region_id())),
         (false, true) => Err(Error::FlashbackNotPrepared(region.region_id())),
@@ -59,8 +62,8 @@ pub(crate) fn check_passes(is_flashback: bool, region: &Region) -> Result<(), Er
     }
 }
 
-/// Refuses a request whose term is more than one behind (rule T8): two elections have passed since
-/// the caller read what it builds on.
+/// Rejects a request whose term is more than one behind (rule T8): two elections have passed since
+/// the read that it depends on.
 #[inline]
 pub(crate) fn check_term(header: &RequestHeader, term: u64) -> Result<(), Error> {
     if header.term == 0 || term <= header.term.saturating_add(1) {
@@ -70,7 +73,7 @@ pub(crate) fn check_term(header: &RequestHeader, term: u64) -> Result<(), Error>
     Err(Error::StaleCommand { region: header.region_id, reason })
 }
 
-/// Refuses a request for another version of the region (rule M5: the version alone).
+/// Rejects a request for another epoch. Only `version` is compared (rule M5).
 #[inline]
 pub(crate) fn check_region_epoch(header: &RequestHeader, region: &Region) -> Result<(), Error> {
     if header.epoch.version == region.epoch.version {

@@ -1,4 +1,4 @@
-//! What is asked of a region: a read, a write or an administrative change, with its header.
+//! Requests to a region: a header plus a read, write, admin command or leader transfer.
 
 pub(crate) mod admin;
 pub(crate) mod callback;
@@ -11,28 +11,28 @@ use std::fmt;
 use prost::Message;
 
 use crate::ids::{PeerId, RegionId, StoreId};
-use crate::peer_storage::TakenRegion;
+use crate::peer_storage::MergedRegion;
 use crate::region::RegionEpoch;
 use crate::request::admin::AdminCommand;
 
-/// Whom a request is for, and on which conditions.
+/// The target and options of a request.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct RequestHeader {
-    /// The region.
+    /// The target region.
     pub region_id: RegionId,
-    /// The replica.
+    /// The target peer.
     pub peer_id: PeerId,
-    /// The store of that replica.
+    /// The store of that peer.
     pub store_id: StoreId,
     /// The region's epoch as the caller knows it.
     pub epoch: RegionEpoch,
-    /// The term in which the caller read what it builds on; zero for none (rule T8).
+    /// The term of the read that this request depends on; zero skips the check (rule T8).
     pub term: u64,
-    /// Ask the quorum even when the lease is valid.
+    /// Forces ReadIndex even if the lease is valid.
     pub read_quorum: bool,
-    /// Any replica may answer, not the leader alone.
+    /// Allows a follower or learner to serve the read.
     pub replica_read: bool,
-    /// A read of the past, at this timestamp (mode 10; refused here: there are no timestamps).
+    /// Timestamp of a stale read (mode 10). Always rejected: this store has no timestamps.
     pub stale_read_ts: Option<u64>,
     /// The request belongs to a flashback.
     pub flashback: bool,
@@ -41,59 +41,59 @@ pub struct RequestHeader {
 /// The kinds of reads.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum ReadCommand {
-    /// The value of one key.
+    /// Reads one key.
     Get {
         /// The key.
         key: Vec<u8>,
     },
-    /// A snapshot of the region.
+    /// Takes a snapshot of the region.
     Snap,
-    /// Only the index up to which a reader must have applied the log (mode 13).
+    /// Returns only the read index (mode 13).
     ReadIndex,
-    /// Nothing: a read index that renews the lease (mode 15).
+    /// Renews the lease through ReadIndex and returns nothing (mode 15).
     Renew,
 }
 
-/// One change of a key.
+/// A put or delete of one key.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct Mutation {
     /// The key.
     #[prost(bytes = "vec", tag = "1")]
     pub key: Vec<u8>,
-    /// Its new value; `None` deletes it.
+    /// The new value; `None` deletes the key.
     #[prost(bytes = "vec", optional, tag = "2")]
     pub value: Option<Vec<u8>>,
 }
 
-/// What a request asks for.
+/// The operation of a request.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Body {
     /// A read.
     Read(ReadCommand),
-    /// Changes of keys, applied together or not at all.
+    /// Mutations, applied atomically.
     Write(Vec<Mutation>),
-    /// A change of the region.
+    /// An admin command.
     Admin(AdminCommand),
-    /// Hand the leadership to this replica. Not replicated: raft-rs does it with messages.
+    /// Transfers leadership to this peer. Not logged: raft-rs does it with messages.
     TransferLeader(PeerId),
 }
 
 /// A request to one region.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RaftCmdRequest {
-    /// Whom it is for.
+    /// Target and options.
     pub header: RequestHeader,
-    /// What it asks for.
+    /// The operation.
     pub body: Body,
 }
 
 impl RaftCmdRequest {
-    /// The region that it is for (the charts' `get_region_id`).
+    /// The target region.
     pub fn get_region_id(&self) -> RegionId {
         self.header.region_id
     }
 
-    /// The read that it asks for, if it is one.
+    /// The read command, if this is a read.
     #[inline]
     pub fn read(&self) -> Option<&ReadCommand> {
         match &self.body {
@@ -118,41 +118,40 @@ impl fmt::Display for RaftCmdRequest {
     }
 }
 
-/// What an entry's context says of an entry that takes over another region: it is recognised
-/// without being decoded.
-pub(crate) const TAKES_OVER: &[u8] = b"commit-merge";
+/// Entry context that marks a `CommitMerge`, so that it is recognized without decoding.
+pub(crate) const COMMIT_MERGE_CONTEXT: &[u8] = b"commit-merge";
 
-/// The form in which a write or admin command stands in the Raft log.
+/// A write or admin command as encoded in the Raft log.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct LogCommand {
-    /// The epoch it was proposed at: apply refuses it when the region's version has moved on.
+    /// The epoch at propose time. Apply rejects the command if the version has changed.
     #[prost(message, required, tag = "1")]
     pub(crate) epoch: RegionEpoch,
     #[prost(message, repeated, tag = "2")]
     pub(crate) mutations: Vec<Mutation>,
-    /// A change of the region itself, if it is one.
+    /// The admin command, if any.
     #[prost(oneof = "AdminCommand", tags = "4, 5, 6, 7, 8, 9, 10")]
     pub(crate) admin: Option<AdminCommand>,
-    /// With a `CommitMerge`: what the source had taken over itself.
+    /// With a `CommitMerge`: the regions that had been merged into the source.
     #[prost(message, repeated, tag = "11")]
-    pub(crate) taken: Vec<TakenRegion>,
-    /// Regions that were taken over and are gone from every store.
+    pub(crate) taken: Vec<MergedRegion>,
+    /// IDs of merged regions that no longer have a peer on any store.
     #[prost(uint64, repeated, tag = "12")]
     pub(crate) forget: Vec<u64>,
-    /// Whether a flashback has asked for it: what does not belong there is left out when it is applied.
-    #[prost(enumeration = "AskedBy", tag = "13")]
-    pub(crate) asked_by: i32,
+    /// The [`CommandOrigin`]. Apply skips a command that does not match the flashback state.
+    #[prost(enumeration = "CommandOrigin", tag = "13")]
+    pub(crate) origin: i32,
 }
 
-/// Whom an entry is from, as far as a flashback is concerned.
+/// The origin of a log entry, for the flashback check on apply.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, prost::Enumeration)]
 #[repr(i32)]
-pub(crate) enum AskedBy {
-    /// Not said: changes that pass always, and all entries of version 0.1.0, which were applied without a
-    /// question. Where that has been done, it must be done everywhere.
-    Unsaid = 0,
-    /// A client.
-    Anybody = 1,
-    /// A flashback.
+pub(crate) enum CommandOrigin {
+    /// Not checked: commands that are always accepted, and all entries of version 0.1.0. That
+    /// version applied them unchecked, so every peer must.
+    Unspecified = 0,
+    /// An ordinary client request.
+    Client = 1,
+    /// A flashback request.
     Flashback = 2,
 }

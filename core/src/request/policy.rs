@@ -1,30 +1,31 @@
-//! How a request is to be served: the one decision that both the reader's thread and the raft
-//! thread take, in the order admin, write, stale read, replica read, read quorum, applied term,
+//! Chooses the [`RequestPolicy`], for both the local reader and the Raft thread.
+//!
+//! The checks run in this order: admin, write, stale read, replica read, read quorum, applied term,
 //! lease.
 
 use crate::lease::state::LeaseState;
 use crate::request::{Body, RaftCmdRequest};
 use crate::trace::spans::case;
 
-/// How a request is served.
+/// The path that serves a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum RequestPolicy {
-    /// Answer from local data: the lease is valid.
+    /// Lease read: serve from local data.
     ReadLocal,
-    /// A read of the past; needs a safe timestamp.
+    /// Stale read; needs a safe timestamp.
     StaleRead,
-    /// Get a read index first.
+    /// Obtain a read index first.
     ReadIndex,
-    /// Replicate a write.
+    /// Propose a write.
     ProposeNormal,
-    /// Replicate an administrative change.
+    /// Propose an admin command.
     ProposeAdmin,
-    /// Hand over the leadership.
+    /// Transfer leadership.
     ProposeTransferLeader,
 }
 
 impl RequestPolicy {
-    /// The box of a chart that stands for this policy.
+    /// The ID of the chart node for this policy.
     pub fn title(self) -> &'static str {
         match self {
             RequestPolicy::ReadLocal => "RequestPolicy::ReadLocal",
@@ -37,31 +38,31 @@ impl RequestPolicy {
     }
 }
 
-/// Why a read is not `ReadLocal`; the reasons that come from the policy.
+/// Why a read needs ReadIndex instead of a lease read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NotLocal {
-    /// The request asks for any replica's answer.
+    /// The request sets `replica_read`.
     ReplicaRead,
-    /// The request asks for a quorum.
+    /// The request sets `read_quorum`.
     ReadQuorum,
     /// No entry of the current term is applied yet (rule T1).
     AppliedTerm,
     /// The lease is expired, or there is none.
     LeaseExpired,
-    /// The lease is under suspicion.
+    /// The lease is suspect.
     LeaseSuspect,
 }
 
-/// What decides: the peer, or a reader's delegate of it.
+/// The state that the policy depends on, provided by a peer or its read delegate.
 pub(crate) trait RequestInspector {
     /// Whether an entry of the current term has been applied here (rule T1).
     fn has_applied_to_current_term(&mut self) -> bool;
 
-    /// What the lease is worth; may read the clock.
+    /// The state of the lease; may read the clock.
     fn inspect_lease(&mut self) -> LeaseState;
 
-    /// Decides; for a read index also says why it is no local read.
-    fn policy_of(&mut self, request: &RaftCmdRequest) -> (RequestPolicy, Option<NotLocal>) {
+    /// The policy for a request and, for `ReadIndex`, the reason.
+    fn policy_for(&mut self, request: &RaftCmdRequest) -> (RequestPolicy, Option<NotLocal>) {
         match request.body {
             Body::Admin(_) => return (RequestPolicy::ProposeAdmin, None),
             Body::TransferLeader(_) => return (RequestPolicy::ProposeTransferLeader, None),
@@ -84,14 +85,14 @@ pub(crate) trait RequestInspector {
         match self.inspect_lease() {
             LeaseState::Valid => (RequestPolicy::ReadLocal, None),
             LeaseState::Expired => (RequestPolicy::ReadIndex, Some(NotLocal::LeaseExpired)),
-            // Suspect is more than expired: it also forbids joining a pending read (rule B2) and
-            // renewal by a read index (rule L5).
+            // Suspect is stricter than expired: it also forbids joining a pending read (rule B2)
+            // and renewal by ReadIndex (rule L5).
             LeaseState::Suspect => (RequestPolicy::ReadIndex, Some(NotLocal::LeaseSuspect)),
         }
     }
 }
 
-/// The `case` event of a policy, following from what decided it.
+/// Emits the `case` event for a policy, with an edge from the check that decided it.
 pub(crate) fn trace_policy(policy: RequestPolicy, why: Option<NotLocal>) {
     match why {
         None if policy == RequestPolicy::ReadLocal => {
@@ -200,7 +201,7 @@ mod tests {
         ];
         for (body, header, applied, lease, policy, why) in rows {
             let request = RaftCmdRequest { header: header.clone(), body };
-            assert_eq!(Fixed(applied, lease).policy_of(&request), (policy, why), "{request}");
+            assert_eq!(Fixed(applied, lease).policy_for(&request), (policy, why), "{request}");
         }
     }
 }

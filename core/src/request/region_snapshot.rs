@@ -1,4 +1,4 @@
-//! What a read hands out: the engine's snapshot, bounded to the region's keys (rule S5).
+//! [`RegionSnapshot`]: an engine snapshot restricted to the key range of a region (rule S5).
 
 use std::fmt;
 use std::ops::Deref;
@@ -17,7 +17,7 @@ pub struct RegionSnapshot<S> {
     term: u64,
 }
 
-/// An engine's snapshot: of one read alone, as nearly all are, or of all reads of a batch.
+/// An engine snapshot owned by one read (the common case) or shared by a batch.
 pub(crate) enum MaybeShared<S> {
     Own(S),
     Shared(Arc<S>),
@@ -35,22 +35,22 @@ impl<S> Deref for MaybeShared<S> {
 }
 
 impl<S> RegionSnapshot<S> {
-    /// A view of `region` through `snapshot`.
+    /// Restricts `snapshot` to the range of `region`.
     pub fn new(snapshot: S, region: Arc<Region>) -> Self {
-        RegionSnapshot::of(MaybeShared::Own(snapshot), region)
+        RegionSnapshot::from_shared(MaybeShared::Own(snapshot), region)
     }
 
-    pub(crate) fn of(snapshot: MaybeShared<S>, region: Arc<Region>) -> Self {
+    pub(crate) fn from_shared(snapshot: MaybeShared<S>, region: Arc<Region>) -> Self {
         RegionSnapshot { snapshot, region, term: 0 }
     }
 
-    /// The region that it shows.
+    /// The region at the time of the snapshot.
     pub fn region(&self) -> &Region {
         &self.region
     }
 
-    /// The term of the replica that gave it: a conditional write that builds on it names this term,
-    /// and is refused when leaders have come and gone since (rule T8).
+    /// The term of the peer that served the snapshot. A conditional write that depends on it sends
+    /// this term, and is rejected if it is more than one behind (rule T8).
     pub fn term(&self) -> u64 {
         self.term
     }
@@ -78,16 +78,16 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
         Ok(self.snapshot.get(Family::Data, key)?)
     }
 
-    /// The keys of a range with their values, in ascending order.
+    /// The key-value pairs in a range, in ascending key order.
     ///
     /// # Errors
-    /// [`Error::KeyNotInRegion`] for a range that begins or ends outside the region (rule S5),
+    /// [`Error::KeyNotInRegion`] if the range starts or ends outside the region (rule S5),
     /// [`Error::Engine`] if storage fails.
     pub fn scan(&self, range: &ScanRange) -> Result<Vec<KeyValue>, Error> {
         let Region { start_key, end_key, .. } = self.region();
         let from = if range.from.is_empty() { start_key } else { &range.from };
         let to = if range.to.is_empty() { end_key } else { &range.to };
-        // An empty end of the region lies behind all keys, and the end of a range is not visited.
+        // An empty region end is unbounded, and the end of a range is exclusive.
         if from < start_key || (!end_key.is_empty() && (from > end_key || to > end_key)) {
             let key = if from < start_key || from > end_key { from } else { to };
             return Err(not_in_region(key, &self.region));
@@ -102,7 +102,7 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
         Ok(found)
     }
 
-    /// As [`RegionSnapshot::scan`], with how long it took and what it cost the engine.
+    /// Like [`RegionSnapshot::scan`], also returning the duration and engine statistics.
     pub(crate) fn scan_measured(
         &self,
         range: &ScanRange,
@@ -115,7 +115,7 @@ impl<S: EngineSnapshot> RegionSnapshot<S> {
     }
 }
 
-/// Refuses a key that the region does not cover.
+/// Rejects a key outside the region.
 pub(crate) fn check_key_in_region(key: &[u8], region: &Region) -> Result<(), Error> {
     if region.contains(key) {
         return Ok(());
@@ -138,14 +138,14 @@ impl<S> fmt::Debug for RegionSnapshot<S> {
     }
 }
 
-/// Which keys of a region a scan visits, in ascending order.
+/// The key range and limit of an ascending scan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ScanRange {
-    /// The first key; empty for that of the region.
+    /// Inclusive start key; empty for the start of the region.
     pub from: Vec<u8>,
-    /// The end, which is not visited; empty for that of the region.
+    /// Exclusive end key; empty for the end of the region.
     pub to: Vec<u8>,
-    /// How many keys are found at most.
+    /// Maximum number of keys to return.
     pub limit: usize,
 }
 

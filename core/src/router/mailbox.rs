@@ -1,7 +1,7 @@
-//! A region's bounded mailbox. A full one is an answer to the client, not a wait.
+//! A region's bounded mailbox. When it is full, a request fails instead of blocking.
 //!
-//! Commands and everything else have separate bounds, so that a flood of reads cannot keep out the
-//! heartbeats that would answer them.
+//! Commands and other messages have separate limits, so that a flood of reads cannot crowd out the
+//! heartbeats that confirm them.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -13,20 +13,20 @@ use crate::ids::RegionId;
 use crate::router::message::PeerMsg;
 use crate::trace::spans::enter_function;
 
-/// What a poller is woken with.
+/// An item in a poller's run queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scheduled {
     /// The region has messages.
     Region(RegionId),
-    /// The store stops.
+    /// The store is stopping.
     Stop,
 }
 
-/// How many messages that are not commands may wait; raft-rs repeats what is dropped beyond it. The
-/// results of applying are taken even then: nobody repeats them, and writes are answered with them.
+/// Limit on queued messages other than commands; raft-rs resends what is dropped. Apply results are
+/// exempt, because they are never resent and writes wait for them.
 const MESSAGES_MAX: usize = 65_536;
 
-/// Why a message was not taken; the message comes back.
+/// Why a message was not enqueued. Contains the message.
 #[derive(Debug)]
 pub(crate) enum TrySendError<T> {
     /// The mailbox is full.
@@ -48,8 +48,8 @@ pub(crate) struct Mailbox<S> {
     region: RegionId,
     command_capacity: usize,
     queue: Mutex<Queue<S>>,
-    /// Tells a poller that the region has something to do. Each region is in it at most once, so
-    /// its length is bounded by the number of regions.
+    /// The pollers' run queue. It holds each region at most once, so its length is bounded by the
+    /// number of regions.
     scheduler: mpsc::UnboundedSender<Scheduled>,
 }
 
@@ -65,11 +65,11 @@ impl<S> Mailbox<S> {
     }
 
     fn lock(&self) -> MutexGuard<'_, Queue<S>> {
-        // No code that runs under this lock can panic half way.
+        // Code under this lock cannot panic halfway.
         self.queue.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Puts `message` into the mailbox and wakes a poller, or gives it back.
+    /// Enqueues `message` and wakes a poller, or returns the message.
     pub(crate) fn try_send(&self, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
         let _span = matches!(message, PeerMsg::RaftCommand(_))
             .then(|| enter_function!("try_send", "RaftRouter/Router", "Mailbox::try_send"));
@@ -90,13 +90,13 @@ impl<S> Mailbox<S> {
         queue.messages.push_back(message);
         if !queue.scheduled {
             queue.scheduled = true;
-            // A poller that is gone means that the store stops; the mailbox is closed right after.
+            // The poller is gone only if the store is stopping, and the mailbox is then closed too.
             let _ = self.scheduler.send(Scheduled::Region(self.region));
         }
         Ok(())
     }
 
-    /// Moves up to `max` messages into `into`, in the order in which they came.
+    /// Moves up to `max` messages into `into`, in FIFO order.
     pub(crate) fn take(&self, max: usize, into: &mut Vec<PeerMsg<S>>) {
         let mut queue = self.lock();
         let count = max.min(queue.messages.len());
@@ -108,8 +108,7 @@ impl<S> Mailbox<S> {
         queue.commands -= commands;
     }
 
-    /// Ends a poll: the region is scheduled again if something has come meanwhile, or if the poll
-    /// says that it has not finished.
+    /// Ends a poll. Reschedules the region if it has new messages or `unfinished` is set.
     pub(crate) fn release(&self, unfinished: bool) {
         let mut queue = self.lock();
         queue.scheduled = (unfinished || !queue.messages.is_empty()) && !queue.closed;
@@ -118,7 +117,8 @@ impl<S> Mailbox<S> {
         }
     }
 
-    /// As [`Mailbox::close`], for a region that is gone: what waits is told so (rule N3).
+    /// Closes the mailbox of a destroyed peer and fails its commands with `RegionNotFound` (rule
+    /// N3).
     pub(crate) fn close_removed(&self) {
         for message in self.close_and_take() {
             if let PeerMsg::RaftCommand(command) = message {
@@ -127,7 +127,7 @@ impl<S> Mailbox<S> {
         }
     }
 
-    /// Refuses everything from now on and drops what waits; callbacks answer by being dropped.
+    /// Closes the mailbox and drops its messages. Dropped callbacks respond with an error.
     pub(crate) fn close(&self) {
         drop(self.close_and_take());
     }
@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_mailbox_still_takes_ticks() {
+    fn full_mailbox_accepts_ticks() {
         let (scheduler, _pollers) = mpsc::unbounded_channel();
         let mailbox = Mailbox::new(RegionId(1), 2, scheduler);
         let mut receivers = Vec::new();
@@ -205,7 +205,7 @@ mod tests {
     }
 
     #[test]
-    fn closing_answers_what_waits() {
+    fn close_fails_queued_commands() {
         let (scheduler, _pollers) = mpsc::unbounded_channel();
         let mailbox = Mailbox::new(RegionId(1), 2, scheduler);
         let (message, mut receiver) = command();

@@ -1,4 +1,4 @@
-//! What arrives in a region's mailbox, and what its peer sends to other stores.
+//! Messages between peers, and the other items in a region's mailbox.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,146 +9,147 @@ use raft::eraftpb;
 use crate::apply::ApplyRes;
 use crate::clock::Instant;
 use crate::ids::RegionId;
-use crate::peer_storage::TakenRegion;
+use crate::peer_storage::MergedRegion;
 use crate::region::{PeerMeta, Region, RegionEpoch};
 use crate::request::admin::CommitMerge;
 use crate::request::callback::RaftCommand;
 use crate::snapshot::{SnapshotAsk, SnapshotPiece};
 use crate::trace::context::TraceContext;
 
-/// What the stores of one cluster have in common. A message with another tag is refused.
+/// Identifies a cluster and its timing configuration. A message with another tag is rejected.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct ClusterTag {
-    /// The cluster's id.
+    /// The cluster ID.
     pub cluster_id: u64,
-    /// Stands for all settings that must be the same everywhere (rule L16, hole H6), see
+    /// A hash of the settings that must be equal on all stores (rule L16, gap H6); see
     /// [`Config::timing_fingerprint`](crate::Config::timing_fingerprint).
     pub timing: u64,
 }
 
-/// A message between two replicas of a region.
+/// A message between two peers.
 #[derive(Clone, Debug, PartialEq)]
 pub struct RaftMessage {
-    /// The sender's cluster and what it must share with this one.
+    /// The sender's cluster and timing configuration.
     pub cluster: ClusterTag,
     /// The region.
     pub region_id: RegionId,
-    /// The sending replica.
+    /// The sending peer.
     pub from: PeerMeta,
-    /// The receiving replica.
+    /// The receiving peer.
     pub to: PeerMeta,
-    /// The region as the sender knows it, on messages of raft-rs: a store that has no replica of it
-    /// sees whether it should, or will when a split is applied.
+    /// The sender's view of the region, set on raft-rs messages. A store without a peer uses it to
+    /// decide whether to create one or to wait for a split.
     pub region: Option<Arc<Region>>,
     /// The sender's epoch.
     pub epoch: RegionEpoch,
-    /// What it says.
+    /// The content.
     pub payload: Payload,
-    /// On a `MsgReadIndexResp`: the leader answered from its lease, without a round (rule P13).
+    /// On a `MsgReadIndexResp`: the leader used its lease instead of a heartbeat round (rule P13).
     pub from_lease: bool,
-    /// The span that caused it, if a read did: W3C trace context rides along.
+    /// The W3C trace context of the read that caused the message, if any.
     pub trace: Option<TraceContext>,
-    /// When it came in, by the receiver's clock: does not travel. Only of one with a trace, which says
-    /// how long it then lay in the mailbox, or for a round that a traced read may have joined.
+    /// Arrival time on the receiver's clock, for measuring the mailbox wait; not transmitted. Set
+    /// only if the message is traced or acknowledges a round that a traced read may have joined.
     pub received_at: Option<Instant>,
-    /// How long its sender kept it: of one with a trace that was sent for the first time.
+    /// The delay on the sender. Set only on the first transmission of a traced message.
     pub kept: Option<Kept>,
 }
 
-/// How long a sender kept a message, from what had caused it until it could leave: an acknowledgement
-/// waits for the disk, and a round for the other regions of its batch. A length of time means the same
-/// on every node.
+/// The time between the cause of a message and its transmission.
+///
+/// An acknowledgement waits for the disk, and a heartbeat for the other regions in its poll round.
+/// These are durations, so they are comparable across nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Kept {
-    /// All of it.
+    /// The total delay.
     pub wait: Duration,
-    /// How much of it the sender's raft thread waited for the disk.
+    /// The part that the sender's Raft thread spent on disk I/O.
     pub disk: Duration,
-    /// How much of it that thread served regions.
+    /// The part that this thread spent polling regions.
     pub poller: Duration,
 }
 
 /// The content of a [`RaftMessage`].
 #[derive(Clone, Debug, PartialEq)]
 pub enum Payload {
-    /// For raft-rs.
+    /// A raft-rs message.
     Raft(Box<eraftpb::Message>),
-    /// A replica without a leader asks the others to wake up and make themselves heard (rule P7).
+    /// A peer without a leader asks the others to leave hibernation (rule P7).
     RegionWakeUp,
-    /// The read index with this context was dropped: whoever waits for it has to ask again (H5).
+    /// The ReadIndex request with this context was dropped and must be retried (gap H5).
     ReadIndexDropped(Vec<u8>),
-    /// The receiver is not part of its group since the sender's epoch.
+    /// The receiver is not a member as of the sender's epoch.
     Removed,
-    /// A piece of a snapshot is wanted.
+    /// A request for a snapshot chunk.
     SnapshotAsk(Box<SnapshotAsk>),
-    /// A piece of a snapshot.
+    /// A snapshot chunk.
     SnapshotPiece(Box<SnapshotPiece>),
-    /// A leader whose region nobody uses asks the others to sleep with it (rule Hb1).
+    /// An idle leader asks its followers to hibernate (rule Hb1).
     Hibernate(SleepPoint),
-    /// A replica agrees, and sleeps.
+    /// A follower acknowledges the request and hibernates.
     HibernateAgreed(SleepPoint),
-    /// What a store knows of the end of a region or replica.
+    /// A query or report about a merged region or a removed peer.
     Fate(Box<Fate>),
 }
 
-/// What stores tell each other of regions that were merged and of replicas that were removed, so that
-/// none is left behind that waits for somebody who is gone.
+/// Queries and reports about merged regions and removed peers, which let stale peers clean up.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Fate {
-    /// To a replica of the source of a merge: it is part of another region now.
+    /// To a peer of a merge source: the merge is committed.
     Taken {
-        /// The region that has taken it over, as it is now or was at its own end.
+        /// The target region, in its current or final state.
         into: Arc<Region>,
-        /// The index of its prepared merge.
+        /// The index of the source's `PrepareMerge`.
         commit: u64,
-        /// The end of its log, from the first entry that a replica lacked; empty until it is asked for.
+        /// The tail of the source's log, from the first entry that some peer lacked. Empty until
+        /// requested with [`Fate::IsBehind`].
         entries: Vec<eraftpb::Entry>,
     },
-    /// Its answer, to the region that asked: it has not applied its log to the end.
+    /// Response to [`Fate::Taken`]: the source peer needs the tail of its log.
     IsBehind {
-        /// The source.
+        /// The source region.
         source: RegionId,
     },
-    /// Its answer, to the region that asked: nothing is left of the source on this store.
+    /// Response to [`Fate::Taken`]: the source peer on this store is destroyed.
     Gone {
-        /// The source.
+        /// The source region.
         source: RegionId,
     },
-    /// To a replica of the target of a merge, or its tombstone: will it take the sender's region over?
+    /// Merge query, to a target peer or its tombstone: can the sender's merge still be committed?
     WillYouTake {
-        /// The epoch in which the target was asked for it.
+        /// The target's epoch in the `PrepareMerge`.
         expected: RegionEpoch,
-        /// The index of the prepared merge.
+        /// The index of the `PrepareMerge`.
         commit: u64,
     },
-    /// The answer: never, it has changed without it.
+    /// Response to [`Fate::WillYouTake`]: the target has changed, so the merge must be rolled back.
     Never {
-        /// The index of the prepared merge.
+        /// The index of the `PrepareMerge`.
         commit: u64,
     },
-    /// From a replica that has heard nothing for long: it may have been removed meanwhile.
+    /// Stale peer check, from a peer that has received nothing for a long time.
     AmIAMember,
-    /// From a tombstone of version 0.1.0: newer regions have all of the sender's keys there.
+    /// From a 0.1.0 tombstone: newer regions on that store cover the receiver's whole range.
     Inherited,
-    /// The receiver is not part of its group since the sender's epoch.
+    /// The receiver is not a member as of the sender's epoch.
     Removed {
-        /// The index of an entry behind that change, or of the change: it is committed, and those who still count
-        /// on the receiver's vote will have to hear it. 0 if the sender does not know one.
+        /// A committed index at or after the removal, to pass on to peers that still need the
+        /// receiver's vote. 0 if unknown.
         index: u64,
-        /// Its term.
+        /// The term of that entry.
         term: u64,
     },
-    /// From a store where a replica was removed that the receiver counts on: this entry is committed.
+    /// From the store of a removed peer whose vote the receiver needs: this entry is committed.
     Committed {
-        /// Its index. Version 0.1.0 did not keep it, then it is 0: committed is the change of members that led
-        /// to the region which goes with the message.
+        /// The index of the entry. 0 from a 0.1.0 tombstone, which has none; it then means the
+        /// membership change that produced the region attached to the message.
         index: u64,
-        /// Its term.
+        /// The term of the entry.
         term: u64,
     },
 }
 
-/// Where a region stands when it falls asleep: who agrees has the same log as the leader.
+/// The leader's log position when it proposes hibernation. A follower agrees only if it matches.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SleepPoint {
     /// The leader's term.
@@ -157,14 +158,14 @@ pub struct SleepPoint {
     pub index: u64,
 }
 
-/// The read index whose round a message acknowledges, as raft-rs has it.
+/// The ReadIndex context that a heartbeat response acknowledges.
 pub(crate) fn acknowledged_read(message: &eraftpb::Message) -> Option<&[u8]> {
-    let is_answer = message.msg_type() == eraftpb::MessageType::MsgHeartbeatResponse;
-    (is_answer && !message.context.is_empty()).then_some(&message.context)
+    let is_response = message.msg_type() == eraftpb::MessageType::MsgHeartbeatResponse;
+    (is_response && !message.context.is_empty()).then_some(&message.context)
 }
 
 impl RaftMessage {
-    /// The message's type, by the name that raft-rs gives it.
+    /// The type of the message.
     pub fn kind(&self) -> MessageKind {
         match &self.payload {
             Payload::Raft(message) => MessageKind::Raft(message.msg_type()),
@@ -183,7 +184,7 @@ impl RaftMessage {
 /// The type of a message, for filters and logs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum MessageKind {
-    /// One of raft-rs.
+    /// A raft-rs message type.
     Raft(eraftpb::MessageType),
     /// [`Payload::RegionWakeUp`].
     RegionWakeUp,
@@ -204,7 +205,7 @@ pub enum MessageKind {
 }
 
 impl MessageKind {
-    /// Those that are not raft-rs's.
+    /// The types that are not from raft-rs.
     pub const OWN: [MessageKind; 8] = [
         MessageKind::RegionWakeUp,
         MessageKind::ReadIndexDropped,
@@ -216,7 +217,7 @@ impl MessageKind {
         MessageKind::Fate,
     ];
 
-    /// Its name, e.g. `MsgHeartbeat`.
+    /// The name of the type, such as `MsgHeartbeat`.
     pub fn as_str(self) -> &'static str {
         match self {
             MessageKind::Raft(kind) => kind.as_str_name(),
@@ -239,71 +240,69 @@ impl fmt::Display for RaftMessage {
     }
 }
 
-/// Something for a peer that is neither a command nor a message.
+/// A store-local notification for a peer.
 #[derive(Debug)]
 pub(crate) enum CasualMessage {
-    /// A reader saw that the lease ends soon (rule L17).
+    /// A reader found the lease about to expire (rule L17).
     RenewLease,
-    /// The placement driver knows who leads.
+    /// PD's response to a leader query.
     QueryRegionLeaderResp {
         /// The leader.
         leader: PeerMeta,
     },
-    /// Another region has the keys of this one, elsewhere: it should hear what has become of it.
+    /// Another region overlaps this one, which should wake up and learn of the change.
     Wake,
-    /// Campaign now: for the first election of a new region.
+    /// Campaign now, for the first election of a new region.
     Campaign,
-    /// To the target of a merge: the source on this store is ready.
-    TakeOver(Box<TakeOver>),
-    /// To the source of a merge: the target on this store waits for it.
+    /// To a merge target: the local source is prepared.
+    RequestMerge(Box<MergeRequest>),
+    /// To a merge source: the local target is waiting for it.
     CatchUp(Box<CatchUp>),
-    /// To the target of a merge: the source on this store has applied its log up to `commit`.
+    /// To a merge target: the local source has applied its log up to `commit`.
     CaughtUp { source: RegionId, commit: u64 },
-    /// To the source of a merge: it is part of another region now.
+    /// To a merge source: the merge is applied.
     Merged { into: RegionId },
-    /// A snapshot of another region has the data of this one, which was merged into it elsewhere. Only
-    /// a simulation without rule M7 sends it.
+    /// To a merge source: another region's snapshot replaces it. Sent only with rule M7 disabled.
     Superseded { by: RegionId },
-    /// To the source of a merge: the target's snapshot is here, and can be put in as soon as this
-    /// replica stands still.
-    MakeWay { by: RegionId, request: u64 },
-    /// Its answer: from now on it does nothing, until it is gone or told to go on.
-    MadeWay { source: RegionId, request: u64 },
-    /// To a replica that has made way: it was for nothing.
-    GoOn,
+    /// To a merge source: freeze, so that the target's snapshot can be installed.
+    Freeze { by: RegionId, request: u64 },
+    /// Response to `Freeze`: the source does nothing until it is destroyed or unfrozen.
+    Frozen { source: RegionId, request: u64 },
+    /// To a frozen source: the snapshot was not installed, so resume.
+    Unfreeze,
 }
 
-/// What the target of a merge is asked to propose, if it leads and still has this epoch.
+/// A request that the target propose a `CommitMerge`, if it is the leader and still has `epoch`.
 #[derive(Debug)]
-pub(crate) struct TakeOver {
+pub(crate) struct MergeRequest {
     pub(crate) epoch: RegionEpoch,
     pub(crate) merge: CommitMerge,
-    /// What the source has taken over itself.
-    pub(crate) taken: Vec<TakenRegion>,
-    /// The source has waited for long: perhaps the leader does not know of it, and has to be told.
+    /// The regions that had been merged into the source.
+    pub(crate) taken: Vec<MergedRegion>,
+    /// The source has waited so long that a follower should forward the request to its leader.
     pub(crate) is_overdue: bool,
 }
 
-/// What the source of a merge has to have applied before the target on its store goes on.
+/// A request that a merge source apply its log up to `commit`.
 #[derive(Debug)]
 pub(crate) struct CatchUp {
     pub(crate) target: RegionId,
     pub(crate) commit: u64,
-    /// The end of its log, in case that it lacks some of it.
+    /// The tail of the source's log, in case the peer lacks some of it.
     pub(crate) entries: Vec<eraftpb::Entry>,
 }
 
-/// What arrives in a region's mailbox.
+/// An item in a region's mailbox.
 #[derive(Debug)]
 pub(crate) enum PeerMsg<S> {
-    /// From another replica.
+    /// From another peer.
     RaftMessage(Box<RaftMessage>),
     /// From a client.
     RaftCommand(Box<RaftCommand<S>>),
-    /// From the apply loop.
+    /// From the apply worker.
     ApplyRes(ApplyRes),
-    /// A tick has passed.
+    /// A Raft tick.
     Tick,
-    /// Anything else.
+    /// A store-local notification.
     Casual(CasualMessage),
 }

@@ -1,4 +1,4 @@
-//! From a request to the mailbox of its region: stage `route`.
+//! Stage `route`: delivers requests and messages to the mailbox of their region.
 
 pub(crate) mod mailbox;
 pub(crate) mod message;
@@ -17,23 +17,23 @@ use crate::router::message::{PeerMsg, RaftMessage};
 use crate::trace::context::Tracer;
 use crate::trace::spans::{enter_function, record, stage_span, variable};
 
-/// Finds the mailbox of a region.
+/// Maps regions to mailboxes.
 pub(crate) struct Router<S> {
     normals: Arc<RwLock<BTreeMap<RegionId, Arc<Mailbox<S>>>>>,
     unknown: Arc<UnknownRegions>,
 }
 
-/// Messages for regions that have no mailbox here, until a poller looks at them.
+/// Messages for regions without a mailbox, queued for a poller.
 #[derive(Default)]
 struct UnknownRegions {
     messages: Mutex<VecDeque<Box<RaftMessage>>>,
     scheduler: Option<mpsc::UnboundedSender<Scheduled>>,
 }
 
-/// More messages for unknown regions than this are lost: their senders repeat them.
+/// Limit on queued messages for unknown regions. Senders resend what is dropped.
 const UNKNOWN_MAX: usize = 1024;
 
-/// What a poller is woken with for a round that needs no region: no region has this id.
+/// A region ID that is never used. Scheduling it starts a poll round without a region.
 pub(crate) const NO_REGION: RegionId = RegionId(0);
 
 impl<S> Clone for Router<S> {
@@ -47,13 +47,13 @@ impl<S> Router<S> {
         Router { normals: Arc::default(), unknown: Arc::default() }
     }
 
-    /// A router that wakes a poller for messages to regions that have no mailbox.
+    /// Creates a router that wakes a poller for messages to regions without a mailbox.
     pub(crate) fn with_scheduler(scheduler: mpsc::UnboundedSender<Scheduled>) -> Self {
         let unknown = UnknownRegions { scheduler: Some(scheduler), ..UnknownRegions::default() };
         Router { unknown: Arc::new(unknown), ..Router::new() }
     }
 
-    /// Takes a message from another store. One for an unknown region may begin a replica of it.
+    /// Delivers a message from another store. A message for an unknown region may create a peer.
     pub(crate) fn deliver(&self, message: Box<RaftMessage>) {
         let region = message.region_id;
         if self.mailbox(region).is_some() {
@@ -68,7 +68,7 @@ impl<S> Router<S> {
         }
     }
 
-    /// Takes the messages to regions that have no mailbox.
+    /// Drains the messages for regions without a mailbox.
     pub(crate) fn take_unknown(&self) -> VecDeque<Box<RaftMessage>> {
         let mut messages = self.unknown.messages.lock().unwrap_or_else(PoisonError::into_inner);
         std::mem::take(&mut *messages)
@@ -78,7 +78,7 @@ impl<S> Router<S> {
         self.normals.write().unwrap_or_else(PoisonError::into_inner).insert(region, mailbox);
     }
 
-    /// Closes a region's mailbox, if it has one; what waits in it is answered.
+    /// Closes a region's mailbox, if any, and fails its queued commands.
     pub(crate) fn unregister(&self, region: RegionId) {
         let mailbox = self.normals.write().unwrap_or_else(PoisonError::into_inner).remove(&region);
         if let Some(mailbox) = mailbox {
@@ -86,7 +86,7 @@ impl<S> Router<S> {
         }
     }
 
-    /// Closes every mailbox; what waits in them is answered.
+    /// Closes all mailboxes and fails their queued commands.
     pub(crate) fn close(&self) {
         let mailboxes: Vec<_> = {
             let mut normals = self.normals.write().unwrap_or_else(PoisonError::into_inner);
@@ -103,7 +103,7 @@ impl<S> Router<S> {
         self.normals.read().unwrap_or_else(PoisonError::into_inner).keys().copied().collect()
     }
 
-    /// Sends a command, with the charts' spans; [`Router::post`] is for all other messages.
+    /// Sends a command, with the spans that the charts show. Other messages use [`Router::post`].
     fn send(&self, region: RegionId, message: PeerMsg<S>) -> Result<(), TrySendError<PeerMsg<S>>> {
         let _span = enter_function!("send", "RaftRouter/Router", "Router::send");
         self.try_send(region, message)
@@ -126,8 +126,8 @@ impl<S> Router<S> {
         self.mailbox(region)
     }
 
-    /// Sends a message that no client waits for. One that finds no room or no region is lost, which
-    /// Raft allows of its messages; ticks and casual messages repeat.
+    /// Sends a message that no client waits for. It is dropped if the mailbox is full or missing:
+    /// Raft tolerates message loss, and ticks and casual messages are repeated.
     pub(crate) fn post(&self, region: RegionId, message: PeerMsg<S>) -> bool {
         self.mailbox(region).is_some_and(|mailbox| mailbox.try_send(message).is_ok())
     }
@@ -139,7 +139,7 @@ impl<S> fmt::Debug for Router<S> {
     }
 }
 
-/// The way from a reader's thread to the raft threads.
+/// Sends commands from a caller's thread to the Raft threads.
 pub(crate) struct RaftRouter<S> {
     router: Router<S>,
     tracer: Tracer,
@@ -156,7 +156,7 @@ impl<S> RaftRouter<S> {
         RaftRouter { router, tracer }
     }
 
-    /// Sends a command to its region; a full mailbox or an unknown region gives it back.
+    /// Sends a command to its region. Returns it if the mailbox is full or missing.
     pub(crate) fn send(
         &self,
         mut command: RaftCommand<S>,
@@ -184,7 +184,7 @@ impl<S> RaftRouter<S> {
         record!("PeerMsg::RaftCommand", "RaftRouter");
         let unboxed = |message| match message {
             PeerMsg::RaftCommand(command) => command,
-            _ => unreachable!("the mailbox gives back what it was given"),
+            _ => unreachable!("the mailbox returns the message it was given"),
         };
         self.router.send(region, message).map_err(|error| match error {
             TrySendError::Full(message) => TrySendError::Full(unboxed(message)),
@@ -192,7 +192,7 @@ impl<S> RaftRouter<S> {
         })
     }
 
-    /// Sends a message that no client waits for; lost when there is no room.
+    /// Sends a message that no client waits for. It is dropped if the mailbox is full.
     pub(crate) fn post(&self, region: RegionId, message: PeerMsg<S>) -> bool {
         self.router.post(region, message)
     }

@@ -1,5 +1,4 @@
-//! Time in the simulated world: one true time, and for each node a clock that may run fast, run
-//! slow, jump or stand still.
+//! Simulated time: one true time, and a clock per node that can drift, jump or stop.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
@@ -7,24 +6,24 @@ use std::time::Duration;
 
 use crate::clock::{Clock, Instant};
 
-/// Parts in a million: what rates are counted in.
+/// Clock rates are in parts per million (ppm).
 const MILLION: u64 = 1_000_000;
 
-/// The true time, in nanoseconds since the world began. Only the world moves it.
+/// The true time, in nanoseconds since the start of the simulation. Only the world advances it.
 #[derive(Clone, Debug, Default)]
 pub struct TrueTime(Arc<Moments>);
 
 #[derive(Debug, Default)]
 struct Moments {
     now_ns: AtomicU64,
-    /// How far the thread that acts now is ahead of the world: it was held up, and nobody else.
+    /// How far the currently running thread is ahead of the world, because only it was blocked.
     ahead_ns: AtomicU64,
 }
 
 impl TrueTime {
-    /// What it is.
+    /// The current true time.
     pub fn now_ns(&self) -> u64 {
-        // One thread: the atomics are there only because clocks must be `Sync`.
+        // The simulation is single-threaded; the atomics exist only because clocks must be `Sync`.
         self.0.now_ns.load(Ordering::Relaxed) + self.0.ahead_ns.load(Ordering::Relaxed)
     }
 
@@ -32,34 +31,36 @@ impl TrueTime {
         self.0.now_ns.store(now_ns, Ordering::Relaxed);
     }
 
-    /// Holds up the thread that acts now.
-    pub(super) fn hold_up(&self, span_ns: u64) {
+    /// Blocks the currently running thread for `span_ns`.
+    pub(super) fn block(&self, span_ns: u64) {
         self.0.ahead_ns.fetch_add(span_ns, Ordering::Relaxed);
     }
 
-    /// That thread has done what it had to; how long it was held up.
-    pub(super) fn let_go(&self) -> u64 {
+    /// Ends the current thread's turn and returns how long it was blocked.
+    pub(super) fn drop_peer(&self) -> u64 {
         self.0.ahead_ns.swap(0, Ordering::Relaxed)
     }
 }
 
-/// The clock of one node. It reads `base + (true - since) * rate`, where a change of the rate or a
-/// step begins a new base, so that a change of the rate alone never makes it jump.
+/// The clock of one node.
+///
+/// It reads `base + (true - since) * rate`. A rate change or a step sets a new base, so a rate
+/// change alone never makes it jump.
 #[derive(Debug)]
 pub struct SimClock {
     truth: TrueTime,
     since_ns: AtomicU64,
     base_ns: AtomicU64,
-    /// How fast it runs, in parts in a million more than the truth; minus a million stands still.
+    /// Drift relative to the true time, in ppm. Minus one million stops the clock.
     rate_ppm: AtomicI64,
-    /// How far the node's wall clock has been set ahead.
+    /// Offset of the node's wall clock.
     wall_ahead_ns: AtomicI64,
-    /// Whether the store takes its time from the wall clock.
+    /// Whether the store reads the wall clock.
     reads_wall: bool,
 }
 
 impl SimClock {
-    /// A clock that shows `start_ns` now and runs at the true rate.
+    /// Creates a clock without drift that currently reads `start_ns`.
     pub(super) fn new(truth: TrueTime, start_ns: u64) -> Self {
         let since_ns = AtomicU64::new(truth.now_ns());
         let (base_ns, rate_ppm) = (AtomicU64::new(start_ns), AtomicI64::new(0));
@@ -67,50 +68,49 @@ impl SimClock {
         SimClock { truth, since_ns, base_ns, rate_ppm, wall_ahead_ns, reads_wall: false }
     }
 
-    /// The same clock for a store that wrongly takes its time from the wall clock (rule L4).
-    pub(super) fn reading_the_wall(self, reads_wall: bool) -> Self {
+    /// Makes the store read the wall clock, which violates rule L4.
+    pub(super) fn with_wall_clock(self, reads_wall: bool) -> Self {
         SimClock { reads_wall, ..self }
     }
 
-    /// Sets the node's wall clock by so many nanoseconds, backwards if negative, as an operator or a
-    /// time service does. The monotonic clock beside it goes on.
+    /// Steps the node's wall clock by `by_ns`, as an operator or NTP would. The monotonic clock is
+    /// unaffected.
     pub fn set_wall_ns(&self, by_ns: i64) {
         self.wall_ahead_ns.fetch_add(by_ns, Ordering::Relaxed);
     }
 
-    /// How fast it runs, in parts in a million more than the truth.
+    /// Drift relative to the true time, in ppm.
     pub fn rate_ppm(&self) -> i64 {
         self.rate_ppm.load(Ordering::Relaxed)
     }
 
-    /// Lets it run `ppm` parts in a million faster than the truth from now on, slower if negative.
+    /// Sets the drift from now on, in ppm; negative is slower.
     pub fn set_rate_ppm(&self, ppm: i64) {
         self.rebase();
         self.rate_ppm.store(ppm.max(-(MILLION as i64)), Ordering::Relaxed);
     }
 
-    /// Makes it jump by so many nanoseconds, backwards if negative. A monotonic raw clock never
-    /// does that: what then goes wrong is rule L4.
+    /// Steps the clock by `by_ns`. A raw monotonic clock never does that (rule L4).
     pub fn step_ns(&self, by_ns: i64) {
         self.rebase();
         let base = self.base_ns.load(Ordering::Relaxed).saturating_add_signed(by_ns);
         self.base_ns.store(base, Ordering::Relaxed);
     }
 
-    /// Stops it, as the suspension of a virtual machine does (hole H4).
+    /// Stops the clock, as suspending a virtual machine does (gap H4).
     pub fn freeze(&self) {
         self.set_rate_ppm(-(MILLION as i64));
     }
 
-    /// Whether it stands still.
+    /// Whether the clock is stopped.
     pub fn is_frozen(&self) -> bool {
         self.rate_ppm() == -(MILLION as i64)
     }
 
-    /// How long in truth this clock takes for `span_ns` of its own time; `None` if it stands still.
+    /// The true duration of `span_ns` on this clock; `None` if it is stopped.
     pub(super) fn true_span_ns(&self, span_ns: u64) -> Option<u64> {
         let rate = MILLION.saturating_add_signed(self.rate_ppm());
-        // Rounded up, so that the clock has reached the end of the span by then.
+        // Round up, so that the clock has reached the end by then.
         (rate > 0).then(|| scaled(span_ns, MILLION, rate).saturating_add(1))
     }
 
@@ -139,12 +139,12 @@ impl Clock for SimClock {
     }
 }
 
-/// A span in nanoseconds, as long as can be said if it is longer.
+/// A duration in nanoseconds, saturating.
 pub(super) fn whole_ns(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)
 }
 
-/// `value * by / over`, without overflow on the way.
+/// `value * by / over`, without intermediate overflow.
 fn scaled(value: u64, by: u64, over: u64) -> u64 {
     match value.checked_mul(by) {
         Some(product) => product / over,

@@ -1,4 +1,4 @@
-//! What a simulated world is made of, and which worlds there cannot be.
+//! The configuration of a simulated world, and its validation.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -13,65 +13,64 @@ use crate::sim::clock::TrueTime;
 use crate::sim::disk::DiskKind;
 use crate::trace::context::Tracer;
 
-/// What a world is made of.
+/// The configuration of a simulated world.
 #[derive(Clone, Debug)]
 pub struct SimConfig {
-    /// Decides everything that chance decides.
+    /// The seed for all random choices.
     pub seed: u64,
-    /// How many nodes have a replica that votes.
+    /// Number of nodes with a voter.
     pub voters: u64,
-    /// How many nodes behind them have one that only learns.
+    /// Number of further nodes with a learner.
     pub learners: u64,
-    /// How many nodes behind those have no replica at first.
+    /// Number of further nodes that start without a peer.
     pub spares: u64,
-    /// The keys at which the key space is split: one region more than keys.
+    /// Split keys of the initial regions. N keys give N + 1 regions.
     pub split_keys: Vec<Vec<u8>>,
     /// The keys that clients use.
     pub keys: Vec<Vec<u8>>,
-    /// How many clients there are.
+    /// Number of clients.
     pub clients: usize,
-    /// How long a client thinks between two operations, in nanoseconds.
+    /// A client's think time between operations, in nanoseconds.
     pub think_ns: Range<u64>,
-    /// Whether clients read from replicas as well. In the consistency of TiKV that alone is not
-    /// linearizable (hole H1).
+    /// Whether clients also issue replica reads. With TiKV's consistency that alone breaks
+    /// linearizability (gap H1).
     pub replica_reads: bool,
-    /// The settings of every store.
+    /// The configuration of every store.
     pub core: Config,
-    /// Nodes whose stores have settings of their own. Those must measure elections and leases as the
-    /// others do, or there is no such world (hole H6).
+    /// Per-node overrides. Their election and lease settings must match the others' (gap H6).
     pub other_settings: BTreeMap<u64, Config>,
-    /// Whether messages say by which settings their sender measures. In a world that takes any
-    /// settings, this hides that they differ, to see what then goes wrong.
+    /// Sends the common timing fingerprint from every node. In an unchecked world this hides
+    /// differing settings, to show their effect.
     pub hides_settings: bool,
-    /// The safety rules that hold: all of them, unless it is to be seen what one is for.
+    /// Enabled safety rules.
     pub rules: Rules,
-    /// Carries the traces of operations across queues and nodes, if anything records them.
+    /// Propagates trace context across queues and nodes.
     pub tracer: Tracer,
-    /// Who looks at the world from its first moment on, if anybody does.
+    /// An optional observer from the start of the run.
     pub watch: Option<Watch>,
-    /// Where the nodes keep their data.
+    /// The storage engine of the nodes.
     pub disk: DiskKind,
-    /// How long a message takes, in nanoseconds.
+    /// Message latency, in nanoseconds.
     pub latency_ns: Range<u64>,
-    /// How long it takes until a raft thread does a round: what comes meanwhile is one batch.
+    /// Delay before a poll round, in nanoseconds. Messages that arrive meanwhile form one batch.
     pub poll_delay_ns: Range<u64>,
-    /// How long a synced write takes.
+    /// Latency of a synced write, in nanoseconds.
     pub disk_ns: Range<u64>,
-    /// How long the apply loop takes for one task.
+    /// Duration of one apply task, in nanoseconds.
     pub apply_ns: Range<u64>,
 }
 
-/// What is needed to look at one world, and only one, from its first moment on.
+/// Observes one world from its start.
 #[derive(Clone, Debug, Default)]
 pub struct Watch {
-    /// The true time of that world: it takes this one.
+    /// The true time, which the world adopts and advances.
     pub time: TrueTime,
-    /// Of which span of it a story is kept, in nanoseconds.
+    /// The interval for which a [`Story`](super::Story) is kept, in nanoseconds.
     pub story: Range<u64>,
 }
 
 impl SimConfig {
-    /// Three nodes, two regions and six clients; all times vary.
+    /// Three nodes, two regions and six clients, with random latencies.
     pub fn new(seed: u64) -> Self {
         SimConfig {
             seed,
@@ -97,7 +96,7 @@ impl SimConfig {
         }
     }
 
-    /// Three nodes, one region, no clients, and every time fixed: for scripts.
+    /// Three nodes, one region, no clients and fixed latencies, for scripts.
     pub fn scripted(seed: u64) -> Self {
         SimConfig {
             split_keys: Vec::new(),
@@ -111,15 +110,15 @@ impl SimConfig {
         }
     }
 
-    /// Stores with ticks of 10 ms, elections of 10 ticks, and a lease close to what a drift of two
-    /// percent allows: a wrong rule shows the sooner, the less slack there is.
+    /// Store settings with 10 ms ticks, an election timeout of 10 ticks, and a lease close to the
+    /// limit for 2% drift. Less slack exposes a broken rule sooner.
     pub fn core() -> Config {
         Config {
             base_tick: Duration::from_millis(10),
             max_leader_lease: Duration::from_micros(86_000),
             allowed_drift: 0.02,
             deadline: Duration::from_millis(900),
-            // Small, so that logs are compacted and snapshots sent all the time.
+            // Small limits, so that log compaction and snapshots are frequent.
             raft_log_gc_entries: 40,
             raft_log_max_entries: 120,
             snapshot_idle_ticks: 20,
@@ -128,18 +127,18 @@ impl SimConfig {
         }
     }
 
-    /// The settings of a node's store.
+    /// The configuration of a node's store.
     pub(super) fn settings_of(&self, node: u64) -> &Config {
         self.other_settings.get(&node).unwrap_or(&self.core)
     }
 
-    /// What a node's messages carry.
+    /// The cluster tag on a node's messages.
     pub(super) fn cluster_tag(&self, node: u64) -> ClusterTag {
-        let told = if self.hides_settings { &self.core } else { self.settings_of(node) };
-        ClusterTag { cluster_id: 1, timing: told.timing_fingerprint() }
+        let advertised = if self.hides_settings { &self.core } else { self.settings_of(node) };
+        ClusterTag { cluster_id: 1, timing: advertised.timing_fingerprint() }
     }
 
-    /// Refuses settings that break a rule, of one node or between two of them.
+    /// Rejects settings that are unsafe on one node or inconsistent between nodes.
     pub(super) fn validate(&self) -> Result<(), SimError> {
         self.core.validate()?;
         for (node, settings) in &self.other_settings {
@@ -183,13 +182,13 @@ impl SimConfig {
     }
 }
 
-/// Why there is no world.
+/// Why a world cannot be created.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum SimError {
-    /// A setting of the stores would break a rule.
+    /// A store setting is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// Two nodes measure elections or leases in different ways (rule L16, hole H6).
+    /// Two nodes have different election or lease settings (rule L16, gap H6).
     #[error(
         "n{node} has another tick, election timeout, lease or drift than the others: it would help \
          to elect a leader while another one trusts its lease"
@@ -198,23 +197,23 @@ pub enum SimError {
         /// The node.
         node: u64,
     },
-    /// A store did not start.
+    /// A store failed to start.
     #[error(transparent)]
     Store(#[from] Error),
-    /// A world of another size than there can be.
+    /// A size is out of range.
     #[error("{name} is {value}, but it must be {must}")]
     OutOfRange {
-        /// The setting.
+        /// The name of the setting.
         name: &'static str,
-        /// Its value.
+        /// The configured value.
         value: u64,
-        /// What it must be.
+        /// The allowed range.
         must: &'static str,
     },
 }
 
 impl SimConfig {
-    /// Refuses worlds of a size that there cannot be.
+    /// Rejects sizes that are out of range.
     pub(super) fn check_sizes(&self) -> Result<(), SimError> {
         check_range("voters", self.voters, 1..=9, "from 1 to 9")?;
         check_range("learners", self.learners, 0..=9, "from 0 to 9")?;

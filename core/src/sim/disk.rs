@@ -1,4 +1,5 @@
-//! The disk of a simulated node: an engine that can lose its power, and its room.
+//! The disk of a simulated node: an engine with power loss, limited space and injected read
+//! latency.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -11,53 +12,53 @@ use crate::engine::{
 use crate::engine::{RocksEngine, RocksOptions, RocksSnapshot};
 use crate::sim::clock::TrueTime;
 
-/// Which engine the nodes of a world store their data in.
+/// The storage engine of simulated nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum DiskKind {
-    /// A map with versions. A crash loses what was not synced.
+    /// The in-memory engine. A crash loses unsynced writes.
     #[default]
     Memory,
-    /// The real engine, with its files in memory. A crash is that of the process alone: RocksDB's
-    /// environment in memory keeps what was written to it, synced or not.
+    /// RocksDB with in-memory files. A crash is only a process crash: RocksDB's in-memory `Env`
+    /// also keeps unsynced writes.
     #[cfg(feature = "rocksdb")]
     Rocks,
 }
 
-/// How much room a disk has.
+/// The free space of a disk.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Room {
-    /// Enough for everything.
+    /// Plenty.
     #[default]
     Enough,
-    /// Less than any reserve, but what is written fits.
+    /// Below any reserve, but writes still succeed.
     Low,
-    /// None: writes fail.
+    /// Full: writes fail.
     None,
 }
 
-/// What a disk makes of the reads of the thread that acts now.
+/// The injected cost of the current thread's engine reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct ReadCost {
-    /// How long a snapshot takes, in nanoseconds.
+    /// Time per snapshot, in nanoseconds.
     pub(super) snapshot_ns: u64,
-    /// How many blocks each get and each scan has to fetch.
+    /// Block reads per get or scan.
     pub(super) blocks: u64,
-    /// How long a block takes, in nanoseconds.
+    /// Time per block, in nanoseconds.
     pub(super) block_ns: u64,
-    /// How many deleted keys a scan passes.
+    /// Tombstones skipped per scan.
     pub(super) tombstones: u64,
-    /// How long it takes to pass one, in nanoseconds.
+    /// Time per tombstone, in nanoseconds.
     pub(super) tombstone_ns: u64,
 }
 
-/// What is hard now, and what it has cost so far.
+/// The current read cost, and the statistics accumulated so far.
 #[derive(Debug, Default)]
-struct Hard {
+struct CostState {
     now: ReadCost,
     used: EngineUsage,
 }
 
-/// The disk of one node; clones are the same one.
+/// The disk of one node, shared by its clones.
 #[derive(Clone, Debug)]
 pub(super) struct Disk {
     engine: AnyEngine,
@@ -65,32 +66,32 @@ pub(super) struct Disk {
     reader: Reader,
 }
 
-/// What disk and snapshots share: the time that reads take.
+/// Charges read costs. Shared by a disk and its snapshots.
 #[derive(Clone, Debug)]
 struct Reader {
     time: TrueTime,
-    hard: Arc<Mutex<Hard>>,
+    cost_state: Arc<Mutex<CostState>>,
 }
 
 impl Reader {
-    fn hard(&self) -> std::sync::MutexGuard<'_, Hard> {
-        self.hard.lock().unwrap_or_else(PoisonError::into_inner)
+    fn cost_state(&self) -> std::sync::MutexGuard<'_, CostState> {
+        self.cost_state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Somebody reads users' data, and waits for blocks and, in a scan, for deleted keys.
+    /// Charges a read of user data for its blocks and, in a scan, its tombstones.
     fn reads(&self, family: Family, is_scan: bool) {
         if family != Family::Data {
             return;
         }
-        let mut hard = self.hard();
-        let ReadCost { blocks, block_ns, tombstones, tombstone_ns, .. } = hard.now;
+        let mut cost_state = self.cost_state();
+        let ReadCost { blocks, block_ns, tombstones, tombstone_ns, .. } = cost_state.now;
         let tombstones = if is_scan { tombstones } else { 0 };
         let fetching_ns = blocks.saturating_mul(block_ns);
-        self.time.hold_up(fetching_ns.saturating_add(tombstones.saturating_mul(tombstone_ns)));
-        hard.used.block_reads += blocks;
-        hard.used.tombstones += tombstones;
-        let fetching = hard.used.block_read.unwrap_or_default();
-        hard.used.block_read = Some(fetching + Duration::from_nanos(fetching_ns));
+        self.time.block(fetching_ns.saturating_add(tombstones.saturating_mul(tombstone_ns)));
+        cost_state.used.block_reads += blocks;
+        cost_state.used.tombstones += tombstones;
+        let fetching = cost_state.used.block_read.unwrap_or_default();
+        cost_state.used.block_read = Some(fetching + Duration::from_nanos(fetching_ns));
     }
 }
 
@@ -110,15 +111,19 @@ impl Disk {
                 AnyEngine::Rocks(RocksEngine::open("simulated", &RocksOptions::in_memory()?)?)
             }
         };
-        Ok(Disk { engine, room: Arc::default(), reader: Reader { time, hard: Arc::default() } })
+        Ok(Disk {
+            engine,
+            room: Arc::default(),
+            reader: Reader { time, cost_state: Arc::default() },
+        })
     }
 
-    /// From now on reads are as hard as this.
-    pub(super) fn set_hardship(&self, hardship: ReadCost) {
-        self.reader.hard().now = hardship;
+    /// Sets the cost of subsequent reads.
+    pub(super) fn set_read_cost(&self, read_cost: ReadCost) {
+        self.reader.cost_state().now = read_cost;
     }
 
-    /// How many writes a crash could lose now.
+    /// The number of writes that a crash could lose now.
     pub(super) fn unsynced_writes(&self) -> usize {
         match &self.engine {
             AnyEngine::Memory(engine) => engine.unsynced_writes(),
@@ -127,7 +132,7 @@ impl Disk {
         }
     }
 
-    /// The power goes; `survivors` of the writes behind the last synced one were on the disk.
+    /// Simulates a power loss that the oldest `survivors` unsynced writes survive.
     pub(super) fn crash(&self, survivors: usize) {
         match &self.engine {
             AnyEngine::Memory(engine) => engine.crash_keeping(survivors),
@@ -186,9 +191,9 @@ impl EngineSnapshot for DiskSnapshot {
     }
 
     fn measure<R>(&self, care: Care, read: impl FnOnce(&Self) -> R) -> (R, EngineUsage) {
-        let before = self.reader.hard().used;
+        let before = self.reader.cost_state().used;
         let found = read(self);
-        let mut used = self.reader.hard().used.since(before);
+        let mut used = self.reader.cost_state().used.since(before);
         used.block_read = used.block_read.filter(|_| care == Care::Times);
         (found, used)
     }
@@ -198,7 +203,7 @@ impl Engine for Disk {
     type Snapshot = DiskSnapshot;
 
     fn snapshot(&self) -> DiskSnapshot {
-        self.reader.time.hold_up(self.reader.hard().now.snapshot_ns);
+        self.reader.time.block(self.reader.cost_state().now.snapshot_ns);
         let snapshot = match &self.engine {
             AnyEngine::Memory(engine) => AnySnapshot::Memory(engine.snapshot()),
             #[cfg(feature = "rocksdb")]

@@ -1,4 +1,4 @@
-//! The faults that random search injects, by the names that the command line takes.
+//! The faults that random search injects, with their command-line names.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,10 +12,10 @@ macro_rules! faults {
         }
 
         impl Fault {
-            /// Every kind, those beyond what the rules assume as well.
+            /// All kinds, including those outside the safety assumptions.
             pub const EVERY: &[Fault] = &[$(Fault::$variant,)*];
 
-            /// Its name.
+            /// The command-line name.
             pub fn as_str(self) -> &'static str {
                 match self {
                     $(Fault::$variant => $name,)*
@@ -26,56 +26,56 @@ macro_rules! faults {
 }
 
 faults! {
-    /// The nodes fall into two groups that do not hear each other.
+    /// A network partition into two groups.
     Partition = "partition",
-    /// One node's messages to another one, or to all, are lost, not those back.
+    /// An asymmetric partition: one node's messages to another node, or to all, are lost.
     OneWayCut = "one-way-cut",
-    /// A share of all messages is lost.
+    /// A fraction of all messages is lost.
     Drop = "drop",
-    /// A share of all messages arrives twice, the second right behind the first.
+    /// A fraction of all messages is delivered twice in a row.
     Duplicate = "duplicate",
-    /// The messages between two nodes take much longer, in their order.
+    /// High latency between two nodes, without reordering.
     Delay = "delay",
-    /// A node's raft thread stands still; its readers go on.
+    /// A node's Raft thread pauses while its readers continue.
     PauseRaft = "pause-raft",
-    /// A node's apply loop stands still.
+    /// A node's apply worker pauses.
     PauseApply = "pause-apply",
-    /// A node's reader threads stand still between any two of their reads, or in the middle of them.
+    /// A node's reader threads pause between reads or in the middle of one.
     PauseReader = "pause-reader",
-    /// A node's clock runs at another extreme of the allowed drift.
+    /// A node's clock drifts at one extreme of the allowed range.
     ClockRate = "clock-rate",
-    /// A node loses its power, and what was not synced, and comes back.
+    /// A node loses power and its unsynced writes, and restarts.
     CrashRestart = "crash-restart",
-    /// A node's synced writes take long.
+    /// A node's fsyncs are slow.
     DiskStall = "disk-stall",
-    /// A node's disk fills up: its writes fail, and its store stops; or it is nearly full.
+    /// A node's disk becomes nearly full, or so full that writes fail and the store stops.
     DiskFull = "disk-full",
-    /// A leader is asked to hand over.
+    /// A leader transfer.
     TransferLeader = "transfer-leader",
-    /// All clients are quiet for a while, so that regions fall asleep.
+    /// All clients go idle, so that regions hibernate.
     Lull = "lull",
-    /// A region is split.
+    /// A region split.
     Split = "split",
-    /// A region is merged into its neighbour.
+    /// A region merge.
     Merge = "merge",
-    /// A replica is added, removed, promoted or demoted; sometimes two at once.
+    /// One or two peers are added, removed, promoted or demoted.
     ChangePeers = "change-peers",
-    /// Messages overtake each other. Not among `all`: holes H2 and H3 are open by design then.
+    /// Message reordering. Not part of `all`: it opens gaps H2 and H3 by design.
     Reorder = "reorder",
-    /// A node's clock jumps backwards. Not among `all`: no monotonic clock does (rule L4).
+    /// A node's clock steps backwards. Not part of `all`: monotonic clocks do not (rule L4).
     ClockStep = "clock-step",
-    /// A node's clock stands still. Not among `all`: no lease survives that (hole H4).
+    /// A node's clock stops. Not part of `all`: no lease is safe then (gap H4).
     ClockFreeze = "clock-freeze",
 }
 
 impl Fault {
-    /// Whether the rules of the read path promise safety under it: what `all` stands for.
+    /// Whether the read path guarantees safety under this fault, making it part of `all`.
     pub fn is_within_assumptions(self) -> bool {
         !matches!(self, Fault::Reorder | Fault::ClockStep | Fault::ClockFreeze)
     }
 
-    /// How often it is chosen against the others. A leader that is cut off, or hands over, is what
-    /// most rules are about; a region that sleeps and a store that has stopped show few of them.
+    /// The relative probability of this fault. Most rules concern a partitioned leader or a leader
+    /// transfer; hibernation and stopped stores exercise few.
     pub(super) fn weight(self) -> u32 {
         match self {
             Fault::Partition => 8,
@@ -85,15 +85,15 @@ impl Fault {
         }
     }
 
-    /// What `all` stands for.
+    /// The faults in `all`.
     pub fn all() -> Vec<Fault> {
         Fault::EVERY.iter().copied().filter(|fault| fault.is_within_assumptions()).collect()
     }
 
-    /// Reads `all`, `none` or a list of names with commas between; `all` may stand in a list.
+    /// Parses `all`, `none` or a comma-separated list of names, which may include `all`.
     ///
     /// # Errors
-    /// [`UnknownFault`] for a name that is none.
+    /// [`UnknownFault`] for an unknown name.
     pub fn parse_list(list: &str) -> Result<Vec<Fault>, UnknownFault> {
         let mut faults = Vec::new();
         for name in list.split(',').map(str::trim) {
@@ -115,11 +115,11 @@ impl fmt::Display for Fault {
     }
 }
 
-/// A fault was named that there is not.
+/// The error for an unknown fault name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("unknown fault \"{name}\"; use all, none, or one of {}", known())]
 pub struct UnknownFault {
-    /// What was written.
+    /// The given name.
     pub name: String,
 }
 

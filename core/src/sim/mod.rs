@@ -1,30 +1,45 @@
-//! A deterministic simulation of a cluster: the same `Peer`, apply loop and reader as in a real
-//! store, on one thread, in a world that one seed decides.
+//! Deterministic simulation testing: the `Peer`, apply code and local reader of a real store, run
+//! on one thread from one seed.
 //!
 //! ```text
-//!   clients, scripts --> doors --> LocalReader --> Mailbox --> poll: PeerFsmDelegate --> effects
-//!                          |                          ^                                    |
-//!                          v                          +---- network (queue of events) <----+
-//!                       history, oracles              +---- apply, disk           <--------+
+//! clients, scripts --> RaftKv --> LocalReader --> Mailbox --> poll: PeerFsmDelegate --> effects
+//!                       |                          ^                                    |
+//!                       v                          +---- network (event queue)     <----+
+//!                    history, oracles              +---- apply, disk               <----+
 //! ```
 //!
-//! - [`World`] owns true time, the queue of events, nodes and network. [`SimConfig`] says what it is
-//!   made of.
-//! - `command` has what can happen in it: scripts are read as commands, faults draw them, and `world/control`
-//!   carries them out.
-//! - [`run()`] runs one seed with clients and [`Fault`]s, then without faults, and gives a [`Report`]
-//!   with its [`Violation`]s.
-//! - [`operate_in`] does what operators do instead: splits, merges, moves, upgrades.
-//! - `world/poll` lets a node do the rounds of `peer/round`, as `store::poller` does; `world/node` starts it
-//!   as `store::start` does. The rules are nowhere but in the code that real stores run.
-//! - `world/settle` judges whether everybody gets on when nothing is wrong any more, `world/steer` leads the
-//!   search to rare situations, and `world/recording` writes a run down as a script.
-//! - `world/story` keeps what mattered as data, for whoever explains a violation.
-//! - [`known_causes`] makes runs in which it is known why reads are slow.
-//! - [`script`] plays scripts: situations written down as text, with what came of them.
-//! - `oracle` has one file for each invariant.
+//! - [`World`] owns the true time, the event queue, the nodes and the network. [`SimConfig`]
+//!   configures it.
+//! - [`run()`] runs one seed with clients and [`Fault`]s, then without faults, and returns a
+//!   [`Report`] with its [`Violation`]s.
+//! - [`operate_in`] runs operator actions instead: splits, merges, moves and upgrades.
+//! - [`script`] plays scenarios written as text and prints their results.
+//! - [`known_causes`] injects known causes of slow reads.
 //!
-//! Not here: RocksDB's own crashes, tokio, sockets.
+//! Internally, `command` defines all requests and faults, and `world/control` executes them.
+//! `world/poll` and `world/node` correspond to `store::poller` and `store::start`; the protocol
+//! exists only in the code that real stores run. `oracle` has one file per invariant, and
+//! `world/settle` checks convergence. `world/steer` guides the search to rare states,
+//! `world/recording` records a run as a script, and `world/story` keeps a timeline for explaining a
+//! violation.
+//!
+//! Crashes inside RocksDB, tokio and sockets are not simulated.
+//!
+//! # Examples
+//!
+//! ```
+//! use std::time::Duration;
+//!
+//! use raftlens_core::sim::{RunConfig, run};
+//!
+//! let config = RunConfig { duration: Duration::from_millis(500), ..RunConfig::default() };
+//! let report = run(7, &config)?;
+//! assert!(report.violations.is_empty());
+//!
+//! // The same seed gives the same run.
+//! assert_eq!(run(7, &config)?.hash, report.hash);
+//! # Ok::<(), raftlens_core::sim::SimError>(())
+//! ```
 
 mod clock;
 mod command;

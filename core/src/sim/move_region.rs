@@ -1,4 +1,4 @@
-//! A region's data moved from one engine to another as a snapshot is, without peers: for measuring.
+//! Copies a region between engines through the snapshot code, without peers, for benchmarks.
 
 use crate::apply::{ApplyTask, ApplyWork, apply};
 use crate::engine::{Durability, Engine, WriteBatch};
@@ -9,22 +9,22 @@ use crate::region::{PeerMeta, Region};
 use crate::rules::Rules;
 use crate::snapshot::{Incoming, Outgoing, SnapshotMeta};
 
-/// What moving a region took.
+/// Statistics of a region transfer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MovedRegion {
-    /// How many pieces were sent, those after the cut too.
+    /// Number of chunks sent, including those after the interruption.
     pub pieces: u64,
-    /// How many of them were sent a second time because of the cut.
+    /// Number of chunks resent because of the interruption.
     pub sent_again: u64,
-    /// The longest piece, in bytes: neither side holds more than one.
+    /// Size of the largest chunk, in bytes. Neither side holds more than one.
     pub longest_piece_bytes: usize,
 }
 
-/// Moves what `from` has of `region` to `to`: in pieces that are staged, with a cut after `cut_after`
-/// of them at which the receiver forgets all that it has not written, then installed in two steps.
+/// Transfers `region` from one engine to another: stages the chunks and installs them in two steps.
+/// After `cut_after` chunks the receiver restarts from its persisted state.
 ///
 /// # Errors
-/// What either engine says, or a piece that was refused.
+/// An engine error or a rejected chunk.
 pub fn move_region<E: Engine>(
     (from, to): (&E, &E),
     region: &Region,

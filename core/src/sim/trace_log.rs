@@ -1,32 +1,32 @@
-//! What happened, one printable line for each event, and one number for all of it.
+//! The event log of a simulation: one line per event, and a hash of all lines.
 //!
 //! The columns of a line, separated by spaces:
 //!
 //! | column | example | meaning |
 //! |---|---|---|
 //! | time | `0.104233017` | true time, in seconds |
-//! | node | `n1` | the node it happened on, `-` for none |
-//! | event | `deliver` | what happened |
-//! | detail | `n2@3 -> n1 MsgHeartbeat region=1 commit=7` | more of it; a message as its sender, the term it names, its receiver, its type, and the fields that are not zero |
+//! | node | `n1` | the node, `-` for none |
+//! | event | `deliver` | the event type |
+//! | detail | `n2@3 -> n1 MsgHeartbeat region=1 commit=7` | for a message: sender, term, receiver, type and nonzero fields |
 //!
-//! Two runs are the same if their lines are: the hash takes every byte of every line.
+//! The hash covers every byte of every line, so equal hashes identify equal runs.
 
 use std::collections::VecDeque;
 use std::fmt;
 use std::fmt::Write as _;
 use std::ops::Range;
 
-/// How many of the last lines are kept.
+/// Number of most recent lines that are kept.
 const LINES_KEPT: usize = 4000;
 
-/// The lines of a world.
+/// The event log of a world.
 #[derive(Debug)]
 pub(super) struct TraceLog {
     hash: u64,
     events: u64,
     lines: VecDeque<String>,
     kept_max: usize,
-    /// Only lines of this span are kept, if it is set.
+    /// If set, only lines in this interval are kept.
     kept_span: Option<Range<u64>>,
 }
 
@@ -37,17 +37,17 @@ impl TraceLog {
         TraceLog { hash, events: 0, lines: VecDeque::new(), kept_max: LINES_KEPT, kept_span: None }
     }
 
-    /// Keeps every line from now on, for scripts that print what happened.
+    /// Keeps all lines from now on, for scripts that print them.
     pub(super) fn keep_all(&mut self) {
         self.kept_max = usize::MAX;
     }
 
-    /// Keeps the lines of a span of true time alone, all of them.
+    /// Keeps exactly the lines in an interval of true time.
     pub(super) fn keep_span(&mut self, span: Range<u64>) {
         (self.kept_max, self.kept_span) = (usize::MAX, Some(span));
     }
 
-    /// Notes one event.
+    /// Logs one event.
     pub(super) fn note(
         &mut self,
         now_ns: u64,
@@ -55,7 +55,7 @@ impl TraceLog {
         event: &str,
         detail: &dyn fmt::Display,
     ) {
-        // The oldest line's memory serves the newest one.
+        // Reuse the oldest line's allocation.
         let mut line = match self.lines.len() < self.kept_max {
             true => String::with_capacity(96),
             false => self.lines.pop_front().unwrap_or_default(),
@@ -94,13 +94,13 @@ impl TraceLog {
     }
 }
 
-/// FNV-1a over words of eight bytes, the last one filled up with the length.
+/// FNV-1a over 8-byte words, with the last word padded by the length.
 pub(super) fn mix(mut hash: u64, bytes: &[u8]) -> u64 {
     const PRIME: u64 = 0x0000_0100_0000_01b3;
     let (words, rest) = bytes.as_chunks::<8>();
     for word in words {
         hash = (hash ^ u64::from_le_bytes(*word)).wrapping_mul(PRIME);
-        // A multiplication carries only upwards; this brings the high bits back down.
+        // Multiplication only carries upwards, so fold the high bits back down.
         hash ^= hash >> 29;
     }
     for byte in rest {
@@ -109,7 +109,7 @@ pub(super) fn mix(mut hash: u64, bytes: &[u8]) -> u64 {
     (hash ^ bytes.len() as u64).wrapping_mul(PRIME)
 }
 
-/// Writes a number without the machinery of `fmt`: a million lines a second go through here.
+/// Formats a number without `fmt`. A million lines per second pass through here.
 pub(super) fn push_number(line: &mut String, number: u64) {
     let mut digits = [0; 20];
     let mut place = digits.len();
@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_tells_lines_apart() {
+    fn hash_distinguishes_lines() {
         let hash = |lines: &[&str]| {
             let mut log = TraceLog::new();
             lines.iter().for_each(|line| log.note(1, None, "x", line));

@@ -1,4 +1,4 @@
-//! The receiver's side: pieces are checked and staged on the disk, in their order.
+//! The snapshot receiver: verifies chunks and stages them on disk in order.
 
 use raft::eraftpb::Message as RaftMessage;
 
@@ -14,24 +14,24 @@ use crate::region::PeerMeta;
 pub(crate) struct Incoming {
     pub(crate) meta: SnapshotMeta,
     pub(crate) from: PeerMeta,
-    /// Raft's own message, which it gets when the data is complete.
+    /// The `MsgSnapshot`, passed to raft-rs once the data is complete.
     pub(crate) message: Box<RaftMessage>,
     state: StagingState,
-    /// Ticks since the last piece came.
+    /// Ticks since the last chunk arrived.
     pub(crate) idle_ticks: usize,
 }
 
-/// What a piece has led to.
+/// The state of a transfer after a chunk was accepted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Taken {
-    /// Another one is wanted.
+    /// More chunks follow.
     More,
-    /// That was the last one.
+    /// That was the last chunk.
     Complete,
 }
 
 impl Incoming {
-    /// Begins to receive a snapshot, or goes on where an earlier attempt has stopped.
+    /// Starts receiving a snapshot, or resumes an interrupted transfer.
     pub(crate) fn begin<E: Engine>(
         engine: &E,
         meta: SnapshotMeta,
@@ -56,22 +56,22 @@ impl Incoming {
         self.state.is_complete
     }
 
-    /// How many pieces are staged.
+    /// The number of staged chunks.
     #[cfg(any(test, feature = "sim"))]
     pub(crate) fn pieces(&self) -> u64 {
         self.state.pieces
     }
 
-    /// What is wanted next.
+    /// The request for the next chunk.
     pub(crate) fn ask(&self) -> SnapshotAsk {
         let StagingState { id, pieces, next_key, .. } = &self.state;
         SnapshotAsk { id: id.clone(), number: *pieces, from_key: next_key.clone() }
     }
 
-    /// Stages a piece.
+    /// Stages a chunk.
     ///
     /// # Errors
-    /// [`PieceFault`], and nothing has changed.
+    /// [`PieceFault`]; nothing is changed.
     pub(crate) fn take(
         &mut self,
         piece: SnapshotPiece,
@@ -104,17 +104,17 @@ impl Incoming {
     }
 }
 
-/// How far a region's snapshot has come.
+/// Loads the progress of a region's snapshot transfer.
 fn load_staging<E: Engine>(
     engine: &E,
     region: RegionId,
 ) -> Result<Option<StagingState>, EngineError> {
     let bytes = engine.get(Family::State, &keys::staging_state(region))?;
-    // One that cannot be read is as good as none: the snapshot is asked for again.
+    // If the state is unreadable, restart the transfer.
     Ok(bytes.and_then(|bytes| StagingState::decode(bytes.as_slice()).ok()))
 }
 
-/// Removes what is staged for a region.
+/// Deletes a region's staged chunks.
 pub(crate) fn discard_staging(region: RegionId, batch: &mut WriteBatch) {
     batch.delete(Family::State, keys::staging_state(region));
     let (from, to) = keys::staged_pieces(region);
@@ -137,7 +137,7 @@ mod tests {
         SnapshotMeta { id: vec![id; 16], region: region(), merging: None, taken: Vec::new() }
     }
 
-    /// A sender with more than two pieces of data, and keys of its neighbours.
+    /// A sender with more than two chunks of data, and keys of adjacent regions.
     fn sender() -> Outgoing<crate::engine::MemorySnapshot> {
         let (engine, mut batch) = (MemoryEngine::new(), WriteBatch::new());
         for key in ["a", "c", "d", "m", "x", "y"] {
@@ -179,12 +179,12 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_transfer_goes_on_with_the_piece_that_is_missing() {
+    fn interrupted_transfer_resumes_at_missing_chunk() {
         let (mut sender, engine) = (sender(), MemoryEngine::new());
         let mut incoming = begin(&engine, meta(1));
         let piece = sender.piece(&incoming.ask()).unwrap();
         assert_eq!(take(&engine, &mut incoming, piece), Ok(Taken::More));
-        // The receiver starts again.
+        // The receiver restarts.
         let mut incoming = begin(&engine, meta(1));
         assert_eq!((incoming.pieces(), incoming.ask().number), (1, 1));
         let mut asked = 0;
@@ -195,13 +195,13 @@ mod tests {
         }
         assert_eq!(staged_keys(&engine), ["c", "d", "m", "x"].map(|key| key.as_bytes().to_vec()));
         assert!(asked < 4, "pieces hold more than one pair");
-        // Another snapshot starts from nothing.
+        // A different snapshot starts from the first chunk.
         let incoming = begin(&engine, meta(2));
         assert_eq!((incoming.pieces(), staged_keys(&engine).len()), (0, 0));
     }
 
     #[test]
-    fn wrong_pieces_are_refused_and_change_nothing() {
+    fn invalid_chunks_are_rejected_without_effect() {
         let (mut sender, engine) = (sender(), MemoryEngine::new());
         let mut incoming = begin(&engine, meta(1));
         let first = sender.piece(&incoming.ask()).unwrap();

@@ -1,17 +1,17 @@
-//! A region's data on its way to a replica that the log cannot bring up to date.
+//! Chunked, resumable snapshot transfer to a peer that cannot catch up from the log.
 //!
 //! ```text
-//!   leader's peer                                 the replica's peer
-//!   Storage::snapshot: what it is of  -- MsgSnapshot -->  kept aside, not given to raft yet
-//!                                     <- SnapshotAsk ---  the piece that it wants next
-//!   reads a piece from the engine's   -- SnapshotPiece ->  checked, and staged on its disk
-//!   snapshot                               ...             the last one: now raft may have it
-//!                                                          install: range cleaned, pieces put in
+//! leader                                                   receiver
+//! Storage::snapshot: metadata only  --- MsgSnapshot --->   held back from raft-rs
+//!                                   <-- SnapshotAsk ----   requests the next chunk
+//! reads the chunk from an           -- SnapshotPiece -->   verifies it and stages it on disk
+//! engine snapshot                           ...            last chunk: steps MsgSnapshot
+//!                                                          install: clears range, ingests chunks
 //! ```
 //!
-//! The replica asks, so nothing is sent that it has no room for, and after a cut, a crash or a new
-//! attempt it goes on with the piece that it lacks: pieces and what is known of them are on its disk.
-//! Neither side ever holds more than one piece in memory.
+//! The receiver pulls, which provides backpressure. Chunks and progress are persisted, so the
+//! transfer resumes after a partition, a crash or a new offer. Each side holds at most one chunk in
+//! memory.
 
 mod incoming;
 mod outgoing;

@@ -1,4 +1,4 @@
-//! The sender's side: an engine snapshot, from which pieces are read when they are asked for.
+//! The snapshot sender: reads chunks on demand from an engine snapshot.
 
 use std::sync::Arc;
 
@@ -7,14 +7,14 @@ use raft::eraftpb;
 use super::piece::{PIECE_BYTES, Pair, SnapshotAsk, SnapshotMeta, SnapshotPiece};
 use crate::engine::{EngineError, EngineSnapshot, Family};
 
-/// A snapshot that is being sent. It may have several receivers, each at its own piece.
+/// A snapshot that is being sent, possibly to several receivers at different positions.
 #[derive(Debug)]
 pub(crate) struct Outgoing<S> {
     pub(crate) meta: SnapshotMeta,
-    /// What raft-rs is told of it.
+    /// The metadata for raft-rs.
     pub(crate) raft: eraftpb::Snapshot,
     snapshot: Arc<S>,
-    /// Ticks since a piece was last asked for.
+    /// Ticks since the last chunk request.
     pub(crate) idle_ticks: usize,
 }
 
@@ -23,10 +23,10 @@ impl<S: EngineSnapshot> Outgoing<S> {
         Outgoing { meta, raft, snapshot: Arc::new(snapshot), idle_ticks: 0 }
     }
 
-    /// The piece that is asked for.
+    /// Reads the requested chunk.
     ///
     /// # Errors
-    /// What the engine says; the receiver asks again.
+    /// An engine error. The receiver will retry.
     pub(crate) fn piece(&mut self, ask: &SnapshotAsk) -> Result<SnapshotPiece, EngineError> {
         self.idle_ticks = 0;
         let region = &self.meta.region;

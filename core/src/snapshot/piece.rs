@@ -1,68 +1,68 @@
-//! What travels of a snapshot: pieces of sorted keys and values, each with its checksum.
+//! The wire format of a snapshot: checksummed chunks of sorted key-value pairs.
 
 use prost::Message;
 
-use crate::merged_region::{MergeState, TakenRegion};
+use crate::merged_region::{MergeState, MergedRegion};
 use crate::region::Region;
 
-/// A piece has about so many bytes at the most; a value that is longer is a piece of its own.
+/// Approximate maximum size of a chunk, in bytes. A larger value gets a chunk of its own.
 pub(crate) const PIECE_BYTES: usize = 256 * 1024;
 
-/// What a snapshot is of, inside raft-rs's own description of it.
+/// Snapshot metadata, carried in the `data` field of a raft-rs snapshot.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct SnapshotMeta {
-    /// Tells it from any other one.
+    /// Identifies the snapshot.
     #[prost(bytes = "vec", tag = "1")]
     pub(crate) id: Vec<u8>,
-    /// The region as it was.
+    /// The region at the snapshot's index.
     #[prost(message, required, tag = "2")]
     pub(crate) region: Region,
-    /// Its prepared merge, if there was one.
+    /// The region's pending merge, if any.
     #[prost(message, optional, tag = "3")]
     pub(crate) merging: Option<MergeState>,
-    /// What it has taken over.
+    /// The regions merged into it.
     #[prost(message, repeated, tag = "4")]
-    pub(crate) taken: Vec<TakenRegion>,
+    pub(crate) taken: Vec<MergedRegion>,
 }
 
-/// A replica asks for a piece.
+/// A request for a snapshot chunk.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SnapshotAsk {
-    /// Which snapshot.
+    /// The snapshot ID.
     #[prost(bytes = "vec", tag = "1")]
     pub id: Vec<u8>,
-    /// The number of the piece, from 0.
+    /// The chunk number, starting at 0.
     #[prost(uint64, tag = "2")]
     pub number: u64,
-    /// The first key that it may have.
+    /// The inclusive start key of the chunk.
     #[prost(bytes = "vec", tag = "3")]
     pub from_key: Vec<u8>,
 }
 
-/// A piece of a snapshot.
+/// A snapshot chunk.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub struct SnapshotPiece {
-    /// Which snapshot.
+    /// The snapshot ID.
     #[prost(bytes = "vec", tag = "1")]
     pub id: Vec<u8>,
-    /// The number of the piece, from 0.
+    /// The chunk number, starting at 0.
     #[prost(uint64, tag = "2")]
     pub number: u64,
-    /// Keys and values.
+    /// The encoded key-value pairs.
     #[prost(bytes = "vec", tag = "3")]
     pub data: Vec<u8>,
-    /// The CRC-32 of `data` behind its number.
+    /// CRC-32 of the chunk number followed by `data`.
     #[prost(uint32, tag = "4")]
     pub checksum: u32,
-    /// The first key of the next piece.
+    /// The start key of the next chunk.
     #[prost(bytes = "vec", tag = "5")]
     pub next_key: Vec<u8>,
-    /// Whether this is the last one.
+    /// Whether this is the last chunk.
     #[prost(bool, tag = "6")]
     pub is_last: bool,
 }
 
-/// The content of a piece.
+/// The content of a chunk.
 #[derive(Clone, PartialEq, Eq, Message)]
 pub(crate) struct Pairs {
     #[prost(message, repeated, tag = "1")]
@@ -78,71 +78,71 @@ pub(crate) struct Pair {
     pub(crate) value: Vec<u8>,
 }
 
-/// How far a snapshot has come, on the disk of the replica that gets it.
+/// The progress of a snapshot transfer, persisted by the receiver.
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct StagingState {
     #[prost(bytes = "vec", tag = "1")]
     pub(crate) id: Vec<u8>,
-    /// How many pieces are staged.
+    /// The number of staged chunks.
     #[prost(uint64, tag = "2")]
     pub(crate) pieces: u64,
-    /// The first key of the next one.
+    /// The start key of the next chunk.
     #[prost(bytes = "vec", tag = "3")]
     pub(crate) next_key: Vec<u8>,
     #[prost(bool, tag = "4")]
     pub(crate) is_complete: bool,
 }
 
-/// Why a piece was not taken.
+/// Why a snapshot chunk was rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PieceFault {
-    /// It belongs to a snapshot that nobody here waits for.
-    #[error("piece {number} is of a snapshot that is not being taken; it is dropped")]
+    /// The chunk belongs to a snapshot that is not being received.
+    #[error("chunk {number} belongs to a snapshot that is not being received; dropped")]
     OtherSnapshot {
-        /// The number of the piece.
+        /// The chunk number.
         number: u64,
     },
-    /// It was taken before.
-    #[error("piece {number} has come again; piece {expected} is next")]
+    /// The chunk is a duplicate.
+    #[error("chunk {number} is a duplicate; expected chunk {expected}")]
     Repeated {
-        /// The number of the piece.
+        /// The chunk number.
         number: u64,
-        /// The one that is wanted.
+        /// The expected chunk number.
         expected: u64,
     },
-    /// One before it is missing.
-    #[error("piece {number} has come before piece {expected}, which is asked for again")]
+    /// An earlier chunk is missing.
+    #[error("chunk {number} is out of order; requesting chunk {expected} again")]
     Missing {
-        /// The number of the piece.
+        /// The chunk number.
         number: u64,
-        /// The one that is wanted.
+        /// The expected chunk number.
         expected: u64,
     },
-    /// Its bytes are not those that were sent.
+    /// The checksum does not match.
     #[error(
-        "piece {number} is damaged, its checksum is {found:08x} and not {sent:08x}; it is asked for \
+        "chunk {number} is corrupt: checksum {found:08x}, expected {sent:08x}; requesting it \
          again"
     )]
     Checksum {
-        /// The number of the piece.
+        /// The chunk number.
         number: u64,
-        /// What was sent with it.
+        /// The transmitted checksum.
         sent: u32,
-        /// What its bytes have.
+        /// The computed checksum.
         found: u32,
     },
-    /// A key of it lies outside the region.
-    #[error("piece {number} has a key outside the region, {key}; the snapshot is given up")]
+    /// The chunk has a key outside the region.
+    #[error("chunk {number} has a key outside the region, {key}; snapshot aborted")]
     ForeignKey {
-        /// The number of the piece.
+        /// The chunk number.
         number: u64,
-        /// The key, printable.
+        /// The key, escaped.
         key: String,
     },
 }
 
 impl PieceFault {
-    /// Its name, for counting.
+    /// The label for counters.
     pub fn as_str(&self) -> &'static str {
         match self {
             PieceFault::OtherSnapshot { .. } => "other-snapshot",
@@ -155,7 +155,7 @@ impl PieceFault {
 }
 
 impl SnapshotPiece {
-    /// A piece with its checksum.
+    /// Encodes a chunk and computes its checksum.
     pub(crate) fn new(id: Vec<u8>, number: u64, pairs: Vec<Pair>, next: Option<Vec<u8>>) -> Self {
         let data = Pairs { pairs }.encode_to_vec();
         let checksum = checksum(number, &data);
@@ -164,7 +164,7 @@ impl SnapshotPiece {
         SnapshotPiece { id, number, data, checksum, next_key, is_last }
     }
 
-    /// Its keys and values, if they are what was sent.
+    /// Verifies the checksum and decodes the pairs.
     pub(crate) fn pairs(&self) -> Result<Vec<Pair>, PieceFault> {
         let (number, sent) = (self.number, self.checksum);
         let found = checksum(number, &self.data);

@@ -1,4 +1,4 @@
-//! The threads that apply committed entries, each region always on the same one.
+//! The apply threads. Each region is always applied by the same thread.
 
 use std::fmt;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,7 +14,7 @@ use crate::router::mailbox::Scheduled;
 use crate::router::message::PeerMsg;
 use crate::store::poller::broken;
 
-/// Lets the apply loop of a store be stopped and resumed, to see what waits for it.
+/// Pauses and resumes a store's apply threads, to inject apply lag.
 #[derive(Clone, Default)]
 pub struct ApplyGate(Arc<(Mutex<GateState>, Condvar)>);
 
@@ -23,8 +23,8 @@ enum GateState {
     #[default]
     Open,
     Closed,
-    /// The store stops: nothing may hold its threads back any more.
-    OpenForGood,
+    /// The store is stopping, so the gate can no longer be closed.
+    Disabled,
 }
 
 impl ApplyGate {
@@ -34,24 +34,24 @@ impl ApplyGate {
 
     fn set(&self, state: GateState) {
         let mut current = self.lock();
-        if *current != GateState::OpenForGood {
+        if *current != GateState::Disabled {
             *current = state;
         }
         self.0.1.notify_all();
     }
 
-    /// Committed entries are not applied from now on.
+    /// Pauses applying committed entries.
     pub fn close(&self) {
         self.set(GateState::Closed);
     }
 
-    /// Committed entries are applied again.
+    /// Resumes applying committed entries.
     pub fn open(&self) {
         self.set(GateState::Open);
     }
 
-    pub(crate) fn open_for_good(&self) {
-        self.set(GateState::OpenForGood);
+    pub(crate) fn disable(&self) {
+        self.set(GateState::Disabled);
     }
 
     fn pass(&self) {
@@ -79,12 +79,12 @@ pub(crate) struct ApplyWorker<E: Engine> {
 }
 
 impl<E: Engine> ApplyWorker<E> {
-    /// Applies what comes until the pollers are gone.
+    /// Runs apply tasks until the pollers have exited.
     pub(crate) fn run(mut self) {
         let ended = catch_unwind(AssertUnwindSafe(|| self.apply_until_stopped()));
         if let Err(error) = ended.unwrap_or_else(|panic| Err(broken("apply", panic.as_ref()))) {
-            // A replica that cannot apply must not go on answering from what it has.
-            tracing::error!(%error, "the store stops: it cannot apply");
+            // A store that cannot apply must stop serving its stale data.
+            tracing::error!(%error, "apply failed, stopping the store");
             let _ = self.failure.set(error);
             self.router.close();
             let _ = self.wake.send(Scheduled::Stop);
@@ -96,7 +96,7 @@ impl<E: Engine> ApplyWorker<E> {
             self.gate.pass();
             let region = task.region_id;
             let result = apply(&self.engine, task)?;
-            // Lost only while the store stops, or when the replica is gone.
+            // The result is dropped only if the store is stopping or the peer is destroyed.
             if let Some(result) = result {
                 self.router.post(region, PeerMsg::ApplyRes(result));
             }

@@ -1,8 +1,8 @@
-//! Whose data a folder holds: written once into a fresh folder, compared at every start after that.
+//! The store identity: written once to a new data directory and verified at every start.
 //!
-//! Two stores that swap folders, or one that joins another cluster with the data of this one, would
-//! vote with what others have promised. So a store that finds another's identity does not start, nor does
-//! one that has been part of the cluster and finds nothing.
+//! A store that runs on another store's data would cast votes that contradict that store's. So a
+//! store refuses to start if it finds another identity, or if it was part of the cluster and finds
+//! no data.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -12,25 +12,25 @@ use prost::Message;
 use crate::engine::{Engine, EngineError, Family, WriteBatch, keys};
 use crate::ids::StoreId;
 
-/// The layout of keys and values that this version writes and reads.
+/// The version of the key and value layout that this code reads and writes.
 pub(crate) const FORMAT_VERSION: u64 = 2;
 
-/// Whose data a folder holds, and how it is laid out.
+/// The owner and format of a data directory.
 #[derive(Clone, Copy, PartialEq, Eq, Message)]
 pub struct StoreIdent {
-    /// The cluster that the store belongs to.
+    /// The cluster ID.
     #[prost(uint64, tag = "1")]
     pub cluster_id: u64,
-    /// The store.
+    /// The store ID.
     #[prost(uint64, tag = "2")]
     pub store_id: u64,
-    /// The layout of keys and values.
+    /// The version of the key and value layout.
     #[prost(uint64, tag = "3")]
     pub format_version: u64,
 }
 
 impl StoreIdent {
-    /// The identity of a store of this version.
+    /// An identity with the current format version.
     pub fn new(cluster_id: u64, store_id: u64) -> Self {
         StoreIdent { cluster_id, store_id, format_version: FORMAT_VERSION }
     }
@@ -43,55 +43,55 @@ impl fmt::Display for StoreIdent {
     }
 }
 
-/// Why a store may not start on a folder.
+/// Why a store cannot start on a data directory.
 #[derive(Debug, Clone, thiserror::Error)]
 pub enum StoreIdentError {
-    /// The folder is laid out as another version does it.
+    /// The directory has another format version.
     #[error(
-        "the data folder {} has format {found}, this version reads format {expected}: open it with \
-         the version that wrote it, or give the store an empty folder", path.display()
+        "the data directory {} has format {found}, this version reads format {expected}: open it with \
+         the version that wrote it, or give the store an empty directory", path.display()
     )]
     OtherFormat {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// The format it has.
+        /// Its format version.
         found: u64,
-        /// The format that was looked for.
+        /// The supported format version.
         expected: u64,
     },
-    /// The folder belongs to another store or another cluster.
+    /// The directory belongs to another store or cluster.
     #[error(
-        "the data folder {} belongs to {found}, but this is {expected}: give the store its own \
-         folder, or start it with the ids of that one", path.display()
+        "the data directory {} belongs to {found}, but this is {expected}: give the store its own \
+         directory, or start it with the ids of that one", path.display()
     )]
     OtherStore {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// Whose it is.
+        /// The stored identity.
         found: StoreIdent,
-        /// Who asked.
+        /// The identity of the starting store.
         expected: StoreIdent,
     },
-    /// The folder holds data, but not whose.
+    /// The directory has data but no valid identity.
     #[error(
-        "the data folder {} holds data but does not say whose ({detail}): it is damaged or not a \
-         store's folder; give the store an empty one", path.display()
+        "the data directory {} has data but no valid store identity ({detail}): it is damaged or not a \
+         store's directory; give the store an empty one", path.display()
     )]
     Unknown {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
-        /// What was found instead.
+        /// The data that was found.
         detail: String,
     },
-    /// The store was part of the cluster, and its folder is empty: what it has promised to the others is
-    /// gone, and they count on it.
+    /// The store was part of the cluster, but its directory is empty: it has lost votes and entries
+    /// that other stores rely on.
     #[error(
-        "store {store} had replicas in this cluster, and its data folder {} is empty: it cannot come back, \
+        "store {store} had replicas in this cluster, and its data directory {} is empty: it cannot come back, \
          since it has forgotten what it voted and acknowledged; start a store with a new id in its place, \
          put replicas on that one, and remove those of store {store}", path.display()
     )]
     Emptied {
-        /// The folder.
+        /// The data directory.
         path: PathBuf,
         /// The store.
         store: StoreId,
@@ -101,11 +101,11 @@ pub enum StoreIdentError {
     Engine(#[from] EngineError),
 }
 
-/// Whether `engine`, opened in `path`, holds the data of `expected`; false if it holds nothing yet.
+/// Whether `engine`, opened in `path`, has the identity `expected`; false if it is empty.
 ///
 /// # Errors
 ///
-/// [`StoreIdentError`] when the data is somebody else's.
+/// [`StoreIdentError`] if the data belongs to another store.
 pub(crate) fn is_owned(
     engine: &impl Engine,
     expected: StoreIdent,
@@ -119,7 +119,7 @@ pub(crate) fn is_owned(
         path: path(),
         detail: format!("its identity cannot be read: {error}"),
     })?;
-    // The format comes first: under another one the ids may not even mean the same.
+    // Check the format first: in another format the IDs may mean something else.
     if found.format_version != expected.format_version {
         let (found, expected) = (found.format_version, expected.format_version);
         return Err(StoreIdentError::OtherFormat { path: path(), found, expected });
@@ -145,7 +145,7 @@ fn check_empty(engine: &impl Engine, path: PathBuf) -> Result<(), StoreIdentErro
     Ok(())
 }
 
-/// Puts whose data a folder holds into its first batch.
+/// Adds the store identity to a directory's first batch.
 pub(crate) fn put_ident(ident: StoreIdent, batch: &mut WriteBatch) {
     batch.put(Family::State, keys::STORE_IDENT, ident.encode_to_vec());
 }
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_folder_is_claimed_for_good() {
+    fn empty_directory_is_claimed_permanently() {
         let engine = MemoryEngine::new();
         try_ensure(&engine, StoreIdent::new(7, 1)).unwrap();
         engine.crash();
@@ -174,7 +174,7 @@ mod tests {
             let error = try_ensure(&engine, StoreIdent::new(cluster, store)).unwrap_err();
             assert!(matches!(error, StoreIdentError::OtherStore { .. }));
             let text = error.to_string();
-            for part in ["/data/s1", "store 1 of cluster 7", "its own folder"] {
+            for part in ["/data/s1", "store 1 of cluster 7", "its own directory"] {
                 assert!(text.contains(part), "{text}");
             }
         }

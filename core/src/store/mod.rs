@@ -1,13 +1,13 @@
-//! One store on tokio: pollers that drive the Raft groups, workers that apply, a ticker.
+//! The tokio driver of one store: pollers for the Raft groups, apply workers and a ticker.
 //!
 //! ```text
-//!   RaftKv --> Router --> Mailbox --> poller: PeerFsmDelegate --> effects
-//!                            ^                                      |  messages -> transport
-//!                            |                                      |  writes   -> engine, synced
-//!                            +------------ apply worker <-----------+  entries  -> apply
+//! RaftKv --> Router --> Mailbox --> poller: PeerFsmDelegate --> effects
+//!                          ^                                      |  messages -> transport
+//!                          |                                      |  writes   -> engine, synced
+//!                          +------------ apply worker <-----------+  entries  -> apply
 //! ```
 //!
-//! Everything that decides is in `peer/`; here are only threads, queues and the disk.
+//! All protocol logic is in `peer/`. This module has only threads, queues and disk I/O.
 
 mod apply_worker;
 pub(crate) mod ident;
@@ -42,40 +42,77 @@ use crate::router::message_checks::RefusedMessages;
 use crate::trace::context::Tracer;
 use crate::transport::LocalNetwork;
 
-/// The state machines of a store, each driven by one poller at a time.
+/// The state machines of a store. Each is driven by one poller at a time.
 pub(crate) type Fsms<E> = Arc<RwLock<BTreeMap<RegionId, Arc<Mutex<PeerFsm<E>>>>>>;
 
-/// Resolves when a thread of a store has ended; to an error if it panicked.
+/// Resolves when a store thread exits; with an error if it panicked.
 type Ended = oneshot::Receiver<()>;
 
-/// What a store is made of.
+/// The parameters and dependencies of a store.
 pub struct StoreConfig {
-    /// Its id.
+    /// The store ID.
     pub store_id: StoreId,
-    /// The cluster that it belongs to: data of another one is refused.
+    /// The cluster ID. Data of another cluster is rejected.
     pub cluster_id: u64,
-    /// Where its data lies.
+    /// The data directory.
     pub path: PathBuf,
-    /// Ticks, lease and the like; the same for all stores.
+    /// Raft and lease settings, equal on all stores.
     pub config: Config,
-    /// The regions of a new cluster, for a folder without data.
+    /// The initial regions, used if the directory is empty and the cluster is new.
     pub regions: Vec<Region>,
     /// The clock that leases are measured with.
     pub clock: Arc<dyn Clock>,
-    /// Memory for blocks read from disk; the stores of one process share it.
+    /// The block cache, shared by the stores of one process.
     pub block_cache: BlockCache,
-    /// Carries traces across queues and stores.
+    /// Propagates trace context across queues and stores.
     pub tracer: Tracer,
     /// The placement driver.
     pub pd: Pd,
-    /// Decides election timeouts and read ids; another one for each start.
+    /// Seed for election timeouts and read IDs. Must differ on every start.
     pub seed: u64,
 }
 
-/// How long a stopped store waits for the last reads to let go of its data.
+/// How long [`Store::stop`] waits for in-flight reads to release the engine.
 const CLOSING_MAX: Duration = Duration::from_millis(500);
 
-/// A running store. [`Store::stop`] ends it; dropping it tells its threads to end.
+/// A running store. [`Store::stop`] shuts it down; dropping it only signals its threads to exit.
+///
+/// # Examples
+///
+/// ```
+/// use std::sync::Arc;
+///
+/// use raftlens_core::engine::BlockCache;
+/// use raftlens_core::{
+///     Config, LocalNetwork, MonotonicRawClock, Pd, PeerMeta, Region, RegionId, Store, StoreConfig,
+///     StoreId, Tracer,
+/// };
+///
+/// # #[tokio::main]
+/// # async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// // One region that covers all keys, with a single voter on this store.
+/// let peer = PeerMeta { id: 11, store_id: 1, ..PeerMeta::default() };
+/// let region = Region { id: 1, peers: vec![peer], ..Region::default() };
+/// let directory = tempfile::tempdir()?;
+/// let config = StoreConfig {
+///     store_id: StoreId(1),
+///     cluster_id: 1,
+///     path: directory.path().to_owned(),
+///     config: Config::default(),
+///     regions: vec![region],
+///     clock: Arc::new(MonotonicRawClock),
+///     block_cache: BlockCache::new(8 << 20),
+///     tracer: Tracer::default(),
+///     pd: Pd::default(),
+///     seed: 1,
+/// };
+/// let store = Store::start(config, &LocalNetwork::default())?;
+/// store.campaign(RegionId(1));
+/// assert!(store.failure().is_none());
+/// store.stop().await;
+/// # Ok(())
+/// # }
+/// ```
 pub struct Store {
     store_id: StoreId,
     kv: RaftKv<StoreEngine>,
@@ -87,46 +124,46 @@ pub struct Store {
     refused: Arc<RefusedMessages>,
     ticker: JoinHandle<()>,
     threads: Vec<Ended>,
-    /// Resolves when the last handle to the data is gone.
+    /// Resolves when the last handle to the engine is dropped.
     closed: oneshot::Receiver<()>,
 }
 
 impl Store {
-    /// Its id.
+    /// The store ID.
     pub fn store_id(&self) -> StoreId {
         self.store_id
     }
 
-    /// A door to the store; each thread that reads should have its own.
+    /// A handle for reads and writes. Each reading thread should have its own.
     pub fn kv(&self) -> RaftKv<StoreEngine> {
         self.kv.clone()
     }
 
-    /// Lets this store's replica of a region campaign, for the first election of a new region.
+    /// Makes this store's peer of a region campaign, for the first election of a new region.
     pub fn campaign(&self, region: RegionId) {
         self.router.post(region, PeerMsg::Casual(CasualMessage::Campaign));
     }
 
-    /// Stops and resumes the apply loop, to see what waits for it.
+    /// The gate that pauses and resumes the apply threads.
     pub fn apply_gate(&self) -> &ApplyGate {
         &self.gate
     }
 
-    /// What ended the store, if something did: a full disk, damaged data.
+    /// The fatal error that stopped the store, such as a full disk or corrupt data.
     pub fn failure(&self) -> Option<&Error> {
         self.failure.get()
     }
 
-    /// The messages that it has refused, by kind.
+    /// Counts of rejected messages, by kind.
     pub fn refused_messages(&self) -> &RefusedMessages {
         &self.refused
     }
 
-    /// Stops the store as a crash would: what waits is answered with [`Error::Stopped`], nothing
-    /// is handed over. Returns when its threads have ended and its data may be opened again.
+    /// Stops the store like a crash: pending requests fail with [`Error::Stopped`] and leadership
+    /// is not transferred. Returns when its threads have exited and its data can be reopened.
     ///
-    /// A snapshot or [`RaftKv`] of this store that is still held keeps the data open. Those of
-    /// reads that are just being answered are waited for, half a second at most.
+    /// A snapshot or [`RaftKv`] that is still held keeps the engine open. This waits up to half a
+    /// second for those of in-flight reads.
     pub async fn stop(mut self) {
         self.signal_stop();
         for thread in std::mem::take(&mut self.threads) {
@@ -136,16 +173,16 @@ impl Store {
         }
         let closed = std::mem::replace(&mut self.closed, oneshot::channel().1);
         drop(self);
-        // The sender is dropped, not used: an error is the signal.
+        // The sender is only ever dropped, so the error is the signal.
         let _ = tokio::time::timeout(CLOSING_MAX, closed).await;
     }
 
     fn signal_stop(&self) {
         self.ticker.abort();
         self.network.unregister(self.store_id);
-        self.gate.open_for_good();
+        self.gate.disable();
         self.router.close();
-        // The pollers may have ended by themselves.
+        // The pollers may already have exited.
         let _ = self.scheduler.send(Scheduled::Stop);
     }
 }

@@ -1,8 +1,8 @@
-//! The data of a store before the store runs: whether it is that of a new cluster, or was lost.
+//! Opens a store's data before it runs, and distinguishes a new cluster from lost data.
 //!
-//! A replica promises with what it writes: whom it has voted for, which entries it has. A store that has
-//! lost its data has forgotten that, and must not speak for its replicas again. So the first regions are
-//! made once, before any store of the cluster runs, and a folder that is empty later on is no new store.
+//! Raft relies on a peer remembering its vote and its log. A store that has lost its data must not
+//! act for its peers again. So the initial regions are bootstrapped once, before any store runs,
+//! and a directory that is empty later is not treated as a new store.
 
 use crate::engine::{Durability, Engine, StoreEngine, WriteBatch};
 use crate::ids::StoreId;
@@ -10,22 +10,22 @@ use crate::peer_storage::{PeerStorage, RegionState, is_unused, load_regions};
 use crate::store::ident::{StoreIdent, StoreIdentError, is_owned, put_ident};
 use crate::store::{StoreConfig, StoreError};
 
-/// A store whose data is open.
+/// A store whose engine is open but whose threads are not started.
 pub(crate) struct OpenStore {
     pub(super) store: StoreConfig,
     pub(super) engine: StoreEngine,
     pub(super) regions: Vec<RegionState>,
-    /// It had no replica when it was opened: none has promised anything.
+    /// The store had no peer when opened, so no lease can rely on it.
     pub(super) is_new: bool,
-    /// Its folder says whose it is: it was started before.
+    /// The directory has an identity: the store has started before.
     is_owned: bool,
 }
 
 impl OpenStore {
-    /// Opens the folder of a store, and tells the placement driver what is in it. Nothing is written.
+    /// Opens a store's directory and reports its regions to PD. Writes nothing.
     ///
     /// # Errors
-    /// [`StoreError`] if it cannot be read, or is somebody else's.
+    /// [`StoreError`] if the data is unreadable or belongs to another store.
     pub(crate) fn open(store: StoreConfig) -> Result<Self, StoreError> {
         store.config.validate()?;
         let engine = StoreEngine::open_store(&store.path, &store.block_cache)?;
@@ -43,8 +43,8 @@ impl OpenStore {
         self.regions.is_empty()
     }
 
-    /// Whether it has replicas of the cluster's first regions at most, and those have done nothing yet: a
-    /// cluster whose stores all say so has never run.
+    /// Whether the store has only untouched peers of the initial regions. If that holds for all
+    /// stores, the cluster has never run.
     pub(crate) fn has_never_run(&self) -> Result<bool, StoreError> {
         for state in &self.regions {
             if !self.store.regions.contains(&state.region) || !is_unused(&self.engine, state)? {
@@ -54,10 +54,10 @@ impl OpenStore {
         Ok(true)
     }
 
-    /// Makes its replicas of the cluster's first regions.
+    /// Creates this store's peers of the initial regions.
     ///
     /// # Errors
-    /// [`StoreError`] if they cannot be written.
+    /// [`StoreError`] if the write fails.
     pub(crate) fn bootstrap(&mut self) -> Result<(), StoreError> {
         let mut batch = WriteBatch::new();
         put_ident(ident(&self.store), &mut batch);
@@ -71,7 +71,7 @@ impl OpenStore {
         Ok(())
     }
 
-    /// Writes into an empty folder whose it is.
+    /// Writes the store identity to an empty directory.
     pub(super) fn claim(&self) -> Result<(), StoreError> {
         if !self.is_owned {
             let mut batch = WriteBatch::new();
@@ -81,7 +81,7 @@ impl OpenStore {
         Ok(())
     }
 
-    /// Refuses a store that the cluster knows and that has lost its data.
+    /// Rejects a store that the cluster knows but that has lost its data.
     ///
     /// # Errors
     /// [`StoreIdentError::Emptied`].

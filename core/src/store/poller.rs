@@ -1,4 +1,4 @@
-//! A poller: rounds over the regions that have something to do, with one write to the disk a round.
+//! A Raft thread: polls the scheduled regions in rounds and batches their disk writes.
 
 use std::any::Any;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,7 +13,8 @@ use crate::ids::RegionId;
 use crate::pd::{Pd, PdTask};
 use crate::peer::context::PollContext;
 use crate::peer::{
-    Outlets, PeerFsm, Polled, Resident, Round, Settle, begin_replicas, handle_messages,
+    EffectSink, PeerFsm, Polled, ReplacePeer, Resident, Round, create_peers_on_messages,
+    handle_messages,
 };
 use crate::router::mailbox::{Mailbox, Scheduled};
 use crate::router::message::{PeerMsg, RaftMessage};
@@ -27,7 +28,7 @@ pub(crate) struct Poller<E: Engine> {
     pub(crate) ctx: PollContext<E>,
     pub(crate) fsms: Fsms<E>,
     pub(crate) router: Router<E::Snapshot>,
-    /// Shared by the pollers of a store: one waits on it at a time.
+    /// The run queue, shared by a store's pollers. One of them waits on it at a time.
     pub(crate) schedule: Arc<Mutex<mpsc::UnboundedReceiver<Scheduled>>>,
     pub(crate) wake: mpsc::UnboundedSender<Scheduled>,
     pub(crate) transport: Arc<dyn Transport>,
@@ -44,7 +45,7 @@ struct PolledRegion<'a, E: Engine> {
 }
 
 impl<E: Engine> Poller<E> {
-    /// Polls until the store stops, then answers what still waits in its regions.
+    /// Polls until the store stops, then fails the pending requests of all regions.
     pub(crate) fn run(mut self) {
         let ended = catch_unwind(AssertUnwindSafe(|| self.poll_until_stopped()));
         if let Err(error) = ended.unwrap_or_else(|panic| Err(broken("raft", panic.as_ref()))) {
@@ -53,7 +54,7 @@ impl<E: Engine> Poller<E> {
             self.router.close();
             let _ = self.wake.send(Scheduled::Stop);
         }
-        // Every poller does this at its end, so the last one finds what the others have left.
+        // Every poller does this on exit, so the last one finds what the others left.
         let fsms = self.fsms.read().unwrap_or_else(PoisonError::into_inner).clone();
         for (region, fsm) in &fsms {
             fsm.lock().unwrap_or_else(PoisonError::into_inner).peer.stop();
@@ -86,7 +87,7 @@ impl<E: Engine> Poller<E> {
         Ok(())
     }
 
-    /// Waits for regions that have something to do; `None` when the store stops.
+    /// Waits for scheduled regions; `None` when the store stops.
     fn next_batch(&mut self) -> Option<Vec<RegionId>> {
         let mut schedule = self.schedule.lock().unwrap_or_else(PoisonError::into_inner);
         let mut batch = Vec::new();
@@ -95,7 +96,7 @@ impl<E: Engine> Poller<E> {
             match next {
                 Some(Scheduled::Region(region)) => batch.push(region),
                 Some(Scheduled::Stop) | None => {
-                    // For the next poller that asks.
+                    // Pass the signal on to the next poller.
                     let _ = self.wake.send(Scheduled::Stop);
                     return None;
                 }
@@ -120,7 +121,7 @@ impl<E: Engine> Poller<E> {
         let mut store =
             Shared { polled, fsms, router, wake, transport, apply, pd, mailbox_capacity };
         ctx.now = ctx.monotonic_raw_now();
-        begin_replicas(ctx, router.take_unknown(), &mut store)?;
+        create_peers_on_messages(ctx, router.take_unknown(), &mut store)?;
         let mut since = ctx.now;
         for region in store.polled.iter_mut() {
             handle_messages(ctx, &region.mailbox, &mut region.fsm, messages);
@@ -129,7 +130,7 @@ impl<E: Engine> Poller<E> {
             since = now;
         }
         let mut round = Round::default();
-        while let Some(durability) = round.go_on(ctx, &mut store)? {
+        while let Some(durability) = round.resume(ctx, &mut store)? {
             let before = ctx.clock.0.monotonic_raw_now();
             ctx.engine.write(&ctx.effects.writes, durability)?;
             ctx.effects.writes.clear();
@@ -140,9 +141,9 @@ impl<E: Engine> Poller<E> {
     }
 }
 
-/// The regions of a round, and the queues and tables that the threads of a store share.
+/// The regions of a round, and the queues and tables shared by a store's threads.
 struct Shared<'a, 'b, E: Engine> {
-    /// For as long as the round lasts this thread's alone.
+    /// Locked by this thread for the whole round.
     polled: &'a mut [PolledRegion<'b, E>],
     fsms: &'a Fsms<E>,
     router: &'a Router<E::Snapshot>,
@@ -159,14 +160,14 @@ impl<E: Engine> Polled<E> for Shared<'_, '_, E> {
     }
 }
 
-impl<E: Engine> Outlets<E> for Shared<'_, '_, E> {
+impl<E: Engine> EffectSink<E> for Shared<'_, '_, E> {
     fn send(&mut self, messages: Vec<RaftMessage>) {
         self.transport.send(messages);
     }
 
     fn apply(&mut self, task: ApplyTask) {
         let worker = task.region_id.0 as usize % self.apply.len();
-        // The worker ends only after the pollers.
+        // The worker outlives the pollers.
         let _ = self.apply[worker].send(task);
     }
 
@@ -174,29 +175,33 @@ impl<E: Engine> Outlets<E> for Shared<'_, '_, E> {
         self.router.post(region, message);
     }
 
-    fn ask_pd(&mut self, task: PdTask) {
+    fn schedule_pd(&mut self, task: PdTask) {
         self.pd.schedule(task, self.router);
     }
 
-    fn let_go(&mut self, region: RegionId) {
+    fn drop_peer(&mut self, region: RegionId) {
         let mut fsms = self.fsms.write().unwrap_or_else(PoisonError::into_inner);
-        // Being polled right now, by this very thread: the last handle goes with the round.
+        // This thread is polling the peer, so its last handle is dropped with the round.
         fsms.remove(&region);
         self.router.unregister(region);
     }
 
-    fn settle(&mut self, region: RegionId, settle: &mut Settle<'_, E>) -> Result<bool, Error> {
+    fn replace_peer(
+        &mut self,
+        region: RegionId,
+        replace: &mut ReplacePeer<'_, E>,
+    ) -> Result<bool, Error> {
         let mut fsms = self.fsms.write().unwrap_or_else(PoisonError::into_inner);
         let resident = match fsms.get(&region).map(|fsm| fsm.try_lock()) {
-            None => Resident::Nobody,
+            None => Resident::Absent,
             Some(Ok(fsm)) => fsm.peer.resident(),
             Some(Err(_)) => {
-                // In a round without it: this very thread may be polling it.
+                // Retry in a round without the region, which this thread may be polling.
                 let _ = self.wake.send(Scheduled::Region(NO_REGION));
                 return Ok(false);
             }
         };
-        if let Some(fsm) = settle(resident)? {
+        if let Some(fsm) = replace(resident)? {
             self.router.unregister(region);
             fsms.insert(region, Arc::new(Mutex::new(fsm)));
             let mailbox = Mailbox::new(region, self.mailbox_capacity, self.wake.clone());
@@ -206,7 +211,7 @@ impl<E: Engine> Outlets<E> for Shared<'_, '_, E> {
     }
 }
 
-/// What a thread's panic says, as the failure of its store.
+/// Converts the panic of a store thread to an error.
 pub(crate) fn broken(thread: &str, panic: &(dyn Any + Send)) -> Error {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     let text = text.or_else(|| panic.downcast_ref::<String>().cloned());

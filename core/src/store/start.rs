@@ -1,6 +1,6 @@
-//! Starting a store: its data, its regions, its threads.
+//! Store startup: opens the data, loads the peers and spawns the threads.
 
-// The ticker is where time comes in.
+// The ticker is the driver's source of real time.
 #![allow(clippy::disallowed_methods)]
 
 use std::collections::BTreeMap;
@@ -25,7 +25,7 @@ use crate::local_reader::router::ServerRaftStoreRouter;
 use crate::local_reader::{LocalReader, ReadContext};
 use crate::peer::context::{Effects, PollContext};
 use crate::peer::create::load_peer;
-use crate::peer::disk_room::DiskRoom;
+use crate::peer::disk_space::DiskSpace;
 use crate::peer_storage::{RegionState, StorageLoadError};
 use crate::raft_kv::RaftKv;
 use crate::router::mailbox::{Mailbox, Scheduled};
@@ -43,56 +43,55 @@ use crate::transport::LocalNetwork;
 
 type Snapshot = <StoreEngine as Engine>::Snapshot;
 
-/// Why a store did not start.
+/// Why a store failed to start.
 #[derive(Debug, thiserror::Error)]
 pub enum StoreError {
-    /// A setting would break a rule.
+    /// The configuration is invalid.
     #[error(transparent)]
     Config(#[from] ConfigError),
-    /// Another store of the cluster measures elections or leases in another way.
+    /// A running store has different election or lease settings.
     #[error(
         "store {store} has another tick, election timeout, lease or drift than store {other}, which \
          runs: one of them would elect a leader while the other one trusts its lease; start both \
          with the same"
     )]
     OtherTiming {
-        /// The store that was to start.
+        /// The store that failed to start.
         store: StoreId,
-        /// The one that runs.
+        /// The running store.
         other: StoreId,
     },
-    /// The data folder cannot be opened.
+    /// The data directory cannot be opened.
     #[error(transparent)]
     Engine(#[from] EngineError),
-    /// The data folder belongs to another store, cluster or version.
+    /// The data directory belongs to another store, cluster or format version.
     #[error(transparent)]
     Ident(#[from] StoreIdentError),
-    /// The data of a region is damaged.
+    /// The data of a region is corrupt.
     #[error(transparent)]
     Storage(#[from] StorageLoadError),
-    /// A region cannot be driven.
+    /// A peer cannot be created.
     #[error("store {store} in {}: {error}", path.display())]
     Peer {
         /// The store.
         store: StoreId,
-        /// Its folder.
+        /// Its data directory.
         path: PathBuf,
-        /// What is wrong.
+        /// The cause.
         error: Error,
     },
 }
 
 impl Store {
-    /// Opens the data of a store, or makes a new one, and starts its threads on the current tokio
-    /// runtime.
+    /// Opens or creates a store's data and starts its threads on the current tokio runtime.
     ///
     /// # Errors
-    /// [`StoreError`]; nothing runs then, and existing data is as it was.
+    /// [`StoreError`]. Nothing is left running and existing data is unchanged.
     pub fn start(
         store: StoreConfig,
         network: &LocalNetwork<Snapshot>,
     ) -> Result<Store, StoreError> {
-        // Before a folder is made.
+        // Check before creating a directory.
         check_timing(&store, network)?;
         let has_started = store.pd.has_started(store.store_id);
         let mut opened = OpenStore::open(store)?;
@@ -105,10 +104,10 @@ impl Store {
 }
 
 impl OpenStore {
-    /// Starts its threads on the current tokio runtime.
+    /// Starts the store's threads on the current tokio runtime.
     ///
     /// # Errors
-    /// [`StoreError`]; nothing runs then.
+    /// [`StoreError`]. Nothing is left running.
     pub(crate) fn start(self, network: &LocalNetwork<Snapshot>) -> Result<Store, StoreError> {
         check_timing(&self.store, network)?;
         self.claim()?;
@@ -117,17 +116,17 @@ impl OpenStore {
     }
 }
 
-/// Refuses a store that measures elections in another way than those that run.
+/// Rejects a store whose election or lease settings differ from those of the running stores.
 fn check_timing(store: &StoreConfig, network: &LocalNetwork<Snapshot>) -> Result<(), StoreError> {
     let timing = store.config.timing_fingerprint();
     let cluster = ClusterTag { cluster_id: store.cluster_id, timing };
-    match network.of_other_timing(cluster) {
+    match network.store_with_other_timing(cluster) {
         Some(other) => Err(StoreError::OtherTiming { store: store.store_id, other }),
         None => Ok(()),
     }
 }
 
-/// The parts of a store while it starts.
+/// The parts of a store during startup.
 struct Starting {
     store: StoreConfig,
     config: Arc<Config>,
@@ -140,7 +139,7 @@ struct Starting {
     gate: ApplyGate,
     failure: Arc<OnceLock<Error>>,
     refused: Arc<RefusedMessages>,
-    disk_room: DiskRoom,
+    disk_space: DiskSpace,
     log: ThreadLog,
     is_new: bool,
     rng: SmallRng,
@@ -165,7 +164,7 @@ impl Starting {
             gate: ApplyGate::default(),
             failure: Arc::default(),
             refused: Arc::default(),
-            disk_room: DiskRoom::default(),
+            disk_space: DiskSpace::default(),
             log: ThreadLog::default(),
             is_new,
             rng: SmallRng::seed_from_u64(store.seed),
@@ -177,7 +176,7 @@ impl Starting {
         let fsms = self.start_regions(regions)?;
         let kv = self.kv();
         let threads = self.start_threads(&fsms).inspect_err(|_| {
-            // Those that did start.
+            // Stop the threads that did start.
             let _ = self.scheduler.send(Scheduled::Stop);
         })?;
         let gate = MessageGate {
@@ -204,7 +203,7 @@ impl Starting {
         })
     }
 
-    /// The pollers, and the workers that apply.
+    /// Spawns the pollers and apply workers.
     fn start_threads(&mut self, fsms: &Fsms<StoreEngine>) -> Result<Vec<Ended>, StoreError> {
         let mut threads = Vec::new();
         let apply = self.start_apply(&mut threads)?;
@@ -225,8 +224,8 @@ impl Starting {
         Ok(threads)
     }
 
-    /// Runs a part of the store for as long as the store runs. That is no work for the blocking pool
-    /// of tokio: a small one would never start the last of them, and then do nothing else.
+    /// Spawns a dedicated thread. These run as long as the store, so they must not use tokio's
+    /// blocking pool: a small pool would never start the last of them and would run nothing else.
     fn start_thread(
         &self,
         kind: &str,
@@ -251,7 +250,7 @@ impl Starting {
     fn start_regions(&mut self, regions: &[RegionState]) -> Result<Fsms<StoreEngine>, StoreError> {
         let mut fsms = BTreeMap::new();
         let mut ctx = self.poll_context();
-        ctx.pd.store_starts(ctx.store_id);
+        ctx.pd.register_store(ctx.store_id);
         for state in regions {
             let region = state.region.region_id();
             let seed = ctx.next_seed();
@@ -271,7 +270,7 @@ impl Starting {
     fn poll_context(&mut self) -> PollContext<StoreEngine> {
         let clock = ClockHandle(Arc::clone(&self.store.clock));
         let now = clock.0.monotonic_raw_now();
-        // A new store has made no promise that it could have forgotten (rule L15).
+        // No lease can rely on a new store, so it may vote immediately (rule L15).
         let silence =
             if self.is_new { std::time::Duration::ZERO } else { self.config.election_timeout() };
         PollContext {
@@ -279,7 +278,7 @@ impl Starting {
             config: Arc::clone(&self.config),
             cluster: self.cluster_tag(),
             refused: Arc::clone(&self.refused),
-            disk_room: self.disk_room.clone(),
+            disk_space: self.disk_space.clone(),
             engine: self.engine.clone(),
             clock,
             now,
@@ -338,12 +337,12 @@ impl Starting {
         (0..self.config.apply_workers).map(start_one).collect()
     }
 
-    /// Ticks every region. A late tick is followed by a whole one, never by a burst: ticks that
-    /// come faster than their length would shorten what voters have promised (rule L2).
+    /// Ticks every region. A late tick is followed by a full interval, never by a burst, because
+    /// early ticks would shorten the election timeout that leases rely on (rule L2).
     fn start_ticker(&self) -> JoinHandle<()> {
         let (router, base_tick) = (self.router.clone(), self.config.base_tick);
-        let (disk_room, reserve_bytes) = (self.disk_room.clone(), self.config.disk_reserve_bytes);
-        // Not a handle to the data: it must be free when the store has stopped.
+        let (disk_space, reserve_bytes) = (self.disk_space.clone(), self.config.disk_reserve_bytes);
+        // A weak handle, so that the engine closes when the store stops.
         let engine = self.engine.downgrade();
         tokio::spawn(async move {
             let mut interval = tokio::time::interval(base_tick);
@@ -351,7 +350,7 @@ impl Starting {
             loop {
                 interval.tick().await;
                 if let Some(engine) = engine.upgrade() {
-                    disk_room.look(&engine, reserve_bytes);
+                    disk_space.sample(&engine, reserve_bytes);
                 }
                 for region in router.regions() {
                     router.post(region, PeerMsg::Tick);

@@ -1,21 +1,21 @@
-//! How a trace crosses queues, callbacks, batches and nodes.
+//! Trace context propagation across queues, callbacks, batches and nodes.
 //!
-//! `core` knows only the `tracing` facade, which has no portable span ids. So the ids of a span are
-//! asked of a [`Propagator`] that the program injects, travel as a plain [`TraceContext`] with the
-//! command or message, and come back to the propagator on the other side. A hand-over is a link,
-//! never a parent: nobody on the far side was called.
+//! This crate depends only on the `tracing` facade, which has no portable span IDs. The application
+//! injects a [`Propagator`] that extracts a span's IDs as a [`TraceContext`]. The context travels
+//! with the command or message and is passed back to the propagator on the other side. Each
+//! hand-off becomes a span link, never a parent, because it is not a call.
 
 use std::fmt;
 use std::sync::Arc;
 
 use tracing::Span;
 
-/// The ids of a span, as W3C trace context has them.
+/// The IDs of a span, as in W3C Trace Context.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub struct TraceContext {
-    /// The trace.
+    /// The trace ID.
     pub trace_id: u128,
-    /// The span.
+    /// The span ID.
     pub span_id: u64,
     /// W3C trace flags; bit 0 is "sampled".
     pub flags: u8,
@@ -33,27 +33,27 @@ impl fmt::Debug for TraceContext {
     }
 }
 
-/// What a span follows from when nobody called it.
+/// The kind of asynchronous hand-off that a span link represents.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum HandOver {
-    /// A command went through a region's mailbox.
+    /// A command passed through a region's mailbox.
     Mailbox,
-    /// An answer went back through a callback.
+    /// A response returned through a callback.
     Callback,
-    /// A read joined the read index of an earlier one, its carrier (`can_amend_read`).
+    /// A read joined the ReadIndex request of an earlier read (`can_amend_read`).
     Batch,
-    /// A round of acknowledgements confirmed a read index.
+    /// A heartbeat round confirmed a read index.
     ReadIndexRound,
-    /// The apply loop caught up.
+    /// The apply worker reached the read index.
     Apply,
-    /// The read in front was answered, which could not be before.
+    /// The read ahead in the queue was served (head-of-line blocking).
     HeadOfLine,
     /// A message between nodes.
     Message,
 }
 
 impl HandOver {
-    /// The value of the link's `link.kind`.
+    /// The value of the link attribute `link.kind`.
     pub fn as_str(self) -> &'static str {
         match self {
             HandOver::Mailbox => "mailbox",
@@ -67,19 +67,47 @@ impl HandOver {
     }
 }
 
-/// Gives and takes the ids of spans. Every method may be called with a disabled span.
+/// Extracts and injects span IDs. Every method must accept a disabled span.
+///
+/// # Examples
+///
+/// A propagator that uses the span IDs of `tracing` itself and reports each link as an event:
+///
+/// ```
+/// use raftlens_core::{ClusterConfig, HandOver, Propagator, TraceContext, Tracer};
+/// use tracing::Span;
+///
+/// struct LinkEvents;
+///
+/// impl Propagator for LinkEvents {
+///     fn context_of(&self, span: &Span) -> Option<TraceContext> {
+///         Some(TraceContext { trace_id: 1, span_id: span.id()?.into_u64(), flags: 1 })
+///     }
+///
+///     fn link(&self, span: &Span, from: TraceContext, kind: HandOver) {
+///         tracing::info!(parent: span, from = from.span_id, kind = kind.as_str(), "link");
+///     }
+///
+///     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver) {
+///         self.link(span, from, kind);
+///     }
+/// }
+///
+/// let mut config = ClusterConfig::new("data", Vec::new());
+/// config.tracer = Tracer::new(LinkEvents);
+/// ```
 pub trait Propagator: Send + Sync + 'static {
-    /// The ids of `span`, if something records it.
+    /// The IDs of `span`, if it is being recorded.
     fn context_of(&self, span: &Span) -> Option<TraceContext>;
 
-    /// Links `span` to `from`, which may have ended long ago.
+    /// Adds a link from `span` to `from`, which may have ended long ago.
     fn link(&self, span: &Span, from: TraceContext, kind: HandOver);
 
-    /// Makes `span`, a root that was not entered yet, part of the trace of `from`, linked to it.
+    /// Moves `span`, a root span that has not been entered, into the trace of `from` and links it.
     fn follow(&self, span: &Span, from: TraceContext, kind: HandOver);
 }
 
-/// Carries nothing: for programs that record no traces.
+/// A no-op [`Propagator`], for programs that record no traces.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoPropagation;
 
@@ -93,12 +121,12 @@ impl Propagator for NoPropagation {
     fn follow(&self, _span: &Span, _from: TraceContext, _kind: HandOver) {}
 }
 
-/// A shared propagator, with the shorthands that the read path uses.
+/// A shared handle to a [`Propagator`].
 #[derive(Clone)]
 pub struct Tracer(Arc<dyn Propagator>);
 
 impl Tracer {
-    /// A tracer that asks `propagator`.
+    /// Wraps `propagator`.
     pub fn new(propagator: impl Propagator) -> Self {
         Tracer(Arc::new(propagator))
     }

@@ -1,5 +1,5 @@
-//! What the read path tells of itself: its spans and events, the context that a trace carries across
-//! threads and stores, and what the raft threads were busy with.
+//! Instrumentation of the read path: spans and events, trace context propagation, and the activity
+//! log of the Raft threads.
 
 pub(crate) mod context;
 pub(crate) mod raft_log;

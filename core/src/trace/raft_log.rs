@@ -1,4 +1,4 @@
-//! raft-rs's own log lines, as `tracing` events of the target `raft`.
+//! Forwards the log records of raft-rs as `tracing` events with the target `raft`.
 
 use slog::{Drain, Level, Never, OwnedKVList, Record};
 
@@ -12,7 +12,7 @@ impl Drain for ToTracing {
         match record.level() {
             Level::Critical | Level::Error => tracing::error!(target: "raft", "{}", record.msg()),
             Level::Warning => tracing::warn!(target: "raft", "{}", record.msg()),
-            // Its everyday lines are no news to a reader of traces.
+            // Routine records would only add noise to a trace.
             Level::Info | Level::Debug | Level::Trace => {}
         }
         Ok(())

@@ -1,46 +1,47 @@
-//! The spans and events of the read path: one macro for each kind, one place for their names.
+//! The span and event macros of the read path, and the attributes that they record.
 //!
 //! | kind | level | when |
 //! |---|---|---|
 //! | stage: `async_snapshot`, `route`, `propose`, `inspect`, `apply_reads` | INFO | always |
 //! | message: `step`, for a message that a read caused | INFO | always |
-//! | function: every other box of the charts | TRACE | when charts are drawn |
-//! | event `case`, `variable`, `struct`: the boxes that are no functions | TRACE | likewise |
+//! | function: every other function in the charts | TRACE | when enabled |
+//! | event `case`, `variable`, `struct`: the other chart nodes | TRACE | when enabled |
 //!
-//! Every span carries `owner` (the clusters of its box, outermost first, joined by `/`) and
-//! `code.function.name` (the box, `Type::function`). Further attributes:
+//! Every span carries `owner` (the clusters of its chart node, outermost first, joined by `/`) and
+//! `code.function.name` (the node, `Type::function`). Further attributes:
 //!
 //! | attribute | unit | meaning |
 //! |---|---|---|
-//! | `raft.store_id`, `raft.region_id`, `raft.peer_id` | | where it happened |
-//! | `raft.term`, `raft.role`, `raft.commit_index`, `raft.applied_index` | | the peer at that moment |
-//! | `read.id` | | the `Uuid` of a read index |
-//! | `read.mode` | | how the read was served: the names of `ReadMode` |
+//! | `raft.store_id`, `raft.region_id`, `raft.peer_id` | | store, region and peer |
+//! | `raft.term`, `raft.role`, `raft.commit_index`, `raft.applied_index` | | the peer's state at that time |
+//! | `read.id` | | the `Uuid` of a ReadIndex request |
+//! | `read.mode` | | the path that served the read, see `ReadMode` |
 //! | `read.policy` | | `ReadLocal`, `ReadIndex`, `StaleRead`, `Propose...` |
 //! | `read.index` | | the index that the read waited for |
 //! | `lease.state`, `lease.remaining_ns`, `lease.renewed_by` | ns | the lease when it was inspected |
-//! | `reject.reason` | | why a local read was refused or sent to the raftstore |
-//! | `wait.snapshot_ns` | ns | where the time went: taking the engine's snapshot |
-//! | `wait.mailbox_ns`, `wait.quorum_ns`, `wait.apply_ns` | ns | likewise, of what a raft thread has seen |
-//! | `wait.disk_ns`, `wait.poller_ns` | ns | of `wait.mailbox_ns`: the raft threads waited for the disk, or served regions |
-//! | `poller.region_id` | | the region that kept them longest |
-//! | `wait.apply_disk_ns` | ns | of `wait.apply_ns`: the raft threads waited for the disk |
-//! | `message.kept_ns`, `message.kept_disk_ns`, `message.kept_poller_ns` | ns | how long its sender kept the message before it left, and what for |
-//! | `wait.install_ns` | ns | of `wait.apply_ns`: the replica put in a snapshot |
-//! | `wait.reader_snapshot_ns` | ns | a snapshot that the reader's thread took and that no lease covered |
+//! | `reject.reason` | | why the local reader failed or redirected the read |
+//! | `wait.snapshot_ns` | ns | time to take the engine snapshot |
+//! | `wait.mailbox_ns`, `wait.quorum_ns`, `wait.apply_ns` | ns | mailbox, quorum and apply wait of a redirected read |
+//! | `wait.disk_ns`, `wait.poller_ns` | ns | parts of `wait.mailbox_ns` that the Raft threads spent on disk I/O and on polling regions |
+//! | `poller.region_id` | | the region that took most of `wait.poller_ns` |
+//! | `wait.apply_disk_ns` | ns | part of `wait.apply_ns` that the Raft threads spent on disk I/O |
+//! | `message.kept_ns`, `message.kept_disk_ns`, `message.kept_poller_ns` | ns | delay on the sender, and its disk and polling parts |
+//! | `wait.install_ns` | ns | part of `wait.apply_ns` spent installing a snapshot |
+//! | `wait.reader_snapshot_ns` | ns | time lost on a snapshot that the lease did not cover |
 //! | `wait.engine_ns` | ns | reading the engine for a get or a scan |
-//! | `engine.thread` | | whose time that was: the `caller`'s, or that of the `raft` thread |
-//! | `engine.block_reads`, `engine.block_read_ns` | , ns | blocks that were not in the cache; the time for them, of a scan |
-//! | `engine.tombstones`, `engine.keys` | | deleted keys that a scan passed, keys that it found |
-//! | `error.type`, `error` | | why there is no answer: `Error::code`, and in words |
-//! | `message.type`, `message.from_store` | | what a `step` handled |
+//! | `engine.thread` | | the thread that read the engine: `caller` or `raft` |
+//! | `engine.block_reads`, `engine.block_read_ns` | , ns | block cache misses, and their read time (scans only) |
+//! | `engine.tombstones`, `engine.keys` | | tombstones skipped and keys returned by a scan |
+//! | `error.type`, `error` | | `Error::code` and the error message |
+//! | `message.type`, `message.from_store` | | type and sender of the message in a `step` |
 
 use std::mem::ManuallyDrop;
 
 use tracing::callsite::{Callsite as _, DefaultCallsite};
 use tracing::span::EnteredSpan;
 
-/// A stage span: always on. The box is `$function`, standing in the clusters `$owner`.
+/// Creates a stage span, which is always enabled. Its chart node is `$function`, in the clusters
+/// `$owner`.
 macro_rules! stage_span {
     (root: $name:literal, $owner:literal, $function:literal $(, $($fields:tt)*)?) => {
         tracing::info_span!(
@@ -52,13 +53,14 @@ macro_rules! stage_span {
     };
 }
 
-/// A stage that every lease read passes: as `stage_span!`, with the fields that may become known later
-/// behind `later`, by their names alone: `lean_stage_span!("async_snapshot", "RaftKV",
-/// "RaftKv::async_snapshot", of_store: "raft.store_id" = id; later: "read.mode", "error")`, where
-/// `of_store` is any name that the values do not use.
+/// Like `stage_span!`, but cheaper, for the stages that every lease read passes.
 ///
-/// `tracing`'s own macros give such a field a value that says nothing, and show all of those to the
-/// subscriber for every span; most stages of reads have a dozen that they do not need.
+/// Fields recorded later are listed by name after `later`: `lean_stage_span!("async_snapshot",
+/// "RaftKV", "RaftKv::async_snapshot", of_store: "raft.store_id" = id; later: "read.mode",
+/// "error")`. `of_store` is any identifier that the values do not use.
+///
+/// The macros of `tracing` pass each such field to the subscriber as `Empty` for every span, and
+/// most read stages leave a dozen of them unused.
 macro_rules! lean_stage_span {
     (
         $name:literal, $owner:literal, $function:literal
@@ -104,11 +106,11 @@ macro_rules! lean_stage_span {
     }};
 }
 
-/// A function's span: only there when charts are drawn, and only inside another span, so that the
-/// background work of a store starts no traces of its own.
+/// Creates a function span. It is enabled only at level TRACE and only inside another span, so that
+/// a store's background work starts no traces.
 macro_rules! function_span {
     ($name:literal, $owner:literal, $function:literal $(, $($fields:tt)*)?) => {
-        if $crate::trace::spans::draws_functions() && $crate::trace::spans::is_inside_span() {
+        if $crate::trace::spans::function_spans_enabled() && $crate::trace::spans::is_inside_span() {
             tracing::trace_span!(
                 $name, owner = $owner, code.function.name = $function $(, $($fields)*)?
             )
@@ -118,19 +120,18 @@ macro_rules! function_span {
     };
 }
 
-/// As `function_span!`, and entered until what it gives goes. A read passes a dozen of these, so where
-/// no charts are drawn each is a comparison and no span that records nothing.
+/// Like `function_span!`, and enters the span until the guard is dropped. A read passes a dozen of
+/// these, so below level TRACE each costs one comparison instead of a disabled span.
 macro_rules! enter_function {
     ($($what:tt)*) => {
         $crate::trace::spans::Entered::new(
-            $crate::trace::spans::draws_functions()
+            $crate::trace::spans::function_spans_enabled()
                 .then(|| $crate::trace::spans::function_span!($($what)*).entered()),
         )
     };
 }
 
-/// A function's span while it is entered, or nothing. What it takes to leave one is kept out of the
-/// way of those who have entered none.
+/// The guard of an optional function span. Its exit code is kept off the hot path.
 pub(crate) struct Entered(ManuallyDrop<Option<EnteredSpan>>);
 
 impl Entered {
@@ -155,38 +156,38 @@ fn leave(span: &mut Option<EnteredSpan>) {
     drop(span.take());
 }
 
-/// A function's span that starts a trace: one round of work that reads wait for.
+/// Creates a root function span, for a poll round that reads are waiting for.
 macro_rules! round_span {
     ($name:literal, $owner:literal, $function:literal) => {
         tracing::trace_span!(parent: None, $name, owner = $owner, code.function.name = $function)
     };
 }
 
-/// Whether the subscriber wants the spans of a callsite.
+/// Whether the subscriber is interested in a callsite.
 #[inline]
 pub(crate) fn is_wanted(callsite: &'static DefaultCallsite) -> bool {
     let interest = callsite.interest();
     interest.is_always()
         || (interest.is_sometimes()
-            && tracing::dispatcher::get_default(|it| it.enabled(callsite.metadata())))
+            && tracing::dispatcher::get_default(|dispatch| dispatch.enabled(callsite.metadata())))
 }
 
-/// Whether anybody wants functions.
+/// Whether function spans are enabled.
 #[inline(always)]
-pub(crate) fn draws_functions() -> bool {
+pub(crate) fn function_spans_enabled() -> bool {
     tracing::level_filters::LevelFilter::current() >= tracing::level_filters::LevelFilter::TRACE
 }
 
-/// Whether there is a span that a function's may stand in.
+/// Whether there is a current span to be the parent of a function span.
 pub(crate) fn is_inside_span() -> bool {
     !tracing::Span::current().is_none()
 }
 
-/// Records several fields of a span in one go: `record_fields!(span, of_mode: "read.mode" = mode)`,
-/// where `of_mode` is any name that the values do not use.
+/// Records several fields of a span at once: `record_fields!(span, of_mode: "read.mode" = mode)`.
+/// `of_mode` is any identifier that the values do not use.
 ///
-/// Each use is for the spans of one `stage_span!`, whose fields it looks up by name once, where
-/// `tracing::record_all!` does so for every span: a third of what recording them takes.
+/// Each call site must serve the spans of one `stage_span!`, because it caches the field lookup.
+/// `tracing::record_all!` repeats that lookup for every span, which is a third of the cost.
 macro_rules! record_fields {
     ($span:expr, $($field:ident: $name:literal = $value:expr),+ $(,)?) => {
         if let Some(metadata) = $span.metadata() {
@@ -202,21 +203,21 @@ macro_rules! record_fields {
     };
 }
 
-/// A branch that was taken: `case!("LeaseState::Valid", "Peer")`.
+/// Emits an event for a branch taken: `case!("LeaseState::Valid", "Peer")`.
 macro_rules! case {
     ($title:expr, $owner:literal $(, from = $from:expr)?) => {
         tracing::trace!(title = $title, owner = $owner, $(from = $from, flow = "call",)? "case")
     };
 }
 
-/// A value that was read or made, with no function of its own.
+/// Emits an event for a value that is read or created without a function of its own.
 macro_rules! variable {
     ($title:expr, $owner:literal $(, $key:ident = $value:expr)*) => {
         tracing::trace!(title = $title, owner = $owner, $($key = $value,)* "variable")
     };
 }
 
-/// A record that was read or made.
+/// Emits an event for a struct that is read or created.
 macro_rules! record {
     ($title:expr, $owner:literal $(, $key:ident = $value:expr)*) => {
         tracing::trace!(title = $title, owner = $owner, $($key = $value,)* "struct")

@@ -1,9 +1,9 @@
-//! What the raft threads of a store did for long, so that whoever waited for one can say why.
+//! A ring buffer of the slow activity of a store's Raft threads, used to attribute mailbox waits.
 //!
-//! A poller notes each region that kept it, and each write that it waited for on the disk. A command
-//! or a message that then comes out of its mailbox splits its wait by these notes: the disk, another
-//! region, or nobody, which is a thread that did not run. The stages `propose` and `step` carry that
-//! as `wait.disk_ns`, `wait.poller_ns` and `poller.region_id`.
+//! A poller records each slow region poll and each slow disk write. When a command or message is
+//! dequeued, its wait is split by these intervals into disk I/O, polling, and a remainder in which
+//! no thread was scheduled. The spans `propose` and `step` record the split as `wait.disk_ns`,
+//! `wait.poller_ns` and `poller.region_id`.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -12,66 +12,65 @@ use std::time::Duration;
 use crate::clock::Instant;
 use crate::ids::RegionId;
 
-/// Shorter work explains no slow read.
+/// Shorter intervals cannot explain a slow read and are not recorded.
 const MIN_LENGTH: Duration = Duration::from_micros(20);
-/// So many notes are kept: of work that long, hours of a mailbox's patience.
-const KEPT_MAX: usize = 256;
+/// Capacity of the ring buffer, in intervals.
+const CAPACITY: usize = 256;
 
-/// What a raft thread was doing.
+/// The activity of a Raft thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Work {
-    /// It handled a region's messages.
+    /// Handling a region's messages.
     Region(RegionId),
-    /// It waited for the disk.
+    /// Waiting for a disk write.
     Disk,
 }
 
 #[derive(Clone, Copy, Debug)]
-struct Note {
+struct Interval {
     work: Work,
     from: Instant,
     to: Instant,
 }
 
-/// The notes of all raft threads of one store; clones are the same ones.
+/// The recorded intervals of all Raft threads of one store, shared by its clones.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ThreadLog(Arc<Mutex<VecDeque<Note>>>);
+pub(crate) struct ThreadLog(Arc<Mutex<VecDeque<Interval>>>);
 
-/// How a wait for a raft thread splits. What is left of it is time in which none ran.
+/// The breakdown of a wait for a Raft thread. The remainder is time in which none was running.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct WaitParts {
-    /// The threads waited for the disk.
+    /// Time that the threads waited for the disk.
     pub(crate) disk: Duration,
-    /// The threads served regions.
+    /// Time that the threads spent polling regions.
     pub(crate) poller: Duration,
-    /// The region that took most of that.
+    /// The region with the largest share of `poller`.
     pub(crate) region: Option<RegionId>,
 }
 
 impl ThreadLog {
-    /// Notes what a thread has done.
+    /// Records an interval of activity.
     pub(crate) fn note(&self, work: Work, from: Instant, to: Instant) {
         if to.saturating_since(from) < MIN_LENGTH {
             return;
         }
-        // A thread that panics leaves whole notes behind.
-        let mut notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if notes.len() == KEPT_MAX {
-            notes.pop_front();
+        // A panic cannot leave a partial entry.
+        let mut intervals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        if intervals.len() == CAPACITY {
+            intervals.pop_front();
         }
-        notes.push_back(Note { work, from, to });
+        intervals.push_back(Interval { work, from, to });
     }
 
-    /// Splits a wait; moments at which several threads did something are given to the one that had
-    /// begun first.
+    /// Attributes a wait. Where intervals overlap, the one that started first gets the time.
     pub(crate) fn split(&self, from: Instant, to: Instant) -> WaitParts {
         let mut parts = WaitParts::default();
         if to.saturating_since(from) < MIN_LENGTH {
             return parts;
         }
-        let mut met: Vec<Note> = {
-            let notes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-            notes.iter().filter(|note| note.to > from && note.from < to).copied().collect()
+        let mut met: Vec<Interval> = {
+            let intervals = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+            intervals.iter().filter(|note| note.to > from && note.from < to).copied().collect()
         };
         met.sort_by_key(|note| note.from);
         let (mut at, mut longest) = (from, Duration::ZERO);
@@ -93,7 +92,7 @@ impl ThreadLog {
 }
 
 impl WaitParts {
-    /// Records them on a span of a stage that came out of a mailbox.
+    /// Records the breakdown on the span of a dequeued command or message.
     pub(crate) fn record(&self, span: &tracing::Span) {
         if span.is_disabled() {
             return;
@@ -119,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn a_wait_is_split_among_what_was_done_meanwhile() {
+    fn wait_is_split_by_concurrent_activity() {
         let log = ThreadLog::default();
         log.note(Work::Region(RegionId(1)), at(0), at(100));
         log.note(Work::Disk, at(150), at(400));
@@ -142,9 +141,9 @@ mod tests {
     }
 
     #[test]
-    fn only_the_last_notes_are_kept() {
+    fn only_the_latest_intervals_are_kept() {
         let log = ThreadLog::default();
-        for count in 0..KEPT_MAX as u64 + 1 {
+        for count in 0..CAPACITY as u64 + 1 {
             log.note(Work::Disk, at(count * 100), at(count * 100 + 50));
         }
         assert_eq!(log.split(at(0), at(100)).disk, Duration::ZERO);

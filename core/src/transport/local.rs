@@ -1,4 +1,4 @@
-//! The network between stores of one process: mailboxes, with filters that drop or hold messages.
+//! An in-process transport between stores, with filters that drop or hold messages.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -10,23 +10,23 @@ use crate::router::message::{ClusterTag, MessageKind, RaftMessage};
 use crate::router::message_checks::MessageGate;
 use crate::transport::Transport;
 
-/// What a filter does with the messages that it matches.
+/// The effect of a filter on matching messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Action {
-    /// They are lost.
+    /// Drop them.
     Drop,
-    /// They wait until the filter is removed, and are then delivered in their order.
+    /// Hold them until the filter is removed, then deliver them in order.
     Hold,
 }
 
-/// Matches messages; a `None` matches any.
+/// Selects messages. A field that is `None` matches any value.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct MessageFilter {
     /// The sending store.
     pub from: Option<StoreId>,
     /// The receiving store.
     pub to: Option<StoreId>,
-    /// The type of message.
+    /// The message type.
     pub kind: Option<MessageKind>,
     /// The region.
     pub region: Option<RegionId>,
@@ -41,7 +41,7 @@ impl MessageFilter {
     }
 }
 
-/// Names a filter that was added.
+/// Identifies an installed filter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct FilterId(u64);
 
@@ -58,7 +58,7 @@ struct Inner<S> {
     next_id: u64,
 }
 
-/// The network of an embedded cluster. Messages between two stores keep their order.
+/// The network of an embedded cluster. Delivery between two stores is FIFO.
 pub struct LocalNetwork<S>(Arc<Mutex<Inner<S>>>);
 
 impl<S> Clone for LocalNetwork<S> {
@@ -79,8 +79,8 @@ impl<S> LocalNetwork<S> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// A store of the same cluster that measures elections or leases in another way (hole H6).
-    pub(crate) fn of_other_timing(&self, cluster: ClusterTag) -> Option<StoreId> {
+    /// A store of the same cluster with different election or lease settings (gap H6).
+    pub(crate) fn store_with_other_timing(&self, cluster: ClusterTag) -> Option<StoreId> {
         let inner = self.lock();
         let mut gates = inner.stores.values().map(|(_, gate)| gate);
         let differs = |gate: &&MessageGate| {
@@ -97,7 +97,7 @@ impl<S> LocalNetwork<S> {
         self.lock().stores.remove(&store);
     }
 
-    /// Adds a filter; the first one that matches a message decides.
+    /// Adds a filter. The first matching filter applies.
     pub fn add_filter(&self, filter: MessageFilter, action: Action) -> FilterId {
         let mut inner = self.lock();
         let id = FilterId(inner.next_id);
@@ -106,40 +106,40 @@ impl<S> LocalNetwork<S> {
         id
     }
 
-    /// How many messages a filter holds.
+    /// The number of messages that a filter holds.
     pub fn held(&self, id: FilterId) -> usize {
         let inner = self.lock();
         inner.filters.iter().find(|active| active.id == id).map_or(0, |active| active.held.len())
     }
 
-    /// Removes a filter and delivers what it held.
+    /// Removes a filter and delivers its held messages.
     pub fn remove_filter(&self, id: FilterId) {
         let mut inner = self.lock();
         let held = take_filter(&mut inner, id);
-        // Under the lock, so that nothing sent meanwhile overtakes them.
+        // Deliver under the lock, so that newer messages cannot overtake these.
         held.into_iter().for_each(|message| deliver(&mut inner, message));
     }
 
-    /// Removes a filter; what it held is lost.
+    /// Removes a filter and drops its held messages.
     pub fn lose_held(&self, id: FilterId) {
         take_filter(&mut self.lock(), id);
     }
 
-    /// Cuts a store off from all others, both ways.
+    /// Partitions a store from all others, in both directions.
     pub fn isolate(&self, store: StoreId) -> [FilterId; 2] {
         let from = MessageFilter { from: Some(store), ..MessageFilter::default() };
         let to = MessageFilter { to: Some(store), ..MessageFilter::default() };
         [self.add_filter(from, Action::Drop), self.add_filter(to, Action::Drop)]
     }
 
-    /// Removes every filter; what was held is delivered.
+    /// Removes all filters and delivers their held messages.
     pub fn heal(&self) {
         let ids: Vec<_> = self.lock().filters.iter().map(|active| active.id).collect();
         ids.into_iter().for_each(|id| self.remove_filter(id));
     }
 }
 
-/// Removes a filter; what it held.
+/// Removes a filter and returns its held messages.
 fn take_filter<S>(inner: &mut Inner<S>, id: FilterId) -> Vec<RaftMessage> {
     let position = inner.filters.iter().position(|active| active.id == id);
     position.map(|position| inner.filters.remove(position).held).unwrap_or_default()
@@ -185,7 +185,7 @@ mod tests {
     use crate::router::message::Payload;
 
     #[test]
-    fn a_store_lets_in_what_is_for_it_and_counts_the_rest() {
+    fn store_accepts_own_messages_and_counts_rejections() {
         let cluster = ClusterTag { cluster_id: 1, timing: 2 };
         let refused = Arc::<crate::router::message_checks::RefusedMessages>::default();
         let gate = MessageGate {
@@ -216,7 +216,7 @@ mod tests {
             RaftMessage { cluster: foreign, ..message.clone() },
             RaftMessage { cluster: slower, ..message.clone() },
             message.clone(),
-            // Nobody is there.
+            // No such store.
             RaftMessage { to: peer(3), ..message },
         ]);
         let counts: Vec<_> = refused.counts().filter(|(_, count)| *count > 0).collect();

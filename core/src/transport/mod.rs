@@ -1,4 +1,4 @@
-//! How messages between replicas travel from store to store.
+//! The transport for Raft messages between stores.
 
 mod local;
 
@@ -6,8 +6,8 @@ pub use local::{Action, FilterId, LocalNetwork, MessageFilter};
 
 use crate::router::message::RaftMessage;
 
-/// Takes messages to other stores. One that cannot be delivered is lost, which Raft allows.
+/// Sends messages to other stores. Undeliverable messages are dropped, which Raft tolerates.
 pub(crate) trait Transport: Send + Sync + 'static {
-    /// Sends messages; those between the same two replicas arrive in this order, if they arrive.
+    /// Sends messages. Between two peers they may be lost but never reordered.
     fn send(&self, messages: Vec<RaftMessage>);
 }

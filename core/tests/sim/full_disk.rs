@@ -1,5 +1,5 @@
-//! A disk that fills up: what was acknowledged stays, what was not is refused with a typed error, and
-//! the store comes back when there is room again. Node 1 leads at first, and `k` is `v1` everywhere.
+//! A full disk loses no acknowledged write, fails others with a typed error, and the store restarts
+//! once space is free. Node 1 starts as the leader, and `k` is `v1` everywhere.
 
 use std::time::Duration;
 
@@ -36,7 +36,7 @@ fn assert_sound(world: &mut World) {
 fn a_full_disk_stops_the_leaders_store_and_loses_nothing_that_was_acknowledged() {
     let mut world = world();
     world.set_disk_room(1, Room::None);
-    // Between two looks at the disk: the write is proposed, and does not get onto the disk.
+    // Between two disk checks, the write is proposed but cannot be persisted.
     let op = world.start_write(1, KEY, b"v2");
     let result = world.wait(op, 20 * MS);
     assert!(matches!(result, OpResult::Failed(Error::Stopped(_))), "{result:?}");
@@ -48,7 +48,7 @@ fn a_full_disk_stops_the_leaders_store_and_loses_nothing_that_was_acknowledged()
     let op = world.start_write(leader, KEY, b"v3");
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
 
-    // It does not get far while there is no room, and comes back when there is.
+    // The store fails again while the disk is full, and recovers once it is not.
     world.restart(1);
     world.run_for(100 * MS);
     assert!(!world.is_running(1));
@@ -64,11 +64,11 @@ fn a_full_disk_stops_the_leaders_store_and_loses_nothing_that_was_acknowledged()
 fn p11_a_follower_whose_disk_is_nearly_full_refuses_replica_reads_and_keeps_the_quorum() {
     let mut world = world();
     world.set_disk_room(2, Room::Low);
-    // It looks at every tick.
+    // Free space is sampled on every tick.
     world.run_for(20 * MS);
     let refused = value(&mut world, 2, AskRead::Replica);
     assert!(is_disk_full(&refused), "{refused:?}");
-    // What others write it still takes: with n3 away nothing is committed without it.
+    // It still appends other nodes' entries: with n3 down, nothing commits without it.
     world.crash(3);
     let op = world.start_write(1, KEY, b"v2");
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written);

@@ -1,5 +1,5 @@
-//! Regions that sleep: when they may (rule Hb1), what wakes them, and that nobody is deposed for
-//! having slept (rule Hb2). Node 1 leads at first, and `k` is `v1` everywhere.
+//! Hibernation: when it is allowed (rule Hb1), what ends it, and that it deposes no leader (rule
+//! Hb2). Node 1 starts as the leader, and `k` is `v1` everywhere.
 
 use std::time::Duration;
 
@@ -8,14 +8,14 @@ use raftlens_core::{Error, ReadMode};
 
 const MS: Duration = Duration::from_millis(1);
 const KEY: &[u8] = b"k";
-/// Of ten ticks of 10 ms.
+/// Ten ticks of 10 ms.
 const ELECTION: Duration = Duration::from_millis(100);
 
 fn messages(name: &str) -> MessagePattern {
     MessagePattern::parse(name).expect("a type of message")
 }
 
-/// A world whose regions sleep after five quiet ticks.
+/// A world whose regions hibernate after five idle ticks.
 fn world() -> World {
     let mut config = SimConfig::scripted(7);
     config.core.hibernate_after_ticks = Some(5);
@@ -28,7 +28,7 @@ fn world() -> World {
 }
 
 fn asleep(world: &World) -> Vec<u64> {
-    let sleeps = |node: &u64| world.replica(*node, 1).is_some_and(|it| it.is_asleep);
+    let sleeps = |node: &u64| world.replica(*node, 1).is_some_and(|peer| peer.is_asleep);
     (1..=world.nodes()).filter(sleeps).collect()
 }
 
@@ -56,10 +56,10 @@ fn a_quiet_region_sends_nothing_and_keeps_its_leader() {
     assert_eq!(world.network_counts().sent, sent, "a region that sleeps sends nothing");
     assert_eq!(asleep(&world), [1, 2, 3]);
     assert_eq!(world.leader(1), Some(1));
-    // Renewals by ticks have not kept it awake, so the lease has ended.
+    // Lease renewals did not keep it awake, so the lease has expired.
     assert!(world.lease_left_ns(1, 1).is_none_or(|left_ns| left_ns < 0));
 
-    // The first read asks the quorum, the next one has a lease again.
+    // The first read uses ReadIndex and renews the lease for the second.
     for mode in [ReadMode::ReadIndex, ReadMode::LeaseLocal] {
         let op = world.start_read(1, KEY, AskRead::Leader);
         let result = world.wait(op, 20 * MS);
@@ -72,7 +72,7 @@ fn a_quiet_region_sends_nothing_and_keeps_its_leader() {
 }
 
 #[test]
-fn hb1_nobody_sleeps_while_a_replica_waits_for_its_read() {
+fn hb1_no_hibernation_during_replica_read() {
     let mut world = world();
     world.hold(messages("MsgReadIndexResp"), 1, 2);
     let op = world.start_read(2, KEY, AskRead::Replica);
@@ -85,7 +85,7 @@ fn hb1_nobody_sleeps_while_a_replica_waits_for_its_read() {
 }
 
 #[test]
-fn hb1_the_leader_does_not_sleep_while_a_replica_lacks_something() {
+fn hb1_no_hibernation_with_lagging_follower() {
     let mut world = world();
     world.hold(messages("MsgAppend"), 1, 3);
     let op = world.start_write(1, KEY, b"v2");
@@ -98,7 +98,7 @@ fn hb1_the_leader_does_not_sleep_while_a_replica_lacks_something() {
 }
 
 #[test]
-fn hb1_the_leader_does_not_sleep_while_it_waits_for_its_quorum() {
+fn hb1_no_hibernation_during_read_index() {
     let mut world = world();
     world.hold(messages("MsgHeartbeatResponse"), 2, 1);
     world.hold(messages("MsgHeartbeatResponse"), 3, 1);
@@ -112,7 +112,7 @@ fn hb1_the_leader_does_not_sleep_while_it_waits_for_its_quorum() {
 }
 
 #[test]
-fn hb2_whoever_wakes_does_not_depose_a_leader_that_sleeps() {
+fn hb2_waking_follower_does_not_depose_leader() {
     for node in [2, 3] {
         let mut world = sleeping_world();
         world.run_for(5000 * MS);
@@ -127,12 +127,12 @@ fn hb2_whoever_wakes_does_not_depose_a_leader_that_sleeps() {
 }
 
 #[test]
-fn hb2_a_leader_that_died_in_its_sleep_is_found_out_by_whoever_asks() {
+fn hb2_dead_leader_is_detected_on_next_request() {
     let mut world = sleeping_world();
     world.crash(1);
     world.run_for(5000 * MS);
     assert_eq!((asleep(&world).len(), world.leader(1)), (2, None));
-    // The one that is asked sends its client to the leader that it knows, and wakes.
+    // The contacted follower redirects its client to the old leader and wakes up.
     let op = world.start_write(2, KEY, b"v2");
     let refused = world.wait(op, 20 * MS);
     assert!(
@@ -147,7 +147,7 @@ fn hb2_a_leader_that_died_in_its_sleep_is_found_out_by_whoever_asks() {
 }
 
 #[test]
-fn a_leader_that_sleeps_cut_off_learns_of_it_when_it_is_asked() {
+fn partitioned_hibernating_leader_steps_down_on_request() {
     let mut world = sleeping_world();
     world.isolate(1);
     let op = world.start_write(2, KEY, b"v2");
@@ -158,7 +158,7 @@ fn a_leader_that_sleeps_cut_off_learns_of_it_when_it_is_asked() {
     world.run_for(20 * MS);
     let op = world.start_write(leader, KEY, b"v3");
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
-    // It still takes itself for the leader, but not for one with a lease.
+    // It still considers itself the leader, but has no lease.
     assert!(world.replica(1, 1).unwrap().is_leader);
     let stale = world.start_read(1, KEY, AskRead::Leader);
     assert_eq!(world.wait(stale, 50 * MS), OpResult::Pending);
@@ -177,7 +177,7 @@ fn a_replica_whose_leader_does_not_wake_keeps_ticking_and_campaigns() {
     let mut world = sleeping_world();
     for kind in ["MsgReadIndex", "RegionWakeUp"] {
         world.hold(messages(kind), 2, 1);
-        // So that nobody else wakes the leader either.
+        // Keep the other follower from waking the leader too.
         world.hold(messages(kind), 3, 1);
     }
     world.start_read(2, KEY, AskRead::Replica);
@@ -190,7 +190,7 @@ fn a_replica_whose_leader_does_not_wake_keeps_ticking_and_campaigns() {
 
 /// Scenario 17, `test_read_hibernated_region`.
 #[test]
-fn a_replica_that_has_forgotten_its_leader_wakes_it_when_it_is_asked() {
+fn replica_without_leader_wakes_it_on_request() {
     let mut world = sleeping_world();
     world.crash(2);
     world.restart(2);

@@ -1,5 +1,5 @@
-//! Splits and merges: keys change their region while reads of them are on their way. Node 1 leads
-//! region 1, which has all keys at first; `m` is a key of its right half.
+//! Splits and merges with reads in flight. Node 1 leads region 1, which starts with all keys; `m`
+//! is a key in its right half.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ fn world_with(change: impl FnOnce(&mut SimConfig)) -> World {
     world
 }
 
-/// Without the rule, and as TiKV reads, so that X1 does not hide what the rule is for.
+/// A world without the rule and with TiKV's consistency, so that X1 does not mask the failure.
 fn world_without(rule: Rule) -> World {
     world_with(|config| {
         config.rules = Rules::ALL_ON.without(rule);
@@ -64,8 +64,8 @@ fn split(world: &mut World, key: &[u8]) -> u64 {
     new
 }
 
-/// Waits until all nodes have all of a new region: one that has heard of it before it has applied the
-/// split may be offered a snapshot first, which it cannot take.
+/// Waits until all nodes have caught up in a new region. A node that hears of it before applying
+/// the split may first be offered a snapshot, which it rejects.
 fn settle(world: &mut World, region: u64) {
     let has_all = |world: &World| {
         let commit = |node| world.replica(node, region).map(|replica| replica.commit);
@@ -78,8 +78,14 @@ fn settle(world: &mut World, region: u64) {
 
 fn linearizable(world: &mut World) -> bool {
     let sound = world.check_history();
-    let others = world.violations().iter().filter(|it| it.invariant != Invariant::Linearizability);
-    assert!(others.clone().all(|it| it.invariant == Invariant::LeaseExclusive), "{others:?}");
+    let others = world
+        .violations()
+        .iter()
+        .filter(|violation| violation.invariant != Invariant::Linearizability);
+    assert!(
+        others.clone().all(|violation| violation.invariant == Invariant::LeaseExclusive),
+        "{others:?}"
+    );
     sound
 }
 
@@ -100,7 +106,7 @@ fn a_split_region_serves_both_halves_and_a_merged_one_serves_them_again() {
         let read = world.start_read(leader, KEY, AskRead::Leader);
         let result = world.wait(read, 50 * MS);
         assert_eq!(value(&result).as_deref(), Some(&b"v2"[..]), "{result:?}");
-        // And once more, the other way round.
+        // Again, in the other direction.
         if target == 1 {
             let (again, op) = world.split_right_derive(1, b"g");
             assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
@@ -118,7 +124,7 @@ fn a_split_region_serves_both_halves_and_a_merged_one_serves_them_again() {
 fn a_merge_waits_for_a_replica_that_lacks_the_end_of_the_source() {
     let mut world = world();
     let source = split(&mut world, b"g");
-    // n3 hears no more of the source; what it lacks comes with the target's log.
+    // n3 gets no more messages from the source; the missing entries arrive in the target's log.
     let all_of_source = MessagePattern::ANY.in_region(source);
     world.hold(all_of_source, 1, 3);
     world.hold(all_of_source, 2, 3);
@@ -134,10 +140,10 @@ fn a_merge_waits_for_a_replica_that_lacks_the_end_of_the_source() {
 }
 
 #[test]
-fn a_merge_is_taken_back_when_its_target_has_changed() {
+fn merge_is_rolled_back_when_target_changes() {
     let mut world = world();
     let source = split(&mut world, b"g");
-    // The source is ready, and its target is split before it can take it over.
+    // The source is prepared, and the target splits before it can commit the merge.
     world.pause_apply(1);
     let merge = world.merge(source, 1);
     world.run_for(5 * MS);
@@ -155,12 +161,12 @@ fn a_merge_is_taken_back_when_its_target_has_changed() {
     assert!(linearizable(&mut world));
 }
 
-/// n1 has not applied a split that the others have; the right half is led and written elsewhere.
+/// n1 has not applied a split that the others have. The right half is led and written elsewhere.
 fn while_a_split_is_unapplied(world: &mut World) -> (u64, Region) {
     let old = world.region_on(1, 1).expect("a replica");
     world.pause_apply(1);
     let (new, _) = world.split(1, b"g");
-    // Somebody else's right half campaigns when its timeout is over; n1 still leads the left one.
+    // Another peer of the right half campaigns after its timeout; n1 still leads the left half.
     world.run_for(5 * MS);
     let other = elected_elsewhere(world, new);
     world.run_while(50 * MS, |world| world.region_for(KEY) == new);
@@ -211,7 +217,8 @@ fn m3_a_region_that_is_being_merged_is_not_read_under_its_lease() {
         let source = merged_away_from_n1(&mut world);
         let old = world.region_on(1, source).expect("a replica");
         world.merge(source, 1);
-        let taken = |world: &World| world.region_on(2, 1).is_some_and(|it| it.contains(KEY));
+        let taken =
+            |world: &World| world.region_on(2, 1).is_some_and(|region| region.contains(KEY));
         assert!(world.run_while(60 * MS, taken), "{world:?}");
         world.run_while(20 * MS, |world| world.region_for(KEY) == 1);
         let op = world.start_write(2, KEY, b"v2");
@@ -229,10 +236,11 @@ fn m3_a_region_that_is_being_merged_is_not_read_under_its_lease() {
     }
 }
 
-/// The source's leader n1 has not applied its prepared merge, n3 has; the target takes it over.
+/// The source's leader n1 has not applied its `PrepareMerge`, but n3 has. The target commits the
+/// merge.
 fn merged_away_from_n1(world: &mut World) -> u64 {
     let source = split(world, b"g");
-    // The target is led by n2, so that it can go on while n1 does not apply.
+    // n2 leads the target, so that the merge proceeds while n1 applies nothing.
     let transfer = world.transfer(1, 2);
     world.wait(transfer, 20 * MS);
     assert!(world.run_while(100 * MS, |world| leads(world, 2, 1)));
@@ -254,12 +262,13 @@ fn p2_a_replica_of_a_region_that_is_ready_to_be_merged_answers_no_read() {
             config.core.consistency = Consistency::Tikv;
         });
         let source = merged_away_from_n1(&mut world);
-        // n3 hears nothing of the target, so that it keeps the source.
+        // n3 gets no messages from the target, so it keeps the source.
         for from in [1, 2] {
             world.hold(MessagePattern::ANY.in_region(1), from, 3);
         }
         world.merge(source, 1);
-        let taken = |world: &World| world.region_on(2, 1).is_some_and(|it| it.contains(KEY));
+        let taken =
+            |world: &World| world.region_on(2, 1).is_some_and(|region| region.contains(KEY));
         assert!(world.run_while(60 * MS, taken), "{world:?}");
         world.run_while(20 * MS, |world| world.region_for(KEY) == 1);
         let op = world.start_write(2, KEY, b"v2");
@@ -272,10 +281,10 @@ fn p2_a_replica_of_a_region_that_is_ready_to_be_merged_answers_no_read() {
     }
 }
 
-/// What is left on n1 of a key that has moved is as old as the move. The read began before whatever
-/// was written after that, so no history shows it; but a store may have removed it by then.
+/// n1's copy of a moved key is as old as the move. The read began before any later write, so the
+/// history cannot show a violation, but the store may already have deleted the copy.
 #[test]
-fn t15_s5_a_read_that_waited_while_its_key_moved_is_not_answered_from_what_is_left() {
+fn t15_s5_waiting_read_does_not_return_moved_key() {
     for (rules, expected) in [
         (Rules::ALL_ON, "epoch"),
         (Rules::ALL_ON.without(Rule::T15), "key"),
@@ -320,13 +329,13 @@ fn m3_a_leader_that_finds_a_prepared_merge_in_its_log_has_no_lease_of_the_region
     for (rule, expected) in [(None, true), (Some(Rule::M3), false)] {
         let mut world = rule.map_or_else(world, world_without);
         let source = split(&mut world, b"g");
-        // The target cannot take it over yet, and n2 hears nothing of that later.
+        // The target cannot commit the merge yet, and n2 will not hear of it later.
         let of_target = MessagePattern::ANY.in_region(1);
         world.hold(of_target, 1, 3);
         for from in [1, 3] {
             world.hold(of_target, from, 2);
         }
-        // n2 is elected before it has applied that the source is ready.
+        // n2 is elected before it has applied the `PrepareMerge`.
         world.pause_apply(2);
         let merge = world.merge(source, 1);
         assert_eq!(world.wait(merge, 20 * MS), OpResult::Written);
@@ -340,7 +349,8 @@ fn m3_a_leader_that_finds_a_prepared_merge_in_its_log_has_no_lease_of_the_region
         assert_eq!(ready.epoch.version, 3, "it has applied that it is ready");
 
         world.release(of_target, 1, 3);
-        let taken = |world: &World| world.region_on(1, 1).is_some_and(|it| it.contains(KEY));
+        let taken =
+            |world: &World| world.region_on(1, 1).is_some_and(|region| region.contains(KEY));
         assert!(world.run_while(40 * MS, taken), "{world:?}");
         world.run_while(10 * MS, |world| world.region_for(KEY) == 1);
         let op = world.start_write(1, KEY, b"v2");
@@ -362,9 +372,10 @@ fn a_merge_survives_the_crash_of_every_node_at_any_time_of_it() {
         world.run_for(step * MS / 4);
         (1..=3).for_each(|node| world.crash(node));
         (1..=3).for_each(|node| world.restart(node));
-        let is_ready =
-            |world: &World| world.region_on(1, source).is_some_and(|it| it.epoch.version > 2);
-        // The entry that makes the source ready may be lost with all logs; then it is as before.
+        let is_ready = |world: &World| {
+            world.region_on(1, source).is_some_and(|region| region.epoch.version > 2)
+        };
+        // The `PrepareMerge` may be lost from all logs, in which case nothing has changed.
         world.run_while(1000 * MS, |world| world.leader(1).is_some());
         world.run_for(300 * MS);
         let is_merged = world.region_on(1, source).is_none();

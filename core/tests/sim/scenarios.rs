@@ -1,5 +1,5 @@
-//! Situations that need more than a script can say: moments to the nanosecond, and what a world does
-//! not do. The others are scripts, in `scenarios/`. Node 1 leads, and `k` is `v1` everywhere.
+//! Scenarios that scripts cannot express, such as nanosecond timing. Node 1 is the leader, and `k`
+//! is `v1` everywhere.
 
 use std::time::Duration;
 
@@ -9,24 +9,24 @@ use raftlens_core::{LeaseState, ReadMode};
 const MS: Duration = Duration::from_millis(1);
 const KEY: &[u8] = b"k";
 const LEASE_NS: u64 = 86_000_000;
-/// From a request to the round of polling that proposes it.
+/// The delay between a request and the poll round that proposes it.
 const POLL_NS: u64 = 10_000;
 
 fn messages(name: &str) -> MessagePattern {
     MessagePattern::parse(name).expect("a type of message")
 }
 
-/// One in which the election timeouts of n2 and n3 leave n1 some time as a deposed leader.
+/// A seed in which the election timeouts of n2 and n3 leave n1 some time as a deposed leader.
 const SEED: u64 = 7;
 
-/// A world in which only what a script does renews a lease.
+/// A world without automatic lease renewal.
 fn world() -> World {
     let mut config = SimConfig::scripted(SEED);
     config.core.renew_lease_by_tick = false;
     let mut world = World::new(config).expect("a world");
     world.elect(1, 1).expect("n1 leads");
     write(&mut world, 1, b"v1");
-    // Commit indexes get around with the next heartbeats.
+    // Let heartbeats propagate the commit index.
     world.run_for(25 * MS);
     world
 }
@@ -36,7 +36,7 @@ fn write(world: &mut World, node: u64, value: &[u8]) {
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written, "{world:?}");
 }
 
-/// A read's value and mode; `None` if it was refused or not answered so far.
+/// A read's value and mode; `None` if it failed or is pending.
 fn seen(result: &OpResult) -> Option<(&[u8], ReadMode)> {
     match result {
         OpResult::Value { value, mode, .. } => Some((value.as_deref().unwrap_or(b""), *mode)),
@@ -75,7 +75,7 @@ fn l1_a_lease_ends_one_lease_after_its_message_was_sent_however_late_the_acknowl
 
         world.isolate(1);
         world.run_until(proposed_ns + LEASE_NS - 2 * POLL_NS);
-        // Readers may have been told of less, but the raft thread knows.
+        // The remote lease may be shorter, but the Raft thread has the full bound.
         let last = read(&mut world, 1, AskRead::Leader);
         assert_eq!(last.map(|(value, _)| value), Some(b"v2".to_vec()));
         world.run_until(proposed_ns + LEASE_NS - 1);

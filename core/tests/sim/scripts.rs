@@ -1,5 +1,5 @@
-//! Scenarios as scripts: each file of `scenarios/` is played, and what comes of it must be what the
-//! file says. `UPDATE_GOLDENFILES=1` rewrites the files; look at the difference before you keep it.
+//! Golden tests: each script in `scenarios/` must reproduce its recorded output.
+//! `UPDATE_GOLDENFILES=1` rewrites the files; review the diff before committing it.
 
 use std::{env, fs};
 
@@ -9,7 +9,7 @@ use raftlens_core::sim::{Invariant, SimError};
 
 use crate::rules::scripts::{Without, folder, scripts, without};
 
-/// The first line that differs, from both.
+/// The first differing line of both texts.
 fn difference(written: &str, played: &str) -> String {
     let (mut written, mut played) = (written.lines(), played.lines());
     let mut number = 0;
@@ -59,8 +59,8 @@ fn every_scenario_says_what_it_shows_and_ends_with_a_verdict() {
     }
 }
 
-/// How often an arrow of a script says this.
-fn told(text: &str, words: &str) -> usize {
+/// The number of output lines that contain `words`.
+fn count_outputs(text: &str, words: &str) -> usize {
     let arrows = text.lines().filter(|line| line.trim().starts_with("->"));
     arrows.filter(|line| line.contains(words)).count()
 }
@@ -71,7 +71,7 @@ fn every_scenario_shows_what_it_says_of_a_missing_rule() {
     for (name, _, text) in scripts() {
         for Without { rules, words } in without(&text) {
             let played = play(&text, &rules).expect("a script");
-            let (with, without) = (told(&text, words), told(&played.text, words));
+            let (with, without) = (count_outputs(&text, words), count_outputs(&played.text, words));
             assert!(without > with, "{name}, without {rules:?}:\n{}", played.text);
             shown.extend(rules);
         }
@@ -81,7 +81,7 @@ fn every_scenario_shows_what_it_says_of_a_missing_rule() {
     assert!(shown.len() >= 25, "{shown:?}");
 }
 
-/// A row of the table in `README.md`: a number, TiKV's name, our file.
+/// The rows of the table in `README.md`.
 fn rows(readme: &str) -> Vec<(String, String)> {
     let rows = readme.lines().filter_map(|line| line.strip_prefix("| "));
     let cells = rows.map(|row| row.split(" | ").map(str::trim).collect::<Vec<_>>());
@@ -102,7 +102,7 @@ fn the_table_names_every_scenario_of_tikv_that_a_script_answers() {
     let mut found = Vec::new();
     for (name, _, text) in scripts() {
         let after = text.split("TiKV ").nth(1).unwrap_or_default();
-        let answers: String = after.chars().take_while(|it| !".\n".contains(*it)).collect();
+        let answers: String = after.chars().take_while(|c| !".\n".contains(*c)).collect();
         if answers.starts_with(|first: char| first.is_ascii_digit()) {
             let short = answers.split(", ").take(2).collect::<Vec<_>>().join(", ");
             found.push((name, format!("TiKV {short}")));
@@ -123,7 +123,7 @@ fn a_script_plays_the_same_twice_and_without_its_arrows() {
             .collect();
         let (once, again) = (play(&text, &[]).unwrap(), play(&bare, &[]).unwrap());
         assert_eq!(once.text, again.text, "{name}");
-        let hash = |world: Option<raftlens_core::sim::World>| world.map(|it| it.trace_hash());
+        let hash = |world: Option<raftlens_core::sim::World>| world.map(|world| world.trace_hash());
         assert_eq!(hash(once.world), hash(again.world), "{name}");
     }
 }
@@ -145,7 +145,7 @@ fn a_script_shows_what_a_missing_rule_does() {
 }
 
 #[test]
-fn mistakes_say_which_line_and_what_there_is() {
+fn errors_name_the_line_and_the_alternatives() {
     let rows = [
         ("elect n1", "line 1, `elect n1`: there is no world yet: the first command is `world`"),
         ("world\nworld", "line 2, `world`: there is a world already: a script has one"),
@@ -155,8 +155,8 @@ fn mistakes_say_which_line_and_what_there_is() {
         ),
         ("world\nelect n4", "line 2, `elect n4`: there is no node n4: the world has n1 to n3"),
         ("world\nelect 1", "\"1\" is not a node, such as n1"),
-        ("world\nelect", "it ends where a node should be"),
-        ("world\nelect n1 soon", "there is nothing that \"soon\" could say here"),
+        ("world\nelect", "expected a node"),
+        ("world\nelect n1 soon", "unexpected argument \"soon\""),
         ("world\nrun 25", "25 has no unit: is it 25ms, 25us or 25s?"),
         ("world\nwrite n1 k v1 900", "900 has no unit"),
         ("world\nrun soon", "\"soon\" is no end of a run, such as 25ms; there are to, until"),
@@ -175,7 +175,7 @@ fn mistakes_say_which_line_and_what_there_is() {
         ("world\na: read n1 k\na: read n1 k", "line 3, `a: read n1 k`: \"a\" is the name of"),
         ("world\nclock n1 rate fast", "\"fast\" is not a rate, such as -20%"),
         ("world\npause mind n1", "\"mind\" is no part of a node; there are raft, apply, reader"),
-        ("world\nisolate n1\nelect n1", "n1 does not come to lead: region 1: not the leader"),
+        ("world\nisolate n1\nelect n1", "n1 was not elected: region 1: not the leader"),
     ];
     for (script, words) in rows {
         let error = play(script, &[]).expect_err(script);

@@ -1,5 +1,5 @@
-//! Hole H6: stores that measure elections in different ways. TiKV only warns of it; here there is no
-//! such cluster, and if there were, the one that differs would not be heard.
+//! Gap H6: stores with different election settings. TiKV only warns; here such a cluster does not
+//! start, and the odd store's messages would be rejected.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use raftlens_core::sim::{AskRead, OpResult, SimConfig, SimError, World};
 const MS: Duration = Duration::from_millis(1);
 const KEY: &[u8] = b"k";
 
-/// Node 2 has half the election timeout of the others. Its own lease is as short as that demands,
-/// so each node by itself is sound.
+/// Node 2 has half the election timeout of the others and a lease to match, so each node's
+/// configuration is valid by itself.
 fn config() -> SimConfig {
     let mut config = SimConfig::scripted(7);
     config.core.renew_lease_by_tick = false;
@@ -24,8 +24,8 @@ fn config() -> SimConfig {
     config
 }
 
-/// n1 leads and does not hear n3, which would campaign; n1 renews its lease through n2, and is then
-/// cut off from n2 as well. 60 ms later n2 has waited its own election timeout, and n3 campaigns.
+/// n1 is the leader and is partitioned from n3. It renews its lease through n2 and then loses n2
+/// too. After 60 ms, n2's election timeout has passed and n3 campaigns.
 fn hasty_voter_is_asked(config: SimConfig) -> World {
     let mut world = World::new_unchecked(config).expect("a world");
     world.elect(1, 1).expect("n1 leads");
@@ -33,7 +33,7 @@ fn hasty_voter_is_asked(config: SimConfig) -> World {
     assert_eq!(world.wait(op, 20 * MS), OpResult::Written);
     world.cut(1, 3);
     world.cut(3, 1);
-    let forgets = |world: &World| !world.replica(3, 1).is_some_and(|it| it.has_leader);
+    let forgets = |world: &World| !world.replica(3, 1).is_some_and(|peer| peer.has_leader);
     assert!(world.run_while(400 * MS, forgets), "n3 looks for a leader");
     let renewal = world.start_read(1, KEY, AskRead::Quorum);
     assert!(matches!(world.wait(renewal, 20 * MS), OpResult::Value { .. }), "n2 confirms n1");
@@ -61,7 +61,7 @@ fn h6_a_voter_with_half_the_election_timeout_makes_a_read_stale() {
 }
 
 #[test]
-fn h6_a_store_that_tells_its_settings_is_not_heard() {
+fn h6_messages_with_other_settings_are_rejected() {
     let mut world = World::new_unchecked(config()).expect("a world");
     world.elect(1, 1).expect("n3 votes for n1");
     world.run_for(500 * MS);

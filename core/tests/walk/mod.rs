@@ -1,17 +1,17 @@
-//! The way of something through the code, as a table of a document tells it: a line for each file, with the
-//! functions that call one another. Says where the code goes another way.
+//! Checks a documented call chain against the code. The chain is a Markdown table with one row per
+//! file, listing functions that call one another.
 
-/// The cells of a table's row.
+/// The cells of a table row.
 pub(crate) fn cells(line: &str) -> Option<Vec<&str>> {
     let row = line.trim().strip_prefix('|')?.strip_suffix('|')?;
     Some(row.split('|').map(str::trim).collect())
 }
 
-/// A line of the walk.
+/// One row of the call chain.
 pub(crate) struct Step<'a> {
     pub(crate) file: &'a str,
     pub(crate) functions: Vec<&'a str>,
-    /// What comes before has only put something into a queue.
+    /// The previous row only enqueued work, so it does not call this one.
     is_behind_queue: bool,
 }
 
@@ -25,10 +25,10 @@ pub(crate) fn walk(page: &str) -> Vec<Step<'_>> {
     steps.collect()
 }
 
-/// The text of the functions of a name, each from its name to the brace that closes it.
+/// The bodies of all functions with this name.
 fn bodies<'a>(text: &'a str, function: &str) -> Vec<&'a str> {
-    let beginnings = ["(", "<"].map(|end| format!("fn {function}{end}"));
-    let found = beginnings.iter().flat_map(|beginning| text.match_indices(beginning.as_str()));
+    let signatures = ["(", "<"].map(|end| format!("fn {function}{end}"));
+    let found = signatures.iter().flat_map(|signature| text.match_indices(signature.as_str()));
     let body = |(at, _): (usize, &str)| {
         let line = text[..at].rfind('\n').map_or(0, |end| end + 1);
         let indent = text[line..].len() - text[line..].trim_start().len();
@@ -45,7 +45,7 @@ fn calls(body: &str, function: &str) -> bool {
     body.match_indices(&format!("{function}(")).any(is_call)
 }
 
-/// What of the walk is not so.
+/// The differences between the call chain and the code.
 pub(crate) fn walk_faults(
     steps: &[Step<'_>],
     read: impl Fn(&str) -> Option<String>,

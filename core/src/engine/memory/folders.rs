@@ -1,6 +1,6 @@
-//! Folders in memory: what a store leaves there is found by the next one that opens the same path.
+//! In-memory data directories: a store that reopens a path finds the data left there.
 //!
-//! Stores run on them where the feature `rocksdb` is off. The data goes with the process.
+//! Stores use them when the feature `rocksdb` is off. The data is lost when the process exits.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -12,28 +12,28 @@ use tokio::sync::oneshot;
 use super::super::EngineError;
 use super::{MemoryEngine, Versions};
 
-/// The folders that the stores of one process share; clones are the same ones. It stands where a
-/// build with RocksDB has its cache for blocks.
+/// The in-memory directories of a process, shared by its clones. Replaces the block cache in a
+/// build without RocksDB.
 #[derive(Clone, Default)]
 pub struct MemoryFolders(Arc<Mutex<BTreeMap<PathBuf, Folder>>>);
 
-/// What is kept of an engine while nobody has it open.
+/// The data of an engine, kept while it is closed.
 struct Folder {
     versions: Arc<Mutex<Versions>>,
     opened: Weak<Opened>,
 }
 
-/// Held by every handle and snapshot of an engine, and dropped with the last one.
+/// Held by every handle and snapshot of an engine; dropping the last one closes it.
 #[derive(Default)]
 pub(super) struct Opened(Mutex<Vec<oneshot::Sender<()>>>);
 
 impl MemoryFolders {
-    /// Empty folders. The bound is that of a cache for blocks, of which there are none in memory.
+    /// Creates an empty set of directories. The size is ignored: there is no block cache.
     pub fn new(_bytes: usize) -> Self {
         MemoryFolders::default()
     }
 
-    /// How many bytes of blocks are cached: none.
+    /// The block cache usage, which is always 0.
     pub fn used_bytes(&self) -> usize {
         0
     }
@@ -46,7 +46,7 @@ impl fmt::Debug for MemoryFolders {
     }
 }
 
-/// A handle that does not keep the folder open.
+/// A handle that does not keep the engine open.
 pub(crate) struct WeakMemoryEngine {
     versions: Weak<Mutex<Versions>>,
     opened: Weak<Opened>,
@@ -60,7 +60,7 @@ impl WeakMemoryEngine {
 }
 
 impl MemoryEngine {
-    /// Opens the data of a store: what an earlier one has left in `folders`, or nothing yet.
+    /// Opens the store data at `path`, creating it if needed.
     ///
     /// # Errors
     ///
@@ -82,15 +82,15 @@ impl MemoryEngine {
         Ok(engine)
     }
 
-    /// Resolves, with an error that means no harm, when the last handle and snapshot are gone and
-    /// the folder may be opened again.
+    /// Resolves, with a harmless error, when the last handle and snapshot are dropped and the
+    /// directory can be reopened.
     pub(crate) fn when_closed(&self) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
         self.opened.0.lock().unwrap_or_else(PoisonError::into_inner).push(sender);
         receiver
     }
 
-    /// A handle that does not keep it open.
+    /// A handle that does not keep the engine open.
     pub(crate) fn downgrade(&self) -> WeakMemoryEngine {
         WeakMemoryEngine {
             versions: Arc::downgrade(&self.versions),

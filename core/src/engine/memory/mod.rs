@@ -1,13 +1,13 @@
-//! An engine in memory, for the simulator and for tests, that can crash like a machine.
+//! An in-memory engine with simulated crashes, for the simulator and for tests.
 //!
-//! A key keeps its versions, each with the number of the write that made it; a snapshot is such a
-//! number, so taking one copies nothing however much is written in between. Versions that nobody
-//! can see any more go when the key is written again or when the snapshot that held them goes.
+//! It uses multi-version concurrency control (MVCC). Each version of a key carries the sequence
+//! number of its write, and a snapshot is just a sequence number. Versions that no snapshot can see
+//! are dropped on a later write or when a snapshot is released.
 //!
-//! What [`Durability::Synced`] has made safe is a number too, [`MemoryEngine::crash`] goes back to
-//! it. As in a write-ahead log, a synced write takes every earlier one along.
+//! [`MemoryEngine::crash`] rolls back to the sequence number of the last [`Durability::Synced`]
+//! write. As in a write-ahead log, a synced write makes all earlier ones durable.
 
-// Where RocksDB is in the build, stores do not run on this, but it is tested all the same.
+// With RocksDB enabled stores do not use this module, but it is still tested.
 #[cfg_attr(feature = "rocksdb", allow(dead_code, unreachable_pub))]
 pub(super) mod folders;
 mod versions;
@@ -18,7 +18,7 @@ use super::{Durability, Engine, EngineError, EngineSnapshot, Family, Visit, Writ
 use folders::Opened;
 use versions::{CHUNK, Versions};
 
-/// A handle to an engine in memory; clones are the same engine.
+/// A handle to an in-memory engine, shared by its clones.
 #[derive(Clone, Default)]
 pub struct MemoryEngine {
     versions: Arc<Mutex<Versions>>,
@@ -26,31 +26,31 @@ pub struct MemoryEngine {
 }
 
 impl MemoryEngine {
-    /// An empty engine.
+    /// Creates an empty engine.
     pub fn new() -> Self {
         MemoryEngine::default()
     }
 
-    /// The power goes: every write behind the last synced one is lost.
+    /// Simulates a power loss: all writes after the last synced one are lost.
     ///
-    /// Snapshots taken before belong to the process that died; they see what has survived.
+    /// Earlier snapshots belong to the crashed process, and see only what survived.
     pub fn crash(&self) {
         self.crash_keeping(0);
     }
 
-    /// The power goes, and the disk had already got `survivors` of the writes behind the last
-    /// synced one, the oldest ones: a log never has a later write without the earlier.
+    /// Simulates a power loss that the oldest `survivors` unsynced writes survive. A write-ahead
+    /// log never keeps a write without the earlier ones.
     pub fn crash_keeping(&self, survivors: usize) {
         self.lock().crash(survivors);
     }
 
-    /// How many writes a crash could lose now.
+    /// The number of writes that a crash could lose now.
     pub fn unsynced_writes(&self) -> usize {
         self.lock().unsynced_writes()
     }
 
     fn lock(&self) -> MutexGuard<'_, Versions> {
-        // A visitor may panic inside a scan; the versions are whole between operations.
+        // A visitor may panic during a scan, but the versions are consistent between operations.
         self.versions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -75,7 +75,7 @@ impl Engine for MemoryEngine {
         to: &[u8],
         visit: &mut Visit<'_>,
     ) -> Result<(), EngineError> {
-        // Through a snapshot, so that the visitor may write to the engine it scans.
+        // Scan a snapshot, so that the visitor may write to this engine.
         self.snapshot().scan(family, from, to, visit)
     }
 
@@ -92,10 +92,10 @@ impl std::fmt::Debug for MemoryEngine {
     }
 }
 
-/// The engine in memory at one moment.
+/// A snapshot of a [`MemoryEngine`].
 pub struct MemorySnapshot {
     engine: MemoryEngine,
-    /// The last write it sees.
+    /// The sequence number of the last visible write.
     number: u64,
 }
 
@@ -121,7 +121,7 @@ impl EngineSnapshot for MemorySnapshot {
             }
             match chunk.last() {
                 Some((last, _)) if chunk.len() == CHUNK => {
-                    // The next key there can be is the last one with a zero behind it.
+                    // The successor of a key is that key followed by a zero byte.
                     from.clone_from(last);
                     from.push(0);
                 }

@@ -1,4 +1,4 @@
-//! What only the engine in memory can do: crash, and forget versions that nobody sees.
+//! Tests specific to the in-memory engine: crashes and garbage collection of versions.
 
 use std::collections::BTreeMap;
 
@@ -65,13 +65,13 @@ fn removals_are_undone_by_a_crash() {
     assert_eq!(get(&engine, "a").as_deref(), Some("1"));
 }
 
-/// Against a plain map that is copied at each synced write, from a seed.
+/// A seeded differential test against a map that is copied at each synced write.
 #[test]
 fn crashes_agree_with_a_copy_of_the_map() {
     for seed in 0..50 {
         let mut rng = SmallRng::seed_from_u64(seed);
         let engine = MemoryEngine::new();
-        // The states since the last synced write; the first is the safe one.
+        // The states since the last synced write. The first is durable.
         let mut states = vec![BTreeMap::new()];
         let mut snapshots = Vec::new();
         for step in 0..300 {
@@ -119,7 +119,7 @@ fn crashes_agree_with_a_copy_of_the_map() {
 }
 
 #[test]
-fn versions_that_nobody_sees_are_dropped() {
+fn invisible_versions_are_dropped() {
     let engine = MemoryEngine::new();
     for round in 0..100 {
         put(&engine, "hot", &round.to_string(), Durability::Synced);

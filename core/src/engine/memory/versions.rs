@@ -1,23 +1,23 @@
-//! The versions of each key that somebody can still see, and those that a crash goes back to.
+//! The MVCC version chains of the in-memory engine, with garbage collection and crash rollback.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::Bound;
 
 use super::super::{Durability, Family, WriteBatch, WriteOp};
 
-/// How many pairs a scan copies out at a time.
+/// Number of pairs that a scan copies at a time.
 pub(super) const CHUNK: usize = 64;
 
 /// A key and its value.
 type Pair = (Vec<u8>, Vec<u8>);
 
 /// A key and its family.
-type Place = (Family, Vec<u8>);
+type FamilyKey = (Family, Vec<u8>);
 
-/// The two ends of a range of keys.
+/// The bounds of a key range.
 type Bounds<'a> = (Bound<&'a [u8]>, Bound<&'a [u8]>);
 
-/// What a key was set to by one write; `None` if that write removed it.
+/// The value that one write gave a key; `None` for a delete.
 struct Version {
     number: u64,
     value: Option<Vec<u8>>,
@@ -26,35 +26,34 @@ struct Version {
 /// The versions of one key, oldest first.
 type Chain = Vec<Version>;
 
-/// All families, all versions.
+/// The version chains of all families.
 #[derive(Default)]
 pub(super) struct Versions {
     families: [BTreeMap<Vec<u8>, Chain>; 3],
-    /// The number of the last write. Numbers are not used again, not even after a crash.
+    /// The last sequence number. Never reused, even after a crash.
     latest: u64,
-    /// The last write that is safe.
+    /// The sequence number of the last durable write.
     synced: u64,
-    /// The writes behind it, and the keys each has touched.
-    unsynced: VecDeque<(u64, Vec<Place>)>,
-    /// The snapshots that live, by the last write they see.
+    /// The later writes, and the keys that each touched.
+    unsynced: VecDeque<(u64, Vec<FamilyKey>)>,
+    /// Number of live snapshots, by sequence number.
     held: BTreeMap<u64, usize>,
-    /// Keys that have a version which only a snapshot or a crash keeps, by the write that
-    /// replaced it.
+    /// Keys with an old version kept only for a snapshot or a crash, by the write that replaced it.
     replaced: VecDeque<(u64, Family, Vec<u8>)>,
 }
 
 impl Versions {
-    /// The number of the last write.
+    /// The last sequence number.
     pub(super) fn latest(&self) -> u64 {
         self.latest
     }
 
-    /// The value of `key` as the write `number` left it.
+    /// The value of `key` as of sequence number `number`.
     pub(super) fn get(&self, family: Family, key: &[u8], number: u64) -> Option<&[u8]> {
         visible(self.families[family.index()].get(key)?, number)
     }
 
-    /// The first [`CHUNK`] pairs of `[from, to)` as the write `number` left them.
+    /// The first [`CHUNK`] pairs of `[from, to)` as of sequence number `number`.
     pub(super) fn chunk(&self, family: Family, from: &[u8], to: &[u8], number: u64) -> Vec<Pair> {
         let Some(bounds) = bounds(from, to) else { return Vec::new() };
         self.families[family.index()]
@@ -64,13 +63,13 @@ impl Versions {
             .collect()
     }
 
-    /// Keeps what is there now until it is released.
+    /// Pins the current sequence number until it is released.
     pub(super) fn hold(&mut self) -> u64 {
         *self.held.entry(self.latest).or_default() += 1;
         self.latest
     }
 
-    /// Lets a held number go, and with it the versions that only it could see.
+    /// Unpins a sequence number and drops the versions that only it could see.
     pub(super) fn release(&mut self, number: u64) {
         if let Some(holders) = self.held.get_mut(&number) {
             *holders -= 1;
@@ -116,12 +115,12 @@ impl Versions {
         self.drop_replaced();
     }
 
-    /// How many writes lie behind the last synced one.
+    /// The number of writes since the last synced one.
     pub(super) fn unsynced_writes(&self) -> usize {
         self.unsynced.len()
     }
 
-    /// Goes back to the last synced write and the `survivors` behind it.
+    /// Rolls back to the last synced write plus the next `survivors` writes.
     pub(super) fn crash(&mut self, survivors: usize) {
         let lost = self.unsynced.split_off(survivors.min(self.unsynced.len()));
         let kept = self.unsynced.back().map_or(self.synced, |(last, _)| *last);
@@ -135,7 +134,7 @@ impl Versions {
                 }
             }
         }
-        // What is left is on the disk.
+        // The surviving writes are durable.
         self.synced = self.latest;
         self.drop_replaced();
     }
@@ -164,8 +163,8 @@ impl Versions {
             .collect()
     }
 
-    /// Drops the versions that were replaced by writes which everybody sees, and the traces of
-    /// removed keys with them.
+    /// Drops versions replaced by a write that is durable and visible to all snapshots, and their
+    /// tombstones.
     fn drop_replaced(&mut self) {
         let oldest_held = self.held.keys().next().copied().unwrap_or(u64::MAX);
         let seen_by_all = oldest_held.min(self.synced);
@@ -185,20 +184,20 @@ impl Versions {
         }
     }
 
-    /// How many versions are kept, for tests.
+    /// The number of stored versions, for tests.
     #[cfg(test)]
     pub(super) fn kept(&self) -> usize {
         self.families.iter().flat_map(BTreeMap::values).map(Vec::len).sum()
     }
 }
 
-/// The value that the newest version up to `number` has.
+/// The value of the newest version up to `number`.
 fn visible(chain: &Chain, number: u64) -> Option<&[u8]> {
     let version = chain.iter().rev().find(|version| version.number <= number)?;
     version.value.as_deref()
 }
 
-/// The range `[from, to)`, none if it is empty; an empty `to` has no bound.
+/// The range `[from, to)`, or `None` if it is empty. An empty `to` is unbounded.
 fn bounds<'a>(from: &'a [u8], to: &'a [u8]) -> Option<Bounds<'a>> {
     if to.is_empty() {
         return Some((Bound::Included(from), Bound::Unbounded));

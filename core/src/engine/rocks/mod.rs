@@ -1,11 +1,10 @@
-//! RocksDB as a store's engine: one database, a column family for each [`Family`], one log.
+//! The RocksDB engine: one database with a column family for each [`Family`].
 //!
-//! One database and not one for the raft log and one for the data: then a single write-ahead log
-//! orders everything, and whatever is found after a crash, all that was written before it is there
-//! too. `PeerStorage` builds on that.
+//! The Raft log and the data share one database so that a single write-ahead log orders all writes.
+//! If a write survives a crash, so do all earlier ones; `PeerStorage` relies on that.
 //!
-//! A lease read costs one [`Engine::snapshot`] and one get. Both come down to RocksDB's own calls
-//! and one allocation that ties the snapshot to its database.
+//! A lease read costs one [`Engine::snapshot`] and one get: the RocksDB calls plus one allocation
+//! that ties the snapshot to its database.
 
 mod options;
 mod usage;
@@ -22,18 +21,18 @@ use super::{
 };
 pub use options::{BlockCache, RocksOptions};
 
-/// A handle to an open RocksDB; it closes with the last handle and the last snapshot.
+/// A handle to an open RocksDB, which closes when the last handle and snapshot are dropped.
 #[derive(Clone)]
 pub struct RocksEngine {
     opened: Arc<Opened>,
 }
 
-/// The open database and what messages about it need.
+/// The open database, and its path for error messages.
 struct Opened {
     db: DB,
     path: PathBuf,
     is_in_memory: bool,
-    /// Behind `db`, so that these are dropped when it is closed.
+    /// Declared after `db`, so that these are dropped after it has closed.
     on_close: Mutex<Vec<oneshot::Sender<()>>>,
 }
 
@@ -47,7 +46,7 @@ impl WeakRocksEngine {
     }
 }
 
-/// The keys that a scan visits; an empty `to` has no bound.
+/// The key range of a scan. An empty `to` is unbounded.
 struct Range<'a> {
     family: Family,
     from: &'a [u8],
@@ -57,59 +56,59 @@ struct Range<'a> {
 type Scanned = Result<(), EngineError>;
 
 impl RocksEngine {
-    /// Opens the database in the folder `path`, which is made if it is not there.
+    /// Opens the database in the directory `path`, creating it if needed.
     ///
     /// # Errors
     ///
-    /// [`EngineError::InUse`] while another engine has it open, and whatever the disk does.
+    /// [`EngineError::InUse`] while another engine has it open, or an I/O or corruption error.
     pub fn open(path: impl AsRef<Path>, options: &RocksOptions) -> Result<Self, EngineError> {
         let path = path.as_ref();
         if !options.is_in_memory() {
             std::fs::create_dir_all(path).map_err(|error| EngineError::Io {
                 path: path.to_path_buf(),
-                place: "making the folder".to_owned(),
+                place: "creating the directory".to_owned(),
                 detail: error.to_string(),
             })?;
         }
-        // The binding makes the folder on the real disk, whatever the files live on. For files in
-        // memory it is given one that is there.
+        // The binding creates the directory on the real disk even for an in-memory `Env`, so pass
+        // one that already exists.
         let existing = std::env::temp_dir();
         let folder = if options.is_in_memory() { existing.as_path() } else { path };
         let families = options.families();
         let db = DB::open_cf_descriptors(&options.database(), folder, families)
-            .map_err(|error| explain(path, "opening it".to_owned(), error))?;
+            .map_err(|error| convert_error(path, "opening it".to_owned(), error))?;
         let on_close = Mutex::default();
         let (path, is_in_memory) = (path.to_path_buf(), options.is_in_memory());
         Ok(RocksEngine { opened: Arc::new(Opened { db, path, is_in_memory, on_close }) })
     }
 
-    /// Opens the data of a store, which shares `cache` with the other stores of its process.
+    /// Opens a store's data. The stores of one process share `cache`.
     pub(crate) fn open_store(path: &Path, cache: &BlockCache) -> Result<Self, EngineError> {
         RocksEngine::open(path, &RocksOptions::sharing(cache.clone()))
     }
 
-    /// Resolves, with an error that means no harm, when the last handle and snapshot are gone and
-    /// the folder may be opened again.
+    /// Resolves, with a harmless error, when the last handle and snapshot are dropped and the
+    /// directory can be reopened.
     pub(crate) fn when_closed(&self) -> oneshot::Receiver<()> {
         let (sender, receiver) = oneshot::channel();
         self.opened.on_close.lock().unwrap_or_else(PoisonError::into_inner).push(sender);
         receiver
     }
 
-    /// A handle that does not keep it open.
+    /// A handle that does not keep the database open.
     pub(crate) fn downgrade(&self) -> WeakRocksEngine {
         WeakRocksEngine(Arc::downgrade(&self.opened))
     }
 
-    /// The folder it was opened in.
+    /// The data directory.
     pub fn path(&self) -> &Path {
         &self.opened.path
     }
 }
 
 impl Opened {
-    /// The column family; none for the users' data, which has RocksDB's default one, so that the
-    /// hot path looks up no name.
+    /// The column family handle. User data is in the default family and needs none, which saves a
+    /// name lookup on the hot path.
     fn column(&self, family: Family) -> Option<&ColumnFamily> {
         match family {
             Family::Data => None,
@@ -127,16 +126,16 @@ impl Opened {
             None => self.db.get_pinned_opt(key, options),
             Some(column) => self.db.get_pinned_cf_opt(column, key, options),
         };
-        // One copy, out of the block that RocksDB has pinned.
+        // One copy, from the block that RocksDB has pinned.
         found
             .map(|value| value.map(|pinned| pinned.to_vec()))
-            .map_err(|error| explain(&self.path, place("reading", family, key), error))
+            .map_err(|error| convert_error(&self.path, place("reading", family, key), error))
     }
 
     fn scan(&self, range: Range<'_>, mut options: ReadOptions, visit: &mut Visit<'_>) -> Scanned {
         let Range { family, from, to } = range;
         if !to.is_empty() {
-            // RocksDB takes a bound below the start for a mistake; here it is an empty range.
+            // RocksDB treats an upper bound below the start as an error; here it is an empty range.
             if to <= from {
                 return Ok(());
             }
@@ -153,13 +152,13 @@ impl Opened {
             }
             cursor.next();
         }
-        // An iterator that fails looks like one that is done; only its status tells.
+        // Only the status distinguishes a failed iterator from an exhausted one.
         cursor
             .status()
-            .map_err(|error| explain(&self.path, place("scanning from", family, from), error))
+            .map_err(|error| convert_error(&self.path, place("scanning from", family, from), error))
     }
 
-    /// The batch in RocksDB's own form.
+    /// Converts a batch to RocksDB's type.
     fn encode(&self, batch: &WriteBatch) -> rocksdb::WriteBatch {
         let mut encoded = rocksdb::WriteBatch::default();
         for op in batch {
@@ -176,7 +175,7 @@ impl Opened {
                     let behind_all = [u8::MAX; MAX_KEY_BYTES + 1];
                     let to = if to.is_empty() { behind_all.as_slice() } else { to.as_slice() };
                     match self.column(*family) {
-                        // RocksDB refuses a whole batch for a range that ends before it starts.
+                        // RocksDB would reject the whole batch because of an inverted range.
                         _ if to <= from.as_slice() => {}
                         None => encoded.delete_range(from.as_slice(), to),
                         Some(column) => encoded.delete_range_cf(column, from.as_slice(), to),
@@ -216,7 +215,7 @@ impl Engine for RocksEngine {
         if self.opened.is_in_memory {
             return true;
         }
-        // A folder that cannot be asked will say so at the next write.
+        // If `statvfs` fails, the next write reports the problem.
         rustix::fs::statvfs(&self.opened.path)
             .map_or(true, |disk| disk.f_bavail.saturating_mul(disk.f_frsize) >= bytes)
     }
@@ -227,7 +226,7 @@ impl Engine for RocksEngine {
         options.set_sync(durability == Durability::Synced);
         let opened = &self.opened;
         opened.db.write_opt(opened.encode(batch), &options).map_err(|error| {
-            explain(&opened.path, format!("writing {} operations", batch.len()), error)
+            convert_error(&opened.path, format!("writing {} operations", batch.len()), error)
         })
     }
 }
@@ -238,10 +237,10 @@ impl std::fmt::Debug for RocksEngine {
     }
 }
 
-/// RocksDB at one moment. It keeps the database open.
+/// A snapshot of a [`RocksEngine`]. It keeps the database open.
 pub struct RocksSnapshot(Held);
 
-/// What borrows the database: the snapshot, and read options that name it, made once.
+/// The parts that borrow the database: the snapshot, and cached read options that refer to it.
 struct View<'a> {
     snapshot: rocksdb::Snapshot<'a>,
     options: ReadOptions,
@@ -262,7 +261,7 @@ impl EngineSnapshot for RocksSnapshot {
     }
 
     fn scan(&self, family: Family, from: &[u8], to: &[u8], visit: &mut Visit<'_>) -> Scanned {
-        // The bounds of an iterator stay in its options, so the shared ones cannot serve it.
+        // Iterator bounds are stored in the read options, so the shared ones cannot be used.
         let mut options = ReadOptions::default();
         options.set_snapshot(&self.0.borrow_dependent().snapshot);
         self.0.borrow_owner().scan(Range { family, from, to }, options, visit)
@@ -279,23 +278,23 @@ impl std::fmt::Debug for RocksSnapshot {
     }
 }
 
-/// What was being done, for messages.
-fn place(doing: &str, family: Family, key: &[u8]) -> String {
-    format!("{doing} key \"{}\" of the family {}", key.escape_ascii(), family.name())
+/// Describes an operation for an error message.
+fn place(operation: &str, family: Family, key: &[u8]) -> String {
+    format!("{operation} key \"{}\" of the family {}", key.escape_ascii(), family.name())
 }
 
-/// RocksDB's error as one of ours.
-fn explain(path: &Path, place: String, error: rocksdb::Error) -> EngineError {
+/// Converts a RocksDB error.
+fn convert_error(path: &Path, place: String, error: rocksdb::Error) -> EngineError {
     classify(path, place, error.into_string())
 }
 
-/// The kind of a RocksDB error is in its text alone: the part before the first colon is the class,
-/// what follows tells the cases apart that the class does not.
+/// Classifies a RocksDB error by its text, the only information available. The part before the
+/// first colon is the status code; the rest distinguishes cases within it.
 fn classify(path: &Path, place: String, detail: String) -> EngineError {
     let path = path.to_path_buf();
     let class = detail.split(':').next().unwrap_or_default();
     let has = |part: &str| detail.contains(part);
-    // Held by another process, by this one, by this one in memory.
+    // Locked by another process, by this one, or by this one in memory.
     if has("While lock file") || has("lock hold by current") || has("lock is already held") {
         EngineError::InUse { path, detail }
     } else if has("No space left on device") {

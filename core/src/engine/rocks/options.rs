@@ -1,4 +1,4 @@
-//! How RocksDB is set up: small values, several stores in one process, quick to open and close.
+//! RocksDB options, tuned for small values, several stores per process and fast open and close.
 
 use rocksdb::{
     BlockBasedOptions, Cache, ColumnFamilyDescriptor, DBCompressionType, DBRecoveryMode,
@@ -7,18 +7,18 @@ use rocksdb::{
 
 use super::super::{EngineError, Family};
 
-/// Memory for blocks read from disk; clones share it, and so may several engines.
+/// A RocksDB block cache. Clones share it, so several engines can use one.
 #[derive(Clone)]
 pub struct BlockCache(Cache);
 
 impl BlockCache {
-    /// A cache that holds `bytes` at most.
+    /// Creates a cache with a capacity of `bytes`.
     pub fn new(bytes: usize) -> Self {
-        // The lock-free kind: reads of many threads meet here.
+        // HyperClockCache is lock-free, which matters with many reading threads.
         BlockCache(Cache::new_hyper_clock_cache(bytes, 0))
     }
 
-    /// How many bytes it holds now.
+    /// The current usage, in bytes.
     pub fn used_bytes(&self) -> usize {
         self.0.get_usage()
     }
@@ -30,16 +30,16 @@ impl std::fmt::Debug for BlockCache {
     }
 }
 
-/// How a [`RocksEngine`](super::RocksEngine) is opened. A clone shares the cache, and the files
-/// too if they are in memory.
+/// Options for opening a [`RocksEngine`](super::RocksEngine). Clones share the block cache and any
+/// in-memory files.
 #[derive(Clone)]
 pub struct RocksOptions {
-    /// Where blocks of the files are kept; give several engines the same one.
+    /// The block cache. Pass the same one to several engines to share it.
     pub block_cache: BlockCache,
-    /// How much newly written data is kept in memory before a file is made of it, in bytes. A
-    /// family may have two such buffers, the small one of the states less.
+    /// Memtable size, in bytes. A column family may have two memtables; those of the state family
+    /// are smaller.
     pub write_buffer_bytes: usize,
-    /// The files, if they are in memory.
+    /// The in-memory file system, if any.
     memory: Option<Env>,
 }
 
@@ -54,15 +54,15 @@ impl Default for RocksOptions {
 }
 
 impl RocksOptions {
-    /// The default with this cache, for several engines of one process.
+    /// Default options with a shared block cache.
     pub fn sharing(block_cache: BlockCache) -> Self {
         RocksOptions { block_cache, ..RocksOptions::default() }
     }
 
-    /// Files that live in memory, as long as these options or a clone of them do.
+    /// Options with an in-memory file system that lives as long as they or a clone do.
     ///
-    /// They are those of one engine, whose path is then but a name for messages. Once it is closed,
-    /// opening it again with them finds what was written before.
+    /// It holds one engine, whose path is used only in messages. Reopening with the same options
+    /// finds the earlier data.
     pub fn in_memory() -> Result<Self, EngineError> {
         let memory = Env::mem_env().map_err(|error| EngineError::Io {
             path: "memory".into(),
@@ -77,7 +77,7 @@ impl RocksOptions {
         self.memory.is_some()
     }
 
-    /// What holds for the database as a whole.
+    /// Database-wide options.
     pub(super) fn database(&self) -> Options {
         let mut options = Options::default();
         options.create_if_missing(true);
@@ -85,10 +85,10 @@ impl RocksOptions {
         if let Some(memory) = &self.memory {
             options.set_env(memory);
         }
-        // A write cut off by a crash was never acknowledged and may go, a hole before sound
-        // records may not: it could swallow a vote. RocksDB's default would stop there silently.
+        // A torn tail was never acknowledged and may be dropped. Corruption before intact records
+        // must fail, because it could lose a vote; RocksDB's default would silently stop there.
         options.set_wal_recovery_mode(DBRecoveryMode::TolerateCorruptedTailRecords);
-        // The states' family fills slowly and would keep old logs alive without this bound.
+        // The state family flushes rarely and would otherwise keep old WAL files alive.
         options.set_max_total_wal_size(64 << 20);
         options.set_max_background_jobs(2);
         options.set_max_open_files(256);
@@ -100,7 +100,7 @@ impl RocksOptions {
         options
     }
 
-    /// The three families. The users' data is RocksDB's own default family.
+    /// The three column families. User data is in RocksDB's default family.
     pub(super) fn families(&self) -> Vec<ColumnFamilyDescriptor> {
         Family::ALL
             .into_iter()
@@ -114,17 +114,17 @@ impl RocksOptions {
             .collect()
     }
 
-    /// The log is written once and read in runs, mostly not at all: no filters.
+    /// The log is written once and read sequentially or not at all, so it has no filters.
     fn raft(&self) -> Options {
         self.family(self.write_buffer_bytes, &self.blocks())
     }
 
-    /// A handful of keys, written again and again.
+    /// A few keys that are overwritten constantly.
     fn state(&self) -> Options {
         self.family(self.write_buffer_bytes / 4, &self.blocks())
     }
 
-    /// Gets of single keys, of which many may be missing.
+    /// Point lookups, many of them for missing keys.
     fn data(&self) -> Options {
         let mut blocks = self.blocks();
         blocks.set_bloom_filter(10.0, false);
@@ -138,7 +138,7 @@ impl RocksOptions {
     fn blocks(&self) -> BlockBasedOptions {
         let mut blocks = BlockBasedOptions::default();
         blocks.set_block_cache(&self.block_cache.0);
-        // Indexes and filters count against the cache too, so that its bound bounds them all.
+        // Charge index and filter blocks to the cache, so that its capacity bounds them too.
         blocks.set_cache_index_and_filter_blocks(true);
         blocks.set_pin_l0_filter_and_index_blocks_in_cache(true);
         blocks
@@ -149,7 +149,7 @@ impl RocksOptions {
         options.set_block_based_table_factory(blocks);
         options.set_write_buffer_size(write_buffer_bytes);
         options.set_max_write_buffer_number(2);
-        // None is compiled in: values are small, and each library costs build time.
+        // No compression library is compiled in: values are small, and each one costs build time.
         options.set_compression_type(DBCompressionType::None);
         options
     }

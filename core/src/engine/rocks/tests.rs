@@ -1,4 +1,4 @@
-//! What only an engine with files can do: be reopened, be in use, be damaged.
+//! Tests specific to RocksDB: reopening, locking and corruption.
 
 use std::fs;
 use std::time::Duration;
@@ -11,7 +11,7 @@ fn put(engine: &RocksEngine, key: &str, durability: Durability) {
     engine.write(&batch, durability).unwrap();
 }
 
-/// The file in `folder` whose name starts or ends like this.
+/// The file in `folder` whose name starts or ends with `part`.
 fn file(folder: &Path, part: &str) -> PathBuf {
     let names = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let mut matching = names.filter(|path| {
@@ -33,7 +33,7 @@ fn the_last_handle_or_snapshot_closes_it() {
         drop((engine, clone));
         let error = RocksEngine::open(folder.path(), &options).unwrap_err();
         assert!(matches!(&error, EngineError::InUse { path, .. } if path == folder.path()));
-        assert!(error.to_string().contains("a folder of its own"), "{error}");
+        assert!(error.to_string().contains("a directory of its own"), "{error}");
         drop(snapshot);
         let engine = RocksEngine::open(folder.path(), &options).unwrap();
         for written in 0..=round {
@@ -78,7 +78,7 @@ fn a_file_in_place_of_the_folder_is_an_io_error() {
 }
 
 #[test]
-fn damage_is_told_from_a_torn_tail() {
+fn corruption_is_distinguished_from_torn_tail() {
     let folder = tempfile::tempdir().unwrap();
     let options = RocksOptions::default();
     let engine = RocksEngine::open(folder.path(), &options).unwrap();
@@ -89,7 +89,7 @@ fn damage_is_told_from_a_torn_tail() {
     let log = file(folder.path(), ".log");
     let whole = fs::read(&log).unwrap();
 
-    // The last write is cut off, as by a crash in the middle of it: it goes, the rest stays.
+    // Truncate the last write, as a crash would. It is dropped and the rest survives.
     fs::write(&log, &whole[..whole.len() - 3]).unwrap();
     let engine = RocksEngine::open(folder.path(), &options).unwrap();
     assert!(engine.get(Family::Data, b"098").unwrap().is_some());
@@ -97,7 +97,7 @@ fn damage_is_told_from_a_torn_tail() {
 }
 
 #[test]
-fn a_hole_in_the_log_is_not_stepped_over() {
+fn hole_in_wal_is_not_skipped() {
     let folder = tempfile::tempdir().unwrap();
     let options = RocksOptions::default();
     let engine = RocksEngine::open(folder.path(), &options).unwrap();
@@ -133,7 +133,7 @@ fn a_damaged_table_names_the_key_that_was_read() {
 }
 
 #[test]
-fn blocks_that_no_cache_has_are_counted_and_in_a_careful_measure_timed() {
+fn block_cache_misses_are_counted_and_optionally_timed() {
     let folder = tempfile::tempdir().unwrap();
     let options = RocksOptions::sharing(BlockCache::new(64 << 10));
     let engine = RocksEngine::open(folder.path(), &options).unwrap();
@@ -144,7 +144,7 @@ fn blocks_that_no_cache_has_are_counted_and_in_a_careful_measure_timed() {
     engine.write(&batch, Durability::Unsynced).unwrap();
     let get = |care| {
         let snapshot = engine.snapshot();
-        let (found, used) = snapshot.measure(care, |it| it.get(Family::Data, b"100"));
+        let (found, used) = snapshot.measure(care, |snapshot| snapshot.get(Family::Data, b"100"));
         assert!(found.unwrap().is_some());
         used
     };
@@ -152,8 +152,8 @@ fn blocks_that_no_cache_has_are_counted_and_in_a_careful_measure_timed() {
     engine.opened.db.flush().unwrap();
     let scan = || {
         let mut found = 0;
-        let (scanned, used) = engine.snapshot().measure(Care::Times, |it| {
-            it.scan(Family::Data, b"", b"", &mut |_, _| {
+        let (scanned, used) = engine.snapshot().measure(Care::Times, |snapshot| {
+            snapshot.scan(Family::Data, b"", b"", &mut |_, _| {
                 found += 1;
                 true
             })
@@ -165,7 +165,7 @@ fn blocks_that_no_cache_has_are_counted_and_in_a_careful_measure_timed() {
     let used = scan();
     assert!(used.block_reads >= 200 && used.block_bytes > 200 * 4096, "{used:?}");
     assert!(used.block_read.unwrap() > Duration::ZERO, "{used:?}");
-    // The end of the scan is what the cache holds; what times cost is over with it.
+    // The end of the scan is cached, and timing has been switched off again.
     let used = get(Care::Counts);
     assert!(used.block_reads >= 1 && used.block_read.is_none(), "{used:?}");
     assert_eq!((used.tombstones, used.keys), (0, None));
@@ -182,8 +182,8 @@ fn deleted_keys_that_a_scan_passes_are_counted() {
     engine.write(&batch, Durability::Unsynced).unwrap();
     put(&engine, "x", Durability::Unsynced);
     let scan = |from: &[u8]| {
-        let (_, used) = engine.snapshot().measure(Care::Counts, |it| {
-            it.scan(Family::Data, from, b"", &mut |_, _| true).unwrap();
+        let (_, used) = engine.snapshot().measure(Care::Counts, |snapshot| {
+            snapshot.scan(Family::Data, from, b"", &mut |_, _| true).unwrap();
         });
         used.tombstones
     };
@@ -191,9 +191,9 @@ fn deleted_keys_that_a_scan_passes_are_counted() {
 }
 
 #[test]
-fn a_full_disk_says_so() {
+fn full_disk_error_is_classified() {
     let text = "IO error: No space left on device: While appending to file: /d/000004.log";
-    // The kind of RocksDB's errors is in their text, so one can be made from it.
+    // Errors are classified by their text, so a string suffices.
     let error = classify(Path::new("/d"), "writing 1 operations".to_owned(), text.to_owned());
     assert!(matches!(error, EngineError::DiskFull { .. }), "{error}");
 }

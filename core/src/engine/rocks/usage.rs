@@ -1,4 +1,4 @@
-//! RocksDB's perf context: what the reads of the calling thread have cost it.
+//! Reads per-thread statistics from RocksDB's perf context.
 
 use std::time::Duration;
 
@@ -6,21 +6,21 @@ use rocksdb::perf::{PerfContext, PerfMetric, PerfStatsLevel, set_perf_stats};
 
 use super::super::{Care, EngineUsage};
 
-/// Counts, and times but those of mutexes. RocksDB has put a level in between (waits of writers) that
-/// the binding's names do not know of: by its number, 4, this one is the one without processor time.
+/// The perf level for counts and wall times, without mutex times. RocksDB added a level (writer
+/// waits) that the binding's names do not reflect: the value of this variant, 4, excludes CPU time.
 const TIMES: PerfStatsLevel = PerfStatsLevel::EnableTimeAndCPUTimeExceptForMutex;
 
-/// What it takes to have a block: reading, checking and unpacking it. What the cache makes of it is not
-/// measured by RocksDB.
-const FETCHING: [PerfMetric; 3] =
+/// The timers of a block read: I/O, checksum and decompression. RocksDB does not time the cache
+/// insertion.
+const BLOCK_READ_TIMERS: [PerfMetric; 3] =
     [PerfMetric::BlockReadTime, PerfMetric::BlockChecksumTime, PerfMetric::BlockDecompressTime];
 
 thread_local! {
-    /// A handle to the thread's counters, which begin with the thread.
+    /// A handle to this thread's counters, which start at zero with the thread.
     static CONTEXT: PerfContext = PerfContext::default();
 }
 
-/// Runs `read` on this thread and says what it cost. Two sets of three counters are read for that.
+/// Runs `read` on this thread and returns its statistics. Reads three counters twice.
 pub(super) fn measure<R>(care: Care, read: impl FnOnce() -> R) -> (R, EngineUsage) {
     let before = used(care);
     if care == Care::Times {
@@ -28,23 +28,23 @@ pub(super) fn measure<R>(care: Care, read: impl FnOnce() -> R) -> (R, EngineUsag
     }
     let found = read();
     if care == Care::Times {
-        // What a thread begins with.
+        // Restore the default level.
         set_perf_stats(PerfStatsLevel::EnableCount);
     }
     (found, used(care).since(before))
 }
 
-/// What this thread has used since it began.
+/// This thread's cumulative statistics.
 fn used(care: Care) -> EngineUsage {
     let used = CONTEXT.try_with(|context| EngineUsage {
         block_reads: context.metric(PerfMetric::BlockReadCount),
         block_bytes: context.metric(PerfMetric::BlockReadByte),
         block_read: (care == Care::Times)
-            .then(|| FETCHING.into_iter().map(|time| context.metric(time)).sum())
+            .then(|| BLOCK_READ_TIMERS.into_iter().map(|time| context.metric(time)).sum())
             .map(Duration::from_nanos),
         tombstones: context.metric(PerfMetric::InternalDeleteSkippedCount),
         keys: None,
     });
-    // A thread that is ending has no counters any more.
+    // The thread-local is unavailable while the thread exits.
     used.unwrap_or_default()
 }

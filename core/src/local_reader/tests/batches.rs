@@ -15,7 +15,7 @@ fn a_batch_shares_its_snapshot_and_no_other_does() {
     assert_eq!(batched(&world, &id).value(), (ReadMode::LeaseLocal, b"v1".to_vec()));
     assert_eq!(batched(&world, &id).value(), (ReadMode::LeaseShared, b"v1".to_vec()));
 
-    // Reads of other requests take a new one, and so does the next batch.
+    // Other requests take a new snapshot, and so does the next batch.
     assert_eq!(world.read(header()).value().0, ReadMode::LeaseLocal);
     let next = ThreadReadId::new(&world.watched);
     assert_eq!(batched(&world, &next).value().0, ReadMode::LeaseLocal);
@@ -29,7 +29,7 @@ fn a_shared_snapshot_is_not_used_after_the_region_has_changed() {
     let id = ThreadReadId::new(&world.watched);
     drop(batched(&world, &id));
     world.watched.clock.advance(Duration::from_nanos(10));
-    // Such as: lost the leadership and regained it (rule S2).
+    // For example, leadership was lost and regained (rule S2).
     world.change(Progress::AppliedTerm(TERM));
     assert_eq!(batched(&world, &id).value().0, ReadMode::LeaseLocal);
 }
@@ -39,7 +39,7 @@ fn a_shared_snapshot_is_covered_by_the_lease_at_its_own_time() {
     let world = World::new();
     let id = ThreadReadId::new(&world.watched);
     drop(batched(&world, &id));
-    // The lease is over by now. It covered the snapshot, which is all that is looked at again.
+    // The lease has expired by now, but it covered the snapshot, which is all that matters.
     world.watched.clock.advance(Duration::from_secs(1));
     assert_eq!(batched(&world, &id).value().0, ReadMode::LeaseShared);
     let lease = world.meta.delegate(REGION).unwrap().leader_lease.unwrap();
@@ -50,7 +50,7 @@ fn a_shared_snapshot_is_covered_by_the_lease_at_its_own_time() {
 #[test]
 fn a_shared_snapshot_shows_all_that_its_region_had_committed() {
     let world = World::new();
-    // The batch begins in another region, and meanwhile this one moves on (rule X1).
+    // The batch starts in another region while this one commits more (rule X1).
     let other = RegionId(2);
     world.lead(other, &Arc::default());
     let id = ThreadReadId::new(&world.watched);

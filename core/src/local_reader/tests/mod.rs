@@ -1,5 +1,4 @@
-//! The reader's thread: every reason to refuse a read or send it on, and the order of snapshot, clock
-//! and lease.
+//! Local reader tests: every reject reason, and the order of snapshot, clock and lease.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
@@ -32,17 +31,17 @@ const PEER: PeerId = PeerId(11);
 const TERM: u64 = 6;
 const LEASE_END: Instant = Instant::from_ns(1_000_000_000);
 
-/// Something that is done at a certain moment of a read.
-type Act = Box<dyn FnMut() + Send>;
+/// A hook that runs at a certain point of a read.
+type Hook = Box<dyn FnMut() + Send>;
 
-/// An engine and a clock that note the order in which they are asked.
+/// An engine and a clock that record the order of their calls.
 #[derive(Clone, Default)]
 struct Watched {
     engine: MemoryEngine,
     clock: ManualClock,
     order: Arc<Mutex<Vec<&'static str>>>,
-    /// What is done right after a snapshot was taken.
-    after_snapshot: Arc<Mutex<Option<Act>>>,
+    /// Runs right after a snapshot is taken.
+    after_snapshot: Arc<Mutex<Option<Hook>>>,
 }
 
 impl Watched {
@@ -89,7 +88,7 @@ impl Engine for Watched {
     }
 }
 
-/// A reader over one region that its peer leads with a valid lease, and everything applied.
+/// A reader for one region whose peer is a fully applied leader with a valid lease.
 struct World {
     watched: Watched,
     reader: LocalReader<Watched>,
@@ -134,7 +133,7 @@ impl World {
         world
     }
 
-    /// Makes a delegate with a valid lease.
+    /// Installs a delegate with a valid lease.
     fn lead(&self, id: RegionId, progress: &Arc<ReadProgress>) {
         let now = self.watched.clock.monotonic_raw_now();
         let delegate = ReadDelegate::new(Arc::new(region(id)), PEER, Arc::clone(progress), now);
@@ -146,7 +145,7 @@ impl World {
         self.meta.update(id, now, Progress::LeaderLease(lease));
     }
 
-    /// Applies a write at `index`, with the state that says so.
+    /// Applies a write at `index`, with its apply state.
     fn write(&self, key: &str, value: &str, index: u64) {
         let mut batch = WriteBatch::new();
         batch.put(Family::Data, key, value);
@@ -176,17 +175,17 @@ impl World {
         let before: Vec<u64> = counts().collect();
         let (callback, mut receiver) = Callback::read(header.region_id);
         let request = &RaftCmdRequest { header, body };
-        let place = &mut ResponseSlot::Empty;
-        let asked = LocalRead { request, read_id: id, place, callback, deadline: None };
+        let slot = &mut ResponseSlot::Empty;
+        let asked = LocalRead { request, read_id: id, slot, callback, deadline: None };
         let not_local = self.reader.read(asked);
-        let reject = not_local.map(|it| it.reason);
+        let reject = not_local.map(|rejection| rejection.reason);
         let counted = counts().zip(before).map(|(after, before)| after - before);
         let counted =
             RejectReason::ALL.iter().zip(counted).filter(|(_, by)| *by > 0).map(|(why, _)| *why);
         Outcome { reject, counted: counted.collect(), answer: receiver.try_recv(), receiver }
     }
 
-    /// How many commands the raft thread has got.
+    /// The number of commands sent to the Raft thread.
     fn redirected(&self) -> usize {
         let mut messages = Vec::new();
         self.mailbox.take(100, &mut messages);
@@ -199,7 +198,7 @@ struct Outcome {
     reject: Option<RejectReason>,
     counted: Vec<RejectReason>,
     answer: Result<ReadResponse<MemorySnapshot>, oneshot::error::TryRecvError>,
-    /// Kept, so that the command is not abandoned.
+    /// Keeps the command's receiver alive.
     receiver: oneshot::Receiver<ReadResponse<MemorySnapshot>>,
 }
 
@@ -229,7 +228,7 @@ fn header() -> RequestHeader {
 }
 
 #[test]
-fn a_read_in_the_lease_is_answered_here() {
+fn read_under_lease_is_served_locally() {
     let world = World::new();
     let outcome = world.read(header());
     assert_eq!(outcome.counted, [RejectReason::CacheMiss], "the first look at the region");
@@ -238,19 +237,19 @@ fn a_read_in_the_lease_is_answered_here() {
     assert_eq!(again.counted, []);
     assert_eq!(again.value(), (ReadMode::LeaseLocal, b"v1".to_vec()));
     assert_eq!(world.redirected(), 0);
-    // A change of any fact is noticed by its version.
+    // The version reveals any update.
     world.change(Progress::AppliedTerm(TERM));
     assert_eq!(world.read(header()).counted, [RejectReason::CacheMiss]);
 }
 
-/// What a reason leads to.
-enum Leads {
+/// The expected outcome for a reject reason.
+enum Expected {
     Sent,
     Error(fn(&Error) -> bool),
 }
 
-/// A situation: what is prepared, what is asked, which reason that gives, what it leads to.
-type Case = (fn(&World), fn(&mut RequestHeader), RejectReason, Leads);
+/// A test case: setup, request change, expected reason and expected outcome.
+type Case = (fn(&World), fn(&mut RequestHeader), RejectReason, Expected);
 
 fn cases() -> Vec<Case> {
     use RejectReason as Why;
@@ -261,16 +260,16 @@ fn cases() -> Vec<Case> {
             nothing,
             |header| header.store_id = StoreId(9),
             Why::StoreIdMismatch,
-            Leads::Error(|error| {
+            Expected::Error(|error| {
                 *error == Error::StoreNotMatch { expected: StoreId(9), found: STORE }
             }),
         ),
-        (|world| world.meta.remove(REGION), plain, Why::NoRegion, Leads::Sent),
+        (|world| world.meta.remove(REGION), plain, Why::NoRegion, Expected::Sent),
         (
             nothing,
             |header| header.peer_id = PeerId(12),
             Why::PeerIdMismatch,
-            Leads::Error(|error| {
+            Expected::Error(|error| {
                 let (expected, found) = (PeerId(12), PEER);
                 *error == Error::PeerNotMatch { region: REGION, expected, found }
             }),
@@ -279,7 +278,7 @@ fn cases() -> Vec<Case> {
             nothing,
             |header| header.term = TERM - 2,
             Why::TermMismatch,
-            Leads::Error(|error| matches!(error, Error::StaleCommand { .. })),
+            Expected::Error(|error| matches!(error, Error::StaleCommand { .. })),
         ),
         (
             |world| {
@@ -288,14 +287,14 @@ fn cases() -> Vec<Case> {
             },
             plain,
             Why::TermMismatch,
-            Leads::Sent,
+            Expected::Sent,
         ),
-        (nothing, |header| header.epoch.version = 2, Why::Epoch, Leads::Sent),
+        (nothing, |header| header.epoch.version = 2, Why::Epoch, Expected::Sent),
         (
             |world| world.change_region(|region| region.peers[0].is_witness = true),
             plain,
             Why::Witness,
-            Leads::Error(|error| *error == Error::IsWitness(REGION)),
+            Expected::Error(|error| *error == Error::IsWitness(REGION)),
         ),
         (
             |world| {
@@ -305,25 +304,25 @@ fn cases() -> Vec<Case> {
             },
             plain,
             Why::WaitData,
-            Leads::Error(|error| matches!(error, Error::DataIsNotReady { .. })),
+            Expected::Error(|error| matches!(error, Error::DataIsNotReady { .. })),
         ),
         (
             |world| world.change_region(|region| region.is_in_flashback = true),
             plain,
             Why::FlashbackInProgress,
-            Leads::Error(|error| *error == Error::FlashbackInProgress(REGION)),
+            Expected::Error(|error| *error == Error::FlashbackInProgress(REGION)),
         ),
         (
             nothing,
             |header| header.flashback = true,
             Why::FlashbackNotPrepared,
-            Leads::Error(|error| *error == Error::FlashbackNotPrepared(REGION)),
+            Expected::Error(|error| *error == Error::FlashbackNotPrepared(REGION)),
         ),
         (
             |world| world.change(Progress::AppliedTerm(TERM - 1)),
             plain,
             Why::AppliedTerm,
-            Leads::Sent,
+            Expected::Sent,
         ),
         (
             |world| {
@@ -333,22 +332,22 @@ fn cases() -> Vec<Case> {
             },
             plain,
             Why::NoLease,
-            Leads::Sent,
+            Expected::Sent,
         ),
         (
             |world| world.watched.clock.advance(Duration::from_secs(1)),
             plain,
             Why::LeaseExpire,
-            Leads::Sent,
+            Expected::Sent,
         ),
         (
             nothing,
             |header| header.stale_read_ts = Some(5),
             Why::SafeTs,
-            Leads::Error(|error| matches!(error, Error::DataIsNotReady { .. })),
+            Expected::Error(|error| matches!(error, Error::DataIsNotReady { .. })),
         ),
-        (nothing, |header| header.read_quorum = true, Why::ReadQuorum, Leads::Sent),
-        (nothing, |header| header.replica_read = true, Why::ReplicaRead, Leads::Sent),
+        (nothing, |header| header.read_quorum = true, Why::ReadQuorum, Expected::Sent),
+        (nothing, |header| header.replica_read = true, Why::ReplicaRead, Expected::Sent),
         (
             |world| {
                 let delegate = world.meta.delegate(REGION).unwrap();
@@ -357,14 +356,14 @@ fn cases() -> Vec<Case> {
             },
             plain,
             Why::Suspect,
-            Leads::Sent,
+            Expected::Sent,
         ),
-        (|world| world.progress.set_commit(8), plain, Why::ApplyLag, Leads::Sent),
+        (|world| world.progress.set_commit(8), plain, Why::ApplyLag, Expected::Sent),
     ]
 }
 
 #[test]
-fn every_reason_is_counted_and_leads_where_it_must() {
+fn every_reason_is_counted_and_has_expected_outcome() {
     let mut seen = vec![RejectReason::CacheMiss, RejectReason::ChannelFull];
     for (prepare, ask, why, leads) in cases() {
         let world = World::new();
@@ -378,11 +377,11 @@ fn every_reason_is_counted_and_leads_where_it_must() {
             outcome.counted.iter().filter(|why| **why != RejectReason::CacheMiss).collect();
         assert_eq!(counted, [&why]);
         match leads {
-            Leads::Sent => {
+            Expected::Sent => {
                 assert!(outcome.answer.is_err(), "{why:?}: not answered here");
                 assert_eq!(world.redirected(), 1, "{why:?}");
             }
-            Leads::Error(is_expected) => {
+            Expected::Error(is_expected) => {
                 assert_eq!(world.redirected(), 0, "{why:?}");
                 let error = outcome.error();
                 assert!(is_expected(&error), "{why:?}: {error}");
@@ -396,7 +395,7 @@ fn every_reason_is_counted_and_leads_where_it_must() {
 }
 
 #[test]
-fn a_mailbox_that_is_full_or_gone_is_an_answer() {
+fn full_or_closed_mailbox_fails_the_read() {
     let world = World::new();
     let asking = RequestHeader { read_quorum: true, ..header() };
     let _waiting: Vec<_> = (0..2).map(|_| world.read(asking.clone()).receiver).collect();
@@ -405,7 +404,7 @@ fn a_mailbox_that_is_full_or_gone_is_an_answer() {
     assert_eq!(outcome.counted, [RejectReason::ChannelFull, RejectReason::ReadQuorum]);
     assert!(matches!(outcome.error(), Error::ServerIsBusy { region: REGION, .. }));
 
-    // The store stops: an answer at once, never a wait.
+    // A stopped store fails the read immediately.
     world.router.close();
     let outcome = world.read(asking);
     assert_eq!(outcome.reject, Some(RejectReason::NoRegion));
@@ -430,8 +429,7 @@ fn the_lease_is_judged_by_a_clock_read_after_the_snapshot() {
     let snapshot = order.iter().position(|what| *what == "snapshot").expect("a snapshot");
     assert!(order[snapshot + 1..].contains(&"clock"), "{order:?}");
 
-    // Taking the snapshot lasts until the lease is over. A clock that is read before would find it
-    // valid.
+    // The lease expires while the snapshot is taken. An earlier clock reading would find it valid.
     let clock = world.watched.clock.clone();
     *world.watched.after_snapshot.lock().unwrap() =
         Some(Box::new(move || clock.advance(Duration::from_secs(1))));
@@ -448,10 +446,10 @@ fn a_lease_that_ends_during_the_snapshot_is_not_used() {
 }
 
 #[test]
-fn what_is_committed_before_the_snapshot_is_looked_at_is_applied_before_it() {
+fn apply_lag_is_checked_before_the_snapshot() {
     let world = World::new();
     let was_checked = Arc::new(AtomicBool::new(false));
-    // The commit that comes after the check is of a write that nobody had shown before the read.
+    // A commit after the check is of a write that no node had returned before the read.
     let (progress, checked) = (Arc::clone(&world.progress), Arc::clone(&was_checked));
     *world.watched.after_snapshot.lock().unwrap() = Some(Box::new(move || {
         progress.set_commit(8);
@@ -459,7 +457,7 @@ fn what_is_committed_before_the_snapshot_is_looked_at_is_applied_before_it() {
     }));
     assert_eq!(world.read(header()).value(), (ReadMode::LeaseLocal, b"v1".to_vec()));
     assert!(was_checked.load(Ordering::SeqCst));
-    // For the next read it counts.
+    // The next read must wait for it.
     assert_eq!(world.read(header()).reject, Some(RejectReason::ApplyLag));
 }
 

@@ -1,5 +1,4 @@
-//! Stage `apply_reads`: what a Ready has confirmed, and what the apply loop has caught up with, is
-//! answered.
+//! Stage `apply_reads`: responds to reads that are confirmed and whose read index is applied.
 
 use raft::ReadState;
 
@@ -14,7 +13,7 @@ use crate::rules::Rule;
 use crate::trace::context::TraceContext;
 use crate::trace::spans::{enter_function, function_span, record, stage_span};
 
-/// The stage as one read sees it; the function of the same name serves many reads at once.
+/// Creates the `apply_reads` span of one read. [`Peer::apply_reads`] itself serves many reads.
 pub(crate) fn apply_reads_span<E: Engine>(
     peer: &Peer<E>,
     ctx: &PollContext<E>,
@@ -37,8 +36,8 @@ pub(crate) fn apply_reads_span<E: Engine>(
     )
 }
 
-/// Records how long a confirmed read has waited until now, and how much of it the raft threads waited
-/// for the disk: what is committed is handed to the apply loop after the write.
+/// Records the apply wait of a confirmed read, and the part of it that the Raft threads spent on
+/// disk I/O. Committed entries reach the apply worker only after the log write.
 pub(crate) fn record_apply<E: Engine>(
     span: &tracing::Span,
     ctx: &PollContext<E>,
@@ -56,8 +55,8 @@ pub(crate) fn record_apply<E: Engine>(
 }
 
 impl<E: Engine> Peer<E> {
-    /// Handles the read states of a Ready, then what a role change in the same Ready makes of the
-    /// rest: in this order, since one Ready can carry both (rule T10).
+    /// Handles the read states of a Ready, then fails the remaining reads if the role changed. The
+    /// order matters because one Ready can carry both (rule T10).
     pub(crate) fn apply_reads(
         &mut self,
         ctx: &PollContext<E>,
@@ -74,7 +73,7 @@ impl<E: Engine> Peer<E> {
         let mut renewed_at = None;
         let confirmations = self.confirmations(read_states);
         let has_confirmed = !confirmations.is_empty();
-        // By the role that this replica has now, not the one it had when the read came (T11).
+        // Use the current role, not the role at the time the read arrived (rule T11).
         if self.is_leader() {
             self.pending_reads.advance_leader_reads(confirmations, now);
             if has_confirmed {
@@ -94,8 +93,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// From when a confirmed read renews the lease: its carrier's proposal, not the arrival of the
-    /// newest read that shares it (rule B5).
+    /// The time from which a confirmed read renews the lease: when the ReadIndex request was
+    /// proposed, not when the last read joined it (rule B5).
     fn renewal_time(&self, read: &ReadIndexRequest<E::Snapshot>) -> Instant {
         let newest = || read.reads.last().map_or(read.propose_time, |read| read.joined_at);
         if self.rules.holds(Rule::B5) { read.propose_time } else { newest() }
@@ -106,20 +105,20 @@ impl<E: Engine> Peer<E> {
         for state in read_states {
             record!("ReadState", "Peer", from = "Ready");
             let Some(id) = read_id(&state.request_ctx) else { continue };
-            let from_lease = self.take_lease_answer(&state.request_ctx);
+            let from_lease = self.take_lease_response(&state.request_ctx);
             let trace = self.message_traces.remove(&state.request_ctx);
             confirmations.push(Confirmation { id, index: state.index, from_lease, trace });
         }
         confirmations
     }
 
-    fn take_lease_answer(&mut self, context: &[u8]) -> bool {
-        let before = self.lease_answers.len();
-        self.lease_answers.retain(|answered| answered != context);
-        self.lease_answers.len() < before
+    fn take_lease_response(&mut self, context: &[u8]) -> bool {
+        let before = self.lease_responses.len();
+        self.lease_responses.retain(|answered| answered != context);
+        self.lease_responses.len() < before
     }
 
-    /// Answers the leader's confirmed reads as far as they may be.
+    /// Responds to the leader's confirmed reads, in order, until one has to wait.
     pub(crate) fn respond_leader_reads(&mut self, ctx: &PollContext<E>) {
         while let Some(read) = self.next_leader_read(ctx) {
             self.response_read(ctx, read, false);
@@ -136,14 +135,14 @@ impl<E: Engine> Peer<E> {
         None
     }
 
-    /// Remembers a confirmed read that cannot be answered yet: those behind it wait for it.
+    /// Records a confirmed read that has to wait and blocks the reads behind it.
     fn record_head_of_line(&mut self, ctx: &PollContext<E>, read: &ReadIndexRequest<E::Snapshot>) {
         let (id, trace) = (read.id, read.reads.first().and_then(|read| read.trace));
         let applied_index = self.storage().applied_index();
         self.head_of_line = Some(HeadOfLine { id, trace, applied_index, at: ctx.now });
     }
 
-    /// The read that a confirmed one had to wait behind although it could have been answered.
+    /// The read at the head of the queue, if it alone delayed `read` (head-of-line blocking).
     pub(crate) fn blocked_by(&self, read: &ReadIndexRequest<E::Snapshot>) -> Option<TraceContext> {
         let front = self.head_of_line.filter(|front| front.id != read.id)?;
         let was_ready = read.wants_index_only()
@@ -152,11 +151,13 @@ impl<E: Engine> Peer<E> {
         front.trace.filter(|_| was_ready && was_behind)
     }
 
-    /// Whether the leader may answer a confirmed read: an entry of its term is applied, so all that
-    /// former leaders acknowledged is in the data (rule T4), and no split or merge is on its way.
-    /// The leader's own writes are acknowledged only after it has applied them (rule T5), which is
-    /// why it need not wait for the index; in strict consistency it does, since a replica may have
-    /// shown more than was acknowledged (rule X1).
+    /// Whether the leader may serve a confirmed read.
+    ///
+    /// An entry of its term must be applied, so that the data contains every write acknowledged by
+    /// earlier leaders (rule T4), and no split or merge may be in progress. The leader acknowledges
+    /// its own writes only after applying them (rule T5), so it need not wait for the read index.
+    /// Under strict consistency it does wait, because a follower may have returned a write that is
+    /// not acknowledged yet (rule X1).
     fn ready_to_handle_read(&self, read: &ReadIndexRequest<E::Snapshot>) -> bool {
         let _span =
             enter_function!("ready_to_handle_read", "Peer/leader", "Peer::ready_to_handle_read");
@@ -165,10 +166,10 @@ impl<E: Engine> Peer<E> {
         in_term
             && !self.is_splitting()
             && !self.is_merging()
-            && (!self.strict || storage.applied_index() >= least_index(read))
+            && (!self.strict || storage.applied_index() >= min_read_index(read))
     }
 
-    /// Answers a replica's confirmed reads as far as it has applied.
+    /// Responds to a follower's or learner's confirmed reads, up to its applied index.
     pub(crate) fn post_pending_read_index_on_replica(&mut self, ctx: &PollContext<E>) {
         let _span = enter_function!(
             "post_pending_read_index_on_replica",
@@ -177,7 +178,7 @@ impl<E: Engine> Peer<E> {
         );
         while let Some(read) = self.pending_reads.pop_front() {
             let index = read.read_index;
-            // Whoever wants only the index waits elsewhere (rule P8).
+            // A caller that wants only the index does its own waiting (rule P8).
             if read.wants_index_only() || self.ready_to_handle_unsafe_replica_read(index) {
                 self.response_read(ctx, read, true);
             } else if self.lags_too_far(ctx, index) {
@@ -189,8 +190,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether this replica has applied what a read must see (rule T6), and nothing has taken its
-    /// range away (rule P2) or is putting it in (rule P3).
+    /// Whether this peer has applied the read index (rule T6), is not being merged away (rule P2)
+    /// and is not applying a snapshot (rule P3).
     fn ready_to_handle_unsafe_replica_read(&self, read_index: Option<u64>) -> bool {
         let _span = enter_function!(
             "ready_to_handle_unsafe_replica_read",
@@ -198,7 +199,7 @@ impl<E: Engine> Peer<E> {
             "Peer::ready_to_handle_unsafe_replica_read"
         );
         if self.merging.prepared.is_some() && self.rules.holds(Rule::P2) {
-            // The target may serve this range already, on any other store.
+            // The merge target may already serve this range on another store.
             return false;
         }
         if self.is_handling_snapshot() {
@@ -210,7 +211,7 @@ impl<E: Engine> Peer<E> {
 }
 
 impl<E: Engine> Peer<E> {
-    /// Whether a read would wait long for this replica: another one is quicker (rule P9).
+    /// Whether this peer lags so far that another one would serve the read sooner (rule P9).
     fn lags_too_far(&self, ctx: &PollContext<E>, read_index: Option<u64>) -> bool {
         let reach =
             self.storage().applied_index().saturating_add(ctx.config.follower_read_max_log_gap);
@@ -226,8 +227,8 @@ impl<E: Engine> Peer<E> {
     }
 }
 
-/// The index that all reads of a request may be answered at (rule T16).
-fn least_index<S>(request: &ReadIndexRequest<S>) -> u64 {
+/// The lowest applied index at which every read of the request may be served (rule T16).
+fn min_read_index<S>(request: &ReadIndexRequest<S>) -> u64 {
     let joined = request.reads.iter().map(|read| read.joined_at_index).max().unwrap_or(0);
     joined.max(request.read_index.unwrap_or(0))
 }

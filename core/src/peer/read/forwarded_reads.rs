@@ -1,9 +1,9 @@
-//! Read indexes that replicas have asked this one for: none of them vanishes without a word.
+//! Tracks ReadIndex requests forwarded by followers, so that none is dropped silently.
 //!
-//! raft-rs drops a forwarded read index silently when the leader has not committed an entry of its
-//! term yet, when nobody leads, and when a leader steps down (hole H5; etcd closed the first of
-//! these in the same way). Here it is parked until the entry is committed, or its sender is told
-//! that it was dropped and asks again at once. The retry of rule P4 then is for lost messages only.
+//! raft-rs drops a forwarded `MsgReadIndex` when the leader has not yet committed an entry of its
+//! term, when there is no leader, and when the leader steps down (gap H5). In the first case the
+//! request is parked until that commit, as in etcd. Otherwise the sender is notified and retries
+//! immediately. The timed retry of rule P4 is then needed only for lost messages.
 
 use std::collections::BTreeMap;
 
@@ -17,48 +17,49 @@ use crate::peer::Peer;
 use crate::peer::context::PollContext;
 use crate::router::message::Payload;
 
-/// More than replicas can wait for between two elections; beyond it their retry has to do.
+/// Limit on tracked requests, above what followers accumulate between two elections. Requests
+/// beyond it rely on the sender's retry.
 const FORWARDED_MAX: usize = 4096;
 
-/// The read indexes that other replicas wait for.
+/// ReadIndex requests that other peers are waiting for.
 #[derive(Debug, Default)]
 pub(crate) struct ForwardedReads {
-    /// Came before this leader had committed an entry of its term (rule T2).
+    /// Requests that arrived before this leader committed an entry of its term (rule T2).
     parked: Vec<Message>,
-    /// Given to raft-rs and not answered yet: who asked, by read context.
-    asked: BTreeMap<Vec<u8>, u64>,
+    /// Requests passed to raft-rs and not yet answered: the sender's peer ID by read context.
+    in_flight: BTreeMap<Vec<u8>, u64>,
 }
 
 impl ForwardedReads {
-    /// Whether nobody waits for this replica.
+    /// Whether no peer is waiting for this one.
     pub(crate) fn is_empty(&self) -> bool {
-        self.parked.is_empty() && self.asked.is_empty()
+        self.parked.is_empty() && self.in_flight.is_empty()
     }
 
-    /// An answer leaves for a read context.
+    /// Stops tracking a request whose response is being sent.
     pub(crate) fn answered(&mut self, context: &[u8]) {
-        self.asked.remove(context);
+        self.in_flight.remove(context);
     }
 }
 
 impl<E: Engine> Peer<E> {
-    /// Keeps account of a `MsgReadIndex`; gives it back if raft-rs is to have it.
+    /// Tracks a `MsgReadIndex`. Returns it if it should be stepped into raft-rs.
     pub(crate) fn accept_forwarded_read(
         &mut self,
         ctx: &mut PollContext<E>,
         message: Message,
     ) -> Option<Message> {
         if self.is_leader() {
-            if !self.commits_in_term() {
+            if !self.has_committed_in_term() {
                 if self.forwarded_reads.parked.len() < FORWARDED_MAX {
                     self.forwarded_reads.parked.push(message);
                 }
                 return None;
             }
             if let Some(context) = context(&message)
-                && self.forwarded_reads.asked.len() < FORWARDED_MAX
+                && self.forwarded_reads.in_flight.len() < FORWARDED_MAX
             {
-                self.forwarded_reads.asked.insert(context.to_vec(), message.from);
+                self.forwarded_reads.in_flight.insert(context.to_vec(), message.from);
             }
             return Some(message);
         }
@@ -68,19 +69,22 @@ impl<E: Engine> Peer<E> {
             }
             return None;
         }
-        // raft-rs passes it on to the leader (rule R7).
+        // raft-rs forwards it to the leader (rule R7).
         Some(message)
     }
 
-    /// Whether what everybody can see of the commit index is of this term (rules T2, T3).
-    fn commits_in_term(&self) -> bool {
+    /// Whether the published commit index is in the current term (rules T2, T3).
+    fn has_committed_in_term(&self) -> bool {
         let storage = self.storage();
         storage.term(storage.commit_index()).ok() == Some(self.term())
     }
 
-    /// The commit index has moved: reads that waited for an entry of this term go on.
+    /// Steps the parked requests once an entry of this term is committed.
     pub(crate) fn release_parked_reads(&mut self, ctx: &mut PollContext<E>) {
-        if self.forwarded_reads.parked.is_empty() || !self.is_leader() || !self.commits_in_term() {
+        if self.forwarded_reads.parked.is_empty()
+            || !self.is_leader()
+            || !self.has_committed_in_term()
+        {
             return;
         }
         for message in std::mem::take(&mut self.forwarded_reads.parked) {
@@ -88,31 +92,31 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// This replica leads no more, or in another term: what it was asked for is lost with that.
+    /// Rejects all tracked requests after a step-down or term change.
     pub(crate) fn refuse_forwarded_reads(&mut self, ctx: &mut PollContext<E>) {
-        let ForwardedReads { parked, asked } = std::mem::take(&mut self.forwarded_reads);
+        let ForwardedReads { parked, in_flight } = std::mem::take(&mut self.forwarded_reads);
         for message in parked {
             if let Some(context) = context(&message) {
                 self.refuse_read_index(ctx, message.from, context.to_vec());
             }
         }
-        for (context, from) in asked {
+        for (context, from) in in_flight {
             self.refuse_read_index(ctx, from, context);
         }
     }
 
     fn refuse_read_index(&self, ctx: &mut PollContext<E>, to: u64, context: Vec<u8>) {
         let Some(to) = self.region().peer(PeerId(to)).copied() else { return };
-        let message = self.own_message(ctx, to, Payload::ReadIndexDropped(context));
+        let message = self.extra_message(ctx, to, Payload::ReadIndexDropped(context));
         ctx.effects.messages.push(message);
     }
 
-    /// A read index that this replica has asked for was dropped: it asks again at the next tick, or
-    /// its reads are answered if there is nobody to ask.
+    /// Handles the rejection of this peer's ReadIndex request: retries on the next tick, or fails
+    /// the reads if there is no leader.
     pub(crate) fn on_read_index_dropped(&mut self, ctx: &mut PollContext<E>, context: &[u8]) {
-        let waits =
+        let is_pending =
             super::read_index::read_id(context).is_some_and(|id| self.pending_reads.has(id));
-        if self.is_leader() || !waits {
+        if self.is_leader() || !is_pending {
             return;
         }
         if self.raft_group.raft.leader_id != raft::INVALID_ID {

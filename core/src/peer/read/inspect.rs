@@ -1,4 +1,4 @@
-//! Stage `inspect`: may the leader answer alone, or must the quorum be asked?
+//! Stage `inspect`: chooses between a lease read and ReadIndex.
 
 use crate::clock::Instant;
 use crate::engine::Engine;
@@ -12,7 +12,7 @@ use crate::request::{Body, RaftCmdRequest, ReadCommand};
 use crate::rules::{Rule, Rules};
 use crate::trace::spans::{enter_function, stage_span};
 
-/// A peer that is being asked how to serve a request.
+/// [`RequestInspector`] over a peer.
 struct PeerInspector<'a, E: Engine> {
     peer: &'a mut Peer<E>,
     ctx: &'a PollContext<E>,
@@ -29,14 +29,14 @@ impl<E: Engine> RequestInspector for PeerInspector<'_, E> {
 }
 
 impl<E: Engine> Peer<E> {
-    /// Decides how a request is served.
+    /// Chooses the request policy.
     pub(crate) fn inspect(
         &mut self,
         ctx: &PollContext<E>,
         request: &RaftCmdRequest,
     ) -> RequestPolicy {
-        // Only reads of clients have a stage: a write's policy is plain from its kind, and a renewal
-        // of our own belongs to no trace.
+        // Only client reads get a span. A write's policy follows from its type, and an internal
+        // lease renewal belongs to no trace.
         let span = match request.body {
             Body::Read(ReadCommand::Renew) => tracing::Span::none(),
             Body::Read(_) => stage_span!(
@@ -51,7 +51,7 @@ impl<E: Engine> Peer<E> {
             Body::Write(_) | Body::Admin(_) | Body::TransferLeader(_) => tracing::Span::none(),
         };
         let _entered = span.enter();
-        let (policy, why) = PeerInspector { peer: self, ctx }.policy_of(request);
+        let (policy, why) = PeerInspector { peer: self, ctx }.policy_for(request);
         trace_policy(policy, why);
         span.record("read.policy", policy.title());
         if !span.is_disabled() && self.is_leader() {
@@ -65,8 +65,8 @@ impl<E: Engine> Peer<E> {
         policy
     }
 
-    /// Whether an entry of the current term is applied here: before that, entries that the last
-    /// leader acknowledged may be missing from the data (rule T1).
+    /// Whether an entry of the current term is applied. Until then the data may lack writes that
+    /// the previous leader acknowledged (rule T1).
     pub(crate) fn has_applied_to_current_term(&self) -> bool {
         let _span = enter_function!(
             "has_applied_to_current_term",
@@ -76,8 +76,8 @@ impl<E: Engine> Peer<E> {
         self.storage().applied_index_term() == self.term() || !self.rules.holds(Rule::T1)
     }
 
-    /// What the lease is worth. Without `Leader && check_quorum` voters have promised nothing, so
-    /// it is suspect whatever its clock says (rule L14).
+    /// The state of the lease. Unless this peer is the leader and `check_quorum` is on, voters may
+    /// vote at any time, so the lease is suspect regardless of its expiry (rule L14).
     pub(crate) fn inspect_lease(&mut self, ctx: &PollContext<E>) -> LeaseState {
         let _span = enter_function!("inspect_lease", "Peer", "Peer::inspect_lease");
         let state = if self.in_lease() || !self.rules.holds(Rule::L14) {
@@ -99,20 +99,20 @@ impl<E: Engine> Peer<E> {
     }
 }
 
-/// Whether a read may join `carrier`, the newest read index on its way.
+/// Whether a read may join `pending`, the newest in-flight ReadIndex request.
 ///
-/// Joining is itself a lease argument: an acknowledgement of the carrier proves that no other
-/// leader exists before its proposal plus one election timeout. So the carrier must be younger than
-/// a lease (rule B1), and nothing may let another peer campaign sooner (rule B2): `Expired` is
-/// fine, `Suspect` is not.
+/// Joining relies on the lease argument: acknowledgements of `pending` prove that no other leader
+/// exists until one election timeout after it was proposed. So it must be younger than one lease
+/// (rule B1), and no peer may be able to campaign sooner (rule B2): an `Expired` lease allows
+/// joining, a `Suspect` one does not.
 pub(crate) fn can_amend_read<S>(
-    carrier: &ReadIndexRequest<S>,
+    pending: &ReadIndexRequest<S>,
     lease: LeaseState,
     lease_end_of: impl Fn(Instant) -> Instant,
     now: Instant,
     rules: Rules,
 ) -> bool {
     let is_trusted = lease != LeaseState::Suspect || !rules.holds(Rule::B2);
-    let is_young = lease_end_of(carrier.propose_time) > now || !rules.holds(Rule::B1);
-    is_trusted && is_young
+    let is_recent = lease_end_of(pending.propose_time) > now || !rules.holds(Rule::B1);
+    is_trusted && is_recent
 }

@@ -1,6 +1,8 @@
-//! A read on the raft thread: `inspect` chooses its way, `read_local` answers it under the lease,
-//! `read_index` asks the quorum or the leader. It waits in `queue`, and `apply_reads` and
-//! `response_read` answer it as soon as enough is applied.
+//! Reads on the Raft thread.
+//!
+//! `inspect` chooses the policy. `read_local` serves a lease read; `read_index` confirms leadership
+//! with a quorum, or asks the leader. Pending reads wait in `queue` until `apply_reads` and
+//! `response_read` serve them.
 
 pub(crate) mod apply_reads;
 pub(crate) mod forwarded_reads;

@@ -1,6 +1,12 @@
-//! A read that waits for a read index: from the leader's quorum, or on a replica from the leader.
+//! Proposes ReadIndex requests, on the leader and on followers.
 //!
-//! The way back is in `ready` and `apply_reads`.
+//! The protocol is from section 6.4 of Ongaro's dissertation, "Consensus: Bridging Theory and
+//! Practice". The leader records its commit index as the read index and confirms its leadership
+//! with one heartbeat round to a quorum. Any peer that has applied that index may then serve the
+//! read. A follower obtains the index from the leader. As in TiKV, a read on the leader may join a
+//! request that is already in flight (see [`can_amend_read`]).
+//!
+//! Confirmations are handled in `ready` and `apply_reads`.
 
 use std::time::Duration;
 
@@ -22,7 +28,7 @@ use crate::trace::context::HandOver;
 use crate::trace::spans::{case, enter_function, function_span, variable};
 
 impl<E: Engine> Peer<E> {
-    /// Asks for a read index, or lets the read join one that is on its way.
+    /// Proposes a ReadIndex request, or adds the read to one that is in flight.
     pub(crate) fn read_index(
         &mut self,
         ctx: &mut PollContext<E>,
@@ -58,18 +64,18 @@ impl<E: Engine> Peer<E> {
             }
         } else if self.raft_group.raft.leader_id == raft::INVALID_ID {
             return self.read_without_leader(ctx, read);
-        } else if let Err(error) = ctx.disk_room.check() {
-            // What it waits for may never be applied here (rule P11).
+        } else if let Err(error) = ctx.disk_space.check() {
+            // With a full disk, this peer may never apply the read index (rule P11).
             return read.command.callback.fail(error, self.term());
         } else {
             read
         };
-        // The time is the poll round's, from before raft-rs is asked (rule L1).
+        // Use the start of the poll round, which precedes the call into raft-rs (rule L1).
         self.propose_read_index(ctx, read, ctx.now, &span);
     }
 
-    /// No read index while a split or merge is on its way: the range may already be served by
-    /// another region (rules M2, M3).
+    /// Rejects ReadIndex during a split or merge: another region may already serve the range (rules
+    /// M2, M3).
     fn pre_read_index(&self) -> Result<(), Error> {
         let _span = enter_function!("pre_read_index", "Peer", "Peer::pre_read_index");
         let region = self.region_id();
@@ -91,7 +97,7 @@ impl<E: Engine> Peer<E> {
         self.storage().commit_index()
     }
 
-    /// Lets the read join the newest read index if that is safe; else gives it back.
+    /// Adds the read to the newest in-flight request if that is safe; otherwise returns it.
     fn join_pending_read(
         &mut self,
         ctx: &PollContext<E>,
@@ -101,32 +107,32 @@ impl<E: Engine> Peer<E> {
         let now = ctx.monotonic_raw_now();
         let lease_clock = &self.leader_lease;
         let end_of = |sent_at: Instant| lease_clock.next_expired_time(sent_at);
-        let Some(carrier) = self.pending_reads.back_mut() else { return Some(read) };
+        let Some(pending) = self.pending_reads.back_mut() else { return Some(read) };
         variable!(
             "Peer::pending_reads",
             "Peer/pending_reads",
             from = "ReadIndexQueue::back_mut",
             flow = "data"
         );
-        if !can_amend_read(carrier, lease, end_of, now, self.rules) {
+        if !can_amend_read(pending, lease, end_of, now, self.rules) {
             return Some(read);
         }
         case!("can_amend_read", "Peer/if is_leader", from = "Peer::read_index");
         let span = tracing::Span::current();
-        match (carrier.trace, read.trace) {
-            // A round of our own, such as a renewal of the lease, is of no trace. What is still to
-            // come of it is of the first read that waits for it.
+        match (pending.trace, read.trace) {
+            // An internal request, such as a lease renewal, has no trace. The rest of its heartbeat
+            // round is attributed to the first read that joins it.
             (None, Some(trace)) => {
-                carrier.trace = Some(trace);
-                self.message_traces.adopt(carrier.id.as_bytes(), trace);
+                pending.trace = Some(trace);
+                self.message_traces.adopt(pending.id.as_bytes(), trace);
             }
             (trace, _) => ctx.tracer.link(&span, trace, HandOver::Batch),
         }
-        carrier.push_command(read);
+        pending.push_command(read);
         None
     }
 
-    /// Hands a new read id to raft-rs and keeps the read until it comes back.
+    /// Passes a new read ID to raft-rs and queues the read until it is confirmed.
     fn propose_read_index(
         &mut self,
         ctx: &mut PollContext<E>,
@@ -144,8 +150,8 @@ impl<E: Engine> Peer<E> {
         self.raft_read_index(id);
         let after = (self.pending_read_count(), self.ready_read_count());
         if before == after && self.is_leader() && self.rules.holds(Rule::T12) {
-            // raft-rs drops a read without a word when no entry of the term is committed yet; only
-            // counting shows it (rules T2, T12).
+            // raft-rs silently drops the request if no entry of the term is committed yet. Only the
+            // unchanged counts reveal that (rules T2, T12).
             self.message_traces.remove(id.as_bytes());
             let (region, term) = (self.region_id(), self.term());
             let reason = reason::NEW_LEADER;
@@ -161,7 +167,7 @@ impl<E: Engine> Peer<E> {
             self.respond_leader_reads(ctx);
         }
         if self.is_leader() && self.leader_lease.is_suspect() {
-            // Only a log entry from after the suspicion lifts it (rule L5).
+            // Only an entry proposed after the lease became suspect makes it valid (rule L5).
             self.propose_empty_entry(ctx);
         }
     }
@@ -181,7 +187,7 @@ impl<E: Engine> Peer<E> {
         self.raft_group.read_index(id.as_bytes().to_vec());
     }
 
-    /// A replica that knows no leader answers at once, and helps to find one (rule P7).
+    /// Fails a read on a peer that knows no leader, and starts looking for one (rule P7).
     fn read_without_leader(&mut self, ctx: &mut PollContext<E>, read: WaitingRead<E::Snapshot>) {
         if self.should_wake_up() {
             self.bcast_wake_up_message(ctx);
@@ -191,8 +197,7 @@ impl<E: Engine> Peer<E> {
         read.command.callback.fail(Error::NotLeader { region, leader: None }, term);
     }
 
-    /// Whether the other replicas are worth waking: one that is campaigning itself makes itself
-    /// heard anyway.
+    /// Whether to wake the other peers. A candidate's vote requests wake them anyway.
     fn should_wake_up(&self) -> bool {
         let _span = enter_function!(
             "should_wake_up",
@@ -227,7 +232,7 @@ impl<E: Engine> Peer<E> {
         ctx.effects.pd.push(PdTask::QueryRegionLeader { region: self.region_id() });
     }
 
-    /// The placement driver knows a leader: it should make itself heard.
+    /// Wakes the leader that PD reported, so that it sends a heartbeat.
     pub(crate) fn wake_up(&mut self, ctx: &mut PollContext<E>, leader: PeerMeta) {
         if self.raft_group.raft.leader_id == raft::INVALID_ID && leader.id != self.meta.id {
             self.send_wake_up(ctx, leader);
@@ -235,12 +240,12 @@ impl<E: Engine> Peer<E> {
     }
 
     pub(crate) fn send_wake_up(&self, ctx: &mut PollContext<E>, to: PeerMeta) {
-        let message = self.own_message(ctx, to, Payload::RegionWakeUp);
+        let message = self.extra_message(ctx, to, Payload::RegionWakeUp);
         ctx.effects.messages.push(message);
     }
 
-    /// Asks again for the newest read of a replica that has waited too long: the leader, or a
-    /// message, dropped it without a word (rule P4).
+    /// Retries a follower's newest ReadIndex request after a timeout; the leader or the network may
+    /// have dropped it (rule P4).
     pub(crate) fn retry_pending_reads(&mut self, ctx: &mut PollContext<E>) {
         if self.is_leader() || self.raft_group.raft.leader_id == raft::INVALID_ID {
             return;
@@ -250,8 +255,8 @@ impl<E: Engine> Peer<E> {
         }
         let retry_ticks = ctx.config.read_index_retry_ticks;
         if let Some(first) = self.pending_reads.check_needs_retry(retry_ticks) {
-            // Under a new id: an acknowledgement of the first asking may still be on its way, and
-            // would confirm a leader for the time before the second one.
+            // Use a new ID. An acknowledgement of the first attempt may still be in flight, and it
+            // proves leadership only for a time before the retry.
             let id = ctx.ids.new_v4();
             self.pending_reads.ask_again_as(id);
             if let Some(trace) = self.pending_reads.trace_of(first) {
@@ -262,18 +267,18 @@ impl<E: Engine> Peer<E> {
     }
 }
 
-/// How long a read has waited for its confirmation, and from then on for the apply loop.
+/// Splits the wait of a read into quorum wait and apply wait.
 pub(crate) fn split_wait(
     joined_at: Instant,
     confirmed_at: Option<Instant>,
     now: Instant,
 ) -> (Duration, Duration) {
-    // A read that joined a carrier after its acknowledgements had come has waited for none.
+    // A read that joined after the acknowledgements arrived has no quorum wait.
     let confirmed_at = confirmed_at.unwrap_or(now).max(joined_at);
     (confirmed_at.saturating_since(joined_at), now.saturating_since(confirmed_at))
 }
 
-/// The read id in a read context, if it is one of ours.
+/// Parses the read ID in a ReadIndex context.
 pub(crate) fn read_id(context: &[u8]) -> Option<Uuid> {
     Uuid::from_slice(context).ok()
 }

@@ -1,4 +1,4 @@
-//! A read that the leader answers from its own data, under its lease (mode 3).
+//! Lease reads on the leader's Raft thread (mode 3).
 
 use std::sync::Arc;
 
@@ -16,8 +16,8 @@ use crate::trace::context::HandOver;
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
-    /// Answers a read under the lease, at once or, in strict consistency, as soon as everything is
-    /// applied that was committed when it arrived (rule X1).
+    /// Serves a read under the lease. Under strict consistency the read first waits until every
+    /// entry committed at its arrival is applied (rule X1).
     pub(crate) fn read_local(
         &mut self,
         ctx: &PollContext<E>,
@@ -27,7 +27,8 @@ impl<E: Engine> Peer<E> {
         let _span = enter_function!("read_local", "Peer", "Peer::read_local");
         let index = {
             let _span = enter_function!("commit_index", "PeerStorage", "PeerStorage::commit_index");
-            // The largest index that anyone outside can have seen: the storage's, not raft-rs's (T3).
+            // The highest index that another node can have seen is the storage's commit index, not
+            // the one in raft-rs (rule T3).
             self.storage().commit_index()
         };
         if self.strict && self.storage().applied_index() < index {
@@ -40,16 +41,16 @@ impl<E: Engine> Peer<E> {
             });
         }
         let RaftCommand { request, callback, .. } = command;
-        // The epoch was checked a moment ago, on this thread.
+        // This thread has just checked the epoch.
         let mut response = self.handle_read(ctx, &request, index, false);
         response.mode = Some(ReadMode::ReadLocal);
         response.waits.mailbox = dequeued.mailbox_wait;
         callback.invoke_read(&mut response.into());
     }
 
-    /// Answers the local reads that the apply loop has caught up with. What was committed when they
-    /// arrived is applied, and leases were valid then; that suffices, whoever leads by now. The
-    /// region may have changed since, so the epoch is checked again (rule T15).
+    /// Serves the lease reads whose index is now applied. The lease was valid when they arrived, so
+    /// they are safe even if the leader has changed. The epoch is checked again because the region
+    /// may have changed (rule T15).
     pub(crate) fn answer_lagging_reads(&mut self, ctx: &PollContext<E>) {
         let applied = self.storage().applied_index();
         while self.lagging_reads.front().is_some_and(|read| read.index <= applied) {
@@ -69,7 +70,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Executes a read on the engine as it is now.
+    /// Executes a read on the current state of the engine.
     pub(crate) fn handle_read(
         &self,
         ctx: &PollContext<E>,

@@ -1,4 +1,4 @@
-//! Who renews the leader's lease: the election, a committed write, a confirmed read.
+//! Renews the leader lease after an election, a committed write or a confirmed read.
 
 use crate::clock::Instant;
 use crate::engine::Engine;
@@ -9,9 +9,8 @@ use crate::peer::context::PollContext;
 use crate::rules::Rule;
 
 impl<E: Engine> Peer<E> {
-    /// Renews the lease by a read index that a quorum has confirmed, from the time when its carrier
-    /// was proposed, not its newest member (rules L1, B5). A suspect lease is not lifted by a read
-    /// (rule L5).
+    /// Renews the lease from the propose time of a confirmed ReadIndex request, not from when its
+    /// last read joined (rules L1, B5). A read never renews a suspect lease (rule L5).
     pub(crate) fn renew_lease_by_read(&mut self, ctx: &PollContext<E>, propose_time: Instant) {
         let is_trusted = !self.leader_lease.is_suspect() || !self.rules.holds(Rule::L5a);
         if self.is_leader() && is_trusted {
@@ -19,7 +18,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Renews the lease and tells readers of it, unless the region is being split or merged (L11).
+    /// Renews and publishes the lease, except during a split, merge or flashback (rule L11).
     pub(crate) fn maybe_renew_leader_lease(
         &mut self,
         ctx: &PollContext<E>,
@@ -30,7 +29,7 @@ impl<E: Engine> Peer<E> {
         if is_changing && self.rules.holds(Rule::L11) {
             return;
         }
-        // When the renewing message was sent, never when its acknowledgement came (rule L1).
+        // Count from the send time, never from the acknowledgement (rule L1).
         let send_at = if self.rules.holds(Rule::L1) { send_at } else { ctx.monotonic_raw_now() };
         self.leader_lease.renew(send_at, by);
         if let Some(remote) = self.leader_lease.maybe_new_remote_lease(self.term()) {
@@ -38,8 +37,8 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Puts the lease under suspicion: a message that lets another replica campaign at once is
-    /// about to leave (rule L6).
+    /// Marks the lease suspect before sending a message that lets another peer campaign immediately
+    /// (rule L6).
     pub(crate) fn suspect_lease(&mut self, ctx: &PollContext<E>) {
         self.leader_lease.suspect(ctx.monotonic_raw_now());
         self.publish(ctx, Progress::Suspect(true));

@@ -1,4 +1,4 @@
-//! The answer to a confirmed read, for every command that waited for it.
+//! Responds to every command of a confirmed ReadIndex request.
 
 use crate::engine::Engine;
 use crate::error::{Error, reason};
@@ -13,7 +13,7 @@ use crate::rules::Rule;
 use crate::trace::context::{HandOver, TraceContext};
 use crate::trace::spans::enter_function;
 
-/// What the commands of one read index have in common.
+/// The confirmation shared by the commands of one ReadIndex request.
 #[derive(Clone, Copy)]
 struct Confirmed {
     id: uuid::Uuid,
@@ -21,13 +21,13 @@ struct Confirmed {
     at: Option<crate::clock::Instant>,
     by: Option<TraceContext>,
     from_lease: bool,
-    carrier: Option<TraceContext>,
-    behind: Option<TraceContext>,
+    batch_leader: Option<TraceContext>,
+    blocked_by: Option<TraceContext>,
 }
 
 impl<E: Engine> Peer<E> {
-    /// Answers all commands of a confirmed read index. `replica_read` says in which role: a command
-    /// that only the leader may answer is stale when this replica no longer is it (rule T11).
+    /// Responds to all commands of a confirmed request. `replica_read` is true if this peer is not
+    /// the leader now; commands that only the leader may serve then fail as stale (rule T11).
     pub(crate) fn response_read(
         &mut self,
         ctx: &PollContext<E>,
@@ -41,10 +41,10 @@ impl<E: Engine> Peer<E> {
             at: request.confirmed_at,
             by: request.confirmed_by,
             from_lease: request.from_lease,
-            carrier: request.trace,
-            behind: self.blocked_by(&request),
+            batch_leader: request.trace,
+            blocked_by: self.blocked_by(&request),
         };
-        // Its own confirmation may have been lost, and with it the usual place for this (rule P5).
+        // Normally removed on confirmation, but this request's own response may be lost (rule P5).
         self.message_traces.remove(request.id.as_bytes());
         for (position, read) in request.reads.into_iter().enumerate() {
             self.respond(ctx, read, confirmed, replica_read, position > 0);
@@ -59,24 +59,24 @@ impl<E: Engine> Peer<E> {
         replica_read: bool,
         batched: bool,
     ) {
-        // A renewal of our own is answered by having renewed.
+        // An internal lease renewal has no caller and needs no span.
         let span = if read.command.callback.is_none() {
             tracing::Span::none()
         } else {
             apply_reads_span(self, ctx, confirmed.index)
         };
-        // Confirmed in an earlier round of polling: it has waited for the apply loop since.
+        // If it was confirmed in an earlier poll round, it has been waiting for apply since then.
         let waited_for_apply = confirmed.at.is_some_and(|at| at < ctx.now);
         let kind = if waited_for_apply { HandOver::Apply } else { HandOver::ReadIndexRound };
         let round = ctx.tracer.context_of(&tracing::Span::current());
         ctx.tracer.follow(&span, read.trace, kind);
         ctx.tracer.link(&span, round, HandOver::ReadIndexRound);
         ctx.tracer.link(&span, confirmed.by, HandOver::Message);
-        // The first read that joined a round of our own carries it for the others.
-        if batched && confirmed.carrier != read.trace {
-            ctx.tracer.link(&span, confirmed.carrier, HandOver::Batch);
+        // The first read to join an internal request acts as its batch leader.
+        if batched && confirmed.batch_leader != read.trace {
+            ctx.tracer.link(&span, confirmed.batch_leader, HandOver::Batch);
         }
-        ctx.tracer.link(&span, confirmed.behind, HandOver::HeadOfLine);
+        ctx.tracer.link(&span, confirmed.blocked_by, HandOver::HeadOfLine);
         let _entered = span.enter();
         let now = ctx.monotonic_raw_now();
         let (quorum, apply) = split_wait(read.joined_at, confirmed.at, now);
@@ -89,14 +89,14 @@ impl<E: Engine> Peer<E> {
 
         let RaftCommand { request, callback, .. } = read.command;
         let header = &request.header;
-        let replica_may_answer =
+        let allows_replica_read =
             header.replica_read || matches!(request.read(), Some(ReadCommand::ReadIndex));
-        if replica_read && !replica_may_answer && self.rules.holds(Rule::T11) {
+        if replica_read && !allows_replica_read && self.rules.holds(Rule::T11) {
             let reason = reason::NOT_LEADER_ANY_MORE;
             let region = self.region_id();
             return callback.fail(Error::StaleCommand { region, reason }, self.term());
         }
-        // The larger of what it was told and what was committed when it joined (rule T16).
+        // At least the commit index at the time the read joined (rule T16).
         let joined_at = if self.rules.holds(Rule::T16) { read.joined_at_index } else { 0 };
         let read_index = confirmed.index.max(joined_at);
         let mode = if replica_read && confirmed.from_lease {

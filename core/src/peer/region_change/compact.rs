@@ -1,7 +1,7 @@
-//! The log does not grow for ever: the leader proposes to forget its start.
+//! Raft log compaction, proposed by the leader.
 //!
-//! What every replica has is forgotten first. When one lags so far that the log would grow beyond a
-//! limit, it is left behind, and gets a snapshot.
+//! The log is normally truncated only up to the index that all peers have. If one peer lags so far
+//! that the log exceeds its limit, the log is truncated anyway and that peer gets a snapshot.
 
 use crate::engine::Engine;
 use crate::peer::context::PollContext;
@@ -11,7 +11,7 @@ use crate::request::LogCommand;
 use crate::request::admin::{AdminCommand, CompactLog};
 
 impl<E: Engine> Peer<E> {
-    /// At every tick.
+    /// Proposes a compaction if the log is long enough. Runs on every tick.
     pub(crate) fn compact_if_needed(&mut self, ctx: &PollContext<E>) {
         if !self.is_leader() {
             return;
@@ -23,17 +23,17 @@ impl<E: Engine> Peer<E> {
             return;
         }
         let matched = self.raft_group.raft.prs().iter().map(|(_, progress)| progress.matched).min();
-        let everybody_has = matched.unwrap_or(0).min(applied);
+        let replicated = matched.unwrap_or(0).min(applied);
         let limit = first.saturating_add(config.raft_log_max_entries);
-        let index = if applied > limit { applied - 1 } else { everybody_has.saturating_sub(1) };
+        let index = if applied > limit { applied - 1 } else { replicated.saturating_sub(1) };
         if index >= first.saturating_add(config.raft_log_gc_entries / 2) {
             self.propose_compact_log(ctx, index);
         }
     }
 
-    /// Proposes to forget the log up to `index`, if nothing speaks against it.
+    /// Proposes to truncate the log up to `index`, unless a compaction or merge is pending.
     pub(crate) fn propose_compact_log(&mut self, ctx: &PollContext<E>, index: u64) {
-        // A merge counts on the log that there is when it is prepared.
+        // A merge needs the log as it was at `PrepareMerge`.
         let is_busy = self.has_pending(ProposalKind::CompactLog)
             || self.has_pending(ProposalKind::PrepareMerge)
             || self.is_prepared_to_merge();
@@ -41,11 +41,11 @@ impl<E: Engine> Peer<E> {
         if !is_busy && index <= self.storage().applied_index() {
             let admin = Some(AdminCommand::CompactLog(CompactLog { index, term }));
             let log = LogCommand { epoch: self.region().epoch, admin, ..LogCommand::default() };
-            self.propose_own(ctx, &log, ProposalKind::CompactLog);
+            self.propose_internal(ctx, &log, ProposalKind::CompactLog);
         }
     }
 
-    /// The log begins later now.
+    /// Truncates the log after a `CompactLog` was applied.
     pub(crate) fn on_log_compacted(&mut self, ctx: &mut PollContext<E>, truncated: TruncatedState) {
         self.raft_group.mut_store().compact_to(truncated, &mut ctx.effects.writes);
     }

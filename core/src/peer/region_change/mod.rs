@@ -1,5 +1,5 @@
-//! How a region changes while it is read: it is split or merged, gets other replicas, forgets the
-//! start of its log, or brings a replica that lags behind up to date with a snapshot.
+//! The peer's side of region changes: split, merge, membership change, log compaction and
+//! snapshots.
 
 pub(crate) mod compact;
 pub(crate) mod fate;

@@ -1,4 +1,4 @@
-//! Snapshots as a peer sends, receives and installs them; `snapshot/` has what travels.
+//! Sends, receives and installs Raft snapshots. The transfer format is in `snapshot/`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,54 +12,54 @@ use crate::clock::Instant;
 use crate::engine::{Engine, Family, keys};
 use crate::ids::RegionId;
 use crate::peer::context::PollContext;
-use crate::peer::{Merging, Peer, Resident, inherits};
-use crate::peer_storage::{End, TakenRegion, load_region_state, put_region_state};
+use crate::peer::{Merging, Peer, Resident, may_replace_orphan};
+use crate::peer_storage::{MergedRegion, TombstoneReason, load_region_state, put_region_state};
 use crate::region::{PeerMeta, Region};
 use crate::router::message::{CasualMessage, Payload};
 use crate::rules::Rule;
 use crate::snapshot::{Incoming, PieceFault, SnapshotAsk, SnapshotMeta, SnapshotPiece, Taken};
 
-/// What a peer keeps of snapshots.
+/// The snapshot state of a peer.
 #[derive(Debug, Default)]
 pub(crate) struct Snapshots {
     incoming: Option<Incoming>,
-    /// One is being installed; it was given to the apply loop, or has to be after a restart.
+    /// Set while a snapshot is being installed, or must be resumed after a restart.
     pub(crate) installing: Option<Installing>,
-    /// Offered while another one is put in, by whom: it is looked at after that.
+    /// A snapshot offered during an installation, and its sender. Handled afterwards.
     next: Option<(PeerMeta, Box<Message>)>,
-    /// One was offered too early, and no entry has been committed since.
-    pub(crate) is_beyond_the_log: bool,
-    /// Since when a snapshot has been coming.
+    /// A snapshot was rejected as overlapping, and no entry has been committed since.
+    pub(crate) needs_snapshot: bool,
+    /// When the current snapshot was offered.
     offered_at: Option<Instant>,
-    /// When the last one was offered, and when it was in.
+    /// When the last snapshot was offered and when it was installed.
     last: Option<(Instant, Instant)>,
-    /// Sources of merges that stand still until the snapshot is put in.
-    way_made: BTreeSet<RegionId>,
-    /// Counts how often they were let go on: an answer from before that is none.
-    way_request: u64,
+    /// Merge sources that are frozen until the snapshot is installed.
+    frozen_sources: BTreeSet<RegionId>,
+    /// Number of the current freeze request. Acknowledgements of earlier ones are stale.
+    freeze_request: u64,
 }
 
 impl Snapshots {
-    /// How long of the time since `since` it took to get and put in a snapshot, if one came.
+    /// The time after `since` that was spent receiving and installing a snapshot, if any.
     pub(crate) fn install_since(&self, since: Instant) -> Option<Duration> {
         let (from, to) = self.last?;
         Some(to.saturating_since(from.max(since))).filter(|span| !span.is_zero())
     }
 }
 
-/// How far an installation is.
+/// The state of a snapshot installation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Installing {
-    /// Found after a restart.
+    /// Found unfinished after a restart.
     Interrupted,
-    /// The apply loop has it.
+    /// Passed to the apply worker.
     Running,
 }
 
-/// The sender.
+/// The sending side.
 impl<E: Engine> Peer<E> {
-    /// A replica asks for a piece. One of a snapshot that is no more gets no answer: its receiver
-    /// gives up, and raft-rs makes a new one.
+    /// Handles a request for a chunk. A request for a discarded snapshot is ignored: the receiver
+    /// times out and raft-rs creates a new one.
     pub(crate) fn on_snapshot_ask(
         &mut self,
         ctx: &mut PollContext<E>,
@@ -69,12 +69,12 @@ impl<E: Engine> Peer<E> {
         let Some(piece) = self.storage().snapshot_piece(ask) else { return };
         match piece {
             Ok(piece) => self.send_to(ctx, to, Payload::SnapshotPiece(Box::new(piece))),
-            Err(error) => tracing::warn!(%error, "a piece of a snapshot could not be read"),
+            Err(error) => tracing::warn!(%error, "cannot read snapshot chunk"),
         }
     }
 
-    /// At every tick: lets go of a snapshot that nobody asks for, and lets raft-rs try again with
-    /// whoever it was for.
+    /// Runs on every tick. Discards an idle snapshot and reports the failure to raft-rs, which
+    /// retries.
     pub(crate) fn check_outgoing_snapshot(&mut self, ctx: &PollContext<E>) {
         let idle_max = ctx.config.snapshot_idle_ticks;
         if !self.storage().is_snapshot_idle(idle_max) || !self.is_leader() {
@@ -94,24 +94,24 @@ impl<E: Engine> Peer<E> {
     }
 
     fn send_to(&self, ctx: &mut PollContext<E>, to: PeerMeta, payload: Payload) {
-        let message = self.own_message(ctx, to, payload);
+        let message = self.extra_message(ctx, to, payload);
         ctx.effects.messages.push(message);
     }
 }
 
-/// The receiver.
+/// The receiving side.
 impl<E: Engine> Peer<E> {
-    /// Whether a snapshot is being put in: its range has some of the data or none (rule P3).
+    /// Whether a snapshot is being installed, so that the range's data is incomplete (rule P3).
     pub(crate) fn is_handling_snapshot(&self) -> bool {
         self.snapshots.installing.is_some() && self.rules.holds(Rule::P3)
     }
 
-    /// Whether the data is what the applied index says: of a snapshot, that index is there first.
-    pub(crate) fn has_all_its_data(&self) -> bool {
+    /// Whether the data matches the applied index. A snapshot advances the index first.
+    pub(crate) fn has_complete_data(&self) -> bool {
         self.snapshots.installing.is_none()
     }
 
-    /// Tells the leader that its snapshot cannot be taken, as a transport would that lost it.
+    /// Reports a snapshot as failed to the leader, as a transport would after losing it.
     fn refuse_snapshot(&mut self, ctx: &mut PollContext<E>, leader: PeerMeta) {
         let mut message = Message::default();
         message.set_msg_type(MessageType::MsgSnapStatus);
@@ -120,29 +120,27 @@ impl<E: Engine> Peer<E> {
         self.send_to(ctx, leader, Payload::Raft(Box::new(message)));
     }
 
-    /// The leader has a snapshot for this replica. raft-rs gets the message when the data is here.
+    /// Handles a `MsgSnapshot`. raft-rs receives it only after all data has arrived.
     pub(crate) fn on_snapshot_offered(
         &mut self,
         ctx: &mut PollContext<E>,
         from: PeerMeta,
         message: Box<Message>,
     ) {
-        if self.snapshots.installing.is_some() || self.has_raft_taken_snapshot() {
-            // The leader has cut its log meanwhile, and sends nothing else before it hears of this.
+        if self.snapshots.installing.is_some() || self.has_pending_snapshot() {
+            // The leader has compacted its log and sends nothing else until this snapshot is
+            // answered.
             self.snapshots.next = Some((from, message));
             return;
         }
         let snapshot = message.snapshot.clone().unwrap_or_default();
         let index = snapshot.metadata.as_ref().map_or(0, |metadata| metadata.index);
         let Ok(meta) = SnapshotMeta::decode(snapshot.data.as_slice()) else {
-            tracing::warn!(
-                region = self.region().id,
-                "a snapshot without a description is dropped"
-            );
+            tracing::warn!(region = self.region().id, "dropped a snapshot without metadata");
             return;
         };
         if index <= self.storage().commit_index() {
-            // raft-rs answers it with what this replica has.
+            // raft-rs responds with this peer's current position.
             return self.step(ctx, *message, false);
         }
         if let Some(incoming) = &mut self.snapshots.incoming
@@ -150,23 +148,23 @@ impl<E: Engine> Peer<E> {
         {
             incoming.message = message;
             incoming.from = from;
-            return self.ask_for_piece(ctx);
+            return self.request_next_chunk(ctx);
         }
         let others = ctx.meta.overlapping(&meta.region);
         if !others.iter().all(|other| self.replaces(ctx, &meta, other)) {
             ctx.effects.decide(meta.region.region_id(), "snapshot that is too early");
-            self.set_beyond_the_log(
+            self.set_needs_snapshot(
                 ctx,
                 self.storage().applied_index() == self.raft_group.raft.raft_log.committed,
             );
             let wake = |other: &std::sync::Arc<Region>| (other.region_id(), CasualMessage::Wake);
             ctx.effects.local.extend(others.iter().map(wake));
-            // A split or merge that is not applied here yet. The leader must not wait for this snapshot: as soon
-            // as the split is applied, its log may be all that is missing.
+            // A split or merge is not applied here yet. The leader must not wait for this snapshot:
+            // after the split, the log alone may suffice.
             return self.refuse_snapshot(ctx, from);
         }
-        let begun = Incoming::begin(&ctx.engine, meta, from, message, &mut ctx.effects.writes);
-        match begun {
+        let started = Incoming::begin(&ctx.engine, meta, from, message, &mut ctx.effects.writes);
+        match started {
             Ok(incoming) => {
                 self.snapshots.incoming = Some(incoming);
                 self.snapshots.offered_at = Some(ctx.now);
@@ -176,11 +174,11 @@ impl<E: Engine> Peer<E> {
                 return;
             }
         }
-        self.ask_for_piece(ctx);
+        self.request_next_chunk(ctx);
     }
 
-    /// Asks for the piece that is missing, or gives raft-rs the snapshot if none is.
-    fn ask_for_piece(&mut self, ctx: &mut PollContext<E>) {
+    /// Requests the next chunk, or passes the complete snapshot to raft-rs.
+    fn request_next_chunk(&mut self, ctx: &mut PollContext<E>) {
         let Some(incoming) = &self.snapshots.incoming else { return };
         if incoming.is_complete() {
             return self.give_snapshot_to_raft(ctx);
@@ -189,19 +187,20 @@ impl<E: Engine> Peer<E> {
         self.send_to(ctx, from, Payload::SnapshotAsk(Box::new(ask)));
     }
 
-    /// All pieces are here. Replicas of regions that the snapshot's region has taken over make way: it
-    /// has their data, and the log that they waited for will not come any more.
+    /// Passes a complete snapshot to raft-rs, after freezing the peers of regions merged into it.
+    /// The snapshot contains their data, and the `CommitMerge` they wait for will never arrive.
     fn give_snapshot_to_raft(&mut self, ctx: &mut PollContext<E>) {
         let Some(incoming) = &self.snapshots.incoming else { return };
-        let metadata = incoming.message.snapshot.as_ref().and_then(|it| it.metadata.as_ref());
+        let metadata =
+            incoming.message.snapshot.as_ref().and_then(|snapshot| snapshot.metadata.as_ref());
         let (index, term) = metadata.map_or((0, 0), |metadata| (metadata.index, metadata.term));
         if self.raft_group.raft.raft_log.match_term(index, term) {
-            // The log has come that far meanwhile; raft-rs would only move its commit index.
+            // The log has caught up in the meantime; raft-rs would only advance the commit index.
             self.snapshots.incoming = None;
             return;
         }
         if self.last_applying_index > self.storage().applied_index() {
-            // What the apply loop still has of the log must not come between the steps.
+            // Pending apply tasks must not run between the installation steps.
             return;
         }
         if ctx.meta.is_occupied(&incoming.meta.region) {
@@ -212,80 +211,83 @@ impl<E: Engine> Peer<E> {
         if !others.iter().all(|other| self.replaces(ctx, &incoming.meta, other)) {
             return;
         }
-        let request = self.snapshots.way_request;
-        let mut is_free = true;
+        let request = self.snapshots.freeze_request;
+        let mut all_frozen = true;
         for other in others.iter().map(|other| other.region_id()) {
             let message = match self.rules.holds(Rule::M7) {
-                true if self.snapshots.way_made.contains(&other) => continue,
-                true => CasualMessage::MakeWay { by: into, request },
+                true if self.snapshots.frozen_sources.contains(&other) => continue,
+                true => CasualMessage::Freeze { by: into, request },
                 false => CasualMessage::Superseded { by: into },
             };
             ctx.effects.local.push((other, message));
-            is_free = false;
+            all_frozen = false;
         }
-        if !is_free {
+        if !all_frozen {
             return;
         }
         if let Some(incoming) = self.snapshots.incoming.take() {
             self.step(ctx, *incoming.message, false);
-            if !self.has_raft_taken_snapshot() {
-                // It is of an earlier term: another one will be offered.
-                self.let_sources_go_on(ctx);
+            if !self.has_pending_snapshot() {
+                // raft-rs ignored a snapshot from an earlier term. Another one will be offered.
+                self.unfreeze_sources(ctx);
             }
         }
     }
 
-    /// Whether a snapshot of this region has another one's data, whose replica here may end for it: it
-    /// was taken over by this very region, and has nothing left to apply. From any other one data could
-    /// still come that no other store may have (rule M7).
+    /// Whether the snapshot may replace the peer of `other`: that region was merged directly into
+    /// the snapshot's region and has nothing left to apply. Any other region could still apply data
+    /// that no other store has (rule M7).
     fn replaces(&self, ctx: &PollContext<E>, meta: &SnapshotMeta, other: &Region) -> bool {
         if !self.rules.holds(Rule::M7) {
             return meta.region.supersedes(other);
         }
-        let is_taken = |taken: &TakenRegion| {
+        let is_merged = |taken: &MergedRegion| {
             let source = &taken.source;
             taken.into == meta.region.id && source.id == other.id && source.epoch == other.epoch
         };
-        meta.taken.iter().any(is_taken) || inherits(ctx, &meta.region, other)
+        meta.taken.iter().any(is_merged) || may_replace_orphan(ctx, &meta.region, other)
     }
 
-    /// A source of a merge stands still, so that the snapshot can be put in.
-    pub(crate) fn on_way_made(&mut self, ctx: &mut PollContext<E>, source: RegionId, request: u64) {
+    /// Handles a merge source's acknowledgement that it is frozen.
+    pub(crate) fn on_source_frozen(
+        &mut self,
+        ctx: &mut PollContext<E>,
+        source: RegionId,
+        request: u64,
+    ) {
         let is_wanted = self.snapshots.incoming.is_some();
-        if is_wanted && request == self.snapshots.way_request {
-            if self.snapshots.way_made.insert(source) {
+        if is_wanted && request == self.snapshots.freeze_request {
+            if self.snapshots.frozen_sources.insert(source) {
                 self.give_snapshot_to_raft(ctx);
             }
-        } else if !is_wanted
-            && self.snapshots.installing.is_none()
-            && !self.has_raft_taken_snapshot()
+        } else if !is_wanted && self.snapshots.installing.is_none() && !self.has_pending_snapshot()
         {
-            ctx.effects.local.push((source, CasualMessage::GoOn));
+            ctx.effects.local.push((source, CasualMessage::Unfreeze));
         }
     }
 
-    /// Whether raft-rs has a snapshot that this round has yet to put in. Whoever makes way for it must not
-    /// go on: it would take its data, which is the snapshot's by then, along when it ends (rule M7).
-    pub(super) fn has_raft_taken_snapshot(&self) -> bool {
+    /// Whether raft-rs holds a snapshot that this round has yet to install. Frozen sources must not
+    /// resume then: destroying one later would delete the snapshot's data (rule M7).
+    pub(super) fn has_pending_snapshot(&self) -> bool {
         self.raft_group.raft.raft_log.unstable.snapshot.is_some()
     }
 
-    /// The snapshot will not be put in now.
-    pub(crate) fn let_sources_go_on(&mut self, ctx: &mut PollContext<E>) {
-        self.snapshots.way_request += 1;
-        for source in std::mem::take(&mut self.snapshots.way_made) {
-            ctx.effects.local.push((source, CasualMessage::GoOn));
+    /// Unfreezes the merge sources because the snapshot is not installed now.
+    pub(crate) fn unfreeze_sources(&mut self, ctx: &mut PollContext<E>) {
+        self.snapshots.freeze_request += 1;
+        for source in std::mem::take(&mut self.snapshots.frozen_sources) {
+            ctx.effects.local.push((source, CasualMessage::Unfreeze));
         }
     }
 
-    /// The sources that stand still end in the write that puts the snapshot in, with their data: some
-    /// of it may be another region's by now, and comes with that one's own snapshot.
-    fn end_sources(&mut self, ctx: &mut PollContext<E>) {
+    /// Destroys the frozen sources and their data in the write that installs the snapshot. Part of
+    /// their range may now belong to another region, which brings its own snapshot.
+    fn destroy_frozen_sources(&mut self, ctx: &mut PollContext<E>) {
         let into = self.region_id();
-        for source in std::mem::take(&mut self.snapshots.way_made) {
+        for source in std::mem::take(&mut self.snapshots.frozen_sources) {
             let state = match load_region_state(&ctx.engine, source) {
                 Ok(Some(state)) => state,
-                // Never: it has said that it makes way.
+                // Unreachable: the source has acknowledged the freeze.
                 Ok(None) => continue,
                 Err(error) => {
                     ctx.effects.fault = Some(error.into());
@@ -297,12 +299,12 @@ impl<E: Engine> Peer<E> {
             writes.delete_range(Family::Raft, keys::raft_state(source), keys::raft_end(source));
             let Region { start_key, end_key, .. } = state.region.clone();
             writes.delete_range(Family::Data, start_key, end_key);
-            put_region_state(&state.tombstone(End::Merged), writes);
+            put_region_state(&state.tombstone(TombstoneReason::Merged), writes);
             ctx.effects.local.push((source, CasualMessage::Merged { into }));
         }
     }
 
-    /// A piece has come.
+    /// Handles a received chunk.
     pub(crate) fn on_snapshot_piece(&mut self, ctx: &mut PollContext<E>, piece: SnapshotPiece) {
         let number = piece.number;
         let taken = match &mut self.snapshots.incoming {
@@ -310,14 +312,14 @@ impl<E: Engine> Peer<E> {
             Some(incoming) => incoming.take(piece, &mut ctx.effects.writes),
         };
         match taken {
-            Ok(Taken::More | Taken::Complete) => self.ask_for_piece(ctx),
+            Ok(Taken::More | Taken::Complete) => self.request_next_chunk(ctx),
             Err(fault) => {
                 ctx.meta.count_piece_fault(fault.as_str());
-                tracing::debug!(region = self.region().id, %fault, "a piece is refused");
+                tracing::debug!(region = self.region().id, %fault, "snapshot chunk rejected");
                 match fault {
                     PieceFault::ForeignKey { .. } => self.snapshots.incoming = None,
                     PieceFault::Checksum { .. } | PieceFault::Missing { .. } => {
-                        self.ask_for_piece(ctx);
+                        self.request_next_chunk(ctx);
                     }
                     PieceFault::OtherSnapshot { .. } | PieceFault::Repeated { .. } => {}
                 }
@@ -325,26 +327,27 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// At every tick: asks again for what has not come, and gives up what never will.
+    /// Runs on every tick. Requests the missing chunk again, or abandons an idle transfer.
     pub(crate) fn check_incoming_snapshot(&mut self, ctx: &mut PollContext<E>) {
         self.resume_install(ctx);
         let idle_max = ctx.config.snapshot_idle_ticks;
         let Some(incoming) = &mut self.snapshots.incoming else {
-            if !self.snapshots.way_made.is_empty() && !self.has_raft_taken_snapshot() {
-                self.let_sources_go_on(ctx);
+            if !self.snapshots.frozen_sources.is_empty() && !self.has_pending_snapshot() {
+                self.unfreeze_sources(ctx);
             }
             return;
         };
         incoming.idle_ticks += 1;
         if incoming.idle_ticks > idle_max {
-            // What is staged stays: if the same snapshot is offered again, it goes on from there.
+            // Staged chunks are kept, so the transfer resumes if the same snapshot is offered
+            // again.
             self.snapshots.incoming = None;
         } else {
-            self.ask_for_piece(ctx);
+            self.request_next_chunk(ctx);
         }
     }
 
-    /// raft-rs has taken the snapshot: its log starts behind it, and the data is put in.
+    /// Installs a snapshot that raft-rs has accepted: resets the log and schedules the data ingest.
     pub(crate) fn install_snapshot(
         &mut self,
         ctx: &mut PollContext<E>,
@@ -353,20 +356,20 @@ impl<E: Engine> Peer<E> {
         let Ok(meta) = SnapshotMeta::decode(snapshot.data.as_slice()) else { return };
         let metadata = snapshot.metadata.clone().unwrap_or_default();
         let (index, term) = (metadata.index, metadata.term);
-        let was_there = self.is_initialized();
+        let was_initialized = self.is_initialized();
         let region = std::sync::Arc::new(meta.region.clone());
         let store = self.raft_group.mut_store();
         store.begin_install(&meta, index, term, &mut ctx.effects.writes);
         ctx.effects.must_sync = true;
-        // What was held back is in the snapshot.
+        // The snapshot covers the held entries.
         self.merging = Merging::new(meta.merging, meta.taken);
-        self.set_beyond_the_log(ctx, false);
-        self.end_sources(ctx);
+        self.set_needs_snapshot(ctx, false);
+        self.destroy_frozen_sources(ctx);
         self.snapshots.incoming = None;
         self.last_applying_index = index;
         self.progress.set_commit(self.storage().commit_index());
         self.progress.set_applied(index);
-        if !was_there {
+        if !was_initialized {
             let delegate = crate::local_reader::delegate::ReadDelegate::new(
                 std::sync::Arc::clone(&region),
                 self.meta.peer_id(),
@@ -379,8 +382,8 @@ impl<E: Engine> Peer<E> {
         self.push_install(ctx);
     }
 
-    /// Gives the apply loop the snapshot that a restart has interrupted, if there is one: at the first tick,
-    /// or before the first entries, which count on its data.
+    /// Resumes an installation that a restart interrupted: on the first tick, or before the first
+    /// entries, which depend on its data.
     pub(crate) fn resume_install(&mut self, ctx: &mut PollContext<E>) {
         if self.snapshots.installing == Some(Installing::Interrupted) {
             self.push_install(ctx);
@@ -395,7 +398,7 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// The data is in. Reads that have waited for it go on (rule P10).
+    /// Completes the installation. Reads that waited for it continue (rule P10).
     pub(crate) fn on_snapshot_installed(&mut self, ctx: &mut PollContext<E>) {
         self.snapshots.installing = None;
         let offered_at = self.snapshots.offered_at.take();
@@ -405,21 +408,24 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// Whether this replica knows its region: one that a first message has made does not, until its
-    /// first snapshot.
+    /// Whether the peer knows its region. One created by a message does not until its first
+    /// snapshot.
     pub(crate) fn is_initialized(&self) -> bool {
         !self.region().peers.is_empty()
     }
 
-    /// What this replica is to whoever wants to put another one in its place.
+    /// This peer's state, for a caller that may replace it.
     pub(crate) fn resident(&self) -> Resident {
         match self.is_initialized() {
-            true => Resident::Settled,
-            false => Resident::Waits { peer: self.meta.id, begun_in: self.begun_in },
+            true => Resident::Initialized,
+            false => Resident::Uninitialized {
+                peer: self.meta.id,
+                created_in_conf_ver: self.created_in_conf_ver,
+            },
         }
     }
 
-    /// How many pieces of a snapshot have come; `None` if none is coming.
+    /// The number of chunks received; `None` if no transfer is running.
     #[cfg(feature = "sim")]
     pub(crate) fn snapshot_pieces(&self) -> Option<u64> {
         self.snapshots.incoming.as_ref().map(Incoming::pieces)

@@ -1,10 +1,9 @@
-//! A region is being split: what its peer must not do from the moment when that is committed, and
-//! what it does when it is applied.
+//! Region split: what a peer must stop doing once a split is committed, and what it does on apply.
 //!
-//! The other replicas may have applied the split already and one of the new regions may be led
-//! elsewhere. So the leader stops renewing its lease and answering read indexes as soon as the
-//! split is committed, before any message can tell others of it (rules M1, M2). Reads under the
-//! lease as it was stay right: a new region's other replicas wait a whole election timeout.
+//! Other peers may already have applied the split and elected a leader for a new region. So the
+//! leader stops renewing its lease and serving ReadIndex as soon as the split is committed, before
+//! any message reveals that (rules M1, M2). Reads under the existing lease remain safe, because the
+//! new region's other peers wait a full election timeout.
 
 use std::sync::Arc;
 
@@ -20,15 +19,15 @@ use crate::rules::Rule;
 use crate::trace::spans::enter_function;
 
 impl<E: Engine> Peer<E> {
-    /// Whether a split of this region is committed and not applied here (rule M2).
+    /// Whether a split is committed but not yet applied here (rule M2).
     pub(crate) fn is_splitting(&self) -> bool {
         let _span = enter_function!("is_splitting", "Peer", "Peer::is_splitting");
         self.last_committed_split_index > self.storage().applied_index()
             && self.rules.holds(Rule::M2)
     }
 
-    /// Whether the apply loop has a split of this replica, which must not end before that: nobody would take
-    /// up the new replicas, or keep other data out of their ranges.
+    /// Whether the apply worker has a split of this peer. The peer must outlive it, to create the
+    /// new peers and reserve their ranges.
     pub(crate) fn is_applying_split(&self) -> bool {
         let (from, to) = (self.storage().applied_index() + 1, self.last_applying_index + 1);
         let log = &self.raft_group.raft.raft_log;
@@ -36,24 +35,24 @@ impl<E: Engine> Peer<E> {
         from < to && entries().is_ok_and(|entries| entries.iter().any(is_split))
     }
 
-    /// The commit index moves from `before`: notes what of it changes the region, before a message
-    /// can show it to anybody else (rule M1).
+    /// Records the splits and merges committed after index `before`, before any message can reveal
+    /// them (rule M1).
     ///
-    /// Only this term's own proposals are looked at. What an earlier leader proposed is committed
-    /// here by an entry of this term, and until that is applied there is no read at all (T1, T4).
+    /// Only this term's proposals are checked. An earlier leader's entries are committed by an
+    /// entry of this term, and no read is served until that one is applied (rules T1, T4).
     pub(crate) fn note_committed_changes(&mut self, ctx: &PollContext<E>, before: u64) {
         let commit = self.storage().commit_index();
         if !self.is_leader() || commit <= before {
             return;
         }
         let is_new = |index: u64| index > before && index <= commit;
-        let news: Vec<(ProposalKind, u64)> = self
+        let committed: Vec<(ProposalKind, u64)> = self
             .proposals
             .iter()
             .filter(|proposal| proposal.kind != ProposalKind::Normal && is_new(proposal.index))
             .map(|proposal| (proposal.kind, proposal.index))
             .collect();
-        for (kind, index) in news {
+        for (kind, index) in committed {
             match kind {
                 ProposalKind::Normal
                 | ProposalKind::CommitMerge
@@ -66,14 +65,14 @@ impl<E: Engine> Peer<E> {
         }
     }
 
-    /// A split is applied: the old region has its new range, and the new regions begin.
+    /// Handles an applied split: shrinks this region and creates the new peers.
     pub(crate) fn on_split_applied(
         &mut self,
         ctx: &mut PollContext<E>,
         derived: Arc<Region>,
         created: Vec<Arc<Region>>,
     ) {
-        // There is never a gap between the old region and the new ones for other data to come into.
+        // Reserve the new ranges first, so that no other region's data can enter them.
         let ranges: Vec<_> =
             created.iter().map(|region| ctx.meta.occupy(Arc::clone(region))).collect();
         self.set_region(ctx, derived);
@@ -83,8 +82,8 @@ impl<E: Engine> Peer<E> {
             self.send_region_heartbeat(ctx);
         }
         for (region, range) in created.into_iter().zip(ranges) {
-            // Beside the leader the new region need not wait for a timeout: this very store had the
-            // lease. Anywhere else it must, that is what rule M2 rests on.
+            // On the leader's store, which held the lease, the new peer may campaign immediately.
+            // Everywhere else it must wait for an election timeout; rule M2 depends on that.
             ctx.effects.creations.push(PeerCreation {
                 region: region.region_id(),
                 campaigns,

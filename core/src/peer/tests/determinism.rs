@@ -1,11 +1,11 @@
-//! Nothing but the seed and the calls of a test decides what peers do.
+//! Peers are deterministic, given the seed and the sequence of calls.
 
 use super::*;
 
-/// A script of everything: an election, writes, reads in all modes, a cut and a new leader.
+/// Runs an election, writes, reads in all modes, a partition and a leader change.
 fn script(seed: u64) -> Vec<String> {
     let mut group = Group::new(seed);
-    // Whoever times out first leads.
+    // The first peer to time out becomes the leader.
     group.pass_ticks(25);
     let leader = (1..=3).find(|id| group.peer(*id).is_leader()).expect("a leader");
     let _first = group.write(leader, "v1");

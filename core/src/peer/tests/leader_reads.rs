@@ -1,4 +1,4 @@
-//! Reads at the leader: under the lease, by a quorum, together with another one, and not yet.
+//! Leader reads: lease reads, ReadIndex, batching, and reads on a new leader.
 
 use super::*;
 
@@ -27,7 +27,7 @@ fn after_the_lease_a_quorum_answers_and_renews_it() {
     group.clock.advance(Duration::from_millis(400));
     group.release();
     assert_eq!(answer(&mut read), (ReadMode::ReadIndex, Some("v1".to_owned())));
-    // The lease counts from when the question left, not from when the answers came (rule L1).
+    // The lease counts from the request, not from the acknowledgements (rule L1).
     let remaining = group.peer(1).leader_lease.remaining_ns(asked_at);
     assert_eq!(remaining, i64::try_from(group.config.max_leader_lease.as_nanos()).ok());
     assert_eq!(mode(&mut group.read(1)), ReadMode::ReadLocal);
@@ -69,7 +69,8 @@ fn a_second_read_joins_the_round_of_the_first() {
     group.clock.advance(Duration::from_millis(100));
     let mut joined = group.read(1);
     assert_eq!(group.rounds(1), rounds, "no round of its own");
-    // The carrier is older than a lease: its acknowledgements prove nothing about now (rule B1).
+    // The pending request is older than a lease, so its acknowledgements prove nothing now (rule
+    // B1).
     group.clock.advance(group.config.max_leader_lease);
     let mut late = group.read(1);
     assert_eq!(group.rounds(1), rounds + 1);
@@ -80,7 +81,7 @@ fn a_second_read_joins_the_round_of_the_first() {
 }
 
 #[test]
-fn a_batch_renews_the_lease_from_its_carrier() {
+fn batch_renews_lease_from_its_first_read() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
@@ -99,7 +100,7 @@ fn a_new_leader_that_has_committed_nothing_refuses() {
     let mut group = Group::new(7);
     group.hold(MessageType::MsgAppendResponse, 1);
     group.elect(1);
-    // raft-rs drops such a read without a word (rule T12).
+    // raft-rs silently drops such a request (rule T12).
     let mut read = group.read(1);
     assert!(matches!(error(&mut read), Error::ReadIndexNotReady { .. }));
     group.release();
@@ -111,7 +112,7 @@ fn a_new_leader_waits_until_its_first_entry_is_applied() {
     let mut group = Group::new(7);
     group.pause_apply(1);
     group.elect(1);
-    // Committed, but not applied: the lease is valid and may not be used (rules T1, T4).
+    // Committed but not applied: the lease is valid and still unusable (rules T1, T4).
     assert_eq!(group.lease_state(1), LeaseState::Valid);
     let mut read = group.read(1);
     assert!(waits(&mut read));
@@ -156,12 +157,12 @@ fn as_in_tikv_a_lease_read_may_lag_behind_a_replica() {
     drop(group.write(1, "v1"));
     group.settle();
     assert_eq!(answer(&mut group.replica_read(2)).1.as_deref(), Some("v1"));
-    // Hole H1, which rule X1 closes.
+    // Gap H1, which rule X1 closes.
     assert_eq!(answer(&mut group.read(1)), (ReadMode::ReadLocal, None));
 }
 
 #[test]
-fn a_read_that_nobody_waits_for_leaves_the_queue() {
+fn expired_read_leaves_the_queue() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
     group.cut(1);

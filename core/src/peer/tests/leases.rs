@@ -1,8 +1,8 @@
-//! What a lease is worth while leadership is handed over, and after a restart.
+//! The lease during a leader transfer and after a restart.
 
 use super::*;
 
-/// A group whose leader 1 hands over to 2 with a message that does not arrive.
+/// A group whose leader 1 transfers to 2, with the `MsgTimeoutNow` undelivered.
 fn handing_over() -> Group {
     let mut group = Group::led();
     let lost = Rule { kind: Some(MessageType::MsgTimeoutNow), ..Rule::default() };
@@ -18,14 +18,14 @@ fn a_lease_is_suspect_before_its_leader_lets_another_campaign() {
     let remote = group.node(1).ctx.meta.delegate(REGION).unwrap().leader_lease.unwrap();
     assert_eq!(remote.inspect(group.now()), LeaseState::Valid);
     group.hold(MessageType::MsgTimeoutNow, 2);
-    // `check_leaving` looks at the very moment (rule L6).
+    // `check_leaving` asserts this at the time of sending (rule L6).
     group.transfer(1, 2);
     assert_eq!(group.held.len(), 1);
     assert_eq!(group.lease_state(1), LeaseState::Suspect);
     assert_eq!(remote.inspect(group.now()), LeaseState::Expired, "readers stop as well (rule L7)");
     assert!(group.node(1).ctx.meta.delegate(REGION).unwrap().suspect, "and know why");
 
-    // The old leader hears nothing of its successor, and answers nothing.
+    // The old leader does not hear of its successor, and serves no read.
     group.rules.clear();
     group.cut_between(1, 2);
     group.cut_between(1, 3);
@@ -39,17 +39,16 @@ fn a_lease_is_suspect_before_its_leader_lets_another_campaign() {
 }
 
 #[test]
-fn a_confirmed_read_does_not_lift_a_suspicion() {
+fn confirmed_read_does_not_renew_suspect_lease() {
     let mut group = handing_over();
     for _ in 0..2 {
-        // Proposed after the suspicion, and still no proof: the one who was let campaign asks nobody.
+        // Proposed after the suspicion but still no proof: the transferee can campaign at any time.
         group.clock.advance(Duration::from_millis(1));
         let mut read = group.read(1);
         assert_eq!(mode(&mut read), ReadMode::ReadIndex);
         assert_eq!(group.lease_state(1), LeaseState::Suspect, "rule L5");
     }
-    // raft-rs gives the transfer up after an election timeout; then an entry can be proposed, and
-    // the next read does.
+    // raft-rs aborts the transfer after an election timeout. The next read then proposes a no-op.
     group.pass_ticks(group.config.election_ticks);
     let last_index = group.peer(1).storage().last_index();
     assert_eq!(mode(&mut group.read(1)), ReadMode::ReadIndex);
@@ -77,9 +76,9 @@ fn a_read_does_not_join_a_round_while_the_lease_is_suspect() {
 }
 
 #[test]
-fn a_write_from_before_the_suspicion_does_not_lift_it() {
+fn earlier_write_does_not_renew_suspect_lease() {
     let mut group = Group::led();
-    // The acknowledgement that commits the write also lets the transfer go on: one Ready has both.
+    // One Ready has both the commit of the write and the `MsgTimeoutNow`.
     group.hold(MessageType::MsgAppendResponse, 1);
     drop(group.write(1, "v1"));
     group.clock.advance(Duration::from_millis(10));
@@ -95,9 +94,9 @@ fn a_write_from_before_the_suspicion_does_not_lift_it() {
 }
 
 #[test]
-fn a_restarted_voter_keeps_what_it_may_have_promised() {
+fn restarted_voter_withholds_its_vote() {
     let mut group = Group::led();
-    // 2 hears nothing of 1, which renews its lease through 3.
+    // 2 is partitioned from 1, which renews its lease through 3.
     group.cut_between(1, 2);
     group.pass_ticks(8);
     let mut renewing = group.read_with(1, |header| header.read_quorum = true);
@@ -105,8 +104,8 @@ fn a_restarted_voter_keeps_what_it_may_have_promised() {
     let lease_end = group.now() + group.config.max_leader_lease;
     group.restart(3);
     group.cut(1);
-    // 2 has waited long enough to campaign, and 3 remembers nothing. Without its silence it would
-    // vote for 2, or be voted for by 2, at once (rule L15).
+    // 2 may campaign and 3 has restarted. Unless 3 withholds its vote, the two could elect a leader
+    // immediately (rule L15).
     group.tell(2, PeerMsg::Casual(CasualMessage::Campaign));
     group.tell(3, PeerMsg::Casual(CasualMessage::Campaign));
     while group.now() < lease_end {

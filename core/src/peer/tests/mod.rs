@@ -1,7 +1,7 @@
-//! Three peers without threads: messages are carried by hand, and time passes when a test says so.
+//! A test harness of three peers without threads, with manual message delivery and time.
 //!
-//! Everything the peers do follows from their seed and from the order of calls here, so a test can
-//! hold back one message, look, and let it go.
+//! The peers depend only on their seed and the order of calls, so a test can hold one message,
+//! inspect the state and release it.
 
 mod determinism;
 mod leader_reads;
@@ -44,21 +44,21 @@ type Writing = oneshot::Receiver<WriteResponse>;
 struct Node {
     fsm: PeerFsm<MemoryEngine>,
     ctx: PollContext<MemoryEngine>,
-    /// What waits for the apply loop while that is paused.
+    /// Tasks queued while the apply worker is paused.
     to_apply: VecDeque<ApplyTask>,
     is_apply_paused: bool,
-    /// What it has asked of the placement driver.
+    /// The tasks that it has sent to PD.
     asked: Vec<PdTask>,
 }
 
-/// What happens to messages that a rule matches.
+/// The action for messages that match a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Fate {
     Lost,
     Held,
 }
 
-/// Matches messages by sender, receiver and type; `None` is any.
+/// Matches messages by sender, receiver and type; `None` matches any.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Rule {
     from: Option<u64>,
@@ -73,7 +73,7 @@ struct Group {
     network: VecDeque<RaftMessage>,
     rules: Vec<(Rule, Fate)>,
     held: Vec<RaftMessage>,
-    /// Every message that was sent, whatever became of it.
+    /// Every message sent, whether or not it was delivered.
     sent: Vec<RaftMessage>,
     config: Config,
     seed: u64,
@@ -96,7 +96,7 @@ impl Node {
             config: Arc::new(group.config.clone()),
             cluster: Default::default(),
             refused: Arc::default(),
-            disk_room: Default::default(),
+            disk_space: Default::default(),
             engine: engine.clone(),
             clock: ClockHandle(Arc::new(group.clock.clone())),
             now: group.clock.monotonic_raw_now(),
@@ -120,7 +120,7 @@ impl Node {
 }
 
 impl Group {
-    /// Three nodes without a leader. Leases are renewed by reads and writes alone, not by ticks.
+    /// Three nodes without a leader. Only reads and writes renew leases.
     fn new(seed: u64) -> Group {
         let config = Config { renew_lease_by_tick: false, ..Config::default() };
         config.validate().unwrap();
@@ -171,8 +171,8 @@ impl Group {
         assert!(self.peer(id).is_leader());
     }
 
-    /// Two heartbeat rounds: everybody has heard of the last commit and applied it. The clock
-    /// stands still meanwhile.
+    /// Runs two heartbeat rounds without advancing the clock, so that all peers apply the last
+    /// commit.
     fn settle(&mut self) {
         for _ in 0..2 * self.config.heartbeat_ticks {
             for id in 1..=NODES as u64 {
@@ -181,7 +181,7 @@ impl Group {
         }
     }
 
-    /// Time passes with its ticks.
+    /// Advances time by `count` ticks.
     fn pass_ticks(&mut self, count: usize) {
         for _ in 0..count {
             self.clock.advance(self.config.base_tick);
@@ -191,7 +191,7 @@ impl Group {
         }
     }
 
-    /// One round of polling at a node, and all that it leads to.
+    /// Delivers a message to a node and runs until the group is quiescent.
     fn tell(&mut self, id: u64, message: PeerMsg<MemorySnapshot>) {
         self.poll(id, vec![message]);
         self.carry();
@@ -256,14 +256,14 @@ impl Group {
         }
     }
 
-    /// What must hold at the moment when a message leaves.
+    /// Asserts the invariants that must hold when a message is sent.
     fn check_leaving(&mut self, message: &RaftMessage) {
         let sender = self.peer(message.from.id);
         if message.kind() == MessageKind::Raft(MessageType::MsgTimeoutNow) {
             assert!(sender.leader_lease.is_suspect(), "rule L6");
         }
         let crate::router::message::Payload::Raft(raft) = &message.payload else { return };
-        // What is seen of a commit elsewhere was published here before (rule X1).
+        // A commit index is published before any message reveals it (rule X1).
         assert!(sender.storage().commit_index() >= raft.commit.min(sender.storage().last_index()));
     }
 
@@ -271,12 +271,12 @@ impl Group {
         self.rules.push((rule, fate));
     }
 
-    /// From now on messages of this type to this node wait.
+    /// Holds messages of this type to this node from now on.
     fn hold(&mut self, kind: MessageType, to: u64) {
         self.rule(Rule { to: Some(to), kind: Some(kind), ..Rule::default() }, Fate::Held);
     }
 
-    /// From now on nothing reaches or leaves this node.
+    /// Partitions a node.
     fn cut(&mut self, id: u64) {
         self.rule(Rule { from: Some(id), ..Rule::default() }, Fate::Lost);
         self.rule(Rule { to: Some(id), ..Rule::default() }, Fate::Lost);
@@ -288,7 +288,7 @@ impl Group {
         }
     }
 
-    /// Ends all rules, and delivers what they held.
+    /// Removes all rules and delivers the held messages.
     fn release(&mut self) {
         self.rules.clear();
         self.network.extend(self.held.drain(..));
@@ -304,7 +304,7 @@ impl Group {
         self.carry();
     }
 
-    /// The node's process dies and starts again on what its disk has kept.
+    /// Crashes and restarts a node.
     fn restart(&mut self, id: u64) {
         let engine = self.node(id).ctx.engine.clone();
         engine.crash();
@@ -336,7 +336,7 @@ impl Group {
         self.tell(id, PeerMsg::RaftCommand(Box::new(command)));
     }
 
-    /// A read of `k` at a node, past the reader's thread.
+    /// Reads `k` on a node's Raft thread, bypassing the local reader.
     fn read(&mut self, id: u64) -> Reading {
         self.read_with(id, |_| {})
     }
@@ -368,7 +368,7 @@ impl Group {
         self.peer(id).leader_lease.state_at(now)
     }
 
-    /// How many rounds for a read index a leader has sent: heartbeats to node 2 or 3 that carry one.
+    /// The number of ReadIndex heartbeat rounds that a leader has sent.
     fn rounds(&self, leader: u64) -> usize {
         let to = leader % NODES as u64 + 1;
         let carries_read = |message: &&RaftMessage| match &message.payload {
@@ -394,7 +394,7 @@ impl Rule {
     }
 }
 
-/// The answer to a read of `k`: how it was served, and the value.
+/// The mode and value of a completed read.
 fn answer(reading: &mut Reading) -> (ReadMode, Option<String>) {
     let response = reading.try_recv().expect("an answer");
     match response.result.expect("no error") {
@@ -414,7 +414,7 @@ fn error(reading: &mut Reading) -> Error {
     reading.try_recv().expect("an answer").result.expect_err("an error")
 }
 
-/// No answer yet, and not lost either.
+/// Whether a read is still pending.
 fn waits(reading: &mut Reading) -> bool {
     matches!(reading.try_recv(), Err(TryRecvError::Empty))
 }

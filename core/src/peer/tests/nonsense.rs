@@ -1,5 +1,4 @@
-//! A replica that is told what no sound replica says: it refuses, or does what raft-rs makes of it,
-//! and never panics.
+//! Fuzzes a peer with invalid messages, which must never make it panic.
 
 use raft::eraftpb::{Entry, Message};
 use rand::Rng;
@@ -7,7 +6,7 @@ use rand::Rng;
 use super::*;
 use crate::router::message::Payload;
 
-/// Any number that a message can carry, near what is true more often than not.
+/// A random number, usually close to a valid value.
 fn number(rng: &mut SmallRng) -> u64 {
     match rng.random_range(0..8) {
         0 => u64::MAX - rng.random_range(0..2),
@@ -16,7 +15,7 @@ fn number(rng: &mut SmallRng) -> u64 {
     }
 }
 
-/// A message that nobody may ever have sent.
+/// A random message that may be invalid.
 fn nonsense(rng: &mut SmallRng, template: &RaftMessage) -> RaftMessage {
     let mut raft = Message::default();
     let kind = MessageType::from_i32(rng.random_range(0..20)).unwrap_or(MessageType::MsgAppend);

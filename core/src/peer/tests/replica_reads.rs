@@ -1,4 +1,5 @@
-//! Reads at replicas: the leader's lease or its quorum answers, and the replica catches up first.
+//! Replica reads: the leader confirms the index by lease or quorum, and the follower applies it
+//! first.
 
 use super::*;
 
@@ -8,10 +9,10 @@ fn the_leader_answers_a_replica_from_its_lease() {
     drop(group.write(1, "v1"));
     let rounds = group.rounds(1);
     let mut read = group.replica_read(2);
-    // The answer carries the commit index, so the replica need not wait for a heartbeat.
+    // The response carries the commit index, so the follower need not wait for a heartbeat.
     assert_eq!(answer(&mut read), (ReadMode::ReplicaLease, Some("v1".to_owned())));
     assert_eq!(group.rounds(1), rounds, "rule P13");
-    assert!(group.peer(2).lease_answers.is_empty());
+    assert!(group.peer(2).lease_responses.is_empty());
 }
 
 #[test]
@@ -36,7 +37,7 @@ fn a_suspect_leader_asks_its_quorum_for_a_replica() {
 #[test]
 fn a_new_leader_answers_no_replica_before_its_first_entry_is_committed() {
     let mut group = Group::led();
-    // 2 and 3 have the write, and nobody has told them that it is committed.
+    // 2 and 3 have the write but do not know that it is committed.
     let mut write = group.write(1, "v1");
     assert!(write.try_recv().unwrap().result.is_ok());
     group.rule(
@@ -48,14 +49,15 @@ fn a_new_leader_answers_no_replica_before_its_first_entry_is_committed() {
     let mut read = group.replica_read(3);
     assert!(waits(&mut read), "its commit index is older than what was acknowledged (rule T2)");
     group.release();
-    assert_eq!(answer(&mut read).1.as_deref(), Some("v1"), "without asking again (hole H5)");
+    assert_eq!(answer(&mut read).1.as_deref(), Some("v1"), "without asking again (gap H5)");
 }
 
 #[test]
-fn a_leader_that_steps_down_says_that_it_has_dropped_a_read_index() {
+fn deposed_leader_reports_dropped_read_index() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
-    // 1 asks the quorum for 3, and never hears of it; 3 does not hear of the next leader.
+    // 1 starts a heartbeat round for 3 that never completes, and 3 does not hear of the next
+    // leader.
     group.rule(
         Rule { to: Some(1), kind: Some(MessageType::MsgHeartbeatResponse), ..Rule::default() },
         Fate::Lost,
@@ -76,11 +78,11 @@ fn a_leader_that_steps_down_says_that_it_has_dropped_a_read_index() {
 }
 
 #[test]
-fn one_that_nobody_leads_says_that_it_has_dropped_a_read_index() {
+fn leaderless_peer_reports_dropped_read_index() {
     let mut group = Group::led();
     group.rule(Rule { kind: Some(MessageType::MsgReadIndex), ..Rule::default() }, Fate::Held);
     let mut read = group.replica_read(3);
-    // 1 has forgotten that it led when it hears of 3's read.
+    // 1 has restarted as a follower when it receives 3's request.
     group.restart(1);
     group.release();
     let asked = |group: &Group| {
@@ -121,7 +123,7 @@ fn a_replica_that_lags_far_behind_refuses() {
 }
 
 #[test]
-fn whoever_wants_only_the_index_does_not_wait_for_the_replica() {
+fn index_only_read_does_not_wait_for_apply() {
     let mut group = Group::led();
     group.pause_apply(2);
     drop(group.write(1, "v1"));
@@ -134,7 +136,7 @@ fn whoever_wants_only_the_index_does_not_wait_for_the_replica() {
 }
 
 #[test]
-fn a_lost_question_is_asked_again() {
+fn lost_read_index_is_retried() {
     for kind in [MessageType::MsgReadIndex, MessageType::MsgReadIndexResp] {
         let mut group = Group::led();
         group.rule(Rule { kind: Some(kind), ..Rule::default() }, Fate::Lost);
@@ -149,7 +151,7 @@ fn a_lost_question_is_asked_again() {
 }
 
 #[test]
-fn a_read_whose_answer_was_lost_takes_that_of_a_later_one() {
+fn read_with_lost_response_inherits_later_index() {
     let mut group = Group::led();
     group.rule(Rule { kind: Some(MessageType::MsgReadIndexResp), ..Rule::default() }, Fate::Lost);
     let mut first = group.replica_read(2);
@@ -161,7 +163,7 @@ fn a_read_whose_answer_was_lost_takes_that_of_a_later_one() {
 }
 
 #[test]
-fn a_replica_without_a_leader_says_so_and_looks_for_one() {
+fn replica_without_leader_fails_read_and_queries_pd() {
     let mut group = Group::new(7);
     let mut read = group.replica_read(2);
     assert!(matches!(error(&mut read), Error::NotLeader { leader: None, .. }), "rule P7");
@@ -173,7 +175,7 @@ fn a_replica_without_a_leader_says_so_and_looks_for_one() {
 }
 
 #[test]
-fn a_question_that_comes_back_to_its_sender_is_dropped() {
+fn read_index_returned_to_sender_is_dropped() {
     let mut group = Group::led();
     group.clock.advance(group.config.max_leader_lease);
     let mut message = raft::eraftpb::Message::default();

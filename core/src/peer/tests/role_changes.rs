@@ -1,8 +1,8 @@
-//! A leader that loses its leadership answers everything it has taken, and lets nothing through.
+//! A deposed leader fails all its pending requests and serves no stale read.
 
 use super::*;
 
-/// Leader 1 is cut off until 2 or 3 leads, and then hears of it. Returns who leads.
+/// Partitions leader 1 until 2 or 3 is elected, then reconnects it. Returns the new leader.
 fn depose(group: &mut Group) -> u64 {
     group.cut(1);
     group.pass_ticks(3 * group.config.election_ticks);
@@ -53,7 +53,7 @@ fn acknowledgements_of_a_deposed_leaders_round_confirm_nothing_new() {
     group.clock.advance(group.config.max_leader_lease);
     group.hold(MessageType::MsgHeartbeatResponse, 1);
     let mut carrier = group.read(1);
-    // Cut off, and its successor writes.
+    // It is partitioned, and its successor writes.
     group.cut_between(1, 2);
     group.cut_between(1, 3);
     group.clock.advance(group.config.max_leader_lease);
@@ -65,8 +65,8 @@ fn acknowledgements_of_a_deposed_leaders_round_confirm_nothing_new() {
     let leader = (2..=3).find(|id| group.peer(*id).is_leader()).expect("another leader");
     drop(group.write(leader, "v2"));
     let mut late = group.read(1);
-    // The old acknowledgements arrive: the carrier may be answered, as it came before the write.
-    // The later read may not (rule B1).
+    // The old acknowledgements arrive. The first read preceded the write and may be served; the
+    // later one may not (rule B1).
     group.rules.retain(|(rule, _)| rule.kind.is_none());
     let held = std::mem::take(&mut group.held);
     group.network.extend(held);
@@ -90,7 +90,7 @@ fn a_replicas_reads_are_cleared_when_the_leader_changes() {
 }
 
 #[test]
-fn a_stopping_peer_answers_all_that_waits() {
+fn stopping_peer_fails_pending_requests() {
     let mut group = Group::led();
     group.pause_apply(1);
     let mut write = group.write(1, "v1");
@@ -107,7 +107,7 @@ fn a_stopping_peer_answers_all_that_waits() {
 }
 
 #[test]
-fn a_leader_reports_itself_now_and_then() {
+fn leader_sends_periodic_pd_heartbeats() {
     let mut group = Group::led();
     group.node(1).asked.clear();
     group.pass_ticks(3 * group.config.election_ticks);
@@ -140,12 +140,12 @@ fn a_leader_that_hears_of_a_later_term_has_no_lease() {
     group.tell(1, PeerMsg::RaftMessage(Box::new(heartbeat)));
     assert!(!group.peer(1).is_leader());
     assert_eq!(group.lease_state(1), LeaseState::Expired, "rule L8");
-    // Readers check no role: this is what stops them.
+    // Readers do not check the role; only the lease stops them.
     assert_eq!(remote.inspect(group.now()), LeaseState::Expired);
 }
 
 #[test]
-fn a_leadership_that_was_handed_over_leaves_no_suspicion_behind() {
+fn completed_transfer_clears_suspect_flag() {
     let mut group = Group::led();
     group.transfer(1, 2);
     assert!(group.peer(2).is_leader() && !group.peer(1).is_leader());

@@ -1,5 +1,5 @@
-//! Damage under a replica, on the engine in memory and on RocksDB: a flipped bit is named wherever it
-//! is, a tail that a crash tore off is what was never acknowledged, and nothing is half taken up.
+//! Corruption tests on both engines: every flipped bit is reported with its location, a torn tail
+//! loses only unacknowledged writes, and no peer is partially loaded.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -35,7 +35,7 @@ fn write_log<E: Engine>(engine: &E) {
     }
 }
 
-/// Everything that raft must find again, by what an error must call it.
+/// All persisted values, each with the name that an error must use.
 fn kept() -> Vec<(Family, Vec<u8>, String)> {
     let mut kept = vec![
         (Family::State, keys::region_state(REGION).to_vec(), "region state".to_owned()),
@@ -56,7 +56,7 @@ fn write_value<E: Engine>(engine: &E, family: Family, key: &[u8], value: &[u8]) 
     engine.write(&batch, Durability::Synced).unwrap();
 }
 
-/// Each bit of each value, one at a time, then each length that is too short.
+/// Flips each bit of each value in turn, then tries each truncated length.
 fn every_flipped_bit_and_every_cut_is_named<E: Engine + std::fmt::Debug>(engine: &E) {
     write_log(engine);
     for (family, key, name) in kept() {
@@ -92,7 +92,7 @@ fn a_flipped_bit_is_found_and_named_on_rocksdb() {
     every_flipped_bit_and_every_cut_is_named(&RocksEngine::open("damaged", &options).unwrap());
 }
 
-/// What is applied is not read at a start; it is checked when a follower needs it.
+/// Applied entries are verified when a follower needs them, not at startup.
 #[test]
 fn a_flipped_bit_in_the_applied_part_is_found_when_it_is_read() {
     let engine = MemoryEngine::new();
@@ -112,11 +112,11 @@ fn a_flipped_bit_in_the_applied_part_is_found_when_it_is_read() {
 
 fn write_ahead_log(folder: &Path) -> PathBuf {
     let files = fs::read_dir(folder).unwrap().map(|file| file.unwrap().path());
-    files.filter(|path| path.extension().is_some_and(|it| it == "log")).max().unwrap()
+    files.filter(|path| path.extension().is_some_and(|extension| extension == "log")).max().unwrap()
 }
 
-/// Cuts RocksDB's log off at any place, as a crash does in the middle of a write: each write is
-/// there as a whole or not at all, from the first one on, and the replica comes back with a prefix.
+/// Truncates the WAL at arbitrary offsets, as a crash would. Each write must survive whole or not
+/// at all, and the peer must recover a prefix.
 #[test]
 fn a_torn_tail_loses_the_last_writes_as_a_whole() {
     let folder = tempfile::tempdir().unwrap();

@@ -1,4 +1,5 @@
-//! The log against raft's own in memory, and what a restart brings back or refuses.
+//! Storage tests: a differential test against `MemStorage` of raft-rs, and recovery after a
+//! restart.
 
 #[cfg(feature = "rocksdb")]
 mod damage;
@@ -103,7 +104,7 @@ fn temporarily_no_snapshot() -> raft::Error {
     StorageError::SnapshotTemporarilyUnavailable.into()
 }
 
-/// raft-rs takes the storage, elects its only voter and commits through it.
+/// raft-rs elects a single voter and commits entries on this storage.
 #[test]
 fn raft_runs_on_it() {
     let engine = MemoryEngine::new();
@@ -147,7 +148,7 @@ fn raft_runs_on_it() {
             }
         }
         assert_eq!(node.raft.state, raft::StateRole::Leader);
-        // One empty entry for each election; the commit index was never written by itself.
+        // One no-op per election. The commit index was never written on its own.
         assert_eq!(node.store().applied_index(), 6 + round);
         assert_eq!(node.store().commit_index(), 6 + round);
     }
@@ -178,7 +179,7 @@ fn a_conflicting_tail_is_gone_after_a_restart() {
     storage.append(&[entry(9, 7, 10)], &mut batch).unwrap();
     storage.set_hard_state(&hard_state(7, 8), &mut batch);
     engine.write(&batch, Durability::Synced).unwrap();
-    // Before the restart, which would remove it as well.
+    // Check before the restart, which would also remove it.
     assert_eq!(engine.get(Family::Raft, &keys::raft_entry(REGION, 10)).unwrap(), None);
     for storage in [storage, load(&engine)] {
         assert_eq!((storage.last_index(), storage.term(9)), (9, Ok(7)));
@@ -236,7 +237,7 @@ fn entries_behind_the_end_are_removed() {
         let key = keys::raft_entry(REGION, index);
         batch.put(Family::Raft, key, entry(index, 6, 1).encode_to_vec());
     }
-    // The neighbour's log is none of its business.
+    // The adjacent region's log must be left alone.
     let neighbour = keys::raft_entry(RegionId(REGION.0 + 1), 11);
     batch.put(Family::Raft, neighbour, "x");
     engine.write(&batch, Durability::Synced).unwrap();
@@ -270,7 +271,7 @@ fn a_hole_or_a_damaged_entry_stops_the_replica() {
     assert!(load_error(&engine).to_string().contains("entry at 9 is cut off after 2 bytes"));
 }
 
-/// What is applied is not read at a start, only when a follower needs it.
+/// Applied entries are verified when a follower needs them, not at startup.
 #[test]
 fn a_hole_in_the_applied_part_is_found_when_it_is_read() {
     let engine = bootstrapped();
@@ -285,7 +286,7 @@ fn a_hole_in_the_applied_part_is_found_when_it_is_read() {
     assert_eq!(entries(&storage, 7, 11).unwrap().len(), 4);
 }
 
-/// Writes states that contradict each other and names the two numbers the error must name.
+/// Writes inconsistent states and checks that the error names both values.
 #[test]
 fn states_that_contradict_each_other_are_refused() {
     type Change = fn(&mut RaftState, &mut ApplyState, &mut TruncatedState);
@@ -344,7 +345,7 @@ fn all_regions_of_a_store_are_found() {
     engine.write(&batch, Durability::Synced).unwrap();
     let ids: Vec<_> = load_regions(&engine).unwrap().iter().map(|state| state.region.id).collect();
     assert_eq!(ids, [1, 7, 300, u64::MAX]);
-    // The last id has no next one to end its log at.
+    // The highest ID has no successor to bound its log.
     let last = PeerStorage::load(engine.clone(), RegionId(u64::MAX), PEER).unwrap().unwrap();
     assert_eq!(last.last_index(), 5);
 
@@ -368,12 +369,12 @@ fn the_cache_stays_within_its_bytes() {
     assert_eq!(cache.get(first).map(|entry| entry.index), Some(first));
     cache.append(&[entry(95, 2, 10)]);
     assert_eq!(cache.from(94).map(|entry| entry.term).collect::<Vec<_>>(), [1, 2]);
-    // One that is larger than all the room empties it.
+    // An entry larger than the capacity empties the cache.
     cache.append(&[entry(96, 2, 2000)]);
     assert_eq!((cache.first_index(), cache.bytes()), (None, 0));
 }
 
-/// raft's own storage with the same start as a bootstrapped one.
+/// A `MemStorage` in the bootstrapped state.
 fn mem_storage() -> MemStorage {
     let storage = MemStorage::new();
     let conf_state = Some(conf_state(&region()));
@@ -383,8 +384,8 @@ fn mem_storage() -> MemStorage {
     storage
 }
 
-/// Random appends, with conflicts and restarts and a cache that holds little, against raft's own
-/// storage: every entry, term and bound agrees.
+/// Random appends with conflicts, restarts and a small cache. Every entry, term and bound must
+/// match `MemStorage`.
 #[test]
 fn it_agrees_with_rafts_own_storage() {
     for seed in 0..30 {
@@ -402,8 +403,8 @@ fn it_agrees_with_rafts_own_storage() {
                 .map(|place| entry(first + place, term, rng.random_range(0..60)))
                 .collect();
             let mut batch = WriteBatch::new();
-            // Entries may be committed by the very message that brings them, and a `Ready` may be
-            // worked off in either order.
+            // One message may both carry and commit entries, and a `Ready` may be handled in either
+            // order.
             let commit = rng.random_range(commit..=new.last().unwrap().index);
             let state = hard_state(term, commit);
             if rng.random_bool(0.5) {
@@ -459,7 +460,7 @@ fn agree(
         let max = rng.random_bool(0.8).then(|| rng.random_range(0..400));
         let context = format!("{context} {low}..{high} {max:?}");
         let ours = storage.entries(low, high, max, GetEntriesContext::empty(false));
-        // raft's own storage panics on what ours answers with nothing.
+        // `MemStorage` panics on an empty range, where this storage returns no entries.
         if low >= 6 && low == high {
             assert_eq!(ours, Ok(vec![]), "{context}");
         } else {

@@ -1,10 +1,10 @@
-//! Which messages from other stores are refused, and why: before anything has been done with them.
+//! Validates messages from other stores before they have any effect.
 //!
-//! A message is checked twice: its envelope by the store that it reaches ([`MessageGate`]), and what
-//! is in it by the replica that it is for (`check_for_replica`). raft-rs trusts its caller, and stops
-//! the process at a commit index beyond its log; so what only a broken or foreign sender can have
-//! sent does not get there. Losing a message is always allowed in Raft, so a refusal loses nothing
-//! that was acknowledged. Each is counted by its kind and told to `tracing`.
+//! The store checks the envelope ([`MessageGate`]) and the peer checks the content
+//! ([`check_for_replica`]). raft-rs trusts its caller and panics on a commit index beyond its log,
+//! for example, so messages that only a faulty or foreign sender can produce must not reach it.
+//! Raft tolerates message loss, so a rejection loses no acknowledged write. Each rejection is
+//! counted by kind and logged through `tracing`.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -14,28 +14,29 @@ use raft::eraftpb::{Message, MessageType};
 use crate::clock::ClockHandle;
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::region::{PeerMeta, Region, RegionEpoch};
-use crate::request::TAKES_OVER;
+use crate::request::COMMIT_MERGE_CONTEXT;
 use crate::router::message::{ClusterTag, Payload, RaftMessage, acknowledged_read};
 
-/// No term runs ahead of another one by more. A term is an election: at one every microsecond this
-/// takes twelve days, while the replica that lags may have been away for years. A term near the end
-/// of its range would be the last one: nobody could be elected after it.
+/// Maximum distance by which a message's term may exceed ours.
+///
+/// At one election per microsecond this takes twelve days, so it admits a peer that was down for
+/// years. A term near `u64::MAX` would leave no room for further elections.
 pub(crate) const TERM_JUMP_MAX: u64 = 1 << 40;
 
 macro_rules! refusals {
     ($($(#[$doc:meta])* $variant:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* }
         = $label:literal, $text:literal;)*) => {
-        /// Why a message was refused.
+        /// Why a message was rejected.
         #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
         pub enum RefusedMessage {
             $($(#[$doc])* #[error($text)] $variant { $($(#[$field_doc])* $field: $type,)* },)*
         }
 
         impl RefusedMessage {
-            /// The name of each kind.
+            /// The labels of all kinds.
             pub const LABELS: &[&str] = &[$($label,)*];
 
-            /// The name of its kind.
+            /// The label of this kind.
             pub fn label(&self) -> &'static str {
                 match self {
                     $(RefusedMessage::$variant { .. } => $label,)*
@@ -46,7 +47,7 @@ macro_rules! refusals {
 }
 
 refusals! {
-    /// Another cluster has sent it.
+    /// The sender belongs to another cluster.
     OtherCluster {
         /// The cluster of this store.
         ours: u64,
@@ -55,38 +56,38 @@ refusals! {
     } = "other_cluster",
         "it is from cluster {theirs}, this store belongs to cluster {ours}: give each cluster its \
          own addresses";
-    /// The sender measures elections or leases in another way (rule L16, hole H6).
+    /// The sender has different election or lease settings (rule L16, gap H6).
     OtherTiming {
-        /// The store that sent it.
+        /// The sending store.
         store: StoreId,
     } = "other_timing",
         "store {store} has another tick, election timeout, lease or drift than this one: start all \
          stores of a cluster with the same";
-    /// It is for another store.
+    /// The message is for another store.
     OtherStore {
         /// This store.
         ours: StoreId,
-        /// The store that it is for.
+        /// The addressed store.
         theirs: StoreId,
     } = "other_store",
-        "it is for store {theirs}, this is store {ours}: look at the addresses of both";
-    /// This store has no replica of the region.
+        "it is for store {theirs}, this is store {ours}: check the addresses of both";
+    /// This store has no peer of the region.
     UnknownRegion {
         /// The region.
         region: RegionId,
     } = "unknown_region",
         "region {region} is not on this store";
-    /// It is for another replica: one that this store had, or will have.
+    /// The message is for a former or future peer on this store.
     OtherReplica {
         /// The region.
         region: RegionId,
-        /// The replica here.
+        /// The peer on this store.
         ours: PeerId,
-        /// The replica that it is for.
+        /// The addressed peer.
         theirs: PeerId,
     } = "other_replica",
         "region {region}: it is for replica {theirs}, the one here is {ours}";
-    /// The sender has been removed from the region and does not know it yet.
+    /// The sender was removed from the region and does not know it yet.
     RemovedReplica {
         /// The region.
         region: RegionId,
@@ -94,71 +95,71 @@ refusals! {
         from: PeerId,
         /// The sender's epoch.
         theirs: RegionEpoch,
-        /// The epoch here.
+        /// The local epoch.
         ours: RegionEpoch,
     } = "removed_replica",
         "region {region}: replica {from} was removed after epoch {theirs}, the region is at {ours}";
-    /// The sender is no replica of the region, and no change of its members is on its way.
+    /// The sender is not a member, although its epoch matches.
     Stranger {
         /// The region.
         region: RegionId,
         /// The sender.
         from: PeerId,
-        /// The store that it says it is on.
+        /// The store that the sender claims to be on.
         store: StoreId,
-        /// The epoch of both.
+        /// The common epoch.
         epoch: RegionEpoch,
     } = "stranger",
         "region {region}: at epoch {epoch} it has no replica {from} on store {store}";
-    /// The envelope and its content name different replicas.
+    /// The envelope and the content name different peers.
     ForgedSender {
         /// The region.
         region: RegionId,
         /// The sender and receiver on the envelope.
         envelope: (u64, u64),
-        /// Those in it.
+        /// The sender and receiver in the content.
         content: (u64, u64),
     } = "forged_sender",
-        "region {region}: replicas {envelope:?} stand on the envelope and {content:?} in it";
-    /// A type of message that no replica sends to another one.
+        "region {region}: the envelope names replicas {envelope:?}, the content {content:?}";
+    /// The message type is local to a peer and is never transmitted.
     NotForTheWire {
         /// The region.
         region: RegionId,
-        /// Its type.
+        /// The message type.
         kind: &'static str,
     } = "not_for_the_wire",
-        "region {region}: {kind} is what a replica tells itself";
-    /// A term that no sound run can have reached.
+        "region {region}: {kind} is a local message type";
+    /// The term cannot occur in a correct execution.
     ImpossibleTerm {
         /// The region.
         region: RegionId,
         /// The term in the message.
         theirs: u64,
-        /// The term here.
+        /// The local term.
         ours: u64,
     } = "impossible_term",
         "region {region}: term {theirs} is impossible, the term here is {ours}";
-    /// Entries that cannot stand in a log behind each other.
+    /// The entries are not consecutive, or their terms are out of order.
     MalformedEntries {
         /// The region.
         region: RegionId,
-        /// The index of the first one that is out of place.
+        /// The index of the first invalid entry.
         index: u64,
     } = "malformed_entries",
         "region {region}: the entry at {index} does not follow the one before it";
-    /// It speaks of entries that this replica, which must have them, does not have.
+    /// The message refers to entries that this peer would have to have, but does not.
     BeyondLog {
         /// The region.
         region: RegionId,
         /// The index in the message.
         index: u64,
-        /// The last index here.
+        /// The last index of the local log.
         last: u64,
     } = "beyond_log",
-        "region {region}: it speaks of index {index}, the log here ends at {last}";
+        "region {region}: it refers to index {index}, the log here ends at {last}";
 }
 
-/// How many messages of each kind a store has refused.
+/// Counts of the messages that a store has rejected, by kind.
 #[derive(Debug)]
 pub struct RefusedMessages([AtomicU64; RefusedMessage::LABELS.len()]);
 
@@ -169,18 +170,18 @@ impl Default for RefusedMessages {
 }
 
 impl RefusedMessages {
-    /// Counts a refusal, and says why.
+    /// Counts and logs a rejection.
     pub(crate) fn refuse(&self, store: StoreId, message: &RaftMessage, why: &RefusedMessage) {
         let label = why.label();
-        if let Some(place) = RefusedMessage::LABELS.iter().position(|known| *known == label) {
-            self.0[place].fetch_add(1, Ordering::Relaxed);
+        if let Some(index) = RefusedMessage::LABELS.iter().position(|known| *known == label) {
+            self.0[index].fetch_add(1, Ordering::Relaxed);
         }
         tracing::debug!(
-            target: "raft", store = store.0, reason = label, %message, "message refused: {why}"
+            target: "raft", store = store.0, reason = label, %message, "message rejected: {why}"
         );
     }
 
-    /// How many there were of a kind, by its label.
+    /// The count for a label.
     pub fn get(&self, label: &str) -> u64 {
         self.counts().find(|(known, _)| *known == label).map_or(0, |(_, count)| count)
     }
@@ -192,7 +193,7 @@ impl RefusedMessages {
     }
 }
 
-/// Where messages come into a store.
+/// Validates the envelope of each message that reaches a store.
 #[derive(Clone, Debug)]
 pub(crate) struct MessageGate {
     pub(crate) store: StoreId,
@@ -202,18 +203,17 @@ pub(crate) struct MessageGate {
 }
 
 impl MessageGate {
-    /// The message, with the time of its arrival, if it may come in: it is of this cluster and for
-    /// this store.
+    /// Accepts a message from this cluster for this store, and stamps its arrival time.
     pub(crate) fn receive(&self, mut message: Box<RaftMessage>) -> Option<Box<RaftMessage>> {
         if let Err(why) = self.check_envelope(&message) {
             self.refused.refuse(self.store, &message, &why);
             return None;
         }
-        // A traced read may have joined a round that left without a trace.
-        let is_answer =
-            matches!(&message.payload, Payload::Raft(it) if acknowledged_read(it).is_some());
-        let is_of_interest = message.trace.is_some() || is_answer;
-        message.received_at = is_of_interest.then(|| self.clock.0.monotonic_raw_now());
+        // A traced read may have joined a round that was sent without a trace.
+        let is_response =
+            matches!(&message.payload, Payload::Raft(raft) if acknowledged_read(raft).is_some());
+        let needs_timestamp = message.trace.is_some() || is_response;
+        message.received_at = needs_timestamp.then(|| self.clock.0.monotonic_raw_now());
         Some(message)
     }
 
@@ -234,7 +234,7 @@ impl MessageGate {
     }
 }
 
-/// What a replica holds a message against.
+/// The peer state that a message is validated against.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Receiver<'a> {
     pub(crate) region: &'a Region,
@@ -244,10 +244,10 @@ pub(crate) struct Receiver<'a> {
     pub(crate) is_leader: bool,
 }
 
-/// Whether a replica may take a message.
+/// Validates a message for a peer.
 ///
 /// # Errors
-/// Why not; then it must be as if the message had been lost.
+/// The reason for the rejection. The caller must treat the message as lost.
 pub(crate) fn check_for_replica(
     receiver: Receiver<'_>,
     message: &RaftMessage,
@@ -260,17 +260,17 @@ pub(crate) fn check_for_replica(
     check_member(receiver, message)?;
     match &message.payload {
         Payload::Raft(raft) => check_content(receiver, message, raft),
-        // The rest is compared with what there is when it is handled.
+        // The handlers validate the other payloads.
         _ => Ok(()),
     }
 }
 
-/// A sender that is not known here may come from a later change of the members, which this replica
-/// has yet to apply: its leader and the candidates of it must be heard.
+/// Checks the sender's membership. An unknown sender with a newer epoch is accepted: it may be the
+/// leader or a candidate after a change that this peer has not applied.
 fn check_member(receiver: Receiver<'_>, message: &RaftMessage) -> Result<(), RefusedMessage> {
     let Receiver { region: known, .. } = receiver;
     let sender = message.from;
-    // The role may have changed since.
+    // Ignore the role, which may have changed.
     if known.peer(sender.peer_id()).is_some_and(|peer| peer.store_id == sender.store_id) {
         return Ok(());
     }
@@ -296,15 +296,15 @@ fn check_content(
     let (region, kind) = (message.region_id, raft.msg_type());
     let content = (raft.from, raft.to);
     let envelope = (message.from.id, message.to.id);
-    // A read index that a replica passes on keeps the one who asked first (rule R7).
-    let is_passed_on = kind == MessageType::MsgReadIndex && raft.to == envelope.1;
-    if content != envelope && !is_passed_on {
+    // A forwarded `MsgReadIndex` keeps its original sender (rule R7).
+    let is_forwarded = kind == MessageType::MsgReadIndex && raft.to == envelope.1;
+    if content != envelope && !is_forwarded {
         return Err(RefusedMessage::ForgedSender { region, envelope, content });
     }
-    let is_take_over = kind == MessageType::MsgPropose
-        && matches!(raft.entries.as_slice(), [entry] if entry.context == TAKES_OVER);
+    let is_merge_request = kind == MessageType::MsgPropose
+        && matches!(raft.entries.as_slice(), [entry] if entry.context == COMMIT_MERGE_CONTEXT);
     match kind {
-        MessageType::MsgPropose if is_take_over => {}
+        MessageType::MsgPropose if is_merge_request => {}
         MessageType::MsgHup
         | MessageType::MsgBeat
         | MessageType::MsgPropose
@@ -317,14 +317,14 @@ fn check_content(
         _ => {}
     }
     let (ours, theirs) = (receiver.term, raft.term);
-    // What is passed on to whoever leads is of no term, anything else of one: raft-rs stops the process
+    // Messages forwarded to the leader have no term and all others have one. raft-rs panics
     // otherwise.
-    let is_untimely = (theirs == 0) != (kind == MessageType::MsgReadIndex || is_take_over);
-    if is_untimely || theirs > ours.saturating_add(TERM_JUMP_MAX) || theirs == u64::MAX {
+    let has_invalid_term = (theirs == 0) != (kind == MessageType::MsgReadIndex || is_merge_request);
+    if has_invalid_term || theirs > ours.saturating_add(TERM_JUMP_MAX) || theirs == u64::MAX {
         return Err(RefusedMessage::ImpossibleTerm { region, theirs, ours });
     }
     let last = receiver.last_index;
-    // What raft-rs would follow without a look at its log.
+    // The index that raft-rs would use without checking it against its log.
     let index = match kind {
         MessageType::MsgAppend => return check_entries(region, raft),
         MessageType::MsgHeartbeat if theirs >= ours => raft.commit,
@@ -339,7 +339,7 @@ fn check_content(
     Ok(())
 }
 
-/// Indexes without a gap, terms that rise up to the leader's.
+/// Checks that indexes are consecutive and terms never decrease or exceed the leader's.
 fn check_entries(region: RegionId, raft: &Message) -> Result<(), RefusedMessage> {
     let (mut index, mut term) = (raft.index, raft.log_term);
     // Term zero is that of the empty log alone; raft-rs has it for any index beyond its own, too.

@@ -1,4 +1,4 @@
-//! Every kind of refusal.
+//! Tests for every kind of rejected message.
 
 use raft::eraftpb::Entry;
 
@@ -24,7 +24,7 @@ fn region() -> Region {
     }
 }
 
-/// From replica 2 to replica 1, in term 6.
+/// A message from peer 2 to peer 1 in term 6.
 fn message(kind: MessageType, change: impl FnOnce(&mut RaftMessage, &mut Message)) -> RaftMessage {
     let mut raft = Message { from: 2, to: 1, term: 6, ..Message::default() };
     raft.set_msg_type(kind);
@@ -79,7 +79,7 @@ fn each_bad_message_is_refused_for_its_own_reason_and_good_ones_are_taken() {
         ("other_timing", message(MsgHeartbeat, |it, _| it.cluster.timing = 8)),
         ("other_store", message(MsgHeartbeat, |it, _| it.to.store_id = 4)),
         ("other_replica", message(MsgHeartbeat, |it, _| it.to.id = 11)),
-        // A later epoch may know more replicas, an older one only those that are gone.
+        // An unknown sender may be new if its epoch is later, and was removed if it is earlier.
         (
             "taken",
             message(MsgRequestVote, |it, raft| {
@@ -112,7 +112,7 @@ fn each_bad_message_is_refused_for_its_own_reason_and_good_ones_are_taken() {
         ("malformed_entries", append(20, 5, &[(21, 7)])),
         ("malformed_entries", append(u64::MAX, 5, &[(0, 6)])),
         ("beyond_log", message(MsgHeartbeat, |_, raft| raft.commit = 21)),
-        // Of an old term: raft-rs does not follow it.
+        // raft-rs ignores a message from an old term.
         ("taken", message(MsgHeartbeat, |_, raft| (raft.commit, raft.term) = (21, 5))),
     ];
     for (expected, message) in &rows {
@@ -126,7 +126,7 @@ fn each_bad_message_is_refused_for_its_own_reason_and_good_ones_are_taken() {
 }
 
 #[test]
-fn refusals_are_counted_apart_and_say_which_and_why() {
+fn rejections_are_counted_and_explained() {
     let gate = gate();
     let foreign = message(MessageType::MsgAppend, |it, _| it.cluster.cluster_id = 8);
     for _ in 0..2 {

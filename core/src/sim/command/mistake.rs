@@ -1,77 +1,77 @@
-//! What can be wrong with a script: which line, what about it, and what there is instead.
+//! Script errors, each with the line, the problem and the valid alternatives.
 
 use crate::error::Error;
 use crate::rules::UnknownRule;
 use crate::sim::config::SimError;
 use crate::sim::world::network::UnknownMessage;
 
-/// A line that cannot be played.
+/// An invalid script line.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[error("line {line}, `{text}`: {why}")]
 pub struct PlayError {
-    /// Its number, from 1.
+    /// The line number, starting at 1.
     pub line: usize,
-    /// The line.
+    /// The text of the line.
     pub text: String,
-    /// What is wrong with it.
+    /// The problem.
     pub why: Box<Mistake>,
 }
 
-/// What is wrong with a line.
+/// The problem with a script line.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 pub enum Mistake {
-    /// A command that there is not.
+    /// An unknown command.
     #[error("there is no command \"{name}\"; there are {known}")]
     UnknownCommand {
-        /// What the line says.
+        /// The given name.
         name: String,
-        /// The commands.
+        /// The valid commands.
         known: &'static str,
     },
-    /// A word in a place where only some words have a meaning.
+    /// An unknown keyword.
     #[error("\"{word}\" is no {what}; there are {known}")]
     UnknownWord {
-        /// What the line says.
+        /// The given word.
         word: String,
-        /// What it should be.
+        /// The expected kind of word.
         what: &'static str,
-        /// The words that have a meaning.
+        /// The valid words.
         known: String,
     },
-    /// The line ends too early.
-    #[error("it ends where {0} should be")]
+    /// An argument is missing.
+    #[error("expected {0}")]
     Missing(&'static str),
-    /// The line goes on too long.
-    #[error("there is nothing that \"{0}\" could say here")]
+    /// An extra argument.
+    #[error("unexpected argument \"{0}\"")]
     Unexpected(String),
-    /// A word that has another form.
+    /// A malformed argument.
     #[error("\"{word}\" is not {what}")]
     BadForm {
-        /// What the line says.
+        /// The given word.
         word: String,
-        /// What it should be, with an example.
+        /// The expected form, with an example.
         what: &'static str,
     },
-    /// A node that there is not.
+    /// An unknown node.
     #[error("there is no node n{node}: the world has n1 to n{nodes}")]
     UnknownNode {
-        /// What the line says.
+        /// The given node.
         node: u64,
-        /// How many nodes there are.
+        /// The number of nodes.
         nodes: u64,
     },
-    /// A region that there is not and never was.
+    /// A region that has never existed.
     #[error("there is no region r{region}: the world has had {}", known_regions(*regions))]
     UnknownRegion {
-        /// What the line says.
+        /// The given region.
         region: u64,
-        /// How many regions there have been.
+        /// The number of regions created so far.
         regions: u64,
     },
-    /// A number where a time is meant.
+    /// A duration without a unit.
     #[error("{0} has no unit: is it {0}ms, {0}us or {0}s?")]
     NoUnit(String),
-    /// A value that a key has had.
+    /// A value that was already written to this key.
     #[error(
         "{value} was written to {key} before: give each write its own value, or nobody can tell which \
          of them a read has seen"
@@ -82,21 +82,21 @@ pub enum Mistake {
         /// The value.
         value: String,
     },
-    /// A client that there is not.
+    /// An unknown client.
     #[error("there is no client {client}: the world has {clients} of them, from 0")]
     UnknownClient {
-        /// What the line says.
+        /// The given client.
         client: usize,
-        /// How many clients there are.
+        /// The number of clients.
         clients: usize,
     },
-    /// A node that is down where a running one is needed.
+    /// The command needs a running node.
     #[error("n{0} is down: `restart n{0}` first")]
     Down(u64),
-    /// A node that runs where one that is down is needed.
+    /// The command needs a crashed node.
     #[error("n{0} runs: `crash n{0}` first")]
     Runs(u64),
-    /// A replica that there is not.
+    /// The node has no peer of the region.
     #[error("n{node} has no replica of region {region}")]
     NoReplica {
         /// The node.
@@ -104,45 +104,45 @@ pub enum Mistake {
         /// The region.
         region: u64,
     },
-    /// A name that no request or batch has.
+    /// An unknown request or batch name.
     #[error("no {what} is called \"{name}\"; there are {known}")]
     UnknownName {
-        /// A request or a batch.
+        /// The kind of name.
         what: &'static str,
-        /// What the line says.
+        /// The given name.
         name: String,
-        /// The names that there are.
+        /// The defined names.
         known: String,
     },
-    /// A name that is taken.
+    /// A duplicate name.
     #[error("\"{0}\" is the name of an earlier request: give this one another name")]
     NameTaken(String),
-    /// A name in front of what has no answer.
+    /// A name on a command that has no response.
     #[error(
         "{0} has no answer, so it has no name: write, read, transfer, split, merge, put and remove have"
     )]
     LabelOfNothing(String),
-    /// A message type that there is not.
+    /// An unknown message type.
     #[error(transparent)]
     Message(#[from] UnknownMessage),
-    /// A rule that there is not.
+    /// An unknown rule.
     #[error(transparent)]
     Rule(#[from] UnknownRule),
-    /// A world that there cannot be.
+    /// An invalid world configuration.
     #[error(transparent)]
     World(SimError),
-    /// A leader that cannot be had.
-    #[error("n{node} does not come to lead: {error}")]
+    /// The node did not win the election.
+    #[error("n{node} was not elected: {error}")]
     NoLeader {
         /// The node.
         node: u64,
-        /// Why.
+        /// The cause.
         error: Error,
     },
-    /// A command before there is a world.
+    /// A command before `world`.
     #[error("there is no world yet: the first command is `world`")]
     NoWorld,
-    /// A second world.
+    /// A second `world`.
     #[error("there is a world already: a script has one")]
     SecondWorld,
 }

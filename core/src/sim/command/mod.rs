@@ -1,7 +1,8 @@
-//! What can happen to a cluster, written once.
+//! [`Command`]: every request and fault that can be applied to a cluster.
 //!
-//! Lines of scripts are read as commands (`parse`) and a recorded run is printed as them (`print`). Random
-//! faults and `operators` draw them, and a world carries them out (`world/control/commands`).
+//! Scripts are parsed into commands (`parse`) and recorded runs are printed as commands (`print`).
+//! The nemesis and `operators` generate them at random, and the world executes them
+//! (`world/control/commands`).
 
 pub(in crate::sim) mod mistake;
 mod parse;
@@ -16,67 +17,67 @@ use crate::sim::disk::Room;
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
 
-/// Something that happens to a cluster. Nodes and regions go by their numbers, from 1.
+/// A request or fault. Nodes and regions are numbered from 1.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::sim) enum Command {
-    /// A replica asks to be elected.
+    /// Makes a peer campaign.
     Campaign { node: u64, region: u64 },
-    /// A region's leader is asked to hand over to the replica on a node.
+    /// Transfers a region's leadership to the peer on a node.
     Transfer { region: u64, to: u64 },
-    /// A node is asked to write.
+    /// Sends a write to a node.
     Write { node: u64, key: Vec<u8>, value: Vec<u8>, client: Option<usize> },
-    /// A node is asked to read.
+    /// Sends a read to a node.
     Read { node: u64, key: Vec<u8>, how: ReadHow, client: Option<usize> },
-    /// Reads on a node share a snapshot under this name from now on.
+    /// Starts a named batch of reads on a node.
     Batch { name: String, node: u64 },
-    /// A region is cut at a key.
+    /// Splits a region.
     Split(SplitAt),
-    /// A region is to become part of its neighbour.
+    /// Merges a region into an adjacent one.
     Merge { source: u64, target: u64 },
-    /// A region's replicas are added, removed, promoted or demoted, all of them at once.
+    /// Changes a region's membership atomically.
     Change { region: u64, changes: Vec<Member> },
-    /// A region's flashback begins or ends.
+    /// Starts or ends a flashback.
     Flashback { region: u64, begins: bool },
-    /// A part of nodes stands still.
+    /// Pauses a thread on each of the nodes.
     Pause { part: Part, nodes: Vec<u64> },
-    /// It goes on.
+    /// Resumes it.
     Resume { part: Part, nodes: Vec<u64> },
-    /// Nodes lose their power, and what was not synced.
+    /// Powers nodes off, losing unsynced writes.
     Crash { nodes: Vec<u64> },
-    /// Nodes that are down start.
+    /// Restarts crashed nodes.
     Restart { nodes: Vec<u64> },
-    /// What nodes that are down have kept becomes what version 0.1.0 would have kept.
+    /// Rewrites the data of crashed nodes as version 0.1.0 would have left it.
     Downgrade { nodes: Vec<u64> },
-    /// A node's disk fills up, or has room again.
+    /// Sets a node's free disk space.
     SetRoom { node: u64, room: Room },
-    /// A node's synced writes take so much longer.
+    /// Adds latency to a node's fsyncs.
     StallDisk { node: u64, extra: Duration },
-    /// Work of a node takes longer, or as long as ever.
+    /// Sets or clears a slowdown on a node.
     Burden { node: u64, burden: Burden },
-    /// A node's clock does what clocks should not.
+    /// Injects a clock fault.
     SetClock { node: u64, change: ClockChange },
-    /// Messages wait until they are released.
+    /// Holds matching messages until they are released.
     Hold { pattern: MessagePattern, edges: Edges },
-    /// They go on.
+    /// Delivers held messages.
     Release { pattern: MessagePattern, edges: Edges },
-    /// They are lost.
+    /// Drops held messages.
     Drop { pattern: MessagePattern, edges: Edges },
-    /// Messages take so much longer.
+    /// Adds latency to links.
     Slow { edges: Edges, extra: Duration },
-    /// A share of all messages goes astray.
+    /// Drops, duplicates or reorders a percentage of all messages.
     Spoil { fault: NetworkFault, percent: u32 },
-    /// All messages are lost.
+    /// Drops all messages on links.
     Cut { edges: Edges },
-    /// They come through again.
+    /// Restores links.
     Mend { edges: Edges },
-    /// Nodes hear nobody else, and nobody else hears them.
+    /// Partitions nodes from all others, in both directions.
     Isolate { nodes: Vec<u64> },
-    /// Every fault of the network ends.
+    /// Ends all network faults.
     Heal,
 }
 
 impl Command {
-    /// What ends it; `None` if it ends by itself.
+    /// The command that undoes this one; `None` if none is needed.
     pub(in crate::sim) fn end(&self) -> Option<Command> {
         Some(match self.clone() {
             Command::Pause { part, nodes } => Command::Resume { part, nodes },
@@ -91,64 +92,64 @@ impl Command {
     }
 }
 
-/// How a node is asked to read.
+/// Whether a read belongs to a batch.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum ReadHow {
-    /// Alone.
+    /// A single read.
     Alone(AskRead),
-    /// As a part of a batch, of which it may be the last one.
+    /// A read of a batch, possibly its last.
     InBatch { name: String, is_last: bool },
 }
 
-/// Where and how a region is split.
+/// The parameters of a split.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::sim) struct SplitAt {
     pub(in crate::sim) region: u64,
     pub(in crate::sim) key: Vec<u8>,
-    /// Whether the old region keeps the right part.
+    /// Whether the original region keeps the right part.
     pub(in crate::sim) right_derive: bool,
-    /// The id of the new region; the next one that is free if it does not say.
+    /// The ID of the new region; `None` for the next free one.
     pub(in crate::sim) new: Option<u64>,
 }
 
-/// What becomes of the replica on a node.
+/// The membership change for the peer on one node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) struct Member {
     pub(in crate::sim) node: u64,
-    /// `None` if there is to be none.
+    /// The new role; `None` removes the peer.
     pub(in crate::sim) role: Option<PeerRole>,
 }
 
-/// A part of a node that can stand still.
+/// A thread of a node that can be paused.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Part {
-    /// Its raft thread.
+    /// The Raft thread.
     Raft,
-    /// Its apply loop.
+    /// The apply worker.
     Apply,
-    /// Its readers' threads, between two of their reads.
+    /// The reader threads, between reads.
     Reader,
-    /// The same in the middle of a read, behind its checks.
+    /// The reader threads, between the checks of a read and its snapshot.
     Reading,
-    /// All of them.
+    /// All threads.
     All,
 }
 
-/// What makes work of a node take longer.
+/// A slowdown of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Burden {
-    /// Each snapshot of its engine takes so long.
+    /// Each engine snapshot takes `each`.
     Snapshots { each: Duration },
-    /// Each get and each scan fetches so many blocks, which take so long each.
+    /// Each get and scan reads `count` blocks, taking `each` per block.
     Blocks { count: u32, each: Duration },
-    /// Each scan passes so many deleted keys, which take so long each.
+    /// Each scan skips `count` tombstones, taking `each` per tombstone.
     Tombstones { count: u32, each: Duration },
-    /// Each round of a region keeps its raft thread for so long.
+    /// Each poll of a region occupies the Raft thread for `each`.
     Rounds { region: u64, each: Duration },
 }
 
 impl Burden {
-    /// The same, and nothing takes longer.
+    /// The same slowdown with zero cost, which clears it.
     fn none(self) -> Burden {
         let each = Duration::ZERO;
         match self {
@@ -160,33 +161,33 @@ impl Burden {
     }
 }
 
-/// What a clock does.
+/// A clock fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum ClockChange {
-    /// It runs so many parts in a million faster than the truth, slower if negative.
+    /// Drift in ppm; negative is slower.
     Rate { ppm: i64 },
-    /// It jumps by so many nanoseconds, backwards if negative.
+    /// A step in nanoseconds; negative is backwards.
     Step { by_ns: i64 },
-    /// The wall clock beside it is set by so many nanoseconds, backwards if negative.
+    /// A step of the wall clock in nanoseconds; negative is backwards.
     SetWall { by_ns: i64 },
-    /// It stands still.
+    /// Stops the clock.
     Freeze,
-    /// It runs as it should.
+    /// Restores the true rate.
     Run,
 }
 
-/// How messages go astray by chance.
+/// A random message fault.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum NetworkFault {
-    /// They are lost.
+    /// Message loss.
     Drops,
-    /// They come twice.
+    /// Duplication.
     Repeats,
-    /// They overtake each other.
+    /// Reordering.
     Reorders,
 }
 
-/// The ways from some nodes to others.
+/// The directed links from one set of nodes to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(in crate::sim) struct Edges {
     pub(in crate::sim) from: Vec<u64>,
@@ -194,24 +195,24 @@ pub(in crate::sim) struct Edges {
 }
 
 impl Edges {
-    /// The way from one node to another one.
+    /// A single directed link.
     pub(in crate::sim) fn one(from: u64, to: u64) -> Self {
         Edges { from: vec![from], to: vec![to] }
     }
 
-    /// Each way by itself; none leads from a node to itself.
+    /// The individual links, excluding self-loops.
     pub(in crate::sim) fn pairs(&self) -> impl Iterator<Item = (u64, u64)> {
         let pairs = self.from.iter().flat_map(|from| self.to.iter().map(move |to| (*from, *to)));
         pairs.filter(|(from, to)| from != to)
     }
 }
 
-/// The words for what there are a few of, for reading and for printing.
+/// An enum with a script keyword for each value.
 pub(in crate::sim) trait Named: Copy + PartialEq + 'static {
-    /// Each with its word.
+    /// All values with their keywords.
     const ALL: &'static [(&'static str, Self)];
 
-    /// Its word.
+    /// The keyword of this value.
     fn name(self) -> &'static str {
         let found = Self::ALL.iter().find(|(_, known)| *known == self);
         found.map_or("", |(name, _)| name)

@@ -1,4 +1,4 @@
-//! Reads commands from lines of scripts.
+//! Parses script lines into commands.
 
 use crate::region::PeerRole;
 use crate::sim::command::mistake::Mistake;
@@ -7,17 +7,17 @@ use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Named, Re
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
 
-/// What a world has: a line that names anything else is a mistake.
+/// The size of a world, against which node, region and client numbers are validated.
 #[derive(Clone, Copy, Debug)]
 pub(in crate::sim) struct Known {
     pub(in crate::sim) nodes: u64,
-    /// How many regions there are and were.
+    /// The number of regions created so far.
     pub(in crate::sim) regions: u64,
     pub(in crate::sim) clients: usize,
 }
 
 impl Command {
-    /// Reads a command behind its name; `None` if no command has this name.
+    /// Parses the arguments of a command; `None` if the name is unknown.
     pub(in crate::sim) fn parse(
         name: &str,
         words: &mut Words<'_>,
@@ -150,21 +150,21 @@ fn clock_change(words: &mut Words<'_>) -> Result<ClockChange, Mistake> {
         "freeze" => ClockChange::Freeze,
         "run" => ClockChange::Run,
         "wall" => {
-            let way = words.one_of("way to set a clock", &["back", "ahead"])?;
-            ClockChange::SetWall { by_ns: jump(way, words)? }
+            let direction = words.one_of("way to set a clock", &["back", "ahead"])?;
+            ClockChange::SetWall { by_ns: jump(direction, words)? }
         }
-        way => ClockChange::Step { by_ns: jump(way, words)? },
+        direction => ClockChange::Step { by_ns: jump(direction, words)? },
     })
 }
 
-/// How far a clock jumps, in nanoseconds.
-fn jump(way: &str, words: &mut Words<'_>) -> Result<i64, Mistake> {
+/// Parses a clock step, in nanoseconds.
+fn jump(direction: &str, words: &mut Words<'_>) -> Result<i64, Mistake> {
     let by_ns = i64::try_from(words.span("how far it jumps")?.as_nanos()).unwrap_or(i64::MAX);
-    Ok(if way == "back" { -by_ns } else { by_ns })
+    Ok(if direction == "back" { -by_ns } else { by_ns })
 }
 
 impl Known {
-    /// A node such as `n3`, one that there is.
+    /// Parses an existing node, such as `n3`.
     pub(in crate::sim) fn node(self, words: &mut Words<'_>) -> Result<u64, Mistake> {
         self.node_named(words.word("a node")?)
     }
@@ -178,7 +178,7 @@ impl Known {
         }
     }
 
-    /// Nodes such as `n1` or `n2,n3`, or `*` for every one.
+    /// Parses nodes such as `n1` or `n2,n3`, or `*` for all.
     pub(in crate::sim) fn nodes(self, words: &mut Words<'_>) -> Result<Vec<u64>, Mistake> {
         self.nodes_named(words.word("nodes")?)
     }
@@ -190,7 +190,7 @@ impl Known {
         }
     }
 
-    /// Edges such as `n1->n2` or `n2,n3->n1`, or `*` for every one.
+    /// Parses links such as `n1->n2` or `n2,n3->n1`, or `*` for all.
     fn edges(self, words: &mut Words<'_>) -> Result<Edges, Mistake> {
         let word = words.word("an edge, such as n1->n2")?;
         let what = "an edge, such as n1->n2 or n2,n3->n1";
@@ -203,7 +203,7 @@ impl Known {
         Ok(Edges { from: self.nodes_named(from)?, to: self.nodes_named(to)? })
     }
 
-    /// `MsgAppend n1->n2` or `* of=r2 n1->n2`: messages of a type, on some edges.
+    /// Parses a message type and links: `MsgAppend n1->n2` or `* of=r2 n1->n2`.
     pub(in crate::sim) fn messages(
         self,
         words: &mut Words<'_>,
@@ -215,7 +215,7 @@ impl Known {
         Ok((pattern, self.edges(words)?))
     }
 
-    /// The next word, if it is a region such as `r2`, one that there is or was; else the first region.
+    /// Parses an optional region such as `r2`. Defaults to the first region.
     pub(in crate::sim) fn region(self, words: &mut Words<'_>) -> Result<u64, Mistake> {
         match words.region() {
             Some(region) => self.existing(region),
@@ -223,7 +223,7 @@ impl Known {
         }
     }
 
-    /// A region such as `r2`, one that there is or was.
+    /// Parses a current or former region, such as `r2`.
     pub(in crate::sim) fn region_named(self, word: &str) -> Result<u64, Mistake> {
         let bad = || Mistake::BadForm { word: word.to_owned(), what: "a region, such as r2" };
         self.existing(numbered(word, 'r').ok_or_else(bad)?)
@@ -236,7 +236,7 @@ impl Known {
         }
     }
 
-    /// `client=3`: by whose reader thread a node is asked; the script's own if it does not say.
+    /// Parses `client=3`, whose reader thread is used. Defaults to the script's own.
     pub(in crate::sim) fn client(self, words: &mut Words<'_>) -> Result<Option<usize>, Mistake> {
         let Some(word) = words.option("client") else { return Ok(None) };
         let (client, clients) = (number(word)?, self.clients);
@@ -256,7 +256,7 @@ impl Known {
         self.ask(words).map(ReadHow::Alone)
     }
 
-    /// As [`Known::how`], in no batch.
+    /// Like [`Known::how`], without the batch options.
     pub(in crate::sim) fn ask(self, words: &mut Words<'_>) -> Result<AskRead, Mistake> {
         for (word, ask) in
             [("quorum", AskRead::Quorum), ("scan", AskRead::Scan), ("replica", AskRead::Replica)]
@@ -288,7 +288,8 @@ impl Known {
         })
     }
 
-    /// `r1 at m`, or `r1 at m right-derive` where the old region keeps the right; `as r7` names the new one.
+    /// `r1 at m`. With `right-derive` the original region keeps the right part; `as r7` names the
+    /// new one.
     fn split(self, words: &mut Words<'_>) -> Result<SplitAt, Mistake> {
         let region = self.region(words)?;
         words.one_of("word", &["at"])?;
@@ -330,7 +331,7 @@ mod tests {
     use crate::sim::command::words::Line;
 
     #[test]
-    fn a_command_is_printed_as_it_was_read() {
+    fn commands_round_trip() {
         let known = Known { nodes: 4, regions: 9, clients: 6 };
         for line in [
             "campaign n2 r1",

@@ -1,10 +1,10 @@
-//! Prints commands as the lines that they are read from.
+//! Prints commands in script syntax.
 
 use std::fmt;
 use std::time::Duration;
 
 use crate::region::PeerRole;
-use crate::sim::command::words::{escaped, told_span};
+use crate::sim::command::words::{escaped, format_duration};
 use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Named, ReadHow, SplitAt};
 use crate::sim::world::network::MessagePattern;
 use crate::sim::world::requests::AskRead;
@@ -54,7 +54,7 @@ impl fmt::Display for Command {
             Command::Downgrade { nodes } => write!(f, "downgrade {}", Nodes(nodes)),
             Command::SetRoom { node, room } => write!(f, "disk n{node} {}", room.name()),
             Command::StallDisk { node, extra } => {
-                write!(f, "stall disk n{node} {}", told_span(*extra))
+                write!(f, "stall disk n{node} {}", format_duration(*extra))
             }
             Command::Burden { node, burden } => write!(f, "burden n{node} {burden}"),
             Command::SetClock { node, change } => write!(f, "clock n{node} {change}"),
@@ -63,7 +63,7 @@ impl fmt::Display for Command {
                 write!(f, "release {} {edges}", Messages(*pattern))
             }
             Command::Drop { pattern, edges } => write!(f, "drop {} {edges}", Messages(*pattern)),
-            Command::Slow { edges, extra } => write!(f, "slow {edges} {}", told_span(*extra)),
+            Command::Slow { edges, extra } => write!(f, "slow {edges} {}", format_duration(*extra)),
             Command::Spoil { fault, percent } => write!(f, "network {} {percent}%", fault.name()),
             Command::Cut { edges } => write!(f, "cut {edges}"),
             Command::Mend { edges } => write!(f, "mend {edges}"),
@@ -73,7 +73,7 @@ impl fmt::Display for Command {
     }
 }
 
-/// The role that a replica is given: a joint configuration has names of its own for it.
+/// The keyword for a peer's target role. Joint consensus roles map to their final role.
 fn role_name(role: PeerRole) -> &'static str {
     match role {
         PeerRole::Learner | PeerRole::DemotingVoter => "learner",
@@ -98,12 +98,16 @@ impl fmt::Display for ReadHow {
 impl fmt::Display for Burden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Burden::Snapshots { each } => write!(f, "snapshots {}", told_span(*each)),
-            Burden::Blocks { count, each } => write!(f, "blocks {count} {}", told_span(*each)),
-            Burden::Tombstones { count, each } => {
-                write!(f, "tombstones {count} {}", told_span(*each))
+            Burden::Snapshots { each } => write!(f, "snapshots {}", format_duration(*each)),
+            Burden::Blocks { count, each } => {
+                write!(f, "blocks {count} {}", format_duration(*each))
             }
-            Burden::Rounds { region, each } => write!(f, "rounds r{region} {}", told_span(*each)),
+            Burden::Tombstones { count, each } => {
+                write!(f, "tombstones {count} {}", format_duration(*each))
+            }
+            Burden::Rounds { region, each } => {
+                write!(f, "rounds r{region} {}", format_duration(*each))
+            }
         }
     }
 }
@@ -112,7 +116,7 @@ impl fmt::Display for ClockChange {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let jump = |by_ns: i64| {
             let way = if by_ns < 0 { "back" } else { "ahead" };
-            format!("{way} {}", told_span(Duration::from_nanos(by_ns.unsigned_abs())))
+            format!("{way} {}", format_duration(Duration::from_nanos(by_ns.unsigned_abs())))
         };
         match self {
             ClockChange::Rate { ppm } => write!(f, "rate {}%", *ppm as f64 / 1e4),
@@ -148,7 +152,7 @@ impl fmt::Display for Messages {
     }
 }
 
-/// Whose reader threads are asked.
+/// The client whose reader threads are used.
 struct By(Option<usize>);
 
 impl fmt::Display for By {

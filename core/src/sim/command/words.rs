@@ -1,18 +1,18 @@
-//! A line of a script, taken apart into words of the kinds that commands ask for.
+//! The tokenizer for script lines.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use crate::sim::command::mistake::Mistake;
 
-/// What a line is.
+/// The kind of a script line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum Line<'a> {
-    /// Empty, or prose.
+    /// A blank line or a comment.
     Prose,
-    /// What came of a command when the script was played last.
+    /// The recorded output of a command.
     Arrow,
-    /// A command, with its name if it has one: `late: read n1 k`.
+    /// A command with an optional label: `late: read n1 k`.
     Command { label: Option<&'a str>, words: Words<'a> },
 }
 
@@ -34,17 +34,17 @@ impl<'a> Line<'a> {
     }
 }
 
-/// The words of a line that no command has taken yet.
+/// The remaining words of a line.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::sim) struct Words<'a>(VecDeque<&'a str>);
 
 impl<'a> Words<'a> {
-    /// The next word; `what` it should be, for when there is none.
+    /// Consumes the next word. `what` describes it in the error if it is missing.
     pub(in crate::sim) fn word(&mut self, what: &'static str) -> Result<&'a str, Mistake> {
         self.0.pop_front().ok_or(Mistake::Missing(what))
     }
 
-    /// The next word, one of a few.
+    /// Consumes the next word, which must be one of the given keywords.
     pub(in crate::sim) fn one_of(
         &mut self,
         what: &'static str,
@@ -54,14 +54,12 @@ impl<'a> Words<'a> {
         if is_bare_number(word) {
             return Err(Mistake::NoUnit(word.to_owned()));
         }
-        known.iter().copied().find(|it| *it == word).ok_or_else(|| Mistake::UnknownWord {
-            word: word.to_owned(),
-            what,
-            known: known.join(", "),
+        known.iter().copied().find(|candidate| *candidate == word).ok_or_else(|| {
+            Mistake::UnknownWord { word: word.to_owned(), what, known: known.join(", ") }
         })
     }
 
-    /// The next word, if it is this one.
+    /// Consumes the next word if it equals `word`.
     pub(in crate::sim) fn flag(&mut self, word: &str) -> bool {
         let is_next = self.0.front() == Some(&word);
         if is_next {
@@ -70,46 +68,46 @@ impl<'a> Words<'a> {
         is_next
     }
 
-    /// The value of the next word, if that is `key=value`.
+    /// Consumes the next word if it is `key=value`, and returns the value.
     pub(in crate::sim) fn option(&mut self, key: &str) -> Option<&'a str> {
         let value = self.0.front()?.strip_prefix(key)?.strip_prefix('=')?;
         self.0.pop_front();
         Some(value)
     }
 
-    /// The next word, if it is `key=value`, whatever the key.
+    /// Consumes the next word if it is any `key=value`.
     pub(in crate::sim) fn any_option(&mut self) -> Option<(&'a str, &'a str)> {
         let option = self.0.front()?.split_once('=')?;
         self.0.pop_front();
         Some(option)
     }
 
-    /// The next word, if it is a span of time.
+    /// Consumes the next word if it is a duration.
     pub(in crate::sim) fn maybe_span(&mut self) -> Option<Duration> {
         let found = span(self.0.front()?).ok()?;
         self.0.pop_front();
         Some(found)
     }
 
-    /// A key.
+    /// Consumes a key.
     pub(in crate::sim) fn key(&mut self) -> Result<Vec<u8>, Mistake> {
         unescaped(self.word("a key")?)
     }
 
-    /// Whether one of the words from a place on is this one, or `word=value`.
+    /// Whether a word at or after position `from` is `word` or `word=value`.
     pub(in crate::sim) fn has(&self, from: usize, word: &str) -> bool {
         let mut rest = self.0.iter().skip(from);
-        rest.any(|it| {
-            it.strip_prefix(word).is_some_and(|end| end.is_empty() || end.starts_with('='))
+        rest.any(|candidate| {
+            candidate.strip_prefix(word).is_some_and(|end| end.is_empty() || end.starts_with('='))
         })
     }
 
-    /// A span of time.
+    /// Consumes a duration.
     pub(in crate::sim) fn span(&mut self, what: &'static str) -> Result<Duration, Mistake> {
         span(self.word(what)?)
     }
 
-    /// The next word, if it is a region such as `r2`.
+    /// Consumes the next word if it is a region such as `r2`.
     pub(in crate::sim) fn region(&mut self) -> Option<u64> {
         let found = self.0.front().and_then(|word| numbered(word, 'r'));
         if found.is_some() {
@@ -118,18 +116,18 @@ impl<'a> Words<'a> {
         found
     }
 
-    /// All that is left, as text.
+    /// Consumes the rest of the line as text.
     pub(in crate::sim) fn rest(&mut self) -> String {
         let rest: Vec<&str> = self.0.drain(..).collect();
         rest.join(" ")
     }
 
-    /// Whatever is left has been taken.
+    /// Discards the rest of the line.
     pub(in crate::sim) fn clear(&mut self) {
         self.0.clear();
     }
 
-    /// Nothing must be left.
+    /// Fails if any word is left.
     pub(in crate::sim) fn end(&self) -> Result<(), Mistake> {
         match self.0.front() {
             Some(word) if is_bare_number(word) => Err(Mistake::NoUnit((*word).to_owned())),
@@ -139,17 +137,17 @@ impl<'a> Words<'a> {
     }
 }
 
-/// `n3` is 3 by the letter n.
+/// Parses a number with a prefix: `n3` is 3.
 pub(in crate::sim) fn numbered(word: &str, letter: char) -> Option<u64> {
     word.strip_prefix(letter)?.parse().ok()
 }
 
-/// `25`: where only words or times have a meaning, the unit was forgotten.
+/// Whether a word is a number without a unit, such as `25`.
 fn is_bare_number(word: &str) -> bool {
     !word.is_empty() && word.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// `25ms`, `1s`, `500us` or `10ns`.
+/// Parses a duration: `25ms`, `1s`, `500us` or `10ns`.
 pub(in crate::sim) fn span(word: &str) -> Result<Duration, Mistake> {
     if is_bare_number(word) {
         return Err(Mistake::NoUnit(word.to_owned()));
@@ -164,14 +162,14 @@ pub(in crate::sim) fn span(word: &str) -> Result<Duration, Mistake> {
         (Some(count), "ns") => Some(Duration::from_nanos(count)),
         (Some(_) | None, _) => None,
     };
-    // A world counts in nanoseconds.
+    // Simulated time is a `u64` of nanoseconds.
     let span = span.filter(|span| u64::try_from(span.as_nanos()).is_ok());
-    let what = "a span of time, such as 25ms (s, ms, us, ns)";
+    let what = "a duration, such as 25ms (s, ms, us, ns)";
     span.ok_or_else(|| Mistake::BadForm { word: word.to_owned(), what })
 }
 
-/// A span as scripts have it, in the largest unit that it fits in.
-pub(in crate::sim) fn told_span(span: Duration) -> String {
+/// Formats a duration in the largest unit that represents it exactly.
+pub(in crate::sim) fn format_duration(span: Duration) -> String {
     let ns = span.as_nanos();
     let units = [("ms", 1_000_000), ("us", 1_000), ("ns", 1)];
     let fitting = units.into_iter().find(|(_, size)| ns.is_multiple_of(*size));
@@ -179,15 +177,15 @@ pub(in crate::sim) fn told_span(span: Duration) -> String {
     format!("{}{unit}", ns / size)
 }
 
-/// The word for nothing: no word of a line is empty.
+/// The escape for an empty byte string.
 const EMPTY: &str = "\\empty";
-/// A byte that comes at least so often in a row is written once, with its count.
-const ROW_MIN: usize = 9;
-/// A word stands for so many bytes at most.
+/// Minimum length of a run of equal bytes that is run-length encoded.
+const RUN_MIN: usize = 9;
+/// Maximum decoded size of a word, in bytes.
 const WORD_MAX: usize = 1 << 20;
 
-/// A key or value: `\x00` is a byte that no word can have, `a\*300` is 300 times the byte before it, and
-/// `\empty` is nothing.
+/// Decodes a key or value: `\x00` is a byte, `a\*300` repeats the preceding byte 300 times, and
+/// `\empty` is the empty string.
 pub(in crate::sim) fn unescaped(word: &str) -> Result<Vec<u8>, Mistake> {
     let what = "text, in which \\x and two digits stand for any other byte, \\* and a count for that many of \
                 the byte before (a million at most), and \\empty for nothing";
@@ -199,7 +197,7 @@ pub(in crate::sim) fn unescaped(word: &str) -> Result<Vec<u8>, Mistake> {
     while let Some((before, after)) = rest.split_once('\\') {
         bytes.extend_from_slice(before.as_bytes());
         if let Some(after) = after.strip_prefix('*') {
-            let end = after.find(|it: char| !it.is_ascii_digit()).unwrap_or(after.len());
+            let end = after.find(|c: char| !c.is_ascii_digit()).unwrap_or(after.len());
             let count: usize = after[..end].parse().map_err(|_| bad())?;
             let last = bytes.pop().ok_or_else(bad)?;
             if count > WORD_MAX - bytes.len() {
@@ -217,7 +215,7 @@ pub(in crate::sim) fn unescaped(word: &str) -> Result<Vec<u8>, Mistake> {
     Ok(bytes)
 }
 
-/// Bytes as the word that stands for them, see [`unescaped`].
+/// Encodes bytes as one word; the inverse of [`unescaped`].
 pub(in crate::sim) fn escaped(bytes: &[u8]) -> String {
     if bytes.is_empty() {
         return EMPTY.to_owned();
@@ -230,7 +228,7 @@ pub(in crate::sim) fn escaped(bytes: &[u8]) -> String {
             true => char::from(byte).to_string(),
             false => format!("\\x{byte:02x}"),
         };
-        is_behind_count = row.len() >= ROW_MIN;
+        is_behind_count = row.len() >= RUN_MIN;
         match is_behind_count {
             true => word.push_str(&format!("{written}\\*{}", row.len())),
             false => word.push_str(&written.repeat(row.len())),
@@ -239,7 +237,7 @@ pub(in crate::sim) fn escaped(bytes: &[u8]) -> String {
     word
 }
 
-/// A number.
+/// Parses a number.
 pub(in crate::sim) fn number<T: std::str::FromStr>(word: &str) -> Result<T, Mistake> {
     let what = "a number that fits here";
     word.parse().map_err(|_| Mistake::BadForm { word: word.to_owned(), what })
@@ -250,7 +248,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_line_is_prose_an_arrow_or_a_command() {
+    fn line_is_comment_output_or_command() {
         assert_eq!(Line::parse("  "), Line::Prose);
         assert_eq!(Line::parse("# read n1 k"), Line::Prose);
         assert_eq!(Line::parse("  -> v1"), Line::Arrow);
@@ -266,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn spans_have_units() {
+    fn durations_need_units() {
         assert_eq!(span("2s"), Ok(Duration::from_secs(2)));
         assert_eq!(span("7us"), Ok(Duration::from_micros(7)));
         for bad in ["", "25", "ms", "-1ms", "1.5ms", "3h", "99999999999999s"] {
@@ -274,7 +272,7 @@ mod tests {
         }
     }
     #[test]
-    fn any_bytes_are_one_word_and_come_back() {
+    fn escaping_round_trips() {
         let keys: [&[u8]; 7] =
             [b"", b"m\0", b"\\empty", "f\u{fc}r".as_bytes(), &[b'a'; 4097], &[0xff; 12], b"a b"];
         for key in keys {

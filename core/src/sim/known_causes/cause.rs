@@ -1,5 +1,5 @@
-//! The table of what can be planted, in simulated and in real clusters: each cause by the word of the verdict
-//! that must find it, what its cluster needs, and the function that writes down what then happens.
+//! The table of injectable causes. Each has the name of the verdict that must detect it, its
+//! requirements on the cluster, and the function that plans its steps.
 
 use std::fmt;
 use std::str::FromStr;
@@ -7,46 +7,46 @@ use std::str::FromStr;
 use crate::sim::known_causes::plan::Plan;
 use crate::sim::known_causes::{leaders, nodes, replicas};
 
-/// What a cause needs of the cluster that it is planted in.
+/// A requirement that a cause has on the cluster.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Need {
-    /// What only a simulation can do.
+    /// A simulated cluster.
     Simulation,
-    /// Nothing else planted beside it, since it moves leaders, regions or replicas.
-    BeingAlone,
-    /// Regions that are led by one store, so that the others lead nothing.
+    /// No concurrent cause, because it moves leaders, regions or peers.
+    Exclusive,
+    /// All regions led by one store.
     OneLeader,
-    /// A region beside the one that is read.
+    /// A second region besides the one that is read.
     TwoRegions,
-    /// To last for longer than any election takes.
-    LastingLong,
-    /// Messages that take longer than a hand-over between threads.
-    LongWays,
-    /// Leases that nothing renews but requests.
+    /// A duration longer than any election.
+    LongDuration,
+    /// Network latency above the cost of a hand-off between threads.
+    HighLatency,
+    /// Leases that only requests renew.
     IdleLeases,
-    /// Mailboxes that are soon full.
+    /// Small mailboxes.
     SmallMailboxes,
-    /// Logs that are soon cut off.
+    /// Frequent log compaction.
     ShortLogs,
-    /// More values in the region than caches hold.
+    /// More data in the region than the block cache holds.
     ManyValues,
-    /// Many deleted keys in the region.
+    /// Many tombstones in the region.
     DeletedKeys,
 }
 
 macro_rules! causes {
     ($($(#[$doc:meta])* $variant:ident = $word:literal, [$($need:ident),*], $plan:path;)*) => {
-        /// One cause of slow or failed reads.
+        /// A cause of slow or failed reads.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Cause {
             $($(#[$doc])* $variant,)*
         }
 
         impl Cause {
-            /// Every cause.
+            /// All causes.
             pub const ALL: &[Cause] = &[$(Cause::$variant,)*];
 
-            /// The word for it.
+            /// The name of the cause.
             pub fn as_str(self) -> &'static str {
                 match self { $(Cause::$variant => $word,)* }
             }
@@ -55,7 +55,7 @@ macro_rules! causes {
                 match self { $(Cause::$variant => &[$(Need::$need),*],)* }
             }
 
-            /// Writes down what happens to the cluster and to its clients.
+            /// Plans the cause's effects on the cluster and its clients.
             pub(super) fn plan(self, plan: &mut Plan<'_>) {
                 match self { $(Cause::$variant => $plan(plan),)* }
             }
@@ -64,65 +64,65 @@ macro_rules! causes {
 }
 
 causes! {
-    /// Snapshots of a leader's engine take long.
+    /// Slow engine snapshots on the leader.
     EngineSnapshot = "engine_snapshot", [Simulation], nodes::engine_snapshot;
-    /// A leader's engine fetches blocks that are in no cache.
+    /// Block cache misses on the leader.
     EngineBlocks = "engine_blocks", [ManyValues], nodes::engine_blocks;
-    /// Scans of a leader's engine pass many deleted keys.
+    /// Scans on the leader skip many tombstones.
     EngineTombstones = "engine_tombstones", [DeletedKeys], nodes::engine_tombstones;
-    /// A region keeps a leader's raft thread.
+    /// One region monopolizes the leader's Raft thread.
     PollerBusy = "poller_busy", [Simulation, TwoRegions], nodes::poller_busy;
-    /// More reads at once than a mailbox takes.
+    /// More concurrent reads than a mailbox holds.
     MailboxFull = "mailbox_full", [SmallMailboxes], nodes::mailbox_full;
-    /// Nobody reads a region for longer than its lease lasts.
-    LeaseExpired = "lease_expired", [IdleLeases, LongWays], leaders::lease_expired;
-    /// Transfers of a region's leader that come to nothing.
-    LeaseSuspect = "lease_suspect", [LongWays], leaders::lease_suspect;
-    /// A new leader whose first entry is held back.
-    NewLeader = "new_leader", [BeingAlone], leaders::new_leader;
-    /// A leader is cut off, and another one elected.
-    LeaderChange = "leader_change", [BeingAlone, LastingLong], leaders::leader_change;
-    /// All nodes are cut off from each other.
-    NoLeader = "no_leader", [BeingAlone, LastingLong], leaders::no_leader;
-    /// Messages between a leader and its voters take long.
+    /// A region is idle for longer than its lease.
+    LeaseExpired = "lease_expired", [IdleLeases, HighLatency], leaders::lease_expired;
+    /// Leader transfers that do not complete.
+    LeaseSuspect = "lease_suspect", [HighLatency], leaders::lease_suspect;
+    /// A new leader whose first entry is delayed.
+    NewLeader = "new_leader", [Exclusive], leaders::new_leader;
+    /// The leader is partitioned and another one is elected.
+    LeaderChange = "leader_change", [Exclusive, LongDuration], leaders::leader_change;
+    /// All nodes are partitioned from each other.
+    NoLeader = "no_leader", [Exclusive, LongDuration], leaders::no_leader;
+    /// High latency between the leader and its voters.
     QuorumNetwork = "quorum_network", [], leaders::quorum_network;
-    /// The one voter that a leader has is slow.
-    QuorumVoter = "quorum_voter", [Simulation, BeingAlone, OneLeader], replicas::quorum_voter;
-    /// A disk is slow: the leader's, or that of its voters.
+    /// The leader's only reachable voter is slow.
+    QuorumVoter = "quorum_voter", [Simulation, Exclusive, OneLeader], replicas::quorum_voter;
+    /// Slow fsync on the leader or on its voters.
     DiskSync = "disk_sync", [OneLeader], nodes::disk_sync;
-    /// A leader's apply loop stands still.
+    /// The leader's apply worker stalls.
     ApplyLagLeader = "apply_lag_leader", [OneLeader], replicas::apply_lag_leader;
-    /// A replica's apply loop stands still.
+    /// A follower's apply worker stalls.
     ApplyLagReplica = "apply_lag_replica", [OneLeader], replicas::apply_lag_replica;
-    /// Reads that need no data wait behind one that does, on a replica that lags.
+    /// On a lagging follower, index-only reads wait behind a read that needs data.
     HeadOfLine = "head_of_line", [OneLeader], replicas::head_of_line;
-    /// Questions of a replica to its leader, or the answers, are lost or late.
+    /// A follower's ReadIndex requests or their responses are lost or delayed.
     ReadIndexLate = "read_index_late", [OneLeader], replicas::read_index_late;
-    /// A replica comes back and gets a snapshot.
-    SnapshotInstall = "snapshot_install", [BeingAlone, OneLeader, ShortLogs], replicas::snapshot_install;
+    /// A follower rejoins and receives a snapshot.
+    SnapshotInstall = "snapshot_install", [Exclusive, OneLeader, ShortLogs], replicas::snapshot_install;
     /// A region is being merged.
-    SplitOrMerge = "split_or_merge", [BeingAlone, TwoRegions], leaders::split_or_merge;
-    /// Clients that have not heard of a split.
-    EpochChange = "epoch_change", [BeingAlone], leaders::epoch_change;
-    /// Clients that wait for less than a read takes.
-    Deadline = "deadline", [LongWays], leaders::deadline;
-    /// All threads of a leader's store stand still.
+    SplitOrMerge = "split_or_merge", [Exclusive, TwoRegions], leaders::split_or_merge;
+    /// Clients use a stale epoch after a split.
+    EpochChange = "epoch_change", [Exclusive], leaders::epoch_change;
+    /// Client timeouts are shorter than the read latency.
+    Deadline = "deadline", [HighLatency], leaders::deadline;
+    /// All threads of the leader's store stall.
     RuntimeStall = "runtime_stall", [], nodes::runtime_stall;
 }
 
 impl Cause {
-    /// Whether it can be planted in a real cluster as well.
+    /// Whether the cause can also be injected into real stores.
     pub fn is_for_stores(self) -> bool {
         !self.needs().contains(&Need::Simulation)
     }
 }
 
-/// Whether any of these causes needs something.
+/// Whether any of the causes has this requirement.
 pub(super) fn need(causes: &[Cause], need: Need) -> bool {
     causes.iter().any(|cause| cause.needs().contains(&need))
 }
 
-/// A word was given that is no cause.
+/// The error for an unknown cause name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{0} cannot be planted: name random, none, or one or two of {words}, with a comma between", words = all())]
 pub struct UnknownCause(pub String);

@@ -1,5 +1,5 @@
-//! Who reads and writes in a run with a planted cause: clients that come by chance, ask once, and take what
-//! comes. A cause gives them habits.
+//! The workload of a run with injected causes: an open loop of random requests without retries. A
+//! cause can change the clients' behaviour.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,7 +11,7 @@ use crate::region::Region;
 use crate::sim::known_causes::cluster::PlantedCluster;
 use crate::sim::world::requests::{AskRead, Request, RequestBody};
 
-/// One kind of request.
+/// A request type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Leader,
@@ -22,66 +22,66 @@ pub(super) enum Kind {
     Write,
 }
 
-/// Requests that a cause needs besides those that come by chance.
+/// Requests that a cause adds to the random workload.
 #[derive(Clone, Debug)]
 pub(super) struct Ask {
     pub(super) kind: Kind,
     pub(super) key: Vec<u8>,
-    /// Who is asked; whoever should know, if it says nothing.
+    /// The target node; `None` for the usual choice.
     pub(super) node: Option<u64>,
-    /// So many of them at once.
+    /// Number of concurrent requests.
     pub(super) count: usize,
-    /// What is written is as large as this, and has a key of its own.
+    /// The value size of a write, which then gets a key of its own.
     pub(super) bytes: Option<usize>,
 }
 
 impl Ask {
-    /// One request of a kind to a region.
+    /// One request to a region.
     pub(super) fn new(kind: Kind, region: &Region) -> Ask {
         Ask { kind, key: key_of(region), node: None, count: 1, bytes: None }
     }
 }
 
-/// How clients behave for a while.
+/// A temporary change in client behaviour.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Habit {
-    /// Nobody uses this region.
+pub(super) enum Behaviour {
+    /// No requests go to this region.
     AvoidRegion { region: u64 },
-    /// Reads of replicas go elsewhere.
+    /// No replica reads go to this node.
     AvoidNode { node: u64 },
-    /// Most reads of replicas go here.
+    /// Most replica reads go to this node.
     PreferNode { node: u64 },
-    /// They take this node for the leader.
+    /// Clients treat this node as the leader.
     BelieveLeader { region: u64, leader: u64 },
-    /// They have not heard what has become of this region.
+    /// Clients use this stale region metadata.
     RememberRegion(Arc<Region>),
-    /// They wait no longer for quorum reads.
+    /// Clients use this timeout for quorum reads.
     GiveUpAfter(Duration),
 }
 
-/// The key of a region that clients use.
+/// The key that clients use in a region.
 pub(super) fn key_of(region: &Region) -> Vec<u8> {
     [region.start_key.as_slice(), b"0"].concat()
 }
 
-/// A key behind that one, and behind all that is written beside it.
-pub(super) fn behind_key_of(region: &Region) -> Vec<u8> {
+/// A key after that one and after all keys written next to it.
+pub(super) fn key_after(region: &Region) -> Vec<u8> {
     [region.start_key.as_slice(), b"5"].concat()
 }
 
-/// The clients.
+/// The workload generator.
 #[derive(Debug)]
 pub(super) struct Clients {
-    /// Their own chance, so that they come as they do whatever is planted.
+    /// A separate generator, so that the workload does not depend on the injected cause.
     rng: SmallRng,
-    /// One key of each region that there was at first.
+    /// One key per initial region.
     keys: Vec<Vec<u8>>,
-    /// How often each kind comes, in parts of a hundred; the rest are writes.
+    /// The percentage of each read type. The rest are writes.
     mix: [(u32, Kind); 5],
     gap: Duration,
     value_bytes: usize,
     writes: u64,
-    pub(super) habits: Vec<Habit>,
+    pub(super) behaviours: Vec<Behaviour>,
 }
 
 impl Clients {
@@ -100,30 +100,30 @@ impl Clients {
             gap: rng.random_range(cluster.pace().gap),
             value_bytes: rng.random_range(8..200),
             writes: 0,
-            habits: Vec::new(),
+            behaviours: Vec::new(),
             rng,
         }
     }
 
-    /// How long until the next request: arrivals of many clients that know nothing of each other.
+    /// The time until the next request. Arrivals are a Poisson process.
     pub(super) fn next_gap(&mut self) -> Duration {
         let chance: f64 = self.rng.random_range(1.0e-9..1.0);
         self.gap.mul_f64(-chance.ln()).max(Duration::from_nanos(1))
     }
 
-    /// One request of whatever kind, to whatever region.
+    /// Sends one request of a random type to a random region.
     pub(super) fn arrive(&mut self, cluster: &mut impl PlantedCluster) {
-        let mut dice = self.rng.random_range(0..100);
+        let mut roll = self.rng.random_range(0..100);
         let drawn = self.mix.into_iter().find(|(share, _)| {
-            let is_it = dice < *share;
-            dice = dice.saturating_sub(*share);
+            let is_it = roll < *share;
+            roll = roll.saturating_sub(*share);
             is_it
         });
         let kind = drawn.map_or(Kind::Write, |(_, kind)| kind);
         let key = self.keys[self.rng.random_range(0..self.keys.len())].clone();
         let region = cluster.pd().region_for(&key).map(|(region, _)| region.id);
-        let is_avoided = |habit: &Habit| matches!(habit, Habit::AvoidRegion { region: avoided } if Some(*avoided) == region);
-        if !self.habits.iter().any(is_avoided) {
+        let is_avoided = |behaviour: &Behaviour| matches!(behaviour, Behaviour::AvoidRegion { region: avoided } if Some(*avoided) == region);
+        if !self.behaviours.iter().any(is_avoided) {
             self.ask(cluster, &Ask { kind, key, node: None, count: 1, bytes: None });
         }
     }
@@ -135,8 +135,8 @@ impl Clients {
 
     fn request(&mut self, cluster: &impl PlantedCluster, ask: &Ask) -> Option<Request> {
         let mut key = ask.key.clone();
-        let remembered = self.habits.iter().find_map(|habit| match habit {
-            Habit::RememberRegion(region) if region.contains(&key) => Some(Arc::clone(region)),
+        let remembered = self.behaviours.iter().find_map(|behaviour| match behaviour {
+            Behaviour::RememberRegion(region) if region.contains(&key) => Some(Arc::clone(region)),
             _ => None,
         });
         let known = || cluster.pd().region_for(&key).map(|(region, _)| region);
@@ -158,8 +158,8 @@ impl Clients {
                 RequestBody::Write(value)
             }
         };
-        let patience = self.habits.iter().find_map(|habit| match habit {
-            Habit::GiveUpAfter(span) => Some(*span),
+        let patience = self.behaviours.iter().find_map(|behaviour| match behaviour {
+            Behaviour::GiveUpAfter(span) => Some(*span),
             _ => None,
         });
         let deadline = patience.filter(|_| ask.kind == Kind::Quorum);
@@ -167,14 +167,14 @@ impl Clients {
         Some(Request { deadline, as_known: Some(region), ..request })
     }
 
-    /// Whom clients ask: the leader, or some replica. Without a leader they ask whoever they find.
+    /// Chooses the target node: the leader or some follower, or any node if there is no leader.
     fn node_for(&mut self, kind: Kind, region: u64, cluster: &impl PlantedCluster) -> u64 {
-        let preferred = self.habits.iter().find_map(|habit| match habit {
-            Habit::PreferNode { node } => Some(*node),
+        let preferred = self.behaviours.iter().find_map(|behaviour| match behaviour {
+            Behaviour::PreferNode { node } => Some(*node),
             _ => None,
         });
-        let believed = self.habits.iter().find_map(|habit| match habit {
-            Habit::BelieveLeader { region: of, leader } if *of == region => Some(*leader),
+        let believed = self.behaviours.iter().find_map(|behaviour| match behaviour {
+            Behaviour::BelieveLeader { region: of, leader } if *of == region => Some(*leader),
             _ => None,
         });
         let is_of_replica = matches!(kind, Kind::Replica | Kind::Index);
@@ -183,7 +183,8 @@ impl Clients {
             false => believed.or_else(|| cluster.leader(region)),
         };
         let any = self.rng.random_range(1..=cluster.nodes());
-        let is_avoided = |node: &u64| self.habits.contains(&Habit::AvoidNode { node: *node });
+        let is_avoided =
+            |node: &u64| self.behaviours.contains(&Behaviour::AvoidNode { node: *node });
         let mut others = (any..=cluster.nodes()).chain(1..any);
         known.or_else(|| others.find(|node| !is_avoided(node))).unwrap_or(any)
     }

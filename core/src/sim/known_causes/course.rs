@@ -1,4 +1,4 @@
-//! The course of a run with planted causes: clients come, and at their times the steps of the causes happen.
+//! The schedule of a run: interleaves client arrivals with the steps of the injected causes.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -14,15 +14,14 @@ use crate::sim::known_causes::cluster::{PlantedCluster, WARM_UP};
 use crate::sim::known_causes::plan::{Plan, Step, StepKind};
 use crate::sim::known_causes::{Planted, RECORDED_NS};
 
-/// How long a cause lasts, in milliseconds: for so little of the run that most requests are as usual.
+/// Duration of a cause, in milliseconds: short enough that most requests are unaffected.
 const LASTS_MS: Range<u64> = 600..1_000;
-/// Of a run, one that lasts longer may have this much.
+/// Maximum fraction of a run that a long cause may take.
 const SHARE_MAX: f64 = 0.4;
-/// From the first request that is recorded to the first cause, from one cause to the next one that must not
-/// meet it, and from the last one to the end.
+/// The gap before the first cause, between exclusive causes, and after the last one.
 const BETWEEN: Duration = Duration::from_millis(100);
 
-/// A run under way.
+/// A run in progress.
 pub(super) struct Course<'a, C> {
     cluster: &'a mut C,
     clients: Clients,
@@ -35,7 +34,7 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         Course { cluster, clients, rng }
     }
 
-    /// Runs it to its end.
+    /// Runs to completion.
     pub(super) fn run(mut self, causes: &[Cause]) -> Result<Vec<Planted>, C::Refusal> {
         let (mut coming, end) = self.spans(causes);
         coming.sort_by_key(|(_, span)| std::cmp::Reverse(span.start));
@@ -44,13 +43,13 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         Ok(planted)
     }
 
-    /// When each cause shows, one after the other, or both at the same time if they can; and when the run ends.
+    /// The interval of each cause, overlapping where allowed, and the end of the run.
     fn spans(&mut self, causes: &[Cause]) -> (Vec<(Cause, Range<Duration>)>, Duration) {
         let first = WARM_UP + BETWEEN;
         let recorded = Duration::from_nanos(RECORDED_NS.end - RECORDED_NS.start);
-        let overlap = self.rng.random() && !need(causes, Need::BeingAlone);
+        let overlap = self.rng.random() && !need(causes, Need::Exclusive);
         let mut lasts = Duration::from_millis(self.rng.random_range(LASTS_MS));
-        if need(causes, Need::LastingLong) {
+        if need(causes, Need::LongDuration) {
             lasts =
                 lasts.max(self.cluster.pace().election.mul_f64(self.rng.random_range(5.0..6.0)));
         }
@@ -67,8 +66,8 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         (causes.iter().map(|cause| (*cause, start..start + lasts)).collect(), end)
     }
 
-    /// Lets clients come, and causes, those to come last in front. What a cause does is decided when it
-    /// begins, by who leads then.
+    /// Runs the workload and the causes, which are in reverse order. A cause is planned when it
+    /// starts, for the leader at that time.
     fn follow(
         &mut self,
         mut coming: Vec<(Cause, Range<Duration>)>,
@@ -82,8 +81,8 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
             let step = steps.front().map_or(Duration::MAX, |step| step.at);
             let next = arrival.min(step).min(cause).min(recording);
             if next >= end {
-                // Whatever still lasts is ended, so that the last requests are answered.
-                steps.into_iter().try_for_each(|step| self.happen(step.what))?;
+                // Run the remaining steps, so that the last requests complete.
+                steps.into_iter().try_for_each(|step| self.execute_step(step.what))?;
                 return Ok(planted);
             }
             self.cluster.run_until(next);
@@ -98,7 +97,7 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
                 steps.make_contiguous().sort_by_key(|step| step.at);
             } else if next == step {
                 let Some(step) = steps.pop_front() else { continue };
-                self.happen(step.what)?;
+                self.execute_step(step.what)?;
             } else {
                 self.clients.arrive(self.cluster);
                 arrival += self.clients.next_gap();
@@ -106,7 +105,7 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         }
     }
 
-    /// Nothing is to be read or written for the first time when it is recorded.
+    /// Warms up every region, so that no first access is recorded.
     fn touch_everything(&mut self) {
         for region in self.cluster.pd().regions() {
             self.clients.ask(self.cluster, &Ask::new(Kind::Write, &region));
@@ -117,7 +116,7 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         }
     }
 
-    /// What a cause is, and its steps. The place is where the seed wants it.
+    /// Plans a cause at a location chosen by the seed.
     fn plan(&mut self, cause: Cause, span: Range<Duration>) -> (Planted, Vec<Step>) {
         let regions = self.cluster.pd().regions();
         let region = regions[self.rng.random_range(0..regions.len())].clone();
@@ -145,12 +144,12 @@ impl<'a, C: PlantedCluster> Course<'a, C> {
         (planted, plan.steps)
     }
 
-    fn happen(&mut self, what: StepKind) -> Result<(), C::Refusal> {
+    fn execute_step(&mut self, what: StepKind) -> Result<(), C::Refusal> {
         match what {
-            StepKind::Cluster(command) => self.cluster.carry_out(&command)?,
+            StepKind::Cluster(command) => self.cluster.execute(&command)?,
             StepKind::Ask(ask) => self.clients.ask(self.cluster, &ask),
-            StepKind::Begin(habit) => self.clients.habits.push(habit),
-            StepKind::End(habit) => self.clients.habits.retain(|known| *known != habit),
+            StepKind::Begin(behaviour) => self.clients.behaviours.push(behaviour),
+            StepKind::End(behaviour) => self.clients.behaviours.retain(|known| *known != behaviour),
         }
         Ok(())
     }

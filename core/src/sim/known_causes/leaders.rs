@@ -1,25 +1,25 @@
-//! Causes that lie in the leadership of a region, in its shape, and in the way to its voters.
+//! Causes in leadership, region changes and the network between a leader and its voters.
 
 use std::time::Duration;
 
 use rand::Rng;
 
 use crate::sim::command::{Command, Edges, SplitAt};
-use crate::sim::known_causes::clients::{Habit, Kind, behind_key_of};
+use crate::sim::known_causes::clients::{Behaviour, Kind, key_after};
 use crate::sim::known_causes::plan::{Plan, messages};
 
-/// Nobody reads for longer than a lease, then several do.
+/// The region is idle for longer than a lease, then gets several reads.
 pub(super) fn lease_expired(plan: &mut Plan<'_>) {
     let lease_ms = plan.pace.lease.as_millis() as u64;
-    // What was asked last may renew the lease one way later.
+    // The last request may still renew the lease one network delay later.
     for quiet in plan.episodes(lease_ms + 40..lease_ms + 140, 5..40) {
-        plan.habit(&quiet, Habit::AvoidRegion { region: plan.region.id });
+        plan.behaviour(&quiet, Behaviour::AvoidRegion { region: plan.region.id });
         let count = plan.rng.random_range(2..9);
         plan.ask(quiet.end, Kind::Leader, count);
     }
 }
 
-/// The message that would end a transfer is lost: the suspicion lasts for an election timeout.
+/// The `MsgTimeoutNow` of a transfer is lost, so the lease stays suspect for an election timeout.
 pub(super) fn lease_suspect(plan: &mut Plan<'_>) {
     let (region, leader, to) = (plan.region.id, plan.leader, plan.follower());
     let (pattern, edges) = (messages("MsgTimeoutNow", &plan.region), Edges::one(leader, to));
@@ -31,7 +31,7 @@ pub(super) fn lease_suspect(plan: &mut Plan<'_>) {
     }
 }
 
-/// The leadership goes round; the first entry of each leader is held back for a while.
+/// Leadership rotates, and each leader's first entry is delayed.
 pub(super) fn new_leader(plan: &mut Plan<'_>) {
     let mut leader = plan.leader;
     for held in plan.episodes(35..110, 80..150) {
@@ -42,15 +42,15 @@ pub(super) fn new_leader(plan: &mut Plan<'_>) {
     }
 }
 
-/// Clients hear of the new leader after a while.
+/// Clients learn of the new leader after a delay.
 pub(super) fn leader_change(plan: &mut Plan<'_>) {
     let (start, election) = (plan.span.start, plan.pace.election);
     let until = (start + plan.random_times(election, 2.8..4.5)).min(plan.span.end);
     plan.cut_off(&(start..until), plan.leader);
     let heard = start + plan.random_times(election, 1.8..2.6);
-    plan.habit(
+    plan.behaviour(
         &(start..heard),
-        Habit::BelieveLeader { region: plan.region.id, leader: plan.leader },
+        Behaviour::BelieveLeader { region: plan.region.id, leader: plan.leader },
     );
 }
 
@@ -59,7 +59,7 @@ pub(super) fn no_leader(plan: &mut Plan<'_>) {
     plan.throughout(Command::Cut { edges: Edges { from: all.clone(), to: all } });
 }
 
-/// One way or both.
+/// Adds latency in one direction or both.
 pub(super) fn quorum_network(plan: &mut Plan<'_>) {
     plan.strength = plan.random_ms(4..40);
     let (there, back) = (plan.from(plan.leader), plan.to(plan.leader));
@@ -73,7 +73,7 @@ pub(super) fn quorum_network(plan: &mut Plan<'_>) {
     }
 }
 
-/// The region is merged into its neighbour, whose log hears of it late.
+/// The region is merged, and the target commits the merge late.
 pub(super) fn split_or_merge(plan: &mut Plan<'_>) {
     let source_region = plan.region.clone();
     let source = source_region.id;
@@ -89,17 +89,17 @@ pub(super) fn split_or_merge(plan: &mut Plan<'_>) {
     }
 }
 
-/// The region is split, and clients do not hear of it for a while.
+/// The region is split, and clients keep the old epoch for a while.
 pub(super) fn epoch_change(plan: &mut Plan<'_>) {
     let (start, region) = (plan.span.start, plan.region.clone());
     let until = start + plan.random_ms(80..350);
-    let split = SplitAt { region: region.id, key: behind_key_of(&region), ..SplitAt::default() };
-    plan.habit(&(start..until), Habit::RememberRegion(region));
+    let split = SplitAt { region: region.id, key: key_after(&region), ..SplitAt::default() };
+    plan.behaviour(&(start..until), Behaviour::RememberRegion(region));
     plan.at(start, Command::Split(split));
 }
 
-/// A round of messages takes at least twice as long as a way.
+/// A round trip takes at least twice the one-way latency.
 pub(super) fn deadline(plan: &mut Plan<'_>) {
     plan.strength = plan.random_times(plan.pace.hop, 0.5..1.0).max(Duration::from_micros(1));
-    plan.habit(&plan.span.clone(), Habit::GiveUpAfter(plan.strength));
+    plan.behaviour(&plan.span.clone(), Behaviour::GiveUpAfter(plan.strength));
 }

@@ -1,17 +1,31 @@
-//! Runs in which it is known why reads were slow: nothing was wrong, or one cause was planted, or two.
+//! Fault injection with ground truth: runs with zero, one or two known causes of slow reads.
 //!
 //! ```text
-//!   seed --> simulated, stores: the cluster    --+
-//!        --> clients: who reads when             +--> course: one moment after the other --> traces, truth
-//!        --> cause: what, where, how strong;   --+
-//!            plan: step by step
+//! seed --> simulated, stores: the cluster    --+
+//!      --> clients: the workload               +--> course: the schedule --> traces, ground truth
+//!      --> cause: type, location, strength;  --+
+//!          plan: its steps
 //! ```
 //!
-//! A seed decides the clients, the place, the strength and the times. Whoever judges the traces does not
-//! see any of it; what was planted comes back as [`Planted`], to judge the judge by.
+//! The seed determines the workload, location, strength and timing. The analysis sees only the
+//! traces, and is scored against the returned [`Planted`].
 //!
-//! `cause` is the table of causes. Their steps (`nodes`, `leaders`, `replicas`) are commands, which a simulated
-//! cluster and one of real stores carry out alike.
+//! `cause` is the table of causes. Their steps (`nodes`, `leaders`, `replicas`) are commands that
+//! both a simulated cluster and real stores can execute.
+//!
+//! # Examples
+//!
+//! ```
+//! use raftlens_core::Tracer;
+//! use raftlens_core::sim::known_causes::{Cause, Plant, run_planted};
+//! use raftlens_core::sim::{TrueTime, Watch};
+//!
+//! let causes = Plant::These(vec![Cause::DiskSync]);
+//! let watch = Watch { time: TrueTime::default(), story: 0..0 };
+//! let injected = run_planted(1, &causes, Tracer::default(), watch)?;
+//! assert_eq!(injected[0].ailment, Cause::DiskSync);
+//! # Ok::<(), raftlens_core::sim::SimError>(())
+//! ```
 
 mod cause;
 mod clients;
@@ -37,38 +51,38 @@ pub use self::cause::{Cause as Ailment, UnknownCause as UnknownAilment};
 pub use self::simulated::run_planted;
 pub use self::stores::{PlantedInStores, StoresError, run_planted_in_stores};
 
-/// When requests are worth recording, in nanoseconds of true time: leaders are elected by then.
+/// The recorded interval, in nanoseconds of true time. Leaders are elected before it starts.
 pub const RECORDED_NS: Range<u64> = 1_000_000_000..3_600_000_000;
 
-/// One cause, as it was planted.
+/// The ground truth for one injected cause.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Planted {
-    /// What it is.
+    /// The cause.
     pub ailment: Cause,
-    /// The node that it is about.
+    /// The affected node.
     pub node: u64,
     /// The region that is read.
     pub region: u64,
-    /// When it began and ended, in nanoseconds of true time.
+    /// Start and end, in nanoseconds of true time.
     pub span_ns: Range<u64>,
-    /// How long what is slow takes, in nanoseconds; zero for what is not about time.
+    /// The injected delay, in nanoseconds; zero if the cause is not a delay.
     pub strength_ns: u64,
 }
 
-/// What is planted in a run.
+/// The causes to inject in a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Plant {
-    /// These causes; none for a run in which nothing is wrong.
+    /// These causes; empty for a fault-free run.
     These(Vec<Cause>),
-    /// What the seed decides: nothing in one run of five, two causes in another one, else one.
+    /// Chosen by the seed: none in one run of five, two in another, and otherwise one.
     Random,
 }
 
 impl Plant {
-    /// Reads `random`, `none`, or up to two causes with a comma between them.
+    /// Parses `random`, `none`, or one or two comma-separated causes.
     ///
     /// # Errors
-    /// [`UnknownCause`] for other words, and for more than two causes.
+    /// [`UnknownCause`] for an unknown name or more than two causes.
     pub fn parse(text: &str) -> Result<Plant, UnknownCause> {
         match text {
             "random" => return Ok(Plant::Random),
@@ -85,9 +99,9 @@ impl Plant {
         }
     }
 
-    /// Which of the causes that there can be are those of a run, two at most.
+    /// Selects at most two of the possible causes.
     fn causes(&self, possible: &[Cause], rng: &mut SmallRng) -> Vec<Cause> {
-        // Drawn in any case, so that a seed has the same course whatever is planted.
+        // Always draw, so that the rest of the random sequence does not depend on the selection.
         let mut any = || possible.choose(rng).copied();
         let (first, second) = (any(), any());
         let dice = rng.random_range(0..5);
@@ -102,5 +116,5 @@ impl Plant {
     }
 }
 
-/// More at once say nothing about any of them.
+/// With more causes, the effects could not be separated.
 const CAUSES_MAX: usize = 2;

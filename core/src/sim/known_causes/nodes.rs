@@ -1,4 +1,4 @@
-//! Causes that lie in a node: its engine, its disk, its mailboxes and its threads.
+//! Causes within one node: its engine, disk, mailboxes and threads.
 
 use std::time::Duration;
 
@@ -17,7 +17,7 @@ pub(super) fn engine_snapshot(plan: &mut Plan<'_>) {
     burden(plan, Burden::Snapshots { each: plan.strength });
 }
 
-/// From a few blocks of a disk that is slow to many of one that is not.
+/// Ranges from a few blocks on a slow disk to many on a fast one.
 pub(super) fn engine_blocks(plan: &mut Plan<'_>) {
     plan.strength = plan.random_ms(3..20);
     let count = plan.rng.random_range(1..60);
@@ -54,10 +54,10 @@ pub(super) fn disk_sync(plan: &mut Plan<'_>) {
     }
 }
 
-/// From a request to the moment at which its store stands still.
+/// The time between a request and the stall of its store.
 const JUST_BEFORE: Duration = Duration::from_micros(100);
 
-/// What is under way when a store stands still is what is held up: it takes nothing new.
+/// A stall affects only in-flight requests, since a stalled store accepts no new ones.
 pub(super) fn runtime_stall(plan: &mut Plan<'_>) {
     for stall in plan.episodes(10..60, 30..120) {
         let count = plan.rng.random_range(3..9);

@@ -1,5 +1,4 @@
-//! What a cause does to a cluster and to its clients, under way of being written down. Times count from the
-//! first request.
+//! [`Plan`], the builder for the steps of a cause. Times are relative to the first request.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -10,57 +9,57 @@ use rand::rngs::SmallRng;
 
 use crate::region::Region;
 use crate::sim::command::{Command, Edges};
-use crate::sim::known_causes::clients::{Ask, Habit, Kind};
+use crate::sim::known_causes::clients::{Ask, Behaviour, Kind};
 use crate::sim::world::network::MessagePattern;
 
-/// Something that happens at its time.
+/// A scheduled action.
 #[derive(Clone, Debug)]
 pub(super) struct Step {
     pub(super) at: Duration,
     pub(super) what: StepKind,
 }
 
-/// What can happen.
+/// The kinds of action.
 #[derive(Clone, Debug)]
 pub(super) enum StepKind {
-    /// To the cluster.
+    /// Runs a command on the cluster.
     Cluster(Command),
-    /// Clients ask, besides what they ask by chance.
+    /// Sends requests in addition to the workload.
     Ask(Ask),
-    /// Clients take on a habit.
-    Begin(Habit),
-    /// They give it up.
-    End(Habit),
+    /// Starts a client behaviour.
+    Begin(Behaviour),
+    /// Ends it.
+    End(Behaviour),
 }
 
-/// How fast things go in a cluster.
+/// The time scales of a cluster.
 #[derive(Clone, Debug)]
 pub(super) struct Pace {
-    /// What a follower waits at least before it campaigns.
+    /// The minimum election timeout.
     pub(super) election: Duration,
-    /// How long a lease lasts.
+    /// The lease duration.
     pub(super) lease: Duration,
-    /// How long a message takes at least.
+    /// The minimum one-way latency.
     pub(super) hop: Duration,
-    /// The mean time between two requests.
+    /// The mean time between requests.
     pub(super) gap: Range<Duration>,
 }
 
 /// The steps of a cause.
 pub(super) struct Plan<'a> {
-    /// From when to when it lasts.
+    /// The interval of the cause.
     pub(super) span: Range<Duration>,
-    /// The region that is read, and who leads it.
+    /// The region that is read, and its leader.
     pub(super) region: Arc<Region>,
     pub(super) leader: u64,
-    /// All regions, and how many nodes there are.
+    /// All regions, and the number of nodes.
     pub(super) regions: Vec<Arc<Region>>,
     pub(super) nodes: u64,
     pub(super) pace: Pace,
     pub(super) rng: &'a mut SmallRng,
-    /// The node that it is about; the leader, if the cause names no other.
+    /// The affected node; the leader by default.
     pub(super) node: u64,
-    /// How long what is slow takes; zero for what is not about time.
+    /// The injected delay; zero if the cause is not a delay.
     pub(super) strength: Duration,
     pub(super) steps: Vec<Step>,
 }
@@ -70,7 +69,7 @@ impl Plan<'_> {
         self.steps.push(Step { at, what: StepKind::Cluster(command) });
     }
 
-    /// Does something, and ends it.
+    /// Runs a command at the start of `span` and undoes it at the end.
     pub(super) fn during(&mut self, span: &Range<Duration>, command: Command) {
         if let Some(end) = command.end() {
             self.at(span.end, end);
@@ -82,41 +81,41 @@ impl Plan<'_> {
         self.during(&self.span.clone(), command);
     }
 
-    /// Clients behave in some way for a while.
-    pub(super) fn habit(&mut self, span: &Range<Duration>, habit: Habit) {
-        self.steps.push(Step { at: span.start, what: StepKind::Begin(habit.clone()) });
-        self.steps.push(Step { at: span.end, what: StepKind::End(habit) });
+    /// Changes client behaviour during `span`.
+    pub(super) fn behaviour(&mut self, span: &Range<Duration>, behaviour: Behaviour) {
+        self.steps.push(Step { at: span.start, what: StepKind::Begin(behaviour.clone()) });
+        self.steps.push(Step { at: span.end, what: StepKind::End(behaviour) });
     }
 
-    fn ask_so(&mut self, at: Duration, ask: Ask) {
+    fn add_requests(&mut self, at: Duration, ask: Ask) {
         self.steps.push(Step { at, what: StepKind::Ask(ask) });
     }
 
-    /// So many requests to the region at once.
+    /// Sends `count` concurrent requests to the region.
     pub(super) fn ask(&mut self, at: Duration, kind: Kind, count: usize) {
-        self.ask_so(at, Ask { count, ..Ask::new(kind, &self.region) });
+        self.add_requests(at, Ask { count, ..Ask::new(kind, &self.region) });
     }
 
-    /// One request to a node, whoever leads.
+    /// Sends one request to a node, whether or not it is the leader.
     pub(super) fn ask_node(&mut self, at: Duration, kind: Kind, node: u64) {
-        self.ask_so(at, Ask { node: Some(node), ..Ask::new(kind, &self.region) });
+        self.add_requests(at, Ask { node: Some(node), ..Ask::new(kind, &self.region) });
     }
 
-    /// One write of so many bytes, under a key of its own.
-    pub(super) fn write_much(&mut self, at: Duration, bytes: usize) {
-        self.ask_so(at, Ask { bytes: Some(bytes), ..Ask::new(Kind::Write, &self.region) });
+    /// Writes `bytes` bytes under a new key.
+    pub(super) fn write_large(&mut self, at: Duration, bytes: usize) {
+        self.add_requests(at, Ask { bytes: Some(bytes), ..Ask::new(Kind::Write, &self.region) });
     }
 
     pub(super) fn random_ms(&mut self, span: Range<u64>) -> Duration {
         Duration::from_micros(self.rng.random_range(span.start * 1000..span.end * 1000))
     }
 
-    /// So many times a span, by chance.
+    /// `span` multiplied by a random factor.
     pub(super) fn random_times(&mut self, span: Duration, times: Range<f64>) -> Duration {
         span.mul_f64(self.rng.random_range(times))
     }
 
-    /// Spans of these lengths in milliseconds, with gaps between them, as many as there is room for.
+    /// Fills the interval with episodes and gaps of random lengths, in milliseconds.
     pub(super) fn episodes(
         &mut self,
         lengths_ms: Range<u64>,
@@ -133,7 +132,7 @@ impl Plan<'_> {
         }
     }
 
-    /// Moments in a span, so many milliseconds apart.
+    /// Instants in `span` at random distances, in milliseconds.
     pub(super) fn moments(&mut self, span: Range<Duration>, apart_ms: Range<u64>) -> Vec<Duration> {
         let (mut found, mut at) = (Vec::new(), span.start);
         while at < span.end {
@@ -147,23 +146,23 @@ impl Plan<'_> {
         (1..=self.nodes).filter(|other| *other != node).collect()
     }
 
-    /// A node that does not lead.
+    /// A random follower.
     pub(super) fn follower(&mut self) -> u64 {
         let others = self.others(self.leader);
         others[self.rng.random_range(0..others.len())]
     }
 
-    /// The ways from a node to the others.
+    /// The links from a node to all others.
     pub(super) fn from(&self, node: u64) -> Edges {
         Edges { from: vec![node], to: self.others(node) }
     }
 
-    /// The ways from the others to a node.
+    /// The links from all others to a node.
     pub(super) fn to(&self, node: u64) -> Edges {
         Edges { from: self.others(node), to: vec![node] }
     }
 
-    /// A node hears nobody, and nobody hears it.
+    /// Partitions a node in both directions during `span`.
     pub(super) fn cut_off(&mut self, span: &Range<Duration>, node: u64) {
         for edges in [self.from(node), self.to(node)] {
             self.during(span, Command::Cut { edges });
@@ -171,7 +170,7 @@ impl Plan<'_> {
     }
 }
 
-/// The messages of a type and a region.
+/// The pattern for one message type in a region.
 pub(super) fn messages(kind: &str, region: &Region) -> MessagePattern {
     MessagePattern::parse(kind).unwrap_or(MessagePattern::ANY).in_region(region.id)
 }

@@ -1,4 +1,4 @@
-//! Causes that lie in a region's replicas, and in their apply loops.
+//! Causes in a region's followers and in apply.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -6,12 +6,12 @@ use std::time::Duration;
 use rand::Rng;
 
 use crate::sim::command::{Burden, Command, Edges, Part};
-use crate::sim::known_causes::clients::{Habit, Kind};
+use crate::sim::known_causes::clients::{Behaviour, Kind};
 use crate::sim::known_causes::plan::{Plan, messages};
 
-/// From a write to reads that must see it: by then a quorum has it.
+/// The delay between a write and the reads that must see it. It is committed by then.
 const WRITTEN: Duration = Duration::from_millis(8);
-/// More than a short log keeps for a replica that is away.
+/// More writes than a short log retains for a follower that is down.
 const WRITES: u32 = 60;
 
 pub(super) fn quorum_voter(plan: &mut Plan<'_>) {
@@ -19,15 +19,15 @@ pub(super) fn quorum_voter(plan: &mut Plan<'_>) {
     let (voter, span) = (plan.follower(), plan.span.clone());
     for away in plan.others(plan.leader).into_iter().filter(|other| *other != voter) {
         plan.throughout(Command::Crash { nodes: vec![away] });
-        plan.habit(&span, Habit::AvoidNode { node: away });
+        plan.behaviour(&span, Behaviour::AvoidNode { node: away });
     }
     plan.node = voter;
     let burden = Burden::Rounds { region: plan.region.id, each: plan.strength };
     plan.throughout(Command::Burden { node: voter, burden });
-    plan.habit(&span, Habit::AvoidNode { node: voter });
+    plan.behaviour(&span, Behaviour::AvoidNode { node: voter });
 }
 
-/// Spans in which a node applies nothing, each with a write at its beginning.
+/// Pauses a node's apply worker repeatedly, with a write at the start of each pause.
 fn pause_apply(plan: &mut Plan<'_>, node: u64) -> Vec<Range<Duration>> {
     plan.node = node;
     let pauses = plan.episodes(25..100, 30..120);
@@ -38,9 +38,9 @@ fn pause_apply(plan: &mut Plan<'_>, node: u64) -> Vec<Range<Duration>> {
     pauses
 }
 
-/// Its replica reads lag as well, so that there are none.
+/// Replica reads on this node would also lag, so they are sent elsewhere.
 pub(super) fn apply_lag_leader(plan: &mut Plan<'_>) {
-    plan.habit(&plan.span.clone(), Habit::AvoidNode { node: plan.leader });
+    plan.behaviour(&plan.span.clone(), Behaviour::AvoidNode { node: plan.leader });
     for pause in pause_apply(plan, plan.leader) {
         for at in plan.moments(pause.start + WRITTEN..pause.end, 4..15) {
             plan.ask(at, Kind::Leader, 1);
@@ -50,7 +50,7 @@ pub(super) fn apply_lag_leader(plan: &mut Plan<'_>) {
 
 pub(super) fn apply_lag_replica(plan: &mut Plan<'_>) {
     let replica = plan.follower();
-    plan.habit(&plan.span.clone(), Habit::PreferNode { node: replica });
+    plan.behaviour(&plan.span.clone(), Behaviour::PreferNode { node: replica });
     for pause in pause_apply(plan, replica) {
         for at in plan.moments(pause.start + WRITTEN..pause.end, 8..25) {
             plan.ask_node(at, Kind::Replica, replica);
@@ -58,10 +58,10 @@ pub(super) fn apply_lag_replica(plan: &mut Plan<'_>) {
     }
 }
 
-/// A read that must wait for the apply loop, and behind it others that need not.
+/// A read that waits for apply, followed by reads that would not have to.
 pub(super) fn head_of_line(plan: &mut Plan<'_>) {
     let replica = plan.follower();
-    plan.habit(&plan.span.clone(), Habit::AvoidNode { node: replica });
+    plan.behaviour(&plan.span.clone(), Behaviour::AvoidNode { node: replica });
     for pause in pause_apply(plan, replica) {
         let first = pause.start + WRITTEN;
         plan.ask_node(first, Kind::Replica, replica);
@@ -74,7 +74,7 @@ pub(super) fn head_of_line(plan: &mut Plan<'_>) {
 pub(super) fn read_index_late(plan: &mut Plan<'_>) {
     let (leader, replica) = (plan.leader, plan.follower());
     plan.node = replica;
-    plan.habit(&plan.span.clone(), Habit::PreferNode { node: replica });
+    plan.behaviour(&plan.span.clone(), Behaviour::PreferNode { node: replica });
     let (kind, edges) = match plan.rng.random() {
         true => ("MsgReadIndex", Edges::one(replica, leader)),
         false => ("MsgReadIndexResp", Edges::one(leader, replica)),
@@ -95,17 +95,17 @@ pub(super) fn read_index_late(plan: &mut Plan<'_>) {
     }
 }
 
-/// A replica is away while much is written, and many read it as soon as it is back.
+/// A follower is down during many writes and gets many reads as soon as it is back.
 pub(super) fn snapshot_install(plan: &mut Plan<'_>) {
     let (start, replica) = (plan.span.start, plan.follower());
     plan.node = replica;
     let away = start..start + Duration::from_millis(330);
-    plan.habit(&away, Habit::AvoidNode { node: replica });
+    plan.behaviour(&away, Behaviour::AvoidNode { node: replica });
     plan.cut_off(&away, replica);
     let bytes = plan.rng.random_range(10_000..40_000);
     for count in 0..WRITES {
         let at = away.start + Duration::from_millis(10) + Duration::from_millis(5) * count;
-        plan.write_much(at, bytes);
+        plan.write_large(at, bytes);
     }
     let reads = away.end..away.end + plan.random_ms(60..120);
     for at in plan.moments(reads, 1..3) {

@@ -1,4 +1,4 @@
-//! A simulated cluster in which causes are planted.
+//! Injects causes into a simulated cluster.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -19,11 +19,11 @@ use crate::sim::world::World;
 use crate::sim::world::requests::Request;
 use crate::trace::context::Tracer;
 
-/// Runs a seed with what is planted in it, while `tracer` carries its traces. `watch` gives the true
-/// time to whoever records.
+/// Runs a seed with injected causes. `tracer` propagates its traces, and `watch` gives the recorder
+/// the true time.
 ///
 /// # Errors
-/// [`SimError`] if there is no such world.
+/// [`SimError`] if the world cannot be created.
 pub fn run_planted(
     seed: u64,
     plant: &Plant,
@@ -34,7 +34,7 @@ pub fn run_planted(
     let causes = plant.causes(Cause::ALL, &mut rng);
     let config = SimConfig { tracer, watch: Some(watch), ..shape(seed, &causes, &mut rng) };
     let mut world = World::new(config)?;
-    // All regions have the same leader if it is about nodes that do not lead.
+    // For causes on followers, all regions have the same leader.
     let (first, together) = (rng.random_range(1..=world.nodes()), need(&causes, Need::OneLeader));
     for region in world.known_regions() {
         let step = if together { 0 } else { region.id };
@@ -44,10 +44,10 @@ pub fn run_planted(
     Ok(planted)
 }
 
-/// Three nodes and one to three regions, without clients: the course of the run has its own.
+/// Three nodes and one to three regions. The run supplies its own clients.
 fn shape(seed: u64, causes: &[Cause], rng: &mut SmallRng) -> SimConfig {
     let regions = rng.random_range(1..=3).max(if need(causes, Need::TwoRegions) { 2 } else { 1 });
-    let longer_us = if need(causes, Need::LongWays) { 400 } else { 0 };
+    let longer_us = if need(causes, Need::HighLatency) { 400 } else { 0 };
     let fastest_us = rng.random_range(100..400) + longer_us;
     SimConfig {
         split_keys: [b"h", b"q"].iter().take(regions - 1).map(|key| key.to_vec()).collect(),
@@ -95,8 +95,8 @@ impl PlantedCluster for World {
         RECORDED_NS.start - whole_ns(WARM_UP) + whole_ns(at)
     }
 
-    fn carry_out(&mut self, command: &Command) -> Result<(), Infallible> {
-        World::carry_out(self, command);
+    fn execute(&mut self, command: &Command) -> Result<(), Infallible> {
+        World::execute(self, command);
         Ok(())
     }
 

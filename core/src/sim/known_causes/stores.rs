@@ -1,9 +1,9 @@
-//! A cluster of real stores in which causes are planted: with threads, an engine and this machine's clock.
+//! Injects causes into real stores, with threads, a storage engine and the system clock.
 //!
-//! A seed decides clients, place, strength and times, but not what the threads of a machine make of them: a
-//! run cannot be had twice.
+//! The seed determines workload, location, strength and timing, but not thread scheduling, so a run
+//! is not reproducible.
 
-// Clients come when their time has come; no state machine is concerned.
+// The workload runs on real time, outside the deterministic state machine.
 #![allow(clippy::disallowed_methods)]
 
 use std::path::Path;
@@ -27,7 +27,7 @@ use crate::request::region_snapshot::ScanRange;
 use crate::sim::clock::whole_ns;
 use crate::sim::command::{Burden, Command, Edges, Part};
 use crate::sim::known_causes::cause::{Cause, Need, need};
-use crate::sim::known_causes::clients::behind_key_of;
+use crate::sim::known_causes::clients::key_after;
 use crate::sim::known_causes::cluster::{PlantedCluster, settings};
 use crate::sim::known_causes::course::Course;
 use crate::sim::known_causes::plan::Pace;
@@ -39,52 +39,52 @@ use crate::store::StoreError;
 use crate::trace::context::Tracer;
 use crate::transport::{Action, FilterId, MessageFilter};
 
-/// How long leaders may take to be elected before the run fails.
+/// Timeout for the initial elections.
 const ELECTIONS: Duration = Duration::from_secs(20);
-/// The last steps of a cause are at its end; what they set free is answered by then.
+/// Time for the requests unblocked by a cause's last steps to complete.
 const LAST_ANSWERS: Duration = Duration::from_millis(300);
-/// Whoever is not answered by then is looked at again after this time.
-const LAST_LOOK: Duration = Duration::from_millis(5);
-/// How long the threads of a runtime have to end.
-const ENDING: Duration = Duration::from_secs(5);
-/// Threads that clients run on.
+/// Polling interval while waiting for the last responses.
+const POLL_INTERVAL: Duration = Duration::from_millis(5);
+/// Timeout for shutting down the runtime.
+const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Number of client threads.
 const WORKERS: usize = 2;
-/// How many values lie in a region that is to have more than caches hold, and how long one takes to be read.
+/// Number of values in a region that must exceed the block cache, and the time to read one.
 const VALUES: usize = 3_000;
 const VALUE_READ: Duration = Duration::from_micros(10);
-/// A disk that takes so much longer is one that has so much to write meanwhile.
-const WRITTEN_A_MS: usize = 75_000;
-/// From one large write to the next one.
+/// Bytes of background writes per millisecond of injected fsync latency.
+const BYTES_PER_MS: usize = 75_000;
+/// Interval between background writes.
 const WRITE_EVERY: Duration = Duration::from_millis(40);
 
-/// Why a run on real stores came to nothing.
+/// Why a run on real stores failed.
 #[derive(Debug, thiserror::Error)]
 pub enum StoresError {
-    /// It has no threads for clients.
-    #[error("no threads can be had: {0}")]
+    /// The client runtime could not be created.
+    #[error("cannot start the client threads: {0}")]
     Threads(std::io::Error),
-    /// A store did not start.
+    /// A store failed to start.
     #[error("the cluster did not start: {0}")]
     Start(#[from] StoreError),
-    /// It elected no leaders, or took no data.
-    #[error("the cluster did not get ready: {0}")]
+    /// The cluster elected no leaders or rejected the initial data.
+    #[error("the cluster did not become ready: {0}")]
     Ready(#[from] Error),
-    /// A cause that only a simulation can have.
+    /// The cause requires a simulation.
     #[error("only a simulated cluster can do this: {0}")]
     OnlySimulated(String),
 }
 
-/// What was planted in real stores.
+/// The ground truth of a run on real stores.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PlantedInStores {
-    /// Each cause, with its times since 1970.
+    /// The causes, with Unix timestamps.
     pub planted: Vec<Planted>,
-    /// How long a message was on its way at most; zero for a network that delivered at once.
+    /// The maximum message delay; zero if none was injected.
     pub longest_way: Duration,
 }
 
-/// As [`run_planted`](super::run_planted), on three stores in the folder `data`, with one cause at most.
-/// `begins` is called when requests begin to be worth recording: no earlier one is under way then.
+/// Like [`run_planted`](super::run_planted), on three real stores in the directory `data`, with at
+/// most one cause. `begins` is called when the warm-up ends and no request is in flight.
 ///
 /// # Errors
 /// [`StoresError`].
@@ -96,7 +96,8 @@ pub fn run_planted_in_stores(
     begins: &mut dyn FnMut(),
 ) -> Result<PlantedInStores, StoresError> {
     let mut rng = SmallRng::seed_from_u64(seed);
-    let possible: Vec<Cause> = Cause::ALL.iter().copied().filter(|it| it.is_for_stores()).collect();
+    let possible: Vec<Cause> =
+        Cause::ALL.iter().copied().filter(|cause| cause.is_for_stores()).collect();
     let mut causes = plant.causes(&possible, &mut rng);
     causes.truncate(1);
     let runtime = Builder::new_multi_thread().worker_threads(WORKERS).enable_all().build();
@@ -109,14 +110,15 @@ pub fn run_planted_in_stores(
         let planted = Course::new(&mut stores, seed, rng).run(&causes)?;
         Ok(PlantedInStores { planted, longest_way })
     });
-    // Also after a failure: nothing may go on in the folder.
+    // Also stop after a failure, so that nothing keeps using the directory.
     stores.stop();
     ran
 }
 
 fn shape(data: &Path, causes: &[Cause], rng: &mut SmallRng) -> ClusterConfig {
-    // An apply loop serves all regions of a store, which leads some and follows in others.
-    let has_one = [Need::OneLeader, Need::ManyValues, Need::DeletedKeys].map(|it| need(causes, it));
+    // One apply worker serves all regions of a store, whether it leads or follows them.
+    let has_one = [Need::OneLeader, Need::ManyValues, Need::DeletedKeys]
+        .map(|requirement| need(causes, requirement));
     let regions = match rng.random_range(1..=3) {
         _ if has_one.contains(&true) => 1,
         drawn if need(causes, Need::TwoRegions) => drawn.max(2),
@@ -131,7 +133,7 @@ fn shape(data: &Path, causes: &[Cause], rng: &mut SmallRng) -> ClusterConfig {
     config
 }
 
-/// Messages of a way that are held, and let go from time to time.
+/// Delays a link by holding its messages and releasing them periodically.
 struct Delay {
     filter: MessageFilter,
     id: FilterId,
@@ -139,22 +141,22 @@ struct Delay {
     next: Duration,
 }
 
-/// The stores, their clients, and what has been done to them.
+/// The stores, their clients and the active faults.
 struct Stores<'a> {
     cluster: Cluster,
     runtime: Runtime,
     begins: &'a mut dyn FnMut(),
-    /// When the first request came, less what was spent waiting for others.
+    /// The time of the first request, adjusted for time spent waiting.
     began: Instant,
-    asked: JoinSet<()>,
+    in_flight: JoinSet<()>,
     filters: Vec<(MessageFilter, FilterId)>,
     delays: Vec<Delay>,
-    /// How much is written at a time so that disks are slow, and when.
+    /// The size of the background writes that slow the disks, and the time of the next one.
     written_bytes: usize,
     next_write: Duration,
-    /// How many keys scans look for.
+    /// The key limit of scans.
     scanned: usize,
-    /// Each keeps a thread of the clients from going on until it is gone.
+    /// Each sender blocks one client thread until it is dropped.
     blocked: Vec<mpsc::Sender<()>>,
 }
 
@@ -165,7 +167,7 @@ impl<'a> Stores<'a> {
             runtime,
             begins,
             began: Instant::now(),
-            asked: JoinSet::new(),
+            in_flight: JoinSet::new(),
             filters: Vec::new(),
             delays: Vec::new(),
             written_bytes: 0,
@@ -175,7 +177,7 @@ impl<'a> Stores<'a> {
         }
     }
 
-    /// Elects leaders, writes what lies in the first region, and makes ways as long as they are to be.
+    /// Elects leaders, loads the first region's data and sets the base latency.
     fn get_ready(&mut self, causes: &[Cause], rng: &mut SmallRng) -> Result<(), StoresError> {
         let client = self.cluster.client();
         self.runtime.block_on(async {
@@ -189,7 +191,7 @@ impl<'a> Stores<'a> {
             Ok::<_, Error>(())
         })?;
         self.began = Instant::now();
-        if need(causes, Need::LongWays) {
+        if need(causes, Need::HighLatency) {
             let all = MessageFilter::default();
             self.delay(all, Duration::from_micros(rng.random_range(3_000..6_000)));
         }
@@ -200,24 +202,24 @@ impl<'a> Stores<'a> {
         self.blocked.clear();
         self.cluster.network().heal();
         self.runtime.block_on(self.cluster.stop());
-        // Nothing may be recorded with the next run.
-        self.runtime.shutdown_timeout(ENDING);
+        // Nothing may be recorded into the next run.
+        self.runtime.shutdown_timeout(SHUTDOWN_TIMEOUT);
     }
 
-    /// Holds what a filter matches, and lets it go each time that `every` has passed.
+    /// Holds matching messages and releases them every `every`.
     fn delay(&mut self, filter: MessageFilter, every: Duration) {
         let id = self.cluster.network().add_filter(filter, Action::Hold);
         self.delays.push(Delay { filter, id, every, next: self.began.elapsed() + every });
     }
 
-    /// Adds a filter for each way.
+    /// Adds a filter for each link.
     fn block(&mut self, pattern: MessagePattern, edges: &Edges, action: Action) {
         for filter in filters(pattern, edges) {
             self.filters.push((filter, self.cluster.network().add_filter(filter, action)));
         }
     }
 
-    /// Takes them away again; what was held goes on, or is lost.
+    /// Removes those filters, delivering or dropping the held messages.
     fn unblock(&mut self, pattern: MessagePattern, edges: &Edges, is_lost: bool) {
         for filter in filters(pattern, edges) {
             let Some(at) = self.filters.iter().position(|(known, _)| *known == filter) else {
@@ -231,7 +233,7 @@ impl<'a> Stores<'a> {
         }
     }
 
-    /// Asks the leader of a region; a refusal shows in the traces.
+    /// Sends a request to a region's leader. Errors appear in the traces.
     fn ask_leader(&mut self, region: u64, body: RequestBody) {
         let Some((known, Some(leader))) = self.cluster.pd().region(RegionId(region)) else {
             return;
@@ -240,8 +242,8 @@ impl<'a> Stores<'a> {
         self.ask(vec![Request { as_known: Some(known), ..request }]);
     }
 
-    /// Writes so much that disks are slow.
-    fn write_much(&mut self) {
+    /// Issues a background write that slows the disks.
+    fn write_large(&mut self) {
         let Some(region) = self.cluster.pd().regions().first().map(|region| region.id) else {
             return;
         };
@@ -265,7 +267,7 @@ impl PlantedCluster for Stores<'_> {
         Pace {
             election: config.election_timeout(),
             lease: config.max_leader_lease,
-            // A runtime's timers count milliseconds.
+            // The runtime's timers have millisecond resolution.
             hop: Duration::from_millis(1),
             gap: Duration::from_micros(2_000)..Duration::from_micros(5_000),
         }
@@ -278,7 +280,7 @@ impl PlantedCluster for Stores<'_> {
 
     fn begin_recording(&mut self) {
         let waited = Instant::now();
-        self.runtime.block_on(async { while self.asked.join_next().await.is_some() {} });
+        self.runtime.block_on(async { while self.in_flight.join_next().await.is_some() {} });
         (self.begins)();
         self.began += waited.elapsed();
     }
@@ -292,12 +294,12 @@ impl PlantedCluster for Stores<'_> {
                 return;
             }
             if next == self.next_write {
-                self.write_much();
+                self.write_large();
                 self.next_write += WRITE_EVERY;
             }
             let network = self.cluster.network();
             for delay in self.delays.iter_mut().filter(|delay| delay.next == next) {
-                // First this, or what is let go would be held once more.
+                // Remove the filter first, or the released messages would be held again.
                 network.remove_filter(delay.id);
                 delay.id = network.add_filter(delay.filter, Action::Hold);
                 delay.next = self.began.elapsed().max(next) + delay.every;
@@ -310,16 +312,16 @@ impl PlantedCluster for Stores<'_> {
         whole_ns((since + at).saturating_sub(self.began.elapsed()))
     }
 
-    fn carry_out(&mut self, command: &Command) -> Result<(), StoresError> {
+    fn execute(&mut self, command: &Command) -> Result<(), StoresError> {
         match command {
             Command::Transfer { region, to } => {
                 let client = self.cluster.client();
                 let (region, to) = (RegionId(*region), StoreId(*to));
                 let transfer = async move { drop(client.transfer_leader(region, to).await) };
-                self.asked.spawn_on(transfer, self.runtime.handle());
+                self.in_flight.spawn_on(transfer, self.runtime.handle());
             }
             Command::Split(split) => {
-                // No region of a run has this id.
+                // No region of a run has this ID.
                 let region_id = split.new.unwrap_or(9);
                 let peer_ids = (1..=self.nodes()).map(|store| region_id * 10 + store).collect();
                 let piece = SplitPiece { split_key: split.key.clone(), region_id, peer_ids };
@@ -341,7 +343,7 @@ impl PlantedCluster for Stores<'_> {
                 let stores = nodes.iter().filter_map(|node| self.cluster.store(StoreId(*node)));
                 stores.for_each(|store| store.apply_gate().open());
             }
-            // As a call does that should have been asynchronous.
+            // Blocks the runtime, like a synchronous call in async code.
             Command::Pause { part: Part::All, .. } => {
                 for _ in 0..WORKERS {
                     let (block, end) = mpsc::channel::<()>();
@@ -363,13 +365,13 @@ impl PlantedCluster for Stores<'_> {
                         self.cluster.network().remove_filter(self.delays.remove(at).id);
                     }
                     if !extra.is_zero() {
-                        // What is held waits for half of the time, in the mean.
+                        // A held message waits half the interval on average.
                         self.delay(filter, *extra * 2);
                     }
                 }
             }
             Command::StallDisk { extra, .. } => {
-                self.written_bytes = extra.as_millis() as usize * WRITTEN_A_MS;
+                self.written_bytes = extra.as_millis() as usize * BYTES_PER_MS;
                 self.next_write = match extra.is_zero() {
                     true => Duration::MAX,
                     false => self.began.elapsed(),
@@ -379,7 +381,7 @@ impl PlantedCluster for Stores<'_> {
                 let values = (*each * *count).as_micros() / VALUE_READ.as_micros();
                 self.scanned = (values as usize).clamp(1, VALUES);
             }
-            // A few keys are enough to pass all that are deleted.
+            // A scan for a few keys skips all the tombstones.
             Command::Burden { burden: Burden::Tombstones { count, .. }, .. } => {
                 self.scanned = if *count > 0 { 10 } else { 1 };
             }
@@ -388,14 +390,16 @@ impl PlantedCluster for Stores<'_> {
         Ok(())
     }
 
-    /// All of them by one thread that does nothing in between.
+    /// Sends all requests back to back from one thread.
     fn ask(&mut self, requests: Vec<Request>) {
         let limit = self.scanned;
-        let asked = requests.into_iter().map(|it| Box::pin(ask(self.cluster.client(), it, limit)));
-        let asked: Vec<_> = asked.collect();
+        let in_flight = requests
+            .into_iter()
+            .map(|request| Box::pin(ask(self.cluster.client(), request, limit)));
+        let in_flight: Vec<_> = in_flight.collect();
         let all = async move {
             let mut waiting = JoinSet::new();
-            for mut request in asked {
+            for mut request in in_flight {
                 let is_done = std::future::poll_fn(|context| {
                     std::task::Poll::Ready(request.as_mut().poll(context).is_ready())
                 });
@@ -405,20 +409,20 @@ impl PlantedCluster for Stores<'_> {
             }
             while waiting.join_next().await.is_some() {}
         };
-        self.asked.spawn_on(all, self.runtime.handle());
+        self.in_flight.spawn_on(all, self.runtime.handle());
     }
 
     fn finish(&mut self) {
         self.run_until(self.began.elapsed() + LAST_ANSWERS);
-        // Ways stay as long as they were: messages that nobody lets go would look like a lost leader.
-        while !self.asked.is_empty() {
-            self.run_until(self.began.elapsed() + LAST_LOOK);
-            while self.asked.try_join_next().is_some() {}
+        // Keep releasing delayed messages, or the delay would look like a lost leader.
+        while !self.in_flight.is_empty() {
+            self.run_until(self.began.elapsed() + POLL_INTERVAL);
+            while self.in_flight.try_join_next().is_some() {}
         }
     }
 }
 
-/// One for each way.
+/// One filter per link.
 fn filters(pattern: MessagePattern, edges: &Edges) -> Vec<MessageFilter> {
     let filter = |(from, to)| MessageFilter {
         from: Some(StoreId(from)),
@@ -429,7 +433,7 @@ fn filters(pattern: MessagePattern, edges: &Edges) -> Vec<MessageFilter> {
     edges.pairs().map(filter).collect()
 }
 
-/// Asks once. What comes of it is in the traces, errors too.
+/// Sends one request. Results and errors appear in the traces.
 async fn ask(client: Client, request: Request, scanned: usize) {
     let store = ReadFrom::Replica(StoreId(request.node));
     let Ok((kv, mut ctx)) = client.context(&request.key, store) else { return };
@@ -443,7 +447,7 @@ async fn ask(client: Client, request: Request, scanned: usize) {
         RequestBody::Admin(admin) => drop(kv.admin(ctx, *admin).await),
         RequestBody::Read(AskRead::Index { .. }) => drop(kv.read_index(ctx).await),
         RequestBody::Read(AskRead::Scan) => {
-            let to = request.as_known.map(|region| behind_key_of(&region)).unwrap_or_default();
+            let to = request.as_known.map(|region| key_after(&region)).unwrap_or_default();
             let range = ScanRange { from: request.key, to, limit: scanned };
             drop(kv.scan(ctx, range).await);
         }

@@ -1,36 +1,36 @@
-//! What lies in a region of real stores before clients come: values that no cache holds, or deleted keys.
+//! Preloads a region of real stores with more values than the cache holds, or with tombstones.
 
 use crate::cluster::client::{Client, ReadFrom};
 use crate::error::Error;
 use crate::request::Mutation;
 
-/// A cache that holds hardly more than the indexes of a few files.
+/// A cache that holds little more than the index blocks of a few files.
 pub(super) const SMALL_CACHE_BYTES: usize = 256 << 10;
-/// As much as a block of the engine.
+/// The size of one engine block.
 const VALUE_BYTES: usize = 4096;
-/// Of the last values not all are in files yet: so many more are written. Twice what an engine keeps
-/// in memory.
-const BEHIND: usize = 4_096;
-/// How much one write has.
-const VALUES_A_WRITE: usize = 128;
-const DELETED_A_WRITE: usize = 2_000;
+/// Extra values that push the others out of the memtables: twice what an engine keeps in memory.
+const FLUSH_PADDING: usize = 4_096;
+/// Number of keys per write.
+const VALUES_PER_WRITE: usize = 128;
+const DELETES_PER_WRITE: usize = 2_000;
 
-/// A key of the first region that clients do not write; scans pass it.
+/// A key in the first region that scans pass and clients do not write.
 fn key(count: usize) -> Vec<u8> {
     format!("3{count:07}").into_bytes()
 }
 
-/// Writes so many values, each as large as a block.
+/// Writes `count` values of one block each.
 pub(super) async fn write_values(client: &Client, count: usize) -> Result<(), Error> {
     let value = || Some(vec![b'.'; VALUE_BYTES]);
-    let values = (0..count + BEHIND).map(|count| Mutation { key: key(count), value: value() });
-    write(client, values.collect(), VALUES_A_WRITE).await
+    let values =
+        (0..count + FLUSH_PADDING).map(|count| Mutation { key: key(count), value: value() });
+    write(client, values.collect(), VALUES_PER_WRITE).await
 }
 
-/// Deletes so many keys.
+/// Deletes `count` keys.
 pub(super) async fn delete_keys(client: &Client, count: usize) -> Result<(), Error> {
     let deleted = (0..count).map(|count| Mutation { key: key(count), value: None });
-    write(client, deleted.collect(), DELETED_A_WRITE).await
+    write(client, deleted.collect(), DELETES_PER_WRITE).await
 }
 
 async fn write(client: &Client, all: Vec<Mutation>, at_once: usize) -> Result<(), Error> {

@@ -1,19 +1,19 @@
-//! What a replica has applied does not go back while its store runs, and after a crash not below
-//! what was on the disk; and it leaves no entry out.
+//! The applied index never decreases while a store runs, never falls below its synced value after a
+//! crash, and skips no entry.
 //!
-//! Source: Raft, figure 2 ("lastApplied ... increases monotonically"); the second half is what a
-//! synced write means. An applied index that went back would show a reader an older state of the
-//! data than one it has shown before, which is what rules T4 to T6 wait against.
+//! Source: the Raft paper, figure 2 ("lastApplied ... increases monotonically"), and the definition
+//! of a synced write. Otherwise a reader could see older data than before, which rules T4 to T6
+//! exist to prevent.
 
 use std::collections::BTreeMap;
 
-/// What is known of one replica.
+/// The observed state of one peer.
 #[derive(Clone, Copy, Debug, Default)]
 struct Known {
     peer: u64,
     incarnation: u32,
     applied: u64,
-    /// What was applied before the last synced write began.
+    /// The applied index before the last synced write began.
     synced: u64,
 }
 
@@ -22,7 +22,7 @@ struct Known {
 pub(in crate::sim) struct AppliedMonotonic(BTreeMap<(u64, u64), Known>);
 
 impl AppliedMonotonic {
-    /// A replica of `node` says how far it has applied.
+    /// Observes the applied index of a peer on `node`.
     pub(in crate::sim) fn seen(
         &mut self,
         (node, region): (u64, u64),
@@ -32,7 +32,7 @@ impl AppliedMonotonic {
     ) -> Result<(), String> {
         let known = self.0.entry((node, region)).or_default();
         if known.peer != peer {
-            // The one before was removed: this one begins with nothing.
+            // The previous peer was removed, and this one starts empty.
             *known = Known { peer, incarnation, applied, synced: 0 };
             return Ok(());
         }
@@ -47,8 +47,8 @@ impl AppliedMonotonic {
         Err(format!("n{node} has applied region {region} up to {applied}, but {why} {floor}"))
     }
 
-    /// The apply loop of `node` has gone on behind `applied` with the entry `first`.
-    pub(in crate::sim) fn went_on(
+    /// Checks that the apply worker of `node` continued at `first` directly after `applied`.
+    pub(in crate::sim) fn check_contiguous(
         node: u64,
         region: u64,
         applied: u64,
@@ -60,7 +60,7 @@ impl AppliedMonotonic {
         Err(format!("n{node} has applied entry {first} of region {region} right after {applied}"))
     }
 
-    /// A synced write of `node` has succeeded, behind the apply loop's write up to `applied`.
+    /// Records that a synced write on `node` made the applied index `applied` durable.
     pub(in crate::sim) fn synced(&mut self, node: u64, region: u64, applied: u64) {
         let known = self.0.entry((node, region)).or_default();
         known.synced = known.synced.max(applied);
@@ -72,15 +72,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_entry_that_is_left_out_is_noticed() {
-        assert_eq!(AppliedMonotonic::went_on(1, 7, 5, 6), Ok(()));
-        assert_eq!(AppliedMonotonic::went_on(1, 7, 5, 4), Ok(()), "again, after a crash");
-        let words = AppliedMonotonic::went_on(1, 7, 5, 7).unwrap_err();
+    fn skipped_entry_is_detected() {
+        assert_eq!(AppliedMonotonic::check_contiguous(1, 7, 5, 6), Ok(()));
+        assert_eq!(AppliedMonotonic::check_contiguous(1, 7, 5, 4), Ok(()), "again, after a crash");
+        let words = AppliedMonotonic::check_contiguous(1, 7, 5, 7).unwrap_err();
         assert!(words.contains("entry 7 of region 7 right after 5"), "{words}");
     }
 
     #[test]
-    fn going_back_is_allowed_only_across_a_crash_and_not_below_the_disk() {
+    fn applied_index_regresses_only_after_crash_and_not_below_synced() {
         let mut oracle = AppliedMonotonic::default();
         let replica = (1, 7);
         assert_eq!(oracle.seen(replica, 17, 0, 5), Ok(()));

@@ -1,12 +1,11 @@
-//! What was committed is never lost and never changed.
+//! A committed entry is never lost or changed.
 //!
-//! Source: Raft, figure 3: State Machine Safety (no two servers apply different entries at one
-//! index) and Leader Completeness (an entry committed in a term is in the logs of the leaders of
-//! all later terms).
+//! Source: the Raft paper, figure 3: State Machine Safety (no two servers apply different entries
+//! at one index) and Leader Completeness (a committed entry is in the log of every later leader).
 
 use std::collections::BTreeMap;
 
-/// A committed entry, as far as it is compared.
+/// The compared fields of a committed entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) struct Entry {
     pub(in crate::sim) index: u64,
@@ -18,10 +17,10 @@ pub(in crate::sim) struct Entry {
 /// The committed log of one region.
 #[derive(Debug, Default)]
 struct Log {
-    /// Each entry with the node that showed it first, from `first_index` on.
+    /// The entries from `first_index` on, each with the node that reported it first.
     entries: Vec<Option<(Entry, u64)>>,
-    /// The last index that some node knew to be committed while it was in a term, by that term: it
-    /// was committed in that one or an earlier one.
+    /// For each term, the highest index that a node in that term knew as committed. It was
+    /// committed in that term or earlier.
     last_by_term: BTreeMap<u64, u64>,
 }
 
@@ -30,7 +29,7 @@ struct Log {
 pub(in crate::sim) struct CommittedEntries(BTreeMap<u64, Log>);
 
 impl CommittedEntries {
-    /// A replica of `node`, in term `term`, takes `entry` for committed.
+    /// Observes that a peer on `node`, in `term`, considers `entry` committed.
     pub(in crate::sim) fn committed(
         &mut self,
         region: u64,
@@ -59,7 +58,7 @@ impl CommittedEntries {
         }
     }
 
-    /// `node` leads `region` in `term`, with a log up to `last_index` whose terms `term_at` knows.
+    /// Checks the log of `node`, the leader of `region` in `term`, for all committed entries.
     pub(in crate::sim) fn leads(
         &self,
         region: u64,
@@ -79,7 +78,7 @@ impl CommittedEntries {
         }
         let known = log.entries.get(committed as usize).copied().flatten();
         match known {
-            // Logs that agree in one entry agree in all before it (Raft: Log Matching).
+            // Logs that agree on one entry agree on all earlier ones (Log Matching).
             Some((entry, _)) if term_at(committed).is_some_and(|found| found != entry.term) => {
                 Err(format!(
                     "n{node} leads region {region} in term {term}, but its entry at {committed} is \

@@ -1,6 +1,7 @@
-//! A term has one leader at most.
+//! Each term has at most one leader.
 //!
-//! Source: Raft, figure 3, Election Safety. A node that forgets its vote in a crash breaks it.
+//! Source: the Raft paper, figure 3, Election Safety. A node that loses its vote in a crash can
+//! violate it.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use std::collections::BTreeMap;
 pub(in crate::sim) struct ElectionSafety(BTreeMap<(u64, u64), u64>);
 
 impl ElectionSafety {
-    /// `node` leads `region` in `term`. True when that is news.
+    /// Observes `node` as the leader of `region` in `term`. Returns true the first time.
     pub(in crate::sim) fn leads(
         &mut self,
         region: u64,
@@ -25,7 +26,7 @@ impl ElectionSafety {
         }
     }
 
-    /// How many elections there were.
+    /// The number of elections.
     pub(in crate::sim) fn elections(&self) -> u64 {
         self.0.len() as u64
     }

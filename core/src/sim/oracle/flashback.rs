@@ -1,7 +1,7 @@
-//! While a region is flashed back, nothing else is written into it.
+//! During a flashback, no other write is applied to the region.
 //!
-//! Source: TiKV refuses whatever does not belong to the flashback between its beginning and its end; what
-//! slips in is lost with what is flashed back, or survives what it should not.
+//! Source: TiKV rejects all other requests between the start and the end of a flashback. A write
+//! that slipped in would be lost, or survive when it should not.
 
 use prost::Message as _;
 use raft::eraftpb::{Entry, EntryType};
@@ -10,7 +10,7 @@ use crate::apply::Applied;
 use crate::request::LogCommand;
 use crate::request::admin::AdminCommand;
 
-/// Looks at entries that were applied in a region, which was being flashed back before them or was not.
+/// Checks a region's applied entries, given its flashback state before them.
 pub(in crate::sim) fn flashback(
     mut is_in_flashback: bool,
     entries: &[Entry],
@@ -18,7 +18,8 @@ pub(in crate::sim) fn flashback(
 ) -> Result<(), String> {
     let is_done = |entry: &&Entry| {
         let result = results.iter().find(|result| result.index == entry.index);
-        entry.entry_type() == EntryType::EntryNormal && result.is_some_and(|it| it.result.is_ok())
+        entry.entry_type() == EntryType::EntryNormal
+            && result.is_some_and(|applied| applied.result.is_ok())
     };
     for entry in entries.iter().filter(is_done) {
         let Ok(command) = LogCommand::decode(entry.data.as_slice()) else { continue };
@@ -41,7 +42,7 @@ mod tests {
     use crate::request::Mutation;
 
     #[test]
-    fn a_write_between_beginning_and_end_is_noticed() {
+    fn write_during_flashback_is_detected() {
         let mutation = Mutation { key: b"k".to_vec(), value: None };
         let write = LogCommand { mutations: vec![mutation], ..LogCommand::default() };
         let set = |on| LogCommand {

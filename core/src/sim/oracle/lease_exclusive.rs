@@ -1,30 +1,30 @@
-//! At no true instant may two nodes read one key under a lease.
+//! Two nodes never hold a usable lease for the same key at the same true time.
 //!
-//! Source: the purpose of a leader's lease (Raft thesis 6.4.1; rules L1 to L16), and of what ends it
-//! when keys move to another region (rules M1 to M4). It cannot be seen from within, where no node
-//! knows the true time. It breaks before a stale read happens, which needs a write in between, so
-//! it takes fewer seeds.
+//! Source: the purpose of the leader lease (Raft dissertation, section 6.4.1; rules L1 to L16), and
+//! of expiring it when keys move to another region (rules M1 to M4). No node can check this, since
+//! none knows the true time. It fails before a stale read occurs, which also needs a write in
+//! between, so it finds bugs in fewer seeds.
 //!
-//! A lease counts when a read would be answered under it: the peer leads, has applied an entry of
-//! its term (T1) and finds its lease valid; or a reader's thread would, which checks no role.
-//! A lease that is valid by its clock but blocked by T1 may well overlap the next leader's.
+//! A lease is usable if a read would be served under it: by a leader that has applied an entry of
+//! its term (T1), or by a local reader, which does not check the role. A lease blocked by T1 may
+//! overlap the next leader's.
 
 use std::sync::Arc;
 
 use crate::region::Region;
 
-/// A node that may read under its lease.
+/// A node with a usable lease.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::sim) struct LeaseHolder {
     pub(in crate::sim) node: u64,
-    /// As the node knows it: its range is what the lease is good for.
+    /// The node's view of the region, whose range the lease covers.
     pub(in crate::sim) region: Arc<Region>,
     pub(in crate::sim) term: u64,
-    /// How long it still lasts, in nanoseconds of its own clock.
+    /// Remaining time on the node's own clock, in nanoseconds.
     pub(in crate::sim) left_ns: i64,
 }
 
-/// Whether another node holds a lease of a key that `holder` holds one of.
+/// Checks that no other node holds a lease for a key in the range of `holder`.
 pub(in crate::sim) fn lease_exclusive(
     holder: &LeaseHolder,
     mut others: impl Iterator<Item = LeaseHolder>,
@@ -32,7 +32,7 @@ pub(in crate::sim) fn lease_exclusive(
     let collides =
         |other: &LeaseHolder| other.node != holder.node && other.region.overlaps(&holder.region);
     let Some(other) = others.find(collides) else { return Ok(()) };
-    let told = |holder: &LeaseHolder| {
+    let describe = |holder: &LeaseHolder| {
         let (left_ms, region) = (holder.left_ns as f64 / 1e6, &holder.region);
         format!(
             "n{} of region {} (epoch {}) in term {} for another {left_ms:.3} ms",
@@ -40,7 +40,11 @@ pub(in crate::sim) fn lease_exclusive(
         )
     };
     let key = holder.region.start_key.as_slice().max(&other.region.start_key).escape_ascii();
-    Err(format!("two leases at once of the keys from '{key}': {}, {}", told(holder), told(&other)))
+    Err(format!(
+        "two leases at once of the keys from '{key}': {}, {}",
+        describe(holder),
+        describe(&other)
+    ))
 }
 
 #[cfg(test)]
@@ -53,7 +57,7 @@ mod tests {
     }
 
     #[test]
-    fn two_holders_are_one_too_many() {
+    fn two_lease_holders_are_detected() {
         let one = holder(1, 2, (1, "", ""));
         assert_eq!(lease_exclusive(&one, std::iter::empty()), Ok(()));
         assert_eq!(lease_exclusive(&one, std::iter::once(one.clone())), Ok(()));

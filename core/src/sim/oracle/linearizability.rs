@@ -1,12 +1,12 @@
-//! Each key behaves like one register: every operation happened at one moment between its call and
-//! its return.
+//! Each key behaves like one register: every operation takes effect at one instant between its
+//! invocation and its return.
 //!
-//! Source: Herlihy and Wing, "Linearizability", 1990; decided by `history::check` (zones, Gibbons
-//! and Korach 1997). Calls and returns are in true time, which makes intervals as short as can be.
+//! Source: Herlihy and Wing, "Linearizability", 1990; checked by `history::check` (zones, Gibbons
+//! and Korach 1997). Timestamps are in true time, which gives the tightest intervals.
 
 use crate::history::{History, Op, Verdict, check};
 
-/// What clients saw; the words and the operations that prove a violation.
+/// Checks the client history. The error has an explanation and the operations that prove it.
 pub(in crate::sim) fn linearizability(history: &History) -> Result<(), (String, Vec<Op>)> {
     match check(history) {
         Verdict::Linearizable => Ok(()),

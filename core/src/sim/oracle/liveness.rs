@@ -1,9 +1,9 @@
-//! Without faults, a read and a write of every region succeed in bounded time.
+//! Without faults, a read and a write succeed on every region in bounded time.
 //!
-//! Source: what a user expects; openraft's simulator asks the same after its safety phase. Without
-//! it, a store that answers nothing at all would pass every other oracle.
+//! openraft's simulator checks the same after its safety phase. Without it, a store that never
+//! responds would pass every other oracle.
 
-/// The regions' probes: each the region, what was asked, and the failure if it failed.
+/// Checks the probes, each given as region, operation and failure if any.
 pub(in crate::sim) fn liveness<'a>(
     probes: impl IntoIterator<Item = (u64, &'a str, Option<String>)>,
     limit_ms: u64,

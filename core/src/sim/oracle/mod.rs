@@ -1,7 +1,7 @@
-//! What must hold in every run, one file each with the source of the invariant.
+//! The invariants of every run, one file each with its source.
 //!
-//! An oracle is told what the world sees and answers with words when that cannot be; the world adds
-//! time and seed and makes a [`Violation`] of them. Nothing here changes what happens.
+//! An oracle receives observations and returns a message if they are impossible. The world adds the
+//! time and seed to make a [`Violation`]. Oracles never affect the run.
 
 mod applied_monotonic;
 mod committed_entries;
@@ -24,29 +24,29 @@ pub(super) use self::liveness::liveness;
 pub(super) use self::one_answer::{OneAnswer, not_hung};
 use crate::history::Op;
 
-/// Which invariant is broken.
+/// An invariant that the simulator checks.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Invariant {
     /// Each key behaves like one register.
     Linearizability,
-    /// Every request gets exactly one answer.
+    /// Every request gets exactly one response.
     OneAnswer,
-    /// At no true instant do two nodes hold a lease that they may read under.
+    /// Two nodes never hold a usable lease for the same key at the same true time.
     LeaseExclusive,
-    /// A term has one leader at most.
+    /// Each term has at most one leader.
     ElectionSafety,
-    /// What a node has applied does not go back.
+    /// The applied index never decreases.
     AppliedMonotonic,
-    /// What was committed stays, as it was.
+    /// A committed entry is never lost or changed.
     CommittedEntries,
     /// Without faults, reads and writes succeed.
     Liveness,
-    /// No store stops by itself.
+    /// No store stops unexpectedly.
     StoreStopped,
 }
 
 impl Invariant {
-    /// Its name.
+    /// The name of the invariant.
     pub fn as_str(self) -> &'static str {
         match self {
             Invariant::Linearizability => "linearizability",
@@ -61,18 +61,18 @@ impl Invariant {
     }
 }
 
-/// Something that must not happen, and did.
+/// A violation of an invariant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Violation {
-    /// Which invariant is broken.
+    /// The violated invariant.
     pub invariant: Invariant,
     /// The seed of the world.
     pub seed: u64,
-    /// When it was found, in true nanoseconds.
+    /// The time of detection, in nanoseconds of true time.
     pub at_ns: u64,
-    /// What happened, in words.
+    /// A human-readable description.
     pub words: String,
-    /// The operations that prove it, if clients saw it.
+    /// The client operations that prove it, if any.
     pub operations: Vec<Op>,
 }
 

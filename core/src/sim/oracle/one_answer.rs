@@ -1,28 +1,26 @@
-//! Every request gets exactly one answer.
+//! Every request gets exactly one response.
 //!
-//! Source: rules N1 to N5. Two answers would be given to two callers, a lost one is a caller that
-//! hangs. A callback that is dropped answers "the store stopped" (N2): from a store that runs, that
-//! is a lost answer too.
+//! Source: rules N1 to N5. A lost response is a hanging caller. A dropped callback responds with
+//! `Stopped` (N2); from a running store, that counts as a lost response too.
 
 use std::collections::BTreeMap;
 
 use crate::sim::world::requests::OpId;
 
-/// Which requests wait, and until when they must be answered.
+/// The pending requests and their deadlines.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct OneAnswer {
-    /// The deadline of each request that waits, in true nanoseconds.
+    /// The deadline of each pending request, in nanoseconds of true time.
     waiting: BTreeMap<OpId, u64>,
 }
 
 impl OneAnswer {
-    /// A request is made; `deadline_ns` is when its store must have answered it at the latest.
+    /// Observes a request that must get a response by `deadline_ns`.
     pub(in crate::sim) fn asked(&mut self, op: OpId, deadline_ns: u64) {
         self.waiting.insert(op, deadline_ns);
     }
 
-    /// An answer arrives. `lost` says that it is what a dropped callback answers, and that its
-    /// store has not stopped.
+    /// Observes a response. `lost` marks the response of a dropped callback on a running store.
     pub(in crate::sim) fn answered(&mut self, op: OpId, lost: bool) -> Result<(), String> {
         if self.waiting.remove(&op).is_none() {
             return Err(format!("{op} was answered twice"));
@@ -33,7 +31,7 @@ impl OneAnswer {
         Ok(())
     }
 
-    /// What waits beyond its deadline: to be asked when all stores run and none is paused.
+    /// Checks for overdue requests. Call it only while all stores run and none is paused.
     pub(in crate::sim) fn overdue(&self, now_ns: u64) -> Result<(), String> {
         let late: Vec<_> = self
             .waiting
@@ -48,8 +46,8 @@ impl OneAnswer {
     }
 }
 
-/// A read was ended by its deadline alone, with `calm_ns` without any fault behind it: it was lost,
-/// and only the deadline has hidden that.
+/// Checks a read that timed out after `calm_ns` without faults. Such a read was lost, and only its
+/// deadline hid that.
 pub(in crate::sim) fn not_hung(op: OpId, calm_ns: u64, patience_ns: u64) -> Result<(), String> {
     if calm_ns < patience_ns {
         return Ok(());
@@ -63,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_read_that_waits_through_calm_is_lost() {
+    fn timeout_without_faults_is_a_lost_read() {
         assert_eq!(not_hung(OpId(1), 0, 50), Ok(()));
         assert_eq!(not_hung(OpId(1), 49, 50), Ok(()));
         assert!(not_hung(OpId(1), 50_000_000, 50).unwrap_err().contains("wrong for 50 ms"));

@@ -1,4 +1,4 @@
-//! Commands of a script: whether they can be given, what they are called, and what came of them.
+//! Validates and executes the commands of a script, and prints their results.
 
 use std::time::Duration;
 
@@ -7,15 +7,15 @@ use crate::sim::command::words::{Words, escaped};
 use crate::sim::command::{Command, ReadHow};
 use crate::sim::script::COMMANDS;
 use crate::sim::script::stage::{Stage, unknown};
-use crate::sim::world::control::commands::CarriedOut;
+use crate::sim::world::control::commands::Executed;
 use crate::sim::world::requests::{OpId, OpResult};
 
-/// How long a request without a name is waited for.
-const PATIENCE: Duration = Duration::from_millis(50);
+/// How long to wait for an unlabelled request.
+const WAIT_TIMEOUT: Duration = Duration::from_millis(50);
 
 impl Stage {
-    /// Carries out the command of a line, and notes its name. A write or read without one is waited for.
-    pub(super) fn carry_out(
+    /// Executes a command and registers its label. Waits for an unlabelled read or write.
+    pub(super) fn execute(
         &mut self,
         name: &str,
         label: Option<&str>,
@@ -26,13 +26,13 @@ impl Stage {
         };
         self.allow(&command, label)?;
         let next_region = self.world.regions_made() + 1;
-        let CarriedOut { op, messages } = self.world.carry_out(&command);
+        let Executed { op, messages } = self.world.execute(&command);
         if let (Some(label), Some(op)) = (label, op) {
             self.requests.insert(label.to_owned(), op);
         }
         match (&command, op) {
             (Command::Write { .. } | Command::Read { .. }, Some(op)) => {
-                self.come_to(op, label, words)
+                self.outcome(op, label, words)
             }
             (Command::Split(split), _) => {
                 Ok(vec![format!("r{} is asked for", split.new.unwrap_or(next_region))])
@@ -42,15 +42,15 @@ impl Stage {
         }
     }
 
-    /// What came of a request, which is waited for if it has no name.
-    pub(super) fn come_to(
+    /// The result of a request, after waiting for it if it has no label.
+    pub(super) fn outcome(
         &mut self,
         op: OpId,
         label: Option<&str>,
         words: &mut Words<'_>,
     ) -> Result<Vec<String>, Mistake> {
         if label.is_none() {
-            let limit = words.maybe_span().unwrap_or(PATIENCE);
+            let limit = words.maybe_span().unwrap_or(WAIT_TIMEOUT);
             self.world.wait(op, limit);
         } else if *self.world.result(op) == OpResult::Pending {
             return Ok(Vec::new());
@@ -58,7 +58,7 @@ impl Stage {
         Ok(vec![self.answer(op)])
     }
 
-    /// Refuses what is a mistake of the script, whatever happens in its world.
+    /// Rejects a command that is a script error regardless of what happens in the world.
     fn allow(&mut self, command: &Command, label: Option<&str>) -> Result<(), Mistake> {
         self.allow_name(label)?;
         match command {
@@ -83,7 +83,7 @@ impl Stage {
         Ok(())
     }
 
-    /// Two requests cannot have the same name.
+    /// Rejects a duplicate label.
     pub(super) fn allow_name(&self, label: Option<&str>) -> Result<(), Mistake> {
         match label.filter(|label| self.requests.contains_key(*label)) {
             Some(label) => Err(Mistake::NameTaken(label.to_owned())),

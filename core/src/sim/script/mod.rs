@@ -1,7 +1,7 @@
-//! Scripts: a situation written down as text, played on a world in which every time is fixed.
+//! Scripts: scenarios written as text and played in a world with fixed latencies.
 //!
 //! ```text
-//! # Prose: what this shows.
+//! # A comment.
 //! world
 //! elect n1
 //! write n1 k v1
@@ -12,14 +12,19 @@
 //!   -> sound
 //! ```
 //!
-//! A line is empty, prose (`#`), a command, or an arrow: what came of the command above it. Arrows
-//! are for readers and for tests that compare; [`play()`] drops those that it finds and writes its
-//! own. Commands never fail because of what happens in the world, only because of what is wrong with
-//! the script, so the same script shows what a missing rule does: `play(text, &[Rule::L6])`.
+//! A line is blank, a comment (`#`), a command, or the output of the command above it (`->`).
+//! [`play()`] discards existing output lines and writes its own, so a script is also its golden
+//! file. A command fails only if the script is invalid, never because of events in the world. The
+//! same script therefore shows what a disabled rule does: `play(text, &[Rule::L6])`.
 //!
-//! `setup` makes the world, `stage` holds it and the names that the script has given. What happens is a
-//! `Command` of `sim/command`, given in `commands`; `time` lets time pass, `requests` comes back to what
-//! was asked, and `show` looks.
+//! ```
+//! use raftlens_core::sim::script::play;
+//!
+//! let played = play("world\nelect n1\nwrite n1 k v1\nread n1 k\n", &[])?;
+//! assert!(played.text.contains("-> v1, by lease_local"));
+//! assert!(played.violations.is_empty());
+//! # Ok::<(), raftlens_core::sim::script::PlayError>(())
+//! ```
 
 mod commands;
 mod requests;
@@ -39,28 +44,28 @@ use crate::sim::command::words::{Line, Words};
 use crate::sim::config::SimConfig;
 use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::world::World;
-use crate::sim::world::run::panic_words;
+use crate::sim::world::run::panic_message;
 
-/// What came of a script.
+/// The result of playing a script.
 #[derive(Debug)]
 pub struct Played {
-    /// The script, with what came of each command beneath it.
+    /// The script with the output of each command beneath it.
     pub text: String,
-    /// What went wrong in its world, as far as an oracle saw it.
+    /// The violations that the oracles found.
     pub violations: Vec<Violation>,
-    /// Its world, as the script left it; `None` if it has no command.
+    /// The final state of the world; `None` if the script has no command.
     pub world: Option<World>,
 }
 
-/// Plays a script with some rules switched off, besides those that it switches off itself.
+/// Plays a script with `rules_off` disabled, in addition to the rules that it disables itself.
 ///
 /// # Errors
-/// [`PlayError`] when the script asks for what there is not: a command, a node, a message type...
+/// [`PlayError`] if the script is invalid, for example names an unknown command or node.
 pub fn play(script: &str, rules_off: &[Rule]) -> Result<Played, PlayError> {
     play_with(script, rules_off, |_| {})
 }
 
-/// As [`play()`], with a last word on what the world is made of.
+/// Like [`play()`], with a hook that adjusts the world's configuration.
 ///
 /// # Errors
 /// [`PlayError`].
@@ -80,14 +85,14 @@ pub fn play_with(
     play_lines(script, &make, &|_| false)
 }
 
-/// What came of a script that nobody looks at.
+/// The result of a replay without output.
 struct Replay {
     violations: Vec<Violation>,
-    /// How much happened.
+    /// The number of events.
     events: u64,
 }
 
-/// Plays a script without a log that anybody could look at, or as much of it as `ends` lets it.
+/// Plays a script without keeping a log, until `ends` returns true.
 fn play_until(
     script: &str,
     rules_off: &[Rule],
@@ -101,8 +106,8 @@ fn play_until(
     Ok(Replay { violations, events: world.map_or(0, |world| world.events()) })
 }
 
-/// Plays each line, or up to the one after which `ends` says so; `change` has the last word on the world,
-/// and says whether its log is kept.
+/// Plays lines until `ends` returns true. `change` adjusts the configuration and decides whether
+/// the log is kept.
 fn play_lines(
     script: &str,
     change: &dyn Fn(&mut SimConfig) -> bool,
@@ -137,7 +142,7 @@ fn play_lines(
     Ok(Played { text, violations, world })
 }
 
-/// One command; the lines that it has to say.
+/// Runs one command and returns its output lines.
 fn command(
     stage: &mut Option<Stage>,
     label: Option<&str>,
@@ -164,9 +169,9 @@ fn command(
     let ended = catch_unwind(AssertUnwindSafe(|| stage.command(name, label, &mut words)));
     let mut came = match ended {
         Ok(came) => came?,
-        // A store has panicked, as `run` has it: what it was in the middle of is lost.
+        // A store panicked. As in `run`, the interrupted step is lost.
         Err(panic) => {
-            let words = panic_words(panic.as_ref());
+            let words = panic_message(panic.as_ref());
             stage.world.violate(Invariant::StoreStopped, words, Vec::new());
             stage.has_panicked = true;
             Vec::new()
@@ -174,16 +179,16 @@ fn command(
     };
     debug_assert!(stage.world.events() >= seen, "a log only grows");
     words.end()?;
-    // Of each kind the first one: the others repeat it.
+    // Print only the first violation of each invariant.
     for violation in stage.world.violations().iter().skip(known) {
-        if stage.told.insert(violation.invariant) {
+        if stage.reported.insert(violation.invariant) {
             came.extend(show::violation(violation));
         }
     }
     Ok(came)
 }
 
-/// The commands, for whoever names one that there is not.
+/// The list of commands, for the error message.
 const COMMANDS: &str = "world, elect, campaign, transfer, write, read, go-on, repeat, batch, wait, result, \
                         split, merge, flashback, remember, put, remove, change, run, at, \
                         mark, hold, release, drop, cut, mend, isolate, heal, slow, network, pause, resume, crash, \
@@ -206,7 +211,7 @@ impl Stage {
             "read" if words.has(2, "stop") => self.stopping_read(label, words),
             "read" if words.has(2, "as") => {
                 let op = self.read_as_known(label, words)?;
-                self.come_to(op, label, words)
+                self.outcome(op, label, words)
             }
             "go-on" | "wait" | "result" => self.request_command(name, words),
             "repeat" => self.repeat(words),
@@ -215,7 +220,7 @@ impl Stage {
             "at" => self.run_to_moment(words),
             "settle" => Ok(vec![self.settle(words)]),
             "show" | "count" | "mark" | "check" | "begin" | "say" => self.show_command(name, words),
-            _ => self.carry_out(name, label, words),
+            _ => self.execute(name, label, words),
         }
     }
 }

@@ -1,9 +1,9 @@
-//! What a script says of requests besides asking: `wait` and `result` for what became of one, `repeat` for
-//! many, and reads that stop half way or know a region as it was once.
+//! Script commands for pending and special requests: `wait`, `result`, `repeat`, paused reads and
+//! reads with a stale region.
 //!
-//! `write n1 k v2` waits for the answer. With a name in front, `late: write n1 k v2` goes on at
-//! once, and `wait late` or `result late` comes back to it. `repeat 5ms for 300ms read n1 k` reads
-//! again and again, and says how often which answer came.
+//! `write n1 k v2` waits for the response. With a label, `late: write n1 k v2` returns immediately,
+//! and `wait late` or `result late` refers to it. `repeat 5ms for 300ms read n1 k` reads
+//! periodically and counts the distinct results.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -37,11 +37,11 @@ impl Stage {
             }
             _ => self.request(words.word("a name")?)?,
         };
-        self.come_to(op, None, words)
+        self.outcome(op, None, words)
     }
 
-    /// `late: read n1 k stop` stops between the checks and the snapshot, where a reader's thread can be kept
-    /// waiting, until `go-on late`: no request yet.
+    /// `late: read n1 k stop` pauses the reader thread between the checks and the snapshot, until
+    /// `go-on late`.
     pub(super) fn stopping_read(
         &mut self,
         label: Option<&str>,
@@ -55,7 +55,7 @@ impl Stage {
         Ok(Vec::new())
     }
 
-    /// `read n1 k as=old`: of the region as it was remembered.
+    /// `read n1 k as=old` uses the region metadata saved by `remember`.
     pub(super) fn read_as_known(
         &mut self,
         label: Option<&str>,
@@ -86,7 +86,7 @@ impl Stage {
                 true => self.read_as_known(None, &mut rest)?,
                 false => {
                     let read = Command::parse("read", &mut rest, self.known())?;
-                    let asked = read.and_then(|read| self.world.carry_out(&read).op);
+                    let asked = read.and_then(|read| self.world.execute(&read).op);
                     asked.ok_or(Mistake::Missing("a read"))?
                 }
             };
@@ -101,7 +101,7 @@ impl Stage {
         Ok(counts.into_iter().map(|(answer, count)| format!("{count} times {answer}")).collect())
     }
 
-    /// `remember old r1 n1`: the region as a node knows it now, for `read ... as=old`.
+    /// `remember old r1 n1` saves a node's current view of a region, for `read ... as=old`.
     pub(super) fn remember(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
         let (name, region) = (words.word("a name")?, self.region(words)?);
         let node = self.node(words)?;
@@ -111,7 +111,7 @@ impl Stage {
         Ok(Vec::new())
     }
 
-    /// What became of a request so far, in words.
+    /// The current result of a request, as text.
     pub(super) fn answer(&self, op: OpId) -> String {
         match self.world.result(op) {
             OpResult::Pending => "no answer yet".to_owned(),

@@ -1,19 +1,19 @@
-//! `world`: what the world of a script is made of.
+//! The script command `world`, which configures the simulation.
 
 use crate::config::Consistency;
 use crate::sim::command::mistake::Mistake;
 use crate::sim::command::words::{Words, number, span, unescaped};
 use crate::sim::config::SimConfig;
 
-/// One in which the election timeouts of n2 and n3 leave n1 some time as a deposed leader.
+/// A seed in which the election timeouts of n2 and n3 leave n1 some time as a deposed leader.
 const SEED: u64 = 7;
 
 const OPTIONS: &str = "seed, voters, learners, spares, clients, log-gc, log-max, split, consistency, hibernate, lease, tick, drift, heartbeat, \
                        election, renew-by-tick, renew-advance, retry, log-gap, deadline, rules-off";
 
-/// Three voters, one region, and a lease that nothing renews but what the script does, unless the
-/// line says more: `world voters=5 split=m consistency=tikv lease=86ms rules-off=L6,B1`. With `random` as
-/// its first word it is a world as random search has it, where every time is drawn from its seed.
+/// Parses options such as `world voters=5 split=m consistency=tikv lease=86ms rules-off=L6,B1`. The
+/// default is three voters, one region and no automatic lease renewal. With `random` as the first
+/// word, latencies are drawn from the seed as in random search.
 pub(super) fn config(words: &mut Words<'_>) -> Result<SimConfig, Mistake> {
     let mut config = match words.flag("random") {
         true => SimConfig::new(SEED),

@@ -1,5 +1,5 @@
-//! What a script asks about its world: `show`, `count`, `mark` and `check`; and what it tells of itself, for
-//! pictures: `begin` and `say`.
+//! Script commands that inspect the world (`show`, `count`, `mark`, `check`) or annotate its
+//! diagram (`begin`, `say`).
 
 use crate::history::{Op, OpKind};
 use crate::lease::state::LeaseState;
@@ -58,7 +58,9 @@ impl Stage {
             "asleep" => {
                 let region = self.region(words)?;
                 let asleep: Vec<String> = (1..=self.world.nodes())
-                    .filter(|node| self.world.replica(*node, region).is_some_and(|it| it.is_asleep))
+                    .filter(|node| {
+                        self.world.replica(*node, region).is_some_and(|peer| peer.is_asleep)
+                    })
                     .map(|node| format!("n{node}"))
                     .collect();
                 if asleep.is_empty() { "nobody".to_owned() } else { asleep.join(", ") }
@@ -151,7 +153,7 @@ impl Stage {
         indexes
     }
 
-    /// Rules that are off, and could not have shown in this world.
+    /// The disabled rules that cannot have an effect in this world.
     fn covered_rules(&self) -> Option<String> {
         let covered = self.world.covered_rules();
         let is_sound = self.world.violations().is_empty();
@@ -163,7 +165,7 @@ impl Stage {
         })
     }
 
-    /// Judges what was seen; what is wrong is told as of any command.
+    /// Checks the history. Violations are printed as for any other command.
     fn check(&mut self) -> String {
         let is_linearizable = self.world.check_history();
         match self.world.violations().len() {
@@ -174,9 +176,9 @@ impl Stage {
     }
 }
 
-/// A violation, and the operations that prove it, in the order in which they were asked.
+/// Formats a violation and its operations, in invocation order.
 pub(super) fn violation(violation: &Violation) -> Vec<String> {
-    // The operations say it better than the words behind the key.
+    // If there are operations, print them instead of the long explanation.
     let words = match violation.operations.is_empty() {
         true => violation.words.as_str(),
         false => violation.words.split(": ").next().unwrap_or_default(),

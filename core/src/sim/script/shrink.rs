@@ -1,28 +1,30 @@
-//! Makes a script that shows a violation small: takes away lines as long as the same invariant is still
-//! violated, then rounds its times. How much work that may be is said in replays of the whole script, so
-//! it takes as long on every run, however long the script is.
+//! Shrinks a failing script by delta debugging.
+//!
+//! It removes ever smaller runs of lines while the same invariant is still violated, then rounds
+//! the times. The budget is counted in simulated events, as a multiple of one full replay, so it is
+//! deterministic and scales with the script.
 
 use std::time::Duration;
 
 use crate::rules::Rule;
-use crate::sim::command::words::{Line, span, told_span};
+use crate::sim::command::words::{Line, format_duration, span};
 use crate::sim::oracle::{Invariant, Violation};
 use crate::sim::script::play_until;
 use crate::sim::world::World;
 
-/// A command with the moment at which it is given.
+/// A command and its time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Step {
     at_ns: Option<u64>,
     command: String,
 }
 
-/// What is tried, and how much of that still may be.
+/// The state and remaining budget of a shrink.
 struct Search<'a> {
     rules_off: &'a [Rule],
     world: String,
     invariant: Invariant,
-    /// How many events may still be played.
+    /// Remaining budget, in events.
     events_left: u64,
     goes_on: &'a dyn Fn() -> bool,
 }
@@ -32,8 +34,8 @@ impl Search<'_> {
         self.events_left == 0 || !(self.goes_on)()
     }
 
-    /// Whether these steps violate the same invariant.
-    fn shows(&mut self, steps: &[Step]) -> bool {
+    /// Whether these steps still violate the same invariant.
+    fn reproduces(&mut self, steps: &[Step]) -> bool {
         if self.is_over() {
             return false;
         }
@@ -45,20 +47,20 @@ impl Search<'_> {
         played.violations.iter().any(is_it)
     }
 
-    /// Takes away ever smaller pieces, until each single step is needed.
+    /// Removes ever smaller runs of steps until every step is needed.
     fn shorten(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
         let mut size = steps.len().div_ceil(2);
         while size > 0 && !self.is_over() {
-            let (mut place, mut has_shrunk) = (steps.len(), false);
-            // From the end: what comes after the violation goes first.
-            while place > 0 {
-                let from = place.saturating_sub(size);
+            let (mut end, mut has_shrunk) = (steps.len(), false);
+            // Work backwards, so that steps after the violation go first.
+            while end > 0 {
+                let from = end.saturating_sub(size);
                 let mut fewer = steps.clone();
-                fewer.drain(from..place);
-                if self.shows(&fewer) {
+                fewer.drain(from..end);
+                if self.reproduces(&fewer) {
                     (steps, has_shrunk) = (fewer, true);
                 }
-                place = from;
+                end = from;
             }
             size = match (size, has_shrunk) {
                 (1, false) => 0,
@@ -69,22 +71,22 @@ impl Search<'_> {
         steps
     }
 
-    /// Rounds moments up to what a reader can compare, each if it may be.
+    /// Rounds each time up to the coarsest unit that keeps the violation.
     fn round(&mut self, mut steps: Vec<Step>) -> Vec<Step> {
         for unit_ns in [10_000_000, 1_000_000, 100_000, 1_000] {
             let rounded = |at_ns: u64| at_ns.next_multiple_of(unit_ns);
             let mut all = steps.clone();
             all.iter_mut().for_each(|step| step.at_ns = step.at_ns.map(rounded));
-            if self.shows(&all) {
+            if self.reproduces(&all) {
                 return all;
             }
         }
-        for place in 0..steps.len() {
-            let Some(at_ns) = steps[place].at_ns else { continue };
+        for end in 0..steps.len() {
+            let Some(at_ns) = steps[end].at_ns else { continue };
             for unit_ns in [1_000_000, 100_000, 1_000] {
                 let mut one = steps.clone();
-                one[place].at_ns = Some(at_ns.next_multiple_of(unit_ns));
-                if one != steps && self.shows(&one) {
+                one[end].at_ns = Some(at_ns.next_multiple_of(unit_ns));
+                if one != steps && self.reproduces(&one) {
                     steps = one;
                     break;
                 }
@@ -94,9 +96,10 @@ impl Search<'_> {
     }
 }
 
-/// The shortest script found that violates the same invariant as this one, with the same rules off;
-/// `None` if this one violates none, or there was no time to see it. All that is tried takes as much work as
-/// `replays` of this script at most, and ends as soon as `goes_on` says no.
+/// The shortest script found that violates the same invariant with the same rules disabled.
+///
+/// Returns `None` if the script violates nothing or the search was stopped before seeing it. The
+/// search costs at most `replays` replays of the script, and stops when `goes_on` returns false.
 pub fn shrink(
     text: &str,
     rules_off: &[Rule],
@@ -108,12 +111,12 @@ pub fn shrink(
     let violation = whole.violations.first()?;
     let (invariant, events_left) = (violation.invariant, whole.events.saturating_mul(replays));
     let mut search = Search { rules_off, world, invariant, events_left, goes_on };
-    // What comes after the violation goes at once.
+    // First drop everything after the violation.
     let until_ns = violation.operations.iter().filter_map(|op| op.returned_ns).max();
     let until_ns = until_ns.unwrap_or(violation.at_ns);
     let is_before = |step: &&Step| step.at_ns.is_some_and(|at_ns| at_ns <= until_ns);
     let before: Vec<Step> = steps.iter().filter(is_before).cloned().collect();
-    if before.len() < steps.len() && search.shows(&before) {
+    if before.len() < steps.len() && search.reproduces(&before) {
         steps = before;
     }
     let for_times = search.events_left / 8;
@@ -124,7 +127,7 @@ pub fn shrink(
     Some(script(&search.world, &steps))
 }
 
-/// The line that makes the world, and the commands behind it.
+/// Splits a script into its `world` line and its commands.
 fn steps(text: &str) -> Option<(String, Vec<Step>)> {
     let is_command = |line: &&str| matches!(Line::parse(line), Line::Command { .. });
     let mut commands = text.lines().map(str::trim).filter(is_command);
@@ -144,7 +147,7 @@ fn script(world: &str, steps: &[Step]) -> String {
     let (mut text, mut last) = (format!("{world}\n"), None);
     for Step { at_ns, command } in steps {
         if let Some(at) = at_ns.filter(|at_ns| last != Some(*at_ns)) {
-            text.push_str(&format!("at {}\n", told_span(Duration::from_nanos(at))));
+            text.push_str(&format!("at {}\n", format_duration(Duration::from_nanos(at))));
             last = Some(at);
         }
         text.push_str(command);
@@ -159,7 +162,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_violation_does_not_need_goes() {
+    fn unneeded_lines_are_removed() {
         let script = "# Prose.\nworld\nelect n1\nwrite n1 a v0\nwrite n1 k v1\nrun 25ms\nread n2 a\n\
                       pause apply n3\nclock n2 ahead 1ms\nwrite n1 k v2\nread n3 k replica\nread n1 a\n\
                       check\n";

@@ -1,4 +1,4 @@
-//! What a script has so far: its world, and the names that it has given.
+//! The state of a running script: its world and its labels.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -15,16 +15,16 @@ use crate::sim::world::requests::OpId;
 pub(super) struct Stage {
     pub(super) world: World,
     pub(super) requests: BTreeMap<String, OpId>,
-    /// Reads that stand still between their checks and their snapshot.
+    /// Reads paused between their checks and their snapshot.
     pub(super) stopped: BTreeMap<String, StoppedRead>,
-    /// The values that were written, of each key: two that are the same could not be told apart.
+    /// The values written to each key, which must be unique.
     pub(super) written: BTreeSet<(Vec<u8>, Vec<u8>)>,
-    /// Regions as they were once.
+    /// Region metadata saved by `remember`.
     pub(super) remembered: BTreeMap<String, Region>,
-    /// The last log index of each replica when the script last said `mark`.
+    /// The last log index of each peer at the last `mark`.
     pub(super) marked: BTreeMap<(u64, u64), u64>,
-    /// The invariants whose violation the text has.
-    pub(super) told: BTreeSet<Invariant>,
+    /// The invariants whose violation has been printed.
+    pub(super) reported: BTreeSet<Invariant>,
     pub(super) has_panicked: bool,
 }
 
@@ -41,33 +41,33 @@ impl Stage {
             written: BTreeSet::new(),
             remembered: BTreeMap::new(),
             marked: BTreeMap::new(),
-            told: BTreeSet::new(),
+            reported: BTreeSet::new(),
             has_panicked: false,
         }
     }
 
-    /// What its world has.
+    /// The size of the world.
     pub(super) fn known(&self) -> Known {
         let (nodes, regions) = (self.world.nodes(), self.world.regions_made());
         Known { nodes, regions, clients: self.world.clients() }
     }
 
-    /// A node such as `n3`, one that there is.
+    /// Parses an existing node, such as `n3`.
     pub(super) fn node(&self, words: &mut Words<'_>) -> Result<u64, Mistake> {
         self.known().node(words)
     }
 
-    /// The next word, if it is a region such as `r2`, one that there is or was; else the first region.
+    /// Parses an optional region such as `r2`. Defaults to the first region.
     pub(super) fn region(&self, words: &mut Words<'_>) -> Result<u64, Mistake> {
         self.known().region(words)
     }
 
-    /// The request of a name.
+    /// The request with this label.
     pub(super) fn request(&self, name: &str) -> Result<OpId, Mistake> {
         self.requests.get(name).copied().ok_or_else(|| unknown("request", name, &self.requests))
     }
 
-    /// The region of a name.
+    /// The saved region with this name.
     pub(super) fn remembered(&self, name: &str) -> Result<&Region, Mistake> {
         self.remembered.get(name).ok_or_else(|| unknown("region", name, &self.remembered))
     }

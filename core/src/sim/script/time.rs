@@ -1,5 +1,4 @@
-//! Lets time pass: `run` for a span, up to a moment or until something is so, `elect` until a node leads,
-//! `settle` until everybody gets on.
+//! Script commands that advance time: `run`, `at`, `elect` and `settle`.
 
 use std::time::Duration;
 
@@ -10,32 +9,32 @@ use crate::sim::script::stage::Stage;
 use crate::sim::world::World;
 use crate::sim::world::requests::{OpId, OpResult};
 
-/// How long `run until` waits at most: a few elections.
-const PATIENCE: Duration = Duration::from_millis(600);
+/// Timeout of `run until`: a few elections.
+const WAIT_TIMEOUT: Duration = Duration::from_millis(600);
 
-/// What a script waits for.
+/// A condition that a script waits for.
 #[derive(Debug)]
 enum Until {
-    /// `n2 leads`, or `n2,n3 lead`: one of them does.
+    /// `n2 leads`, or `n2,n3 lead` for any one of them.
     Leads { nodes: Vec<u64>, region: u64 },
     /// `lease n1 expired`.
     Lease { node: u64, region: u64, state: LeaseState },
-    /// `r2 gone`: no node has a replica of it.
+    /// `r2 gone`: no node has a peer of the region.
     Gone(u64),
-    /// `n2 r1 covers m`: its replica has this key. `r1 covers m`: so the placement driver says.
+    /// `n2 r1 covers m`: that peer's range has the key. `r1 covers m`: according to PD.
     Covers { node: Option<u64>, region: u64, key: Vec<u8> },
-    /// `n4 has r1`, `n4 lacks r1`: a replica. `n4 installs r1`: a snapshot.
+    /// `n4 has r1` or `n4 lacks r1` for a peer; `n4 installs r1` for a snapshot.
     Has { node: u64, region: u64, what: &'static str },
     /// `late answered`.
     Answered(OpId),
 }
 
 impl Until {
-    fn is_so(&self, world: &World) -> bool {
+    fn holds(&self, world: &World) -> bool {
         match self {
             Until::Leads { nodes, region } => nodes
                 .iter()
-                .any(|node| world.replica(*node, *region).is_some_and(|it| it.is_leader)),
+                .any(|node| world.replica(*node, *region).is_some_and(|peer| peer.is_leader)),
             Until::Lease { node, region, state } => {
                 world.lease_state(*node, *region) == Some(*state)
             }
@@ -55,7 +54,7 @@ impl Until {
 }
 
 impl Stage {
-    /// `elect n1`: has a node campaign until it leads.
+    /// `elect n1`: campaigns until the node is the leader.
     pub(super) fn elect(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
         let (node, region) = (self.node(words)?, self.region(words)?);
         self.world.elect(node, region).map_err(|error| Mistake::NoLeader { node, error })?;
@@ -75,37 +74,36 @@ impl Stage {
         }
     }
 
-    /// Ends every fault, lets go what is held back, and waits until everybody has caught up: `settle`, or
-    /// `settle 2s` for as long at most. Who has not is a violation, and so is a region that answers nothing.
+    /// `settle` or `settle 2s`: ends all faults, releases held messages and waits for convergence.
+    /// A lagging peer or an unavailable region is a violation.
     pub(super) fn settle(&mut self, words: &mut Words<'_>) -> String {
         let limit = words.maybe_span().unwrap_or(self.world.settle_max());
-        match self.world.expect_all_to_get_on(limit) {
+        match self.world.expect_convergence(limit) {
             Some(after) => format!("everybody has caught up after {} ms", after.as_millis()),
             None => "somebody is stuck".to_owned(),
         }
     }
 
-    /// `at 3204ms`: to that moment of true time, unless it is over.
+    /// `at 3204ms`: runs until that true time, unless it has passed.
     pub(super) fn run_to_moment(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
         let at = words.span("a moment, such as 3204ms")?;
-        // What is asked happens a nanosecond later than whatever was before.
+        // A request is submitted one nanosecond after the preceding event.
         let until_ns = u64::try_from(at.as_nanos()).unwrap_or(u64::MAX).saturating_sub(1);
         self.world.run_until(until_ns);
         Ok(Vec::new())
     }
 
-    /// To the next moment that lies a span after a multiple of another one in true time. Leaders
-    /// look for their quorum every election timeout: right behind that, one that is cut off remains
-    /// a leader for the better part of two election timeouts.
+    /// Runs to the next true time with a given offset and period. Leaders check their quorum once
+    /// per election timeout, so one partitioned just after a check stays leader for almost two.
     fn run_to(&mut self, words: &mut Words<'_>) -> Result<Vec<String>, Mistake> {
-        let after = words.span("a span of time")?;
+        let after = words.span("a duration")?;
         words.one_of("word", &["after"])?;
         words.one_of("word", &["every"])?;
-        let every = words.span("a span of time")?;
+        let every = words.span("a duration")?;
         words.end()?;
         let (after_ns, every_ns) = (after.as_nanos() as u64, every.as_nanos() as u64);
         if every_ns == 0 {
-            let what = "a span of time of some length";
+            let what = "a nonzero duration";
             return Err(Mistake::BadForm { word: "0".to_owned(), what });
         }
         let until_ns = self.world.now_ns().next_multiple_of(every_ns).saturating_add(after_ns);
@@ -149,12 +147,12 @@ impl Stage {
                 _ => Until::Leads { nodes, region },
             }
         };
-        let limit = words.maybe_span().unwrap_or(PATIENCE);
+        let limit = words.maybe_span().unwrap_or(WAIT_TIMEOUT);
         words.end()?;
         let began_ns = self.world.now_ns();
-        let is_so = self.world.run_while(limit, |world| until.is_so(world));
+        let holds = self.world.run_while(limit, |world| until.holds(world));
         let after_ms = (self.world.now_ns() - began_ns) / 1_000_000;
-        let mut came = match is_so {
+        let mut came = match holds {
             true => format!("after {after_ms} ms"),
             false => format!("not within {limit:?}"),
         };

@@ -1,5 +1,4 @@
-//! What becomes of requests: answers as the stores give them, the end of a client's patience, and what the
-//! history keeps of either.
+//! Completes requests: handles responses and client timeouts, and records both in the history.
 
 use crate::engine::{Engine, Family};
 use crate::error::Error;
@@ -14,14 +13,14 @@ use crate::sim::world::queue::Event;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
 use crate::sim::world::waiting::{Answer, Found, Receiver};
 
-/// After so many election timeouts without a fault no read waits any more that was not lost.
+/// Election timeouts without faults after which a read that is still pending counts as lost.
 const HUNG_TIMEOUTS: u64 = 5;
 
-/// How often the consumer of a read index looks whether it has applied enough.
+/// Interval at which the consumer of a read index polls its applied index.
 const AWAIT_APPLIED_NS: u64 = 500_000;
 
 impl World {
-    /// Handles the answers that callbacks have got since the last time.
+    /// Handles the responses delivered since the last call.
     pub(in crate::sim) fn take_answers(&mut self) {
         let now_ns = self.now_ns();
         for (op, answer) in self.waiting.take_answered(now_ns, &self.config.tracer) {
@@ -30,8 +29,8 @@ impl World {
             let runs = node.running.is_some() && node.incarnation == request.incarnation;
             let lost = runs && matches!(answer.result, Err(Error::Stopped(_)));
             let is_read = matches!(request.what, RequestBody::Read(_));
-            let is_late = matches!(answer.result, Err(Error::DeadlineExceeded { .. }));
-            if is_read && is_late {
+            let is_expired = matches!(answer.result, Err(Error::DeadlineExceeded { .. }));
+            if is_read && is_expired {
                 self.judge_hung_read(op);
             }
             if let Err(words) = self.oracles.one_answer.answered(op, lost) {
@@ -44,8 +43,8 @@ impl World {
         }
     }
 
-    /// A deadline must not be what ends a read when nothing has been wrong for long. Writes are not
-    /// judged: one whose leader was deposed waits until its place in the log is taken.
+    /// Checks that a read did not time out long after the last fault. Writes are exempt: one whose
+    /// leader was deposed waits until its log position is overwritten.
     fn judge_hung_read(&mut self, op: OpId) {
         let calm_ns = self.nemesis.calm_ns(self.now_ns());
         let patience_ns = HUNG_TIMEOUTS * self.config.core.election_timeout().as_nanos() as u64;
@@ -82,7 +81,7 @@ impl World {
         );
     }
 
-    /// The consumer of a read index reads its own data as soon as it has applied so much.
+    /// Serves the consumer of a read index from its own data once it has applied that index.
     pub(in crate::sim) fn await_applied(&mut self, op: OpId) {
         let request = self.request(op);
         let RequestBody::Read(AskRead::Index { consumer }) = request.what else { return };
@@ -92,12 +91,12 @@ impl World {
         let running = self.node(consumer).running.as_ref();
         let value = running.and_then(|running| {
             let region = RegionId(request.region);
-            // A consumer lives beside a replica that has its data: not one that is gone or coming.
+            // The consumer needs an initialized peer with complete data.
             let peer = &running.fsms.get(&region)?.peer;
             if !peer.is_initialized() || peer.snapshots.installing.is_some() {
                 return None;
             }
-            // The index is one of the region that had the key when it was given.
+            // The index belongs to the region that had the key when it was returned.
             if !peer.region().contains(&request.key) {
                 return Some(Err(Error::RegionNotFound(region)));
             }
@@ -120,25 +119,25 @@ impl World {
         }
     }
 
-    /// The time of a read is over: its caller gets the error that `RaftKv` gives it then.
+    /// Fails a read with the timeout error that `RaftKv` would return.
     pub(in crate::sim) fn time_out(&mut self, op: OpId) {
         let request = self.request(op);
         if request.result != OpResult::Pending {
             return;
         }
         let waited = request.deadline.unwrap_or(self.config.core.deadline);
-        let response = RaftKv::<Disk>::late_answer(RegionId(request.region), waited);
+        let response = RaftKv::<Disk>::timeout_response(RegionId(request.region), waited);
         if let Some(Receiver::Read(_, span)) = self.waiting.take(op) {
-            RaftKv::<Disk>::answered(&self.config.tracer, &span, &response);
+            RaftKv::<Disk>::record_response(&self.config.tracer, &span, &response);
         }
         if let Err(words) = self.oracles.one_answer.answered(op, false) {
             let operations = self.operation(op);
             self.violate(Invariant::OneAnswer, words, operations);
         }
-        self.on_answer(op, Answer::of_read(response));
+        self.on_answer(op, Answer::from_read(response));
     }
 
-    /// A client stops waiting: what it asked for may still happen.
+    /// A client stops waiting. The request may still take effect.
     pub(in crate::sim) fn give_up(&mut self, op: OpId) {
         if self.request(op).result == OpResult::Pending {
             self.finish(op, OpResult::GivenUp);
@@ -163,9 +162,9 @@ impl World {
                         op.returned_ns = Some(now_ns);
                     }
                 }
-                // Certain to have had no effect, or a read that says nothing.
+                // It certainly had no effect, or is a read without a result.
                 OpResult::Failed(error) if !error.is_undetermined() => self.history[slot] = None,
-                // Open: a write may take effect at any time.
+                // Undetermined: a write may still take effect at any time.
                 OpResult::Failed(_) | OpResult::GivenUp | OpResult::Pending => {}
             }
         }
@@ -176,7 +175,7 @@ impl World {
         }
     }
 
-    /// The operation of a request, for the proof of a violation.
+    /// The history operation of a request, for the proof of a violation.
     pub(in crate::sim) fn operation(&self, op: OpId) -> Vec<Op> {
         let slot = self.request(op).history;
         slot.and_then(|slot| self.history[slot].clone()).into_iter().collect()

@@ -1,9 +1,9 @@
-//! Clients that write and read in every mode, on whichever node they believe leads.
+//! Simulated clients, which write and read in every mode.
 //!
-//! A client has its own idea of who leads and changes it only when it is told or left waiting, as
-//! real ones do: those that still ask a deposed leader are the ones that could read a stale value.
-//! An operation that is refused is closed, and the next one begins soon after; one that nobody
-//! answers is given up. A batch of reads shares a read id, and its parts lie apart in time.
+//! Like a real client, each caches the leader and updates it only after an error or a timeout.
+//! Clients that still use a deposed leader are the ones that could read stale data. A rejected
+//! operation is not retried, and an unanswered one is abandoned. The reads of a batch share a read
+//! ID and are spread over time.
 
 use std::collections::BTreeMap;
 
@@ -16,14 +16,14 @@ use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 
-/// How long a client waits after a refusal, in nanoseconds.
+/// Backoff after an error, in nanoseconds.
 const BACKOFF_NS: std::ops::Range<u64> = 500_000..5_000_000;
-/// How far the parts of a batch lie apart, in nanoseconds.
+/// Gap between the reads of a batch, in nanoseconds.
 const BATCH_GAP_NS: std::ops::Range<u64> = 0..3_000_000;
-/// How long a client waits for an answer, in nanoseconds: mostly less than an election takes, or no
-/// client would find the next leader while the last one still believes in its lease.
-const PATIENCE_NS: std::ops::Range<u64> = 20_000_000..120_000_000;
-/// How long a client that must be quiet waits until it tries again, in nanoseconds.
+/// Client timeout, in nanoseconds. Usually shorter than an election, or no client would find the
+/// new leader while the old one still trusts its lease.
+const TIMEOUT_NS: std::ops::Range<u64> = 20_000_000..120_000_000;
+/// Polling interval of an idle client, in nanoseconds.
 const LULL_NS: std::ops::Range<u64> = 5_000_000..15_000_000;
 
 /// One client.
@@ -31,13 +31,13 @@ const LULL_NS: std::ops::Range<u64> = 5_000_000..15_000_000;
 pub(in crate::sim) struct SimClient {
     rng: SmallRng,
     id: usize,
-    /// Who it believes leads each region.
+    /// The cached leader of each region.
     leaders: BTreeMap<u64, u64>,
     writes: u64,
-    /// How many requests it waits for.
+    /// Number of pending requests.
     waiting: usize,
     failed: bool,
-    /// When it got an answer that it could use for the last time.
+    /// The time of its last successful response.
     pub(in crate::sim) succeeded_ns: u64,
     pub(in crate::sim) is_stopped: bool,
 }
@@ -52,19 +52,21 @@ impl SimClient {
 }
 
 impl SimClient {
-    /// From now on it draws from this seed.
+    /// Reseeds the client.
     pub(in crate::sim) fn turn(&mut self, seed: u64) {
         self.rng =
             SmallRng::seed_from_u64(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) ^ self.id as u64);
     }
 }
 
-/// Where clients mostly read, one write of so many is left.
+/// In a read-heavy world, one in this many writes is kept.
 const WRITES_LEFT: u32 = 4;
 
-/// What the clients of a world want: in every other one all of them the same key, whose region then has no
-/// rest while the others sleep. In every other one they mostly read: a replica that was cut off for a while
-/// has the whole log then, and can be elected while its leader still trusts its lease.
+/// The workload skew of a world.
+///
+/// In half of the worlds all clients use one key, so its region stays busy while the others
+/// hibernate. In half they mostly read, so a briefly partitioned peer still has the whole log and
+/// can be elected while the old lease is valid.
 #[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Interest {
     pub(in crate::sim) only_key: Option<usize>,
@@ -72,7 +74,7 @@ pub(in crate::sim) struct Interest {
 }
 
 impl World {
-    /// Lets the clients begin.
+    /// Starts the clients.
     pub(in crate::sim) fn start_clients(&mut self) {
         if self.rng.random() {
             self.interest.only_key = Some(self.rng.random_range(0..self.config.keys.len()));
@@ -84,7 +86,7 @@ impl World {
         }
     }
 
-    /// A client does its next operation.
+    /// Starts a client's next operation.
     pub(in crate::sim) fn client_step(&mut self, client: usize) {
         if self.clients[client].is_stopped {
             return;
@@ -100,10 +102,10 @@ impl World {
             && self.interest.mostly_reads
             && !self.clients[client].rng.random_ratio(1, WRITES_LEFT)
         {
-            // A read instead, in one of several ways.
+            // Turn the write into one of the read types.
             kind += 8;
         }
-        // Of the leader instead.
+        // Read from the leader instead.
         let kind = if kind >= 15 && !self.config.replica_reads { 8 } else { kind };
         self.clients[client].failed = false;
         if kind < 2 {
@@ -131,14 +133,14 @@ impl World {
         self.await_answer(client, op);
     }
 
-    /// Whom a client asks.
+    /// Chooses the target node of a request.
     fn target(&mut self, client: usize, key: usize, kind: u32) -> u64 {
         let region = self.region_of(key);
         let nodes = self.nodes.len() as u64;
         let SimClient { rng, leaders, .. } = &mut self.clients[client];
         let any = rng.random_range(1..=nodes);
-        // Any replica is now and then asked for what only a leader may answer: a deposed one must
-        // refuse. A write is not lost on those.
+        // Sometimes send a leader read to an arbitrary peer, since a deposed leader must reject it.
+        // Writes are misdirected less often.
         let strays = if (2..8).contains(&kind) { 20 } else { 5 };
         if kind >= 15 || rng.random_range(0..strays) == 0 {
             return any;
@@ -162,7 +164,8 @@ impl World {
         self.new_request(Request { client: Some(client), ..request })
     }
 
-    /// Two or three reads under one read id. All of them are called now, the first one is read now.
+    /// Starts two or three reads with one read ID. All are invoked now, and the first is submitted
+    /// now.
     fn batch(&mut self, client: usize, key: usize) {
         let node = self.target(client, key, 0);
         let read_id = ThreadReadId::new(self.node(node).clock.as_ref());
@@ -187,16 +190,16 @@ impl World {
         ops.iter().for_each(|op| self.await_answer(client, *op));
     }
 
-    /// Plans to give up; what is answered by then is left alone.
+    /// Schedules the client timeout of a pending request.
     fn await_answer(&mut self, client: usize, op: OpId) {
         if self.request(op).result != OpResult::Pending {
             return;
         }
-        let patience_ns = self.clients[client].rng.random_range(PATIENCE_NS);
+        let patience_ns = self.clients[client].rng.random_range(TIMEOUT_NS);
         self.queue.push(self.now_ns() + patience_ns, Event::GiveUp { op });
     }
 
-    /// One of a client's requests has come to its end.
+    /// Handles the completion of a client's request.
     pub(in crate::sim) fn client_answered(&mut self, client: usize, op: OpId) {
         let request = self.request(op);
         let (region, node) = (request.region, request.node);

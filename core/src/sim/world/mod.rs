@@ -1,7 +1,7 @@
-//! The simulated world: nodes, network, clients and faults on one thread, and the order of events.
+//! [`World`]: a discrete-event simulation of nodes, network, clients and faults on one thread.
 //!
-//! Everything that chance decides comes from one seed, and everything that happens is an event with
-//! its true time: the same seed gives the same world, to the byte (see `trace_log`).
+//! All randomness comes from one seed and all activity is an event with a true time, so a seed
+//! reproduces its run byte for byte (see `trace_log`).
 
 mod answers;
 pub(in crate::sim) mod client;
@@ -56,7 +56,7 @@ use crate::sim::world::steer::Situation;
 use crate::sim::world::story::{Happening, Timeline};
 use crate::sim::world::waiting::Waiting;
 
-/// The oracles that watch while the world runs.
+/// The oracles that check the world while it runs.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct Oracles {
     pub(in crate::sim) one_answer: OneAnswer,
@@ -74,15 +74,15 @@ pub struct World {
     pub(in crate::sim) rng: SmallRng,
     pub(in crate::sim) network: Network,
     pub(in crate::sim) nodes: Vec<Node>,
-    /// The incarnation of each node, for messages that are sent to it.
+    /// The incarnation of each node, stamped on messages sent to it.
     pub(in crate::sim) incarnations: Vec<u32>,
-    /// As the placement driver has last heard of them; never empty.
+    /// PD's view of the regions; never empty.
     pub(in crate::sim) regions: Vec<Arc<Region>>,
-    /// The next region that a split makes.
+    /// The ID of the next region that a split creates.
     pub(in crate::sim) next_region_id: u64,
-    /// The last replica that was added; those from the start and from splits have smaller ids.
+    /// The ID of the last added peer. Initial peers and those from splits have smaller IDs.
     pub(in crate::sim) next_peer_id: u64,
-    /// The replicas that were told to go.
+    /// Peers whose removal was requested.
     pub(in crate::sim) dismissed: BTreeSet<u64>,
     pub(in crate::sim) pd: Pd,
     pub(in crate::sim) requests: Vec<Request>,
@@ -91,33 +91,33 @@ pub struct World {
     pub(in crate::sim) clients: Vec<SimClient>,
     pub(in crate::sim) interest: Interest,
     pub(in crate::sim) nemesis: Nemesis,
-    /// The batches of reads that have a name.
+    /// Named batches of reads.
     pub(in crate::sim) batches: BTreeMap<String, ThreadReadId>,
-    /// Whose reader threads a script asks.
+    /// The client whose reader threads a script uses.
     pub(in crate::sim) speaks_as: Option<usize>,
-    /// Whether a region was ever flashed back, so that applied entries are looked at.
+    /// Whether a flashback has occurred, which enables the flashback oracle.
     pub(in crate::sim) has_flashbacks: bool,
-    /// How many faults keep the clients quiet.
+    /// Number of active faults that keep the clients idle.
     pub(in crate::sim) lulls: u32,
-    /// How often a leader has fallen asleep.
+    /// Number of times that a leader hibernated.
     pub(in crate::sim) sleeps: u64,
     pub(in crate::sim) oracles: Oracles,
     pub(in crate::sim) violations: Vec<Violation>,
     pub(in crate::sim) log: TraceLog,
     pub(in crate::sim) story: Timeline,
-    /// What chance does, as a script, if somebody wants it.
+    /// The recording of random commands as a script, if enabled.
     pub(in crate::sim) recording: Option<Recording>,
     pub(in crate::sim) operations: BTreeMap<&'static str, u64>,
-    /// What replicas have applied besides writes.
+    /// Counts of applied changes other than writes.
     pub(in crate::sim) changes: BTreeMap<&'static str, u64>,
-    /// What replicas have made of their regions, in words, each with its time.
+    /// Descriptions of region changes, with their times.
     pub(in crate::sim) reshaped: Vec<(u64, String)>,
-    /// The situations that nodes were in, each with the first time.
+    /// The situations that occurred, each with its first time.
     pub(in crate::sim) situations: BTreeMap<Situation, u64>,
 }
 
 impl World {
-    /// A new cluster at time zero: its stores run, nobody leads yet, no client has asked anything.
+    /// Creates a cluster at time zero: its stores run, with no leaders and no requests yet.
     ///
     /// # Errors
     /// [`SimError`].
@@ -126,7 +126,7 @@ impl World {
         World::new_unchecked(config)
     }
 
-    /// As [`World::new`], but takes settings that break a rule, to see what then goes wrong.
+    /// Like [`World::new`], but accepts unsafe settings, to show their effect.
     ///
     /// # Errors
     /// [`SimError`], never [`SimError::Config`] or [`SimError::OtherTiming`].
@@ -137,9 +137,9 @@ impl World {
         let mut rng = SmallRng::seed_from_u64(config.seed);
         let (mut nodes, pd) = (Vec::new(), Pd::new(regions.iter().cloned()));
         for id in 1..=config.nodes() {
-            // Clocks have nothing in common but their rate, as far as that goes.
+            // Each clock has its own origin.
             let clock = SimClock::new(truth.clone(), id * 1_000_000_007)
-                .reading_the_wall(!config.rules.holds(Rule::L4));
+                .with_wall_clock(!config.rules.holds(Rule::L4));
             let disk = Disk::new(config.disk, truth.clone()).map_err(Error::from)?;
             let node = Node::new(id, clock, disk, config.cluster_tag(id), &regions)?;
             nodes.push(Node { tracer: config.tracer.clone(), pd: pd.clone(), ..node });
@@ -187,7 +187,7 @@ impl World {
         Ok(world)
     }
 
-    /// The true time, for whoever looks at it while the world runs.
+    /// A handle to the true time, for observers.
     pub fn true_time(&self) -> TrueTime {
         self.truth.clone()
     }
@@ -205,9 +205,9 @@ impl World {
         &mut self.nodes[id as usize - 1]
     }
 
-    /// Starts a node that does not run.
+    /// Starts a stopped node.
     pub(in crate::sim) fn start_node(&mut self, id: u64) -> Result<(), Error> {
-        let (doors, now_ns) = (self.clients.len() + 1, self.now_ns());
+        let (handles, now_ns) = (self.clients.len() + 1, self.now_ns());
         let core = match self.config.other_settings.get(&id) {
             Some(own) => Arc::new(own.clone()),
             None => Arc::clone(&self.core),
@@ -217,32 +217,32 @@ impl World {
         if node.running.is_some() {
             return Ok(());
         }
-        node.start(&core, self.config.rules, doors, rng)?;
+        node.start(&core, self.config.rules, handles, rng)?;
         let incarnation = node.incarnation;
         self.incarnations[id as usize - 1] = incarnation;
         let first_tick = self.rng.random_range(0..core.base_tick.as_nanos() as u64);
         self.queue.push(now_ns + first_tick, Event::Tick { node: id, incarnation });
         self.log.note(now_ns, Some(id), "start", &format_args!("incarnation={incarnation}"));
         if incarnation > 1 {
-            self.tell(Some(id), 0, Happening::Started);
-            self.has_begun_anew(id);
+            self.record_event(Some(id), 0, Happening::Started);
+            self.maybe_follow_with_fault(id);
         }
         self.observe(id);
         Ok(())
     }
 
-    /// The power of a node goes.
+    /// Powers a node off.
     pub(in crate::sim) fn crash_node(&mut self, id: u64) {
         let now_ns = self.now_ns();
         self.met_crash(id);
         let World { nodes, rng, .. } = self;
         nodes[id as usize - 1].crash(rng);
         self.log.note(now_ns, Some(id), "crash", &"");
-        self.tell(Some(id), 0, Happening::Crashed);
+        self.record_event(Some(id), 0, Happening::Crashed);
         self.take_answers();
     }
 
-    /// Lets the next event happen; false if there is none before `until_ns`.
+    /// Runs the next event. Returns false if there is none before `until_ns`.
     pub(in crate::sim) fn step(&mut self, until_ns: u64) -> bool {
         if self.queue.next_ns().is_none_or(|at_ns| at_ns > until_ns) {
             self.truth.set(until_ns.max(self.now_ns()));
@@ -250,11 +250,11 @@ impl World {
         }
         let Some((at_ns, event)) = self.queue.pop() else { return false };
         self.truth.set(at_ns);
-        self.happen(event);
+        self.handle_event(event);
         true
     }
 
-    fn happen(&mut self, event: Event) {
+    fn handle_event(&mut self, event: Event) {
         match event {
             Event::Deliver { message, incarnation } => self.deliver(message, incarnation),
             Event::Tick { node, incarnation } if self.runs(node, incarnation) => self.tick(node),
@@ -274,7 +274,7 @@ impl World {
                 self.poll_on(node);
                 self.take_answers();
             }
-            // Planned before the node crashed.
+            // Scheduled before the node crashed.
             Event::Tick { .. }
             | Event::Poll { .. }
             | Event::Persisted { .. }
@@ -310,7 +310,7 @@ impl World {
         if let Some(running) = &node.running
             && let Some(message) = node.gate.receive(message)
         {
-            // A full mailbox loses it, as on a real store.
+            // A full mailbox drops the message, as on a real store.
             running.router.deliver(message);
         }
         self.wake(to);
@@ -321,24 +321,25 @@ impl World {
             (self.now_ns(), self.config.settings_of(id).base_tick.as_nanos() as u64);
         let node = self.node(id);
         let incarnation = node.incarnation;
-        // Like `store::start`'s ticker: a tick may be late, and the next one is a whole tick later.
+        // As in the ticker of `store::start`, a tick may be late and is followed by a full
+        // interval.
         let late_ns = 0..tick_ns / 200;
         let next = node.clock.true_span_ns(tick_ns);
         if let (Some(running), Some(_)) = (&node.running, next) {
-            running.ctx.disk_room.look(&node.disk, self.core.disk_reserve_bytes);
+            running.ctx.disk_space.sample(&node.disk, self.core.disk_reserve_bytes);
             for region in running.router.regions() {
                 running.router.post(region, PeerMsg::Tick);
             }
         }
         self.note(id, "tick", "");
         let late_ns = random_span(&mut self.rng, &late_ns);
-        // A clock that stands still is looked at again.
+        // Poll a stopped clock again later.
         let at_ns = now_ns + next.unwrap_or(tick_ns) + late_ns;
         self.queue.push(at_ns, Event::Tick { node: id, incarnation });
         self.wake(id);
     }
 
-    /// Whether a node's raft thread waits for its disk.
+    /// Whether a node's Raft thread is waiting for its disk.
     pub fn is_persisting(&self, node: u64) -> bool {
         self.node(node)
             .running
@@ -346,7 +347,7 @@ impl World {
             .is_some_and(|running| running.stage == PollStage::Persisting)
     }
 
-    /// The replica of a region on a node.
+    /// The peer of a region on a node.
     pub(in crate::sim) fn peer_meta(&self, region: u64, node: u64) -> Option<PeerMeta> {
         let region = self.regions.iter().find(|known| known.id == region)?;
         region.peer_on(StoreId(node)).copied()

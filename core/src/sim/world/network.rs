@@ -1,7 +1,7 @@
-//! The network between simulated nodes: in order between any two of them, unless told otherwise.
+//! The simulated network, which is FIFO per link by default.
 //!
-//! Order per pair is what TiKV's transport gives, and what two known holes (H2, H3) rely on; only
-//! the fault `reorder` and scripts, by holding messages back by type, break it.
+//! TiKV's transport gives the same guarantee, and gaps H2 and H3 rely on it. Only the fault
+//! `reorder` and scripts that hold messages by type break the order.
 
 use std::fmt;
 use std::ops::Range;
@@ -13,31 +13,31 @@ use rand::rngs::SmallRng;
 use crate::router::message::{MessageKind, Payload, RaftMessage};
 use crate::sim::world::tally::Tally;
 
-/// Which messages a script means.
+/// Selects messages by type and region.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct MessagePattern {
     kind: Option<MessageKind>,
     region: Option<u64>,
 }
 
-/// A message type was named that there is not.
+/// The error for an unknown message type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("there is no message type \"{0}\": name one of raft-rs, such as MsgHeartbeat, or *")]
 pub struct UnknownMessage(pub String);
 
 impl MessagePattern {
-    /// Messages of any type.
+    /// Matches all messages.
     pub const ANY: MessagePattern = MessagePattern { kind: None, region: None };
 
-    /// Of these, the messages of one region.
+    /// Restricts the pattern to one region.
     pub fn in_region(self, region: u64) -> Self {
         MessagePattern { region: Some(region), ..self }
     }
 
-    /// Reads `*` or the name of a type, such as `MsgTimeoutNow`.
+    /// Parses `*` or a type name such as `MsgTimeoutNow`.
     ///
     /// # Errors
-    /// [`UnknownMessage`] for a name that is none.
+    /// [`UnknownMessage`] for an unknown name.
     pub fn parse(name: &str) -> Result<Self, UnknownMessage> {
         if name == "*" {
             return Ok(MessagePattern::ANY);
@@ -61,12 +61,12 @@ impl MessagePattern {
         self.kind
     }
 
-    /// The region whose messages are meant; `None` for any.
+    /// The region; `None` for any.
     pub(in crate::sim) fn region(self) -> Option<u64> {
         self.region
     }
 
-    /// Whether all messages of another pattern are of this one.
+    /// Whether this pattern matches everything that `other` does.
     fn covers(self, other: MessagePattern) -> bool {
         (self.kind.is_none() || self.kind == other.kind)
             && (self.region.is_none() || self.region == other.region)
@@ -78,22 +78,22 @@ impl MessagePattern {
     }
 }
 
-/// Messages from one node to another one.
+/// A directed link between two nodes.
 #[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Edge {
-    /// No message arrives before this time: the one before it arrives then.
+    /// Arrival time of the last message. Later messages do not arrive before it.
     last_ns: u64,
-    /// How many faults cut it.
+    /// Number of active faults that cut the link.
     pub(in crate::sim) cuts: u32,
-    /// In percent.
+    /// Fault probabilities, in percent.
     pub(in crate::sim) drop_percent: u32,
     pub(in crate::sim) duplicate_percent: u32,
     pub(in crate::sim) reorder_percent: u32,
-    /// What is added to the time that a message takes.
+    /// Added latency.
     pub(in crate::sim) extra_ns: u64,
 }
 
-/// A pattern whose messages wait until they are released.
+/// A rule that holds matching messages until they are released.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Hold {
     pattern: MessagePattern,
@@ -101,20 +101,20 @@ struct Hold {
     to: u64,
 }
 
-/// What the network has done so far.
+/// The message counters of the network.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct NetworkCounts {
-    /// Messages that were sent.
+    /// Messages sent.
     pub sent: u64,
-    /// Messages that were lost, to faults or because a node was down.
+    /// Messages lost to faults or to a crashed node.
     pub lost: u64,
-    /// Messages that arrived twice.
+    /// Messages delivered twice.
     pub duplicated: u64,
-    /// Messages that were held back.
+    /// Messages held.
     pub held: u64,
 }
 
-/// All edges, and the messages that are held back. Nodes have numbers from 1.
+/// All links and the held messages. Nodes are numbered from 1.
 #[derive(Debug)]
 pub(in crate::sim) struct Network {
     nodes: usize,
@@ -126,7 +126,7 @@ pub(in crate::sim) struct Network {
     pub(in crate::sim) tally: Option<Tally>,
 }
 
-/// How far a message overtaken by others may fall behind.
+/// Extra delay of a reordered message.
 const REORDER_NS: Range<u64> = 100_000..60_000_000;
 
 impl Network {
@@ -144,7 +144,7 @@ impl Network {
         self.edges.iter_mut()
     }
 
-    /// Takes a message; `arrive` is called for each time it will arrive.
+    /// Sends a message, calling `arrive` once per delivery.
     pub(in crate::sim) fn send(
         &mut self,
         now_ns: u64,
@@ -178,32 +178,31 @@ impl Network {
             false => rng.random_range(self.latency_ns.clone()),
         };
         let edge = self.edge(message.from.store_id, message.to.store_id);
-        let happens =
+        let execute_random =
             |rng: &mut SmallRng, percent| percent > 0 && rng.random_range(0..100) < percent;
-        if edge.cuts > 0 || happens(rng, edge.drop_percent) {
+        if edge.cuts > 0 || execute_random(rng, edge.drop_percent) {
             self.counts.lost += 1;
             return;
         }
         let at_ns = now_ns + latency_ns + edge.extra_ns;
-        if happens(rng, edge.reorder_percent) {
+        if execute_random(rng, edge.reorder_percent) {
             return arrive(at_ns + rng.random_range(REORDER_NS), message);
         }
         let at_ns = at_ns.max(edge.last_ns);
         edge.last_ns = at_ns;
-        if happens(rng, edge.duplicate_percent) {
+        if execute_random(rng, edge.duplicate_percent) {
             arrive(at_ns, message.clone());
             self.counts.duplicated += 1;
         }
         arrive(at_ns, message);
     }
 
-    /// Holds back what matches, from now on.
+    /// Holds matching messages from now on.
     pub(in crate::sim) fn hold(&mut self, pattern: MessagePattern, from: u64, to: u64) {
         self.holds.push(Hold { pattern, from, to });
     }
 
-    /// Ends a hold, and every narrower one, and takes out what they have held back, in the order in which
-    /// it was sent.
+    /// Ends a hold and all narrower ones, and returns their messages in send order.
     pub(in crate::sim) fn end_hold(
         &mut self,
         pattern: MessagePattern,
@@ -220,7 +219,7 @@ impl Network {
         released
     }
 
-    /// Sends on what a hold has given back.
+    /// Sends released messages on.
     pub(in crate::sim) fn release(
         &mut self,
         now_ns: u64,
@@ -231,12 +230,12 @@ impl Network {
         self.pass_on(now_ns, rng, message, arrive);
     }
 
-    /// What is held back now.
+    /// The held messages.
     pub(in crate::sim) fn parked(&self) -> impl Iterator<Item = &RaftMessage> {
         self.parked.iter()
     }
 
-    /// Ends every fault; what is held back stays so.
+    /// Ends all faults. Held messages stay held.
     pub(in crate::sim) fn heal(&mut self) {
         for edge in &mut self.edges {
             *edge = Edge { last_ns: edge.last_ns, ..Edge::default() };
@@ -244,7 +243,7 @@ impl Network {
     }
 }
 
-/// A message as lines of the log show it, see `trace_log`.
+/// Formats a message for the event log; see `trace_log`.
 pub(in crate::sim) struct MessageLine<'a>(pub(in crate::sim) &'a RaftMessage);
 
 impl fmt::Display for MessageLine<'_> {
@@ -276,7 +275,7 @@ impl fmt::Display for MessageLine<'_> {
         if message.from_lease {
             f.write_str(" from_lease")?;
         }
-        // A read id is a prefix of its node and a count; the count tells reads apart.
+        // A read ID is a node prefix and a counter. The counter suffices to distinguish reads.
         if let Some(count) = raft.context.last_chunk::<8>().filter(|_| raft.context.len() == 16) {
             field(f, " read=", u64::from_be_bytes(*count) & 0xffff_ffff)?;
         }

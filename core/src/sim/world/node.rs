@@ -1,6 +1,6 @@
-//! One simulated node: its disk, which outlives crashes, its clock, and its store while it runs.
+//! A simulated node: its disk, which survives crashes, its clock, and its store while it runs.
 //!
-//! Started as `store::start` starts a store, from the same parts; only threads are missing.
+//! The store is built from the same parts as in `store::start`, without the threads.
 
 use crate::apply::ApplyTask;
 use crate::clock::{Clock, ClockHandle, Instant};
@@ -14,7 +14,7 @@ use crate::local_reader::{LocalReader, ReadContext};
 use crate::pd::Pd;
 use crate::peer::context::{Effects, PollContext};
 use crate::peer::create::load_peer;
-use crate::peer::disk_room::DiskRoom;
+use crate::peer::disk_space::DiskSpace;
 use crate::peer::{PeerFsm, Round};
 use crate::peer_storage::{PeerStorage, load_regions};
 use crate::raft_kv::RaftKv;
@@ -37,83 +37,83 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 use tokio::sync::mpsc;
 
-/// What a node's raft thread is doing.
+/// The state of a node's Raft thread.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in crate::sim) enum PollStage {
-    /// Nothing; or it is paused.
+    /// Idle or paused.
     Idle,
-    /// A round is planned.
+    /// A round is scheduled.
     Planned,
-    /// It is busy with one region.
+    /// Busy with one region.
     Busy,
-    /// It waits for the disk.
+    /// Waiting for the disk.
     Persisting,
-    /// The disk is done, but the thread is paused.
+    /// The write has completed, but the thread is paused.
     PersistedWhilePaused,
 }
 
 /// A node.
 pub(in crate::sim) struct Node {
     pub(in crate::sim) id: u64,
-    /// Counts starts, from 1.
+    /// Number of starts so far.
     pub(in crate::sim) incarnation: u32,
     pub(in crate::sim) clock: Arc<SimClock>,
     pub(in crate::sim) disk: Disk,
     pub(in crate::sim) running: Option<Running>,
-    /// How many faults pause each of its threads.
+    /// Number of active faults that pause each thread.
     pub(in crate::sim) paused_raft: u32,
     pub(in crate::sim) paused_apply: u32,
     pub(in crate::sim) paused_reader: u32,
-    /// What its readers will do when they go on.
+    /// Reads queued while the readers are paused.
     pub(in crate::sim) waiting_reads: Vec<OpId>,
-    /// How many faults stop its readers in the middle of a read.
+    /// Number of active faults that pause readers in the middle of a read.
     pub(in crate::sim) paused_reading: u32,
-    /// The reads that stand still there.
+    /// The reads paused there.
     pub(in crate::sim) stopped_reads: Vec<StoppedRead>,
-    /// What is added to the time that a synced write takes.
+    /// Added latency of synced writes.
     pub(in crate::sim) disk_extra_ns: u64,
-    /// How hard the engine makes it for its readers.
-    pub(in crate::sim) hardship: ReadCost,
-    /// Regions that keep the raft thread, and how long a round takes for them, in nanoseconds.
+    /// The injected cost of engine reads.
+    pub(in crate::sim) read_cost: ReadCost,
+    /// Injected time per poll of a region, in nanoseconds.
     pub(in crate::sim) burdens: BTreeMap<RegionId, u64>,
-    /// What its stores carry traces with.
+    /// The tracer of its store.
     pub(in crate::sim) tracer: Tracer,
     /// The cluster's placement driver.
     pub(in crate::sim) pd: Pd,
-    /// Where messages come in; outlives crashes, so that all refusals are counted.
+    /// Validates incoming messages. It survives crashes, so that all rejections are counted.
     pub(in crate::sim) gate: MessageGate,
 }
 
-/// A store that runs.
+/// A running store.
 pub(in crate::sim) struct Running {
     pub(in crate::sim) ctx: PollContext<Disk>,
     pub(in crate::sim) fsms: BTreeMap<RegionId, PeerFsm<Disk>>,
     pub(in crate::sim) router: Router<DiskSnapshot>,
     pub(in crate::sim) scheduler: mpsc::UnboundedSender<Scheduled>,
     pub(in crate::sim) schedule: mpsc::UnboundedReceiver<Scheduled>,
-    /// One for scripts, then one for each client: each is a reader's thread of its own.
-    pub(in crate::sim) doors: Vec<RaftKv<Disk>>,
+    /// One handle per reader thread: the script's, then one for each client.
+    pub(in crate::sim) handles: Vec<RaftKv<Disk>>,
     pub(in crate::sim) scheduled: Vec<RegionId>,
     pub(in crate::sim) stage: PollStage,
-    /// Since when it waits for the disk or is busy, by its own clock.
+    /// Start of the current disk wait or busy period, on the node's clock.
     pub(in crate::sim) held_since: Option<Instant>,
-    /// The last round was kept by one region, so the next one is for the others.
+    /// One region monopolized the last round, so the next one serves the others.
     pub(in crate::sim) others_first: bool,
-    /// The regions of the round, and whether they have something to persist.
+    /// The regions of the round, and whether each has writes to persist.
     pub(in crate::sim) polled: Vec<(RegionId, bool)>,
     pub(in crate::sim) round: Round,
-    /// Replicas that have ended in this round.
+    /// Peers destroyed in this round.
     pub(in crate::sim) ended: BTreeMap<RegionId, PeerFsm<Disk>>,
     pub(in crate::sim) apply: VecDeque<ApplyTask>,
     pub(in crate::sim) apply_planned: bool,
-    /// How far the data is applied, region by region: the apply loop's own view.
+    /// The apply worker's own applied index for each region.
     pub(in crate::sim) applied: BTreeMap<RegionId, u64>,
-    /// The regions whose replicas slept when they were last looked at.
+    /// The regions whose peers were hibernating at the last observation.
     pub(in crate::sim) asleep: BTreeSet<u64>,
 }
 
 impl Node {
-    /// A node with an empty store of the `regions` that it has replicas of.
+    /// Creates a node and bootstraps its peers of `regions`.
     pub(in crate::sim) fn new(
         id: u64,
         clock: SimClock,
@@ -146,19 +146,19 @@ impl Node {
             paused_reading: 0,
             stopped_reads: Vec::new(),
             disk_extra_ns: 0,
-            hardship: ReadCost::default(),
+            read_cost: ReadCost::default(),
             burdens: BTreeMap::new(),
             tracer: Tracer::default(),
             pd: Pd::default(),
         })
     }
 
-    /// Starts its store on what the disk has.
+    /// Starts the store from the disk.
     pub(in crate::sim) fn start(
         &mut self,
         config: &Arc<Config>,
         rules: Rules,
-        doors: usize,
+        handles: usize,
         rng: &mut SmallRng,
     ) -> Result<(), Error> {
         self.incarnation += 1;
@@ -166,7 +166,7 @@ impl Node {
         let mut ctx = self.poll_context(config, rules, rng);
         let router = Router::with_scheduler(scheduler.clone());
         let (mut fsms, mut applied) = (BTreeMap::new(), BTreeMap::new());
-        ctx.pd.store_starts(ctx.store_id);
+        ctx.pd.register_store(ctx.store_id);
         for state in load_regions(&self.disk)? {
             let region = state.region.region_id();
             let seed = ctx.next_seed();
@@ -176,14 +176,14 @@ impl Node {
             let mailbox = Mailbox::new(region, config.mailbox_capacity, scheduler.clone());
             router.register(region, Arc::new(mailbox));
         }
-        let doors = self.doors(&ctx, &router, doors);
+        let handles = self.handles(&ctx, &router, handles);
         self.running = Some(Running {
             ctx,
             fsms,
             router,
             scheduler,
             schedule,
-            doors,
+            handles,
             scheduled: Vec::new(),
             stage: PollStage::Idle,
             held_since: None,
@@ -207,7 +207,7 @@ impl Node {
     ) -> PollContext<Disk> {
         let clock: Arc<dyn Clock> = Arc::clone(&self.clock) as Arc<dyn Clock>;
         let now = clock.monotonic_raw_now();
-        // A new store has made no promise that it could have forgotten (rule L15).
+        // No lease can rely on a new store, so it may vote immediately (rule L15).
         let silence = match self.incarnation {
             1 => std::time::Duration::ZERO,
             _ => config.election_timeout(),
@@ -217,7 +217,7 @@ impl Node {
             config: Arc::clone(config),
             cluster: self.gate.cluster,
             refused: Arc::clone(&self.gate.refused),
-            disk_room: DiskRoom::default(),
+            disk_space: DiskSpace::default(),
             rules,
             engine: self.disk.clone(),
             clock: ClockHandle(clock),
@@ -233,7 +233,7 @@ impl Node {
         }
     }
 
-    fn doors(
+    fn handles(
         &self,
         ctx: &PollContext<Disk>,
         router: &Router<DiskSnapshot>,
@@ -249,12 +249,12 @@ impl Node {
         let router = RaftRouter::new(router.clone(), ctx.tracer.clone());
         let reader =
             LocalReader::new(StoreId(self.id), self.disk.clone(), context.clone(), router.clone());
-        let door = ServerRaftStoreRouter::new(reader, router, context);
-        vec![RaftKv::new(door, ctx.tracer.clone()); count]
+        let reader = ServerRaftStoreRouter::new(reader, router, context);
+        vec![RaftKv::new(reader, ctx.tracer.clone()); count]
     }
 
-    /// The power goes. What waits is answered as a connection that breaks; what was not synced is
-    /// lost, as far as chance wants.
+    /// Powers the node off. Pending requests fail as on a broken connection, and a random suffix of
+    /// the unsynced writes is lost.
     pub(in crate::sim) fn crash(&mut self, rng: &mut SmallRng) {
         let Some(mut running) = self.running.take() else { return };
         running.router.close();
@@ -262,8 +262,8 @@ impl Node {
         fsms.for_each(|fsm| fsm.peer.stop());
         let in_flight = running.stage == PollStage::Persisting && rng.random();
         if in_flight {
-            // The write had reached the disk; only the news of it had not come back. Should the
-            // engine refuse it, it has not.
+            // The write reached the disk but was not acknowledged. If the engine rejects it, it did
+            // not.
             let _ = self.disk.write(&running.ctx.effects.writes, Durability::Synced);
         }
         let survivors = rng.random_range(0..=self.disk.unsynced_writes());

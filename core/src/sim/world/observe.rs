@@ -1,5 +1,4 @@
-//! What the world sees of its nodes after each step: what the oracles are told, what the log notes,
-//! what is counted.
+//! Observes the nodes after each step, feeding the oracles, the event log and the counters.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,17 +12,17 @@ use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, RequestBody};
 use crate::sim::world::story::Happening;
 
-/// How long before an operation a change of a region may be what went wrong, in nanoseconds.
+/// How long before an operation a region change counts as a possible cause, in nanoseconds.
 const CAUSES_NS: u64 = 300_000_000;
 
-/// So many changes of regions are told with a violation.
+/// Maximum number of region changes listed with a violation.
 const CAUSES_MAX: usize = 6;
 
-/// Of each invariant this many violations are kept: the first ones tell, the rest repeats them.
+/// Violations kept per invariant. Later ones only repeat the first.
 const VIOLATIONS_MAX: usize = 3;
 
 impl World {
-    /// Looks at a node after something has changed on it.
+    /// Observes a node after a change.
     pub(in crate::sim) fn observe(&mut self, id: u64) {
         let now_ns = self.now_ns();
         let World { nodes, oracles, log, sleeps, .. } = self;
@@ -76,13 +75,13 @@ impl World {
         for (invariant, words) in found {
             self.violate(invariant, words, Vec::new());
         }
-        self.tell_changes(id);
+        self.record_changes(id);
         if is_elected {
-            self.has_begun_anew(id);
+            self.maybe_follow_with_fault(id);
         }
     }
 
-    /// Everybody else who would answer a read of one of its keys under a lease now.
+    /// The other nodes with a usable lease for one of the holder's keys.
     fn other_lease_holders(&self, holder: &LeaseHolder) -> impl Iterator<Item = LeaseHolder> {
         let others = self.nodes.iter().filter(|node| node.id != holder.node);
         others.flat_map(move |node| {
@@ -93,7 +92,7 @@ impl World {
         })
     }
 
-    /// Whether a node would answer a read under a lease now: its peer, or a reader's thread of it.
+    /// A node's usable lease for a region, on its peer or on a reader.
     fn lease_holder(&self, id: u64, region: RegionId) -> Option<LeaseHolder> {
         let node = self.node(id);
         let running = node.running.as_ref()?;
@@ -108,7 +107,7 @@ impl World {
             let (region, term) = (Arc::clone(peer.region()), peer.term());
             return Some(LeaseHolder { node: id, region, term, left_ns });
         }
-        running.ctx.meta.look(region, |delegate| {
+        running.ctx.meta.with_delegate(region, |delegate| {
             let lease = delegate.leader_lease.as_ref()?;
             let by_reader = delegate.applied_term == delegate.term
                 && lease.term() == delegate.term
@@ -119,8 +118,8 @@ impl World {
         })
     }
 
-    /// What regions have become shortly before and while these operations went on, the last ones: one of
-    /// them is the cause more often than not.
+    /// Describes the last region changes before and during these operations, which are often the
+    /// cause.
     fn reshaped_around(&self, operations: &[Op]) -> String {
         let called = operations.iter().map(|op| op.invoked_ns).min();
         let returned = operations.iter().filter_map(|op| op.returned_ns).max();
@@ -140,7 +139,7 @@ impl World {
         }
     }
 
-    /// Notes that something happened that must not.
+    /// Records a violation.
     pub(in crate::sim) fn violate(
         &mut self,
         invariant: Invariant,
@@ -156,18 +155,17 @@ impl World {
         }
     }
 
-    /// What went wrong so far.
+    /// The violations so far.
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 
-    /// What clients and scripts have seen so far.
+    /// The history of all client and script operations so far.
     pub fn history(&self) -> History {
         History { ops: self.history.iter().flatten().cloned().collect() }
     }
 
-    /// How long a store may take at the longest until it has answered: its deadline by a slow
-    /// clock, found at the next tick, and a round.
+    /// Upper bound for a response: the deadline on a slow clock, plus one tick and one round.
     pub(in crate::sim) fn answer_max_ns(&self) -> u64 {
         let slowest = 1.0 + 2.0 * self.core.allowed_drift;
         let deadline = self.core.deadline.mul_f64(slowest) + 4 * self.core.base_tick;
@@ -178,7 +176,7 @@ impl World {
         self.log.note(self.truth.now_ns(), Some(node), event, &detail);
     }
 
-    /// What a node has applied, up to an index; `changes` names what it has done to the region.
+    /// Logs an apply result. `changes` names its region changes.
     pub(in crate::sim) fn note_applied(
         &mut self,
         node: u64,
@@ -193,11 +191,11 @@ impl World {
             self.reshaped
                 .push((at_ns, format!("n{node} apply region={region} index={index}{changes}")));
         }
-        self.tell(Some(node), region, Happening::Applied { index });
+        self.record_event(Some(node), region, Happening::Applied { index });
     }
 
     pub(in crate::sim) fn note_request(&mut self, op: OpId) {
-        self.tell_called(op);
+        self.record_call(op);
         let request = &self.requests[op.0 as usize - 1];
         let key = request.key.escape_ascii();
         let (now_ns, node) = (self.truth.now_ns(), Some(request.node));
@@ -221,7 +219,7 @@ impl World {
     }
 
     pub(in crate::sim) fn note_result(&mut self, op: OpId, result: &OpResult) {
-        self.tell_answered(op);
+        self.record_response(op);
         let node = self.requests[op.0 as usize - 1].node;
         let (now_ns, node) = (self.truth.now_ns(), Some(node));
         match result {
@@ -238,7 +236,7 @@ impl World {
         }
     }
 
-    /// Counts what was answered, by how it was served.
+    /// Counts a completed request by its mode.
     pub(in crate::sim) fn count(&mut self, op: OpId, result: &OpResult) {
         let name = match (result, &self.request(op).what) {
             (OpResult::Value { .. }, RequestBody::Read(AskRead::Index { .. })) => "read_index_rpc",
@@ -252,7 +250,7 @@ impl World {
         *self.operations.entry(name).or_default() += 1;
     }
 
-    /// How many messages the nodes have refused, by kind; those alone that there were.
+    /// The nonzero counts of rejected messages, by kind.
     pub fn refused_messages(&self) -> BTreeMap<&'static str, u64> {
         let mut all = BTreeMap::new();
         let counts = self.nodes.iter().flat_map(|node| node.gate.refused.counts());
@@ -262,7 +260,7 @@ impl World {
         all
     }
 
-    /// How many operations there were, by how they were served.
+    /// The number of operations, by mode.
     pub fn operations(&self) -> &BTreeMap<&'static str, u64> {
         &self.operations
     }

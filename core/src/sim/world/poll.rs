@@ -1,7 +1,7 @@
-//! A node's raft thread and apply loop in simulated time: the rounds are those of `peer::round`, which
-//! real stores run as well.
+//! A node's Raft thread and apply worker in simulated time, running the same `peer::round` as real
+//! stores.
 //!
-//! Where a round waits for the disk time passes: the node can crash in it, and its readers go on.
+//! Time passes while a round waits for the disk, so the node can crash and its readers continue.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,7 +16,8 @@ use crate::ids::RegionId;
 use crate::pd::{Pd, PdTask};
 use crate::peer::context::PollContext;
 use crate::peer::{
-    Outlets, PeerFsm, Polled, Resident, Round, Settle, begin_replicas, handle_messages,
+    EffectSink, PeerFsm, Polled, ReplacePeer, Resident, Round, create_peers_on_messages,
+    handle_messages,
 };
 use crate::peer_storage::load_region;
 use crate::router::mailbox::{Mailbox, Scheduled};
@@ -32,10 +33,10 @@ use crate::sim::world::queue::{Event, EventQueue};
 use crate::sim::world::story::Timeline;
 use crate::trace::thread_log::Work;
 
-/// How many apply threads a node has.
+/// Number of apply threads per node.
 const APPLY_WORKERS: u64 = 2;
 
-/// The regions of a round, and what stands in for the queues of a store: the network, the apply loop.
+/// The regions of a round, and the simulated queues of the store.
 struct Simulated<'a> {
     node: u64,
     now_ns: u64,
@@ -54,7 +55,7 @@ struct Simulated<'a> {
     story: &'a mut Timeline,
     committed: &'a mut CommittedEntries,
     pd: &'a Pd,
-    /// The placement driver has heard something.
+    /// PD received a report.
     has_news: bool,
     found: Result<(), String>,
 }
@@ -69,7 +70,7 @@ impl Polled<Disk> for Simulated<'_> {
     }
 }
 
-impl Outlets<Disk> for Simulated<'_> {
+impl EffectSink<Disk> for Simulated<'_> {
     fn send(&mut self, messages: Vec<RaftMessage>) {
         let Simulated { network, rng, queue, incarnations, story, now_ns, .. } = self;
         for message in messages {
@@ -103,12 +104,12 @@ impl Outlets<Disk> for Simulated<'_> {
         self.router.post(region, message);
     }
 
-    fn ask_pd(&mut self, task: PdTask) {
+    fn schedule_pd(&mut self, task: PdTask) {
         self.has_news = true;
         self.pd.schedule(task, self.router);
     }
 
-    fn let_go(&mut self, region: RegionId) {
+    fn drop_peer(&mut self, region: RegionId) {
         if let Some(fsm) = self.fsms.remove(&region) {
             self.ended.insert(region, fsm);
         }
@@ -116,16 +117,20 @@ impl Outlets<Disk> for Simulated<'_> {
         self.router.unregister(region);
     }
 
-    fn settle(&mut self, region: RegionId, settle: &mut Settle<'_, Disk>) -> Result<bool, Error> {
+    fn replace_peer(
+        &mut self,
+        region: RegionId,
+        replace: &mut ReplacePeer<'_, Disk>,
+    ) -> Result<bool, Error> {
         let resident = match self.fsms.get(&region) {
-            None => Resident::Nobody,
+            None => Resident::Absent,
             Some(_) if self.polled.iter().any(|(polled, _)| *polled == region) => {
                 let _ = self.scheduler.send(Scheduled::Region(NO_REGION));
                 return Ok(false);
             }
             Some(fsm) => fsm.peer.resident(),
         };
-        if let Some(fsm) = settle(resident)? {
+        if let Some(fsm) = replace(resident)? {
             self.router.unregister(region);
             self.applied.insert(region, fsm.peer.storage().applied_index());
             self.fsms.insert(region, fsm);
@@ -137,16 +142,16 @@ impl Outlets<Disk> for Simulated<'_> {
 }
 
 impl World {
-    /// Plans a round for a node that has something to do.
+    /// Schedules a round for a node with pending work.
     pub(in crate::sim) fn wake(&mut self, node: u64) {
         let delay = self.config.poll_delay_ns.clone();
         let now_ns = self.now_ns();
-        let place = node as usize - 1;
+        let index = node as usize - 1;
         let (paused, incarnation) = {
-            let node = &self.nodes[place];
+            let node = &self.nodes[index];
             (node.paused_raft > 0, node.incarnation)
         };
-        let Some(running) = &mut self.nodes[place].running else { return };
+        let Some(running) = &mut self.nodes[index].running else { return };
         while let Ok(Scheduled::Region(region)) = running.schedule.try_recv() {
             running.scheduled.push(region);
         }
@@ -158,10 +163,10 @@ impl World {
         self.queue.push(at_ns, Event::Poll { node, incarnation });
     }
 
-    /// Begins a round.
+    /// Starts a round.
     pub(in crate::sim) fn poll(&mut self, node: u64) {
-        let place = node as usize - 1;
-        let Node { running, paused_raft, .. } = &mut self.nodes[place];
+        let index = node as usize - 1;
+        let Node { running, paused_raft, .. } = &mut self.nodes[index];
         let Some(running) = running else { return };
         if *paused_raft > 0 {
             running.stage = PollStage::Idle;
@@ -171,19 +176,20 @@ impl World {
         running.polled.clear();
         running.round = Round::default();
         let unknown = running.router.take_unknown();
-        let begun =
-            self.with_store(node, |running, store| begin_replicas(running.ctx, unknown, store));
+        let begun = self.with_store(node, |running, store| {
+            create_peers_on_messages(running.ctx, unknown, store)
+        });
         if let Err(error) = begun {
             return self.stop_store(node, &error);
         }
-        let Node { running, burdens, .. } = &mut self.nodes[place];
+        let Node { running, burdens, .. } = &mut self.nodes[index];
         let Some(running) = running else { return };
         let Running { ctx, scheduled, polled, others_first, .. } = running;
         let keeper = scheduled.iter().position(|region| burdens.contains_key(region));
         let keeper = keeper.filter(|_| scheduled.len() == 1 || !*others_first);
         *others_first = keeper.is_some();
         let round: Vec<RegionId> = match keeper {
-            Some(place) => vec![scheduled.remove(place)],
+            Some(index) => vec![scheduled.remove(index)],
             None => {
                 let batch = scheduled.len().min(ctx.config.poll_batch);
                 scheduled.drain(..batch).collect()
@@ -200,7 +206,7 @@ impl World {
         }
     }
 
-    /// The messages of the round's regions.
+    /// Handles the messages of the round's regions.
     fn handle(&mut self, node: u64) {
         let Some(running) = &mut self.node_mut(node).running else { return };
         let Running { ctx, fsms, router, polled, .. } = running;
@@ -212,10 +218,10 @@ impl World {
             handle_messages(ctx, &mailbox, fsm, &mut messages);
             true
         });
-        self.go_on(node);
+        self.resume(node);
     }
 
-    /// The raft thread goes on with its round when it is done with a region that keeps it.
+    /// Keeps the Raft thread busy with one region for `span_ns`.
     fn keep_busy(&mut self, node: u64, span_ns: u64) {
         let (now_ns, incarnation) = (self.now_ns(), self.node(node).incarnation);
         let Some(running) = &mut self.node_mut(node).running else { return };
@@ -224,7 +230,7 @@ impl World {
         self.queue.push(now_ns + span_ns, Event::ContinuePoll { node, incarnation });
     }
 
-    /// It is done with that region.
+    /// Continues the round after that.
     pub(in crate::sim) fn poll_on(&mut self, node: u64) {
         let Some(running) = &mut self.node_mut(node).running else { return };
         let now = running.ctx.monotonic_raw_now();
@@ -237,7 +243,7 @@ impl World {
         self.handle(node);
     }
 
-    /// The synced write of a round has reached the disk.
+    /// Handles the completion of a round's synced write.
     pub(in crate::sim) fn persisted(&mut self, node: u64) {
         let is_paused = self.node(node).paused_raft > 0;
         let Some(running) = &mut self.node_mut(node).running else { return };
@@ -250,16 +256,16 @@ impl World {
             return;
         }
         match self.write(node, Durability::Synced) {
-            Ok(()) => self.go_on(node),
+            Ok(()) => self.resume(node),
             Err(error) => self.stop_store(node, &error),
         }
     }
 
-    /// The round goes on, until it is over or waits for the disk.
-    fn go_on(&mut self, node: u64) {
+    /// Runs the round until it ends or waits for the disk.
+    fn resume(&mut self, node: u64) {
         loop {
             let step =
-                self.with_store(node, |running, store| running.round.go_on(running.ctx, store));
+                self.with_store(node, |running, store| running.round.resume(running.ctx, store));
             self.plan_apply(node);
             let written = match step {
                 Ok(None) => return self.end_round(node),
@@ -273,7 +279,7 @@ impl World {
         }
     }
 
-    /// Gives a step of a round the node's store, with the world around it.
+    /// Runs a step of the round with the node's store and the simulated queues.
     fn with_store<R: Default>(
         &mut self,
         node: u64,
@@ -349,8 +355,8 @@ impl World {
 
     fn write(&mut self, node: u64, durability: Durability) -> Result<(), Error> {
         let World { nodes, oracles, .. } = self;
-        let place = node as usize - 1;
-        let Some(running) = &mut nodes[place].running else { return Ok(()) };
+        let index = node as usize - 1;
+        let Some(running) = &mut nodes[index].running else { return Ok(()) };
         let writes = &mut running.ctx.effects.writes;
         if writes.is_empty() {
             return Ok(());
@@ -365,7 +371,7 @@ impl World {
         Ok(())
     }
 
-    /// Plans the next step of a node's apply loop.
+    /// Schedules a node's next apply task.
     pub(in crate::sim) fn plan_apply(&mut self, node: u64) {
         let (now_ns, span) = (self.now_ns(), self.config.apply_ns.clone());
         let (is_paused, incarnation) =
@@ -381,7 +387,7 @@ impl World {
         self.queue.push(at_ns, Event::Apply { node, incarnation });
     }
 
-    /// One task of a node's apply loop.
+    /// Runs one apply task of a node.
     pub(in crate::sim) fn apply(&mut self, node: u64) {
         let is_paused = self.node(node).paused_apply > 0;
         let Some(running) = &mut self.node_mut(node).running else { return };
@@ -389,14 +395,14 @@ impl World {
         if is_paused {
             return;
         }
-        // A store has several apply threads, each with its own regions: which one is next is chance.
+        // A store has several apply threads with disjoint regions. Pick one at random.
         let is_fixed = self.config.apply_ns.is_empty();
         let worker = if is_fixed { None } else { Some(self.rng.random_range(0..APPLY_WORKERS)) };
         let has_flashbacks = self.has_flashbacks;
         let Some(running) = &mut self.node_mut(node).running else { return };
         let is_its = |task: &ApplyTask| worker == Some(task.region_id.0 % APPLY_WORKERS);
-        let place = running.apply.iter().position(is_its).unwrap_or(0);
-        let Some(task) = running.apply.remove(place) else { return };
+        let index = running.apply.iter().position(is_its).unwrap_or(0);
+        let Some(task) = running.apply.remove(index) else { return };
         let (region, first) = (task.region_id, task.entries().first().map(|entry| entry.index));
         let engine = &running.ctx.engine;
         let watched = has_flashbacks.then(|| {
@@ -424,7 +430,8 @@ impl World {
                     let before = running.applied.insert(region, last);
                     running.router.post(region, PeerMsg::ApplyRes(result));
                     if let (Some(first), Some(before)) = (first, before)
-                        && let Err(words) = AppliedMonotonic::went_on(node, region.0, before, first)
+                        && let Err(words) =
+                            AppliedMonotonic::check_contiguous(node, region.0, before, first)
                     {
                         self.violate(Invariant::AppliedMonotonic, words, Vec::new());
                     }
@@ -438,10 +445,10 @@ impl World {
         }
     }
 
-    /// A store that cannot go on: as `Poller::run`, which ends all of it.
+    /// Stops a store after a fatal error, as `Poller::run` does.
     fn stop_store(&mut self, node: u64, error: &Error) {
         match error {
-            // As it must; it comes back when there is room again.
+            // Expected. The store restarts when space is available.
             Error::DiskFull(why) => self.note(node, "stops", why),
             error => {
                 self.violate(Invariant::StoreStopped, format!("n{node}: {error}"), Vec::new());
@@ -451,13 +458,13 @@ impl World {
     }
 }
 
-/// What a round needs of its store besides its regions and outlets.
+/// The parts of a store that a round needs besides its regions and effect sink.
 struct OneRound<'a> {
     ctx: &'a mut PollContext<Disk>,
     round: &'a mut Round,
 }
 
-/// A random span in a range that may be a single value.
+/// A random duration from a range, which may be a single value.
 pub(in crate::sim) fn random_span(rng: &mut SmallRng, span: &std::ops::Range<u64>) -> u64 {
     if span.is_empty() { span.start } else { rng.random_range(span.clone()) }
 }

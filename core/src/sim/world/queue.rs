@@ -1,4 +1,4 @@
-//! What will happen, in the order of time, and within one moment in the order of being planned.
+//! The event queue, ordered by time and then by insertion.
 
 use std::cmp::Ordering;
 use std::collections::BinaryHeap;
@@ -6,87 +6,87 @@ use std::collections::BinaryHeap;
 use crate::router::message::RaftMessage;
 use crate::sim::world::requests::OpId;
 
-/// Something that happens at its time.
+/// A scheduled event.
 #[derive(Debug)]
 pub(in crate::sim) enum Event {
-    /// A message arrives, if its receiver is still the one it was sent to.
+    /// A message arrives, unless its receiver has restarted since it was sent.
     Deliver { message: Box<RaftMessage>, incarnation: u32 },
-    /// A tick of a node's clock.
+    /// A Raft tick on a node.
     Tick { node: u64, incarnation: u32 },
-    /// A node's raft thread does a round.
+    /// A node's Raft thread starts a round.
     Poll { node: u64, incarnation: u32 },
-    /// A node's raft thread is done with the region that has kept it.
+    /// A node's Raft thread finishes a slow region.
     ContinuePoll { node: u64, incarnation: u32 },
-    /// A reader's thread goes on that was held up.
+    /// A blocked reader thread continues.
     ReadersResume,
-    /// The synced write of a node's round is on the disk.
+    /// The synced write of a node's round completes.
     Persisted { node: u64, incarnation: u32 },
-    /// A node's apply loop takes its next task.
+    /// A node's apply worker takes its next task.
     Apply { node: u64, incarnation: u32 },
-    /// A client does its next operation.
+    /// A client starts its next operation.
     Client { client: usize },
     /// The next read of a batch.
     BatchNext { op: OpId },
-    /// The time that a caller allows for its read is over.
+    /// The deadline of a read passes.
     TimeOut { op: OpId },
     /// A client stops waiting.
     GiveUp { op: OpId },
-    /// A reader that was given an index looks whether its node has applied it.
+    /// The consumer of a read index polls its applied index.
     AwaitApplied { op: OpId },
-    /// Chance takes another turn.
+    /// The random generators are reseeded.
     Turn {
-        /// What everything is drawn from after that.
+        /// The new seed.
         seed: u64,
     },
-    /// The nemesis does something.
+    /// The nemesis injects a fault.
     FaultBegins,
-    /// It does something to a node on which something has begun anew.
+    /// The nemesis injects a fault on a node after an election or restart.
     FaultFollows { node: u64 },
-    /// It undoes it.
+    /// The nemesis ends a fault.
     FaultEnds { number: usize },
 }
 
-struct Planned {
+struct ScheduledEvent {
     at_ns: u64,
     sequence: u64,
     event: Event,
 }
 
-impl PartialEq for Planned {
+impl PartialEq for ScheduledEvent {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other) == Ordering::Equal
     }
 }
 
-impl Eq for Planned {}
+impl Eq for ScheduledEvent {}
 
-impl PartialOrd for Planned {
+impl PartialOrd for ScheduledEvent {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl Ord for Planned {
-    /// The heap gives the greatest first: that is the earliest.
+impl Ord for ScheduledEvent {
+    /// Reversed, so that the max-heap pops the earliest event.
     fn cmp(&self, other: &Self) -> Ordering {
         (other.at_ns, other.sequence).cmp(&(self.at_ns, self.sequence))
     }
 }
 
-/// All that is planned.
+/// The scheduled events.
 #[derive(Default)]
 pub(in crate::sim) struct EventQueue {
-    heap: BinaryHeap<Planned>,
+    heap: BinaryHeap<ScheduledEvent>,
     sequence: u64,
 }
 
 impl EventQueue {
     pub(in crate::sim) fn push(&mut self, at_ns: u64, event: Event) {
         self.sequence += 1;
-        self.heap.push(Planned { at_ns, sequence: self.sequence, event });
+        self.heap.push(ScheduledEvent { at_ns, sequence: self.sequence, event });
     }
 
-    /// When the next event happens.
+    /// The time of the next event.
     pub(in crate::sim) fn next_ns(&self) -> Option<u64> {
         self.heap.peek().map(|planned| planned.at_ns)
     }
@@ -107,7 +107,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn events_come_by_time_then_by_being_planned() {
+    fn events_are_ordered_by_time_then_insertion() {
         let mut queue = EventQueue::default();
         for (at_ns, client) in [(5, 0), (3, 1), (5, 2), (3, 3)] {
             queue.push(at_ns, Event::Client { client });

@@ -1,8 +1,8 @@
-//! What happens by chance in a world, written down as a script that does the same.
+//! Records a random run as an equivalent script.
 //!
-//! Clients, faults and the first elections each leave a command, with the moment at which they act. A
-//! script on a world of the same seed draws the same latencies, so what went wrong goes wrong again;
-//! [`shrink`](crate::sim::script::shrink) takes away whatever it does not need.
+//! Clients, faults and the initial elections each record a command with its time. A script with the
+//! same seed draws the same latencies and reproduces the failure;
+//! [`shrink`](crate::sim::script::shrink) then minimizes it.
 
 use std::fmt::Write as _;
 use std::time::Duration;
@@ -11,43 +11,43 @@ use crate::config::Consistency;
 use crate::local_reader::snapshot_cache::ThreadReadId;
 use crate::rules::Rule;
 use crate::sim::command::Command;
-use crate::sim::command::words::{escaped, told_span};
+use crate::sim::command::words::{escaped, format_duration};
 use crate::sim::config::SimConfig;
 use crate::sim::world::World;
 use crate::sim::world::requests::OpId;
 
-/// A command that chance has given.
+/// A recorded command.
 #[derive(Clone, Debug)]
 struct Recorded {
     at_ns: u64,
-    /// The request that it was.
+    /// The request that it submitted.
     op: Option<OpId>,
     command: Command,
 }
 
-/// What has happened so far.
+/// The commands recorded so far.
 #[derive(Clone, Debug, Default)]
 pub(in crate::sim) struct Recording {
     commands: Vec<Recorded>,
-    /// What the script ends with, if somebody has said so.
+    /// The final lines of the script, if set.
     end: Option<String>,
     /// The batches of reads, and their names.
     batches: Vec<(ThreadReadId, String)>,
 }
 
 impl World {
-    /// Writes down from now on what chance does; at the very beginning of a world, that is all of it.
+    /// Starts recording. Call it on a new world to record the whole run.
     pub fn record_script(&mut self) {
         self.recording = Some(Recording::default());
     }
 
-    /// The script of what has happened so far, if it was recorded.
+    /// The script recorded so far, if recording is enabled.
     pub fn recorded_script(&self) -> Option<String> {
         let recording = self.recording.as_ref()?;
         let (mut text, mut last_ns) = (format!("{}\n", world_line(&self.config)), None);
         for Recorded { at_ns, op, command } in &recording.commands {
             if last_ns.replace(*at_ns) != Some(*at_ns) {
-                let _ = writeln!(text, "at {}", told_span(Duration::from_nanos(*at_ns)));
+                let _ = writeln!(text, "at {}", format_duration(Duration::from_nanos(*at_ns)));
             }
             let _ = match op {
                 Some(op) => writeln!(text, "{op}: {command}"),
@@ -59,27 +59,28 @@ impl World {
         Some(text)
     }
 
-    /// Notes what happens now.
+    /// Records a command at the current time.
     pub(in crate::sim) fn record(&mut self, command: impl FnOnce() -> Command) {
         self.record_at(self.now_ns(), command);
     }
 
-    /// Notes what happens at a moment.
+    /// Records a command at a given time.
     pub(in crate::sim) fn record_at(&mut self, at_ns: u64, command: impl FnOnce() -> Command) {
         if let Some(recording) = &mut self.recording {
             recording.commands.push(Recorded { at_ns, op: None, command: command() });
         }
     }
 
-    /// Notes that everybody has to get on from now on, for so long at most.
+    /// Records the final `settle`, with its time limit.
     pub(in crate::sim) fn record_end(&mut self, limit: Duration) {
         let at = Duration::from_nanos(self.now_ns() + 1);
         if let Some(recording) = &mut self.recording {
-            recording.end = Some(format!("at {}\nsettle {}", told_span(at), told_span(limit)));
+            recording.end =
+                Some(format!("at {}\nsettle {}", format_duration(at), format_duration(limit)));
         }
     }
 
-    /// Notes a request that is handed to its node now.
+    /// Records a request that is being submitted.
     pub(in crate::sim) fn record_request(&mut self, op: OpId) {
         if self.recording.is_none() {
             return;
@@ -90,7 +91,7 @@ impl World {
         }
     }
 
-    /// Notes that reads of a client share a snapshot from now on.
+    /// Records the start of a batch.
     pub(in crate::sim) fn record_batch(&mut self, node: u64, id: &ThreadReadId) {
         let Some(recording) = &mut self.recording else { return };
         let name = format!("b{}", self.requests.len());
@@ -105,23 +106,23 @@ impl World {
     }
 }
 
-/// The first line of the script: a world like this one, without its clients.
+/// The `world` line of the script: this configuration without clients.
 fn world_line(config: &SimConfig) -> String {
-    let usual = SimConfig::new(config.seed);
+    let default = SimConfig::new(config.seed);
     let mut line = format!("world random seed={}", config.seed);
     for (name, value, default) in [
-        ("voters", config.voters, usual.voters),
-        ("learners", config.learners, usual.learners),
-        ("spares", config.spares, usual.spares),
-        ("clients", config.clients as u64, usual.clients as u64),
-        ("log-gc", config.core.raft_log_gc_entries, usual.core.raft_log_gc_entries),
-        ("log-max", config.core.raft_log_max_entries, usual.core.raft_log_max_entries),
+        ("voters", config.voters, default.voters),
+        ("learners", config.learners, default.learners),
+        ("spares", config.spares, default.spares),
+        ("clients", config.clients as u64, default.clients as u64),
+        ("log-gc", config.core.raft_log_gc_entries, default.core.raft_log_gc_entries),
+        ("log-max", config.core.raft_log_max_entries, default.core.raft_log_max_entries),
     ] {
         if value != default {
             let _ = write!(line, " {name}={value}");
         }
     }
-    if config.split_keys != usual.split_keys {
+    if config.split_keys != default.split_keys {
         let keys = config.split_keys.iter().map(|key| escaped(key));
         let _ = write!(line, " split={}", keys.collect::<Vec<_>>().join(","));
     }

@@ -1,5 +1,4 @@
-//! What is asked of the simulated stores, through the same door as in a real one, and what became of
-//! it.
+//! Submits requests to simulated stores through `RaftKv`, and tracks their results.
 
 use std::fmt;
 use std::sync::Arc;
@@ -9,7 +8,7 @@ use crate::error::Error;
 use crate::history::{Op, OpKind};
 use crate::ids::{PeerId, RegionId, StoreId};
 use crate::local_reader::snapshot_cache::ThreadReadId;
-use crate::raft_kv::{AskedRead, RaftKv, SnapContext};
+use crate::raft_kv::{RaftKv, SnapContext, SubmittedRead};
 use crate::region::Region;
 use crate::request::admin::{AdminCommand, PeerChangeKind};
 use crate::request::callback::{Callback, ReadMode, ResponseSlot};
@@ -22,7 +21,7 @@ use crate::sim::world::queue::Event;
 use crate::sim::world::waiting::{Answer, Receiver};
 use crate::trace::spans::stage_span;
 
-/// One request, in the order of asking, from 1.
+/// The ID of a request, in submission order starting at 1.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct OpId(pub u64);
 
@@ -38,48 +37,49 @@ impl fmt::Debug for OpId {
     }
 }
 
-/// How a read is asked for; how it is then served is the store's decision, see [`ReadMode`].
+/// The requested type of a read. The store chooses the [`ReadMode`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AskRead {
-    /// Of the leader: from its lease if it has one (modes 1 to 5).
+    /// A leader read, using the lease if possible (modes 1 to 5).
     Leader,
-    /// All keys of the region, of the leader, as [`AskRead::Leader`]; the value is that of the key.
+    /// A scan of the whole region, otherwise like [`AskRead::Leader`]. The result is the value of
+    /// the key.
     Scan,
-    /// Of the leader, after it asked its quorum (mode 6).
+    /// A leader read with `read_quorum` (mode 6).
     Quorum,
-    /// Of whatever replica the node has (modes 7, 8, 12).
+    /// A replica read on the node's peer (modes 7, 8, 12).
     Replica,
-    /// Only the index, of the node's replica (mode 13); the value is then read on the node
-    /// `consumer`, as soon as that has applied so much.
+    /// An index-only read (mode 13). The value is then read on the node `consumer`, once it has
+    /// applied that index.
     Index {
-        /// Where the value is read.
+        /// The node that reads the value.
         consumer: u64,
     },
 }
 
-/// What became of a request.
+/// The result of a request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum OpResult {
-    /// Not answered yet.
+    /// No response yet.
     Pending,
-    /// A read's answer.
+    /// A successful read.
     Value {
-        /// The value; `None` if the key has none.
+        /// The value; `None` if the key is absent.
         value: Option<Vec<u8>>,
-        /// How it was served.
+        /// The path that served the read.
         mode: ReadMode,
-        /// The term of the replica that answered.
+        /// The term of the serving peer.
         term: u64,
     },
-    /// A write is applied.
+    /// The write was applied.
     Written,
-    /// It was refused.
+    /// The request failed.
     Failed(Error),
-    /// The client has stopped waiting.
+    /// The client stopped waiting.
     GivenUp,
 }
 
-/// What is asked.
+/// The operation of a request.
 #[derive(Clone, Debug)]
 pub(in crate::sim) enum RequestBody {
     Write(Vec<u8>),
@@ -94,37 +94,37 @@ impl RequestBody {
     }
 }
 
-/// A request and what is known of it.
+/// A request and its state.
 #[derive(Debug)]
 pub(in crate::sim) struct Request {
     pub(in crate::sim) node: u64,
     pub(in crate::sim) region: u64,
     pub(in crate::sim) key: Vec<u8>,
     pub(in crate::sim) what: RequestBody,
-    /// Whose it is; scripts have none.
+    /// The client; `None` for a script.
     pub(in crate::sim) client: Option<usize>,
-    /// Whose reader's thread a script has asked; a client's own is its client's.
-    pub(in crate::sim) door: Option<usize>,
-    /// The batch that a read belongs to, and whether it is the last one of it.
+    /// The reader thread that a script chose. A client uses its own.
+    pub(in crate::sim) reader: Option<usize>,
+    /// The read's batch, and whether it is the last read in it.
     pub(in crate::sim) batch: Option<(ThreadReadId, bool)>,
-    /// How long its caller waits; as the store is set, if it does not say.
+    /// The timeout; `None` for the store's default.
     pub(in crate::sim) deadline: Option<Duration>,
-    /// The region as its client knows it: as it was when the request was made, or before.
+    /// The client's view of the region, from the time of the request or earlier.
     pub(in crate::sim) as_known: Option<Arc<Region>>,
-    /// Whether a recording has it.
+    /// Whether it is in the recording.
     pub(in crate::sim) is_recorded: bool,
-    /// Whether its node ran when it was asked.
+    /// Whether its node was running when it was submitted.
     pub(in crate::sim) was_reached: bool,
-    /// The node's incarnation when it got the request.
+    /// The node's incarnation when it received the request.
     pub(in crate::sim) incarnation: u32,
     pub(in crate::sim) history: Option<usize>,
-    /// The index that the consumer of a read index has to apply.
+    /// The index that the consumer of an index-only read must apply.
     pub(in crate::sim) index: u64,
     pub(in crate::sim) result: OpResult,
 }
 
 impl Request {
-    /// A request of a script, in no batch.
+    /// A script request outside any batch.
     pub(in crate::sim) fn new(node: u64, region: u64, key: &[u8], what: RequestBody) -> Self {
         Request {
             node,
@@ -132,7 +132,7 @@ impl Request {
             key: key.to_vec(),
             what,
             client: None,
-            door: None,
+            reader: None,
             batch: None,
             deadline: None,
             as_known: None,
@@ -145,7 +145,7 @@ impl Request {
         }
     }
 
-    /// The header that its client gives it: to the replica on its node, if the region has one there.
+    /// The request header, addressed to the region's peer on the target node if there is one.
     pub(in crate::sim) fn header(&self) -> Option<RequestHeader> {
         let mut header = header(self.as_known.as_ref()?, self.node)?;
         if let RequestBody::Read(ask) = self.what {
@@ -157,11 +157,11 @@ impl Request {
 }
 
 impl World {
-    /// Notes a request that will be submitted now or, as a later part of a batch, soon.
+    /// Registers a request that is submitted now, or later as part of a batch.
     pub(in crate::sim) fn new_request(&mut self, mut request: Request) -> OpId {
         let client = request.client.map_or(u64::MAX, |client| client as u64);
         if request.as_known.is_none() {
-            // Range and epoch are chosen together: a request that is kept waiting is one of that time.
+            // Fix range and epoch together, so that a delayed request keeps its original view.
             let known = self.regions.iter().find(|region| region.id == request.region);
             request.as_known = known.cloned();
         }
@@ -179,7 +179,7 @@ impl World {
         OpId(self.requests.len() as u64)
     }
 
-    /// Makes a read part of a batch.
+    /// Adds a read to a batch.
     pub(in crate::sim) fn set_batch(&mut self, op: OpId, id: ThreadReadId, is_last: bool) {
         self.request_mut(op).batch = Some((id, is_last));
     }
@@ -192,7 +192,7 @@ impl World {
         &mut self.requests[op.0 as usize - 1]
     }
 
-    /// Hands a request to its node, at this very moment.
+    /// Submits a request to its node now.
     pub(in crate::sim) fn submit(&mut self, op: OpId) {
         let (node, is_read) = {
             let request = self.request(op);
@@ -207,7 +207,7 @@ impl World {
         if is_read && self.node(node).paused_reader > 0 {
             return self.node_mut(node).waiting_reads.push(op);
         }
-        if self.stops_half_way(op) {
+        if self.pauses_mid_read(op) {
             return;
         }
         self.await_one_answer(op);
@@ -222,14 +222,14 @@ impl World {
         self.take_answers();
     }
 
-    /// From now on a request is one that must get its answer.
+    /// Registers a request with the oracle that expects exactly one response.
     pub(in crate::sim) fn await_one_answer(&mut self, op: OpId) {
         self.oracles.one_answer.asked(op, self.now_ns() + self.answer_max_ns());
         let incarnation = self.node(self.request(op).node).incarnation;
         self.request_mut(op).incarnation = incarnation;
     }
 
-    /// Waits for the answer to a request that its node has got.
+    /// Tracks the response channel of a submitted request.
     pub(in crate::sim) fn wait_for(&mut self, op: OpId, receiver: Receiver) {
         self.waiting.add(op, receiver);
         self.wake(self.request(op).node);
@@ -240,26 +240,27 @@ impl World {
         if let RequestBody::Admin(admin) = &self.request(op).what
             && let AdminCommand::ChangePeers(change) = admin.as_ref()
         {
-            let removed = change.changes.iter().filter(|it| it.kind() == PeerChangeKind::Remove);
-            self.dismissed.extend(removed.map(|it| it.peer.id).collect::<Vec<_>>());
+            let removed =
+                change.changes.iter().filter(|change| change.kind() == PeerChangeKind::Remove);
+            self.dismissed.extend(removed.map(|change| change.peer.id).collect::<Vec<_>>());
         }
         let request = self.request(op);
         let (node, region) = (request.node, RegionId(request.region));
-        // What an operation causes is one trace, which begins at its client.
+        // Each operation is one trace, rooted at its client.
         let span = stage_span!(
             root: "operation", "client", "World::hand_over",
             sim.op = op.0, raft.store_id = node, raft.region_id = region.0
         )
         .entered();
-        // What holds up a reader's thread holds up nobody else.
-        self.node(node).disk.set_hardship(self.node(node).hardship);
+        // Read costs block only this reader thread.
+        self.node(node).disk.set_read_cost(self.node(node).read_cost);
         let receiver = match (&self.node(node).running, self.command(request)) {
             (Some(running), Some(command)) => {
-                let door =
-                    &running.doors[request.client.or(request.door).map_or(0, |client| client + 1)];
-                self.enter(door, request, command)
+                let reader = &running.handles
+                    [request.client.or(request.reader).map_or(0, |client| client + 1)];
+                self.enter(reader, request, command)
             }
-            // Nobody listens: the connection is refused, nothing has happened.
+            // The node is down: the connection is refused and nothing happens.
             (None, _) | (_, None) => {
                 let (callback, receiver) = Callback::read(region);
                 callback.fail(Error::RegionNotFound(region), 0);
@@ -267,15 +268,15 @@ impl World {
             }
         };
         drop(span);
-        self.node(node).disk.set_hardship(ReadCost::default());
-        let held_up_ns = self.truth.let_go();
+        self.node(node).disk.set_read_cost(ReadCost::default());
+        let held_up_ns = self.truth.drop_peer();
         if held_up_ns > 0 {
             self.queue.push(self.now_ns() + held_up_ns, Event::ReadersResume);
         }
         self.waiting.add(op, receiver);
     }
 
-    fn enter(&self, door: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
+    fn enter(&self, reader: &RaftKv<Disk>, request: &Request, command: RaftCmdRequest) -> Receiver {
         let region = RegionId(request.region);
         let deadline = request.deadline.unwrap_or(self.config.core.deadline);
         match &request.what {
@@ -286,27 +287,27 @@ impl World {
                 };
                 let context = SnapContext { header, read_id, deadline: Some(deadline) };
                 let mut place = ResponseSlot::Empty;
-                let AskedRead { span, .. } = door.ask(&context, read, &mut place);
+                let SubmittedRead { span, .. } = reader.submit(&context, read, &mut place);
                 let is_scan = request.what.is_scan();
                 if let Some((_, true)) = request.batch {
-                    door.end_batch();
+                    reader.end_batch();
                 }
                 match place {
                     ResponseSlot::Ready(mut response) => {
                         if is_scan {
-                            response = door.scanned(&span, response, &ScanRange::all());
+                            response = reader.scan_response(&span, response, &ScanRange::all());
                         }
-                        Receiver::Answered(Box::new(Answer::of_read(response)), self.now_ns())
+                        Receiver::Answered(Box::new(Answer::from_read(response)), self.now_ns())
                     }
                     ResponseSlot::Pending(receiver) => Receiver::Read(receiver, span),
-                    // A callback answers even when it is dropped, so this one was leaked.
+                    // A dropped callback responds, so this one was leaked.
                     ResponseSlot::Empty => Receiver::Answered(Box::default(), self.now_ns()),
                 }
             }
             RequestBody::Write(_) | RequestBody::Transfer(_) | RequestBody::Admin(_) => {
                 let (callback, receiver) = Callback::write(region);
-                let at = door.now() + deadline;
-                door.router().send(command, callback, Some(at));
+                let at = reader.now() + deadline;
+                reader.router().send(command, callback, Some(at));
                 Receiver::Write(receiver)
             }
         }
@@ -323,7 +324,7 @@ impl World {
             RequestBody::Admin(admin) => Body::Admin(admin.as_ref().clone()),
             RequestBody::Read(ask) => Body::Read(match ask {
                 AskRead::Index { .. } => ReadCommand::ReadIndex,
-                // Both kinds of reads take part: a value, and a snapshot.
+                // Exercise both gets and snapshots.
                 _ if request.batch.is_some() => ReadCommand::Snap,
                 AskRead::Scan => ReadCommand::Snap,
                 AskRead::Leader | AskRead::Quorum | AskRead::Replica => {
@@ -335,7 +336,7 @@ impl World {
     }
 }
 
-/// The header of a request to the replica of `region` on `node`.
+/// The header of a request to the peer of `region` on `node`.
 pub(in crate::sim) fn header(region: &Region, node: u64) -> Option<RequestHeader> {
     let peer = region.peer_on(StoreId(node))?;
     Some(RequestHeader {

@@ -1,4 +1,4 @@
-//! One seed from beginning to end: a phase with faults, then one without, then the verdict.
+//! Runs one seed: a phase with faults, a phase without, and the final checks.
 
 use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -13,17 +13,17 @@ use crate::sim::world::network::NetworkCounts;
 use crate::sim::world::requests::{AskRead, OpResult};
 use crate::sim::world::steer::Situation;
 
-/// How a seed is run.
+/// The configuration of a run.
 #[derive(Clone, Debug)]
 pub struct RunConfig {
-    /// The world; its seed is that of the run.
+    /// The world. Its seed is replaced by the run's.
     pub sim: SimConfig,
-    /// Which faults happen.
+    /// The enabled faults.
     pub faults: Vec<Fault>,
-    /// How long the phase with faults lasts, in true time.
+    /// Duration of the phase with faults, in true time.
     pub duration: Duration,
-    /// Takes settings that [`Config::validate`](crate::Config::validate) refuses, to see what then
-    /// goes wrong.
+    /// Accepts settings that [`Config::validate`](crate::Config::validate) rejects, to show their
+    /// effect.
     pub allow_unsafe: bool,
 }
 
@@ -39,41 +39,41 @@ impl Default for RunConfig {
     }
 }
 
-/// What came of a run.
+/// The result of a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     /// The seed.
     pub seed: u64,
-    /// Stands for every line of the log.
+    /// The hash of the event log.
     pub hash: u64,
-    /// How many lines the log had.
+    /// The number of events.
     pub events: u64,
-    /// How many operations there were, by how they were served.
+    /// The number of operations, by mode.
     pub operations: BTreeMap<&'static str, u64>,
-    /// What replicas have applied besides writes: splits, merges, snapshots and the like.
+    /// Counts of applied changes other than writes, such as splits, merges and snapshots.
     pub changes: BTreeMap<&'static str, u64>,
-    /// The situations that its nodes were in, each with the first time, in true nanoseconds.
+    /// The situations that occurred, each with its first time in nanoseconds of true time.
     pub situations: BTreeMap<Situation, u64>,
-    /// How often each fault began.
+    /// The number of injected faults, by kind.
     pub faults: BTreeMap<&'static str, u64>,
-    /// How many leaders there were.
+    /// The number of leaders elected.
     pub elections: u64,
-    /// How often a leader fell asleep.
+    /// The number of times that a leader hibernated.
     pub sleeps: u64,
-    /// How many messages were refused, by kind; those alone that there were.
+    /// The nonzero counts of rejected messages, by kind.
     pub refused: BTreeMap<&'static str, u64>,
-    /// What the network did.
+    /// The message counters of the network.
     pub network: NetworkCounts,
-    /// How much true time passed, in nanoseconds.
+    /// The simulated duration, in nanoseconds.
     pub simulated_ns: u64,
-    /// What went wrong; empty if nothing did.
+    /// The violations; empty for a clean run.
     pub violations: Vec<Violation>,
-    /// The last lines of the log, if something went wrong.
+    /// The last log lines, if there was a violation.
     pub log: Vec<String>,
 }
 
 impl Report {
-    /// How many operations were answered with what they asked for.
+    /// The number of successful reads and writes.
     pub fn answered(&self) -> u64 {
         let without = ["refused", "given_up", "transfer", "split", "prepare-merge", "change-peers"];
         let counted = self.operations.iter().filter(|(name, _)| !without.contains(name));
@@ -81,18 +81,18 @@ impl Report {
     }
 }
 
-/// Runs one seed. A panic of a store is a violation like any other.
+/// Runs one seed. A store panic is reported as a violation.
 ///
 /// # Errors
-/// [`SimError`] if there is no such world.
+/// [`SimError`] if the world cannot be created.
 pub fn run(seed: u64, config: &RunConfig) -> Result<Report, SimError> {
     Ok(run_in(&mut prepare(seed, config)?, config))
 }
 
-/// The world of a seed, before anything has happened in it.
+/// Creates the initial world of a seed.
 ///
 /// # Errors
-/// [`SimError`] if there is no such world.
+/// [`SimError`] if the world cannot be created.
 pub fn prepare(seed: u64, config: &RunConfig) -> Result<World, SimError> {
     let sim = SimConfig { seed, ..config.sim.clone() };
     match config.allow_unsafe {
@@ -101,17 +101,17 @@ pub fn prepare(seed: u64, config: &RunConfig) -> Result<World, SimError> {
     }
 }
 
-/// Runs a seed in the world that [`prepare`] has made for it.
+/// Runs a world that [`prepare`] created.
 pub fn run_in(world: &mut World, config: &RunConfig) -> Report {
     let ended = catch_unwind(AssertUnwindSafe(|| world.run_phases(config)));
     if let Err(panic) = ended {
-        world.violate(Invariant::StoreStopped, panic_words(panic.as_ref()), Vec::new());
+        world.violate(Invariant::StoreStopped, panic_message(panic.as_ref()), Vec::new());
     }
     world.report()
 }
 
-/// What a store has panicked with.
-pub(in crate::sim) fn panic_words(panic: &(dyn std::any::Any + Send)) -> String {
+/// The message of a panic.
+pub(in crate::sim) fn panic_message(panic: &(dyn std::any::Any + Send)) -> String {
     let text = panic.downcast_ref::<String>().map(String::as_str);
     let words = text.or_else(|| panic.downcast_ref::<&str>().copied());
     format!("panic: {}", words.unwrap_or("without words"))
@@ -125,12 +125,12 @@ impl World {
         self.run_for(config.duration);
 
         self.end_faults();
-        // Long enough for an answer to everything that was asked in the last moment.
+        // Long enough for a response to the last request.
         let settling = Duration::from_nanos(self.answer_max_ns());
-        // Every other seed lets clients go on; where they stop, no later read carries a lost one
-        // along.
+        // On half of the seeds clients continue. On the others they stop, so that no later read
+        // rescues a lost one.
         if self.config.seed.is_multiple_of(2) {
-            self.expect_clients_to_get_through(settling / 2);
+            self.expect_client_progress(settling / 2);
         }
         self.clients.iter_mut().for_each(|client| client.is_stopped = true);
         self.probe_regions();
@@ -142,39 +142,40 @@ impl World {
         self.check_history();
     }
 
-    /// The first leaders need not be left to chance.
+    /// Starts the first elections instead of waiting for timeouts.
     fn campaign_everywhere(&mut self) {
         let regions: Vec<u64> = self.regions.iter().map(|region| region.id).collect();
         for region in regions {
             let node = (region - 1) % self.config.voters + 1;
-            self.happens(Command::Campaign { node, region });
+            self.execute_random(Command::Campaign { node, region });
         }
     }
 
-    /// Clients that go on must all get something through.
-    fn expect_clients_to_get_through(&mut self, usual: Duration) {
+    /// Checks that every client makes progress.
+    fn expect_client_progress(&mut self, usual: Duration) {
         let (since_ns, limit) = (self.now_ns(), self.settle_max());
         self.run_for(usual);
-        while let Some(client) = self.unheard_client(since_ns) {
+        while let Some(client) = self.starved_client(since_ns) {
             if self.now_ns() - since_ns > limit.as_nanos() as u64 {
                 let limit_ms = limit.as_millis();
-                let words = format!("client {client} has got nothing through for {limit_ms} ms");
+                let words =
+                    format!("client {client} has had no successful request for {limit_ms} ms");
                 return self.violate(Invariant::Liveness, words, Vec::new());
             }
             self.run_for(self.config.core.base_tick);
         }
     }
 
-    /// A write and a read of every region must succeed in bounded time.
+    /// Checks that a write and a read succeed on every region in bounded time.
     fn probe_regions(&mut self) {
         let limit = 30 * self.config.core.election_timeout();
         let regions: Vec<_> =
             self.regions.iter().map(|region| (region.id, region.start_key.clone())).collect();
         let mut probes = Vec::new();
         for (region, start_key) in regions {
-            // The first key behind the start key: it lies in the region, however small that is.
+            // The successor of the start key lies in the region, however small it is.
             let key = [start_key.as_slice(), &[0]].concat();
-            // Whichever region has the key by then: a merge may be on its way.
+            // Look the region up on each attempt, since a merge may be in progress.
             let write = self.probe(limit, &key, |world, leader| {
                 let value = format!("probe.{}", world.requests.len());
                 world.start_write(leader, &key, value.as_bytes())
@@ -191,7 +192,7 @@ impl World {
         }
     }
 
-    /// Asks again and again until it succeeds; the last failure if it never does.
+    /// Retries a request until it succeeds. Returns the last failure if it never does.
     pub(in crate::sim) fn probe(
         &mut self,
         limit: Duration,
@@ -213,7 +214,7 @@ impl World {
         Some(failure)
     }
 
-    /// What came of it so far.
+    /// The report of the run so far.
     pub fn report(&self) -> Report {
         let violations = self.violations().to_vec();
         let log = match violations.is_empty() {

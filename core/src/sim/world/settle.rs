@@ -1,5 +1,5 @@
-//! When nothing is wrong any more, everybody has to get on: regions have leaders, replicas catch up,
-//! what was merged or removed is gone everywhere, and clients get through.
+//! Checks convergence after all faults have ended: regions have leaders, peers catch up, merged and
+//! removed peers are destroyed, and clients make progress.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -16,13 +16,12 @@ use crate::sim::world::World;
 use crate::sim::world::requests::AskRead;
 
 impl World {
-    /// How long everybody may take to get on once all faults have ended: many elections.
+    /// The time allowed for convergence: many election timeouts.
     pub fn settle_max(&self) -> Duration {
         30 * self.config.core.election_timeout()
     }
 
-    /// Ends every fault of the network and of the nodes, and starts those that are down; what is held
-    /// back stays so.
+    /// Ends all network and node faults and restarts crashed nodes. Held messages stay held.
     pub fn end_faults(&mut self) {
         self.stop_faults();
         for node in 1..=self.nodes.len() as u64 {
@@ -44,10 +43,10 @@ impl World {
         self.calm_down();
     }
 
-    /// Ends everything that is wrong, or still under way, and expects everybody to get on; then each region
-    /// has to answer, and every key that was acknowledged to be read. How long the first took.
-    pub(in crate::sim) fn expect_all_to_get_on(&mut self, limit: Duration) -> Option<Duration> {
-        // A script says all of this in one word.
+    /// Ends all faults and pending operations and checks convergence. Then every region must serve
+    /// a read, and every acknowledged key is read. Returns the time to converge.
+    pub(in crate::sim) fn expect_convergence(&mut self, limit: Duration) -> Option<Duration> {
+        // A script expresses all of this as `settle`.
         self.record_end(limit);
         let recording = self.recording.take();
         self.release_all();
@@ -60,8 +59,8 @@ impl World {
         settled
     }
 
-    /// Reads a key of each region, and each key that was written and acknowledged. What they have is judged
-    /// by [`World::check_history`].
+    /// Reads one key of each region and every acknowledged key. [`World::check_history`] checks the
+    /// values.
     fn expect_answers(&mut self, limit: Duration) {
         let written = self.history.iter().flatten();
         let written = written.filter(|op| op.is_write() && op.returned_ns.is_some());
@@ -73,7 +72,7 @@ impl World {
         keys.extend(self.pd.regions().iter().map(first));
         for key in keys {
             let ask = |world: &mut World, leader| {
-                // One may have begun by now that was on its way.
+                // A flashback that was in flight may have started by now.
                 world.end_flashbacks();
                 world.start_read(leader, &key, AskRead::Leader)
             };
@@ -87,21 +86,26 @@ impl World {
         }
     }
 
-    /// Ends the flashbacks that nobody has ended.
+    /// Ends any remaining flashbacks.
     fn end_flashbacks(&mut self) {
         let is_in_flashback = |region: &Arc<Region>| {
             let leader = self.leader(region.id);
             let known = leader.and_then(|leader| self.region_on(leader, region.id));
             known.is_some_and(|known| known.is_in_flashback)
         };
-        let regions: Vec<u64> =
-            self.pd.regions().iter().filter(|it| is_in_flashback(it)).map(|it| it.id).collect();
+        let regions: Vec<u64> = self
+            .pd
+            .regions()
+            .iter()
+            .filter(|region| is_in_flashback(region))
+            .map(|region| region.id)
+            .collect();
         for region in regions {
-            self.carry_out(&Command::Flashback { region, begins: false });
+            self.execute(&Command::Flashback { region, begins: false });
         }
     }
 
-    /// As [`World::settle`]: that somebody has not caught up is a violation.
+    /// Like [`World::settle`], but records a failure to converge as a violation.
     pub fn expect_to_settle(&mut self, limit: Duration) -> Option<Duration> {
         let settled = self.settle(limit);
         if let Err(words) = &settled {
@@ -112,10 +116,10 @@ impl World {
         settled.ok()
     }
 
-    /// Runs until everybody has caught up; who has not within `limit`, and why.
+    /// Runs until the cluster has converged and returns the time taken.
     ///
     /// # Errors
-    /// What is still not as it should be.
+    /// A description of what has not converged within `limit`.
     pub fn settle(&mut self, limit: Duration) -> Result<Duration, String> {
         let began_ns = self.now_ns();
         loop {
@@ -131,7 +135,7 @@ impl World {
         }
     }
 
-    /// Who has not caught up; `None` if everybody has.
+    /// Describes what has not converged; `None` if everything has.
     fn unsettled(&self) -> Option<String> {
         if let Some(node) = self.nodes.iter().find(|node| node.running.is_none()) {
             return Some(format!("n{} is down", node.id));
@@ -147,14 +151,14 @@ impl World {
             }
         }
         self.nodes.iter().find_map(|node| {
-            let left_over = |region: &&RegionId| {
+            let orphan = |region: &&RegionId| {
                 let known = regions.iter().find(|known| known.id == region.0);
                 known.is_none_or(|known| known.peer_on(crate::ids::StoreId(node.id)).is_none())
             };
             let fsms = &node.running.as_ref()?.fsms;
-            // One that sleeps asks in its time.
+            // A hibernating peer checks its membership later.
             let awake = fsms.iter().filter(|(_, fsm)| !fsm.peer.hibernation.is_asleep());
-            let region = awake.map(|(region, _)| region).find(left_over)?;
+            let region = awake.map(|(region, _)| region).find(orphan)?;
             Some(format!("n{} has a replica of region {region} that is no member", node.id))
         })
     }
@@ -164,17 +168,17 @@ impl World {
         Some(&running.fsms.get(&RegionId(region))?.peer)
     }
 
-    /// What is unfinished in a region, by what its leader and its replicas are.
+    /// Describes what is unfinished in a region, from its leader's view.
     fn behind(&self, leader: &Peer<Disk>) -> Option<String> {
         let region = leader.region();
         if let Some(merging) = &leader.merging.prepared {
-            return Some(format!("it waits to become part of region {}", merging.target.id));
+            return Some(format!("it is waiting to merge into region {}", merging.target.id));
         }
         if region.is_in_flashback {
             return Some("it is being flashed back".to_owned());
         }
         if region.is_joint() {
-            return Some("it is still in two configurations".to_owned());
+            return Some("it is still in joint consensus".to_owned());
         }
         if let Some(taken) = leader.merging.taken.first() {
             return Some(format!("a replica of region {} may be left over", taken.source.id));
@@ -201,9 +205,9 @@ impl World {
         region.peers.iter().find_map(lag)
     }
 
-    /// A client that has got nothing through since a moment; `None` if each of them has.
-    pub(in crate::sim) fn unheard_client(&self, since_ns: u64) -> Option<usize> {
-        let has_got_on = |client: &super::client::SimClient| client.succeeded_ns > since_ns;
-        self.clients.iter().position(|client| !has_got_on(client))
+    /// A client without a successful response since `since_ns`, if any.
+    pub(in crate::sim) fn starved_client(&self, since_ns: u64) -> Option<usize> {
+        let made_progress = |client: &super::client::SimClient| client.succeeded_ns > since_ns;
+        self.clients.iter().position(|client| !made_progress(client))
     }
 }

@@ -1,8 +1,8 @@
-//! Random search that goes where it has not been.
+//! Coverage-guided random search.
 //!
-//! Each run says which situations it has met: which way a decision about a region went, and which
-//! changes of regions came together, in which role and with which lease. From the moment at which a run
-//! has met a rare one, another run goes on in another way: the same seed up to there, then a turn.
+//! Each run reports its situations: the branches taken in region changes, combined with concurrent
+//! changes, the role and the lease state. A later run replays the same seed up to shortly before a
+//! rare situation and then continues with a new seed.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -18,14 +18,14 @@ use crate::sim::world::World;
 use crate::sim::world::queue::Event;
 use crate::sim::world::run::{Report, RunConfig, prepare, run_in};
 
-/// Something that a node was in the middle of, or decided.
+/// A coverage point: an event and the state of its node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Situation {
-    /// What happened.
+    /// The event.
     pub what: &'static str,
-    /// What else was going on on that node.
+    /// The concurrent activity on the node.
     pub during: &'static str,
-    /// Whether the replica led, and what its lease was worth.
+    /// The peer's role and lease state.
     pub role: &'static str,
 }
 
@@ -35,67 +35,67 @@ impl fmt::Display for Situation {
     }
 }
 
-/// A moment at which chance takes another turn than its seed says.
+/// A point at which a run is reseeded.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Turn {
-    /// When, in true nanoseconds.
+    /// The time, in nanoseconds of true time.
     pub at_ns: u64,
-    /// What everything is drawn from after that.
+    /// The new seed.
     pub seed: u64,
 }
 
-/// A run that can be had again: its seed, and its turns in their order.
+/// A reproducible run: a seed and its reseeding points.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct RunPath {
-    /// The seed.
+    /// The initial seed.
     pub seed: u64,
-    /// Its turns.
+    /// The reseeding points, in order.
     pub turns: Vec<Turn>,
 }
 
 /// Runs a path.
 ///
 /// # Errors
-/// [`SimError`] if there is no such world.
+/// [`SimError`] if the world cannot be created.
 pub fn run_path(path: &RunPath, config: &RunConfig) -> Result<Report, SimError> {
     Ok(run_in(&mut prepare_path(path, config)?, config))
 }
 
-/// The world of a path, before anything has happened in it.
+/// Creates the initial world of a path.
 ///
 /// # Errors
-/// [`SimError`] if there is no such world.
+/// [`SimError`] if the world cannot be created.
 pub fn prepare_path(path: &RunPath, config: &RunConfig) -> Result<World, SimError> {
     let mut world = prepare(path.seed, config)?;
     world.take_turns(&path.turns);
     Ok(world)
 }
 
-/// What is known of a situation.
+/// The coverage of one situation.
 #[derive(Clone, Debug)]
 struct Known {
-    /// How many runs have met it.
+    /// Number of runs that reached it.
     runs: u64,
-    /// How many runs have begun from it.
+    /// Number of runs that branched from it.
     begun: u64,
-    /// A run that has, and when.
+    /// One run that reached it, and when.
     path: RunPath,
     at_ns: u64,
 }
 
-/// Chooses runs by what earlier ones have met.
+/// Chooses runs from the coverage of earlier ones.
 #[derive(Clone, Debug, Default)]
 pub struct Steering {
     known: BTreeMap<Situation, Known>,
     chosen: u64,
 }
 
-/// A turn is taken up to so long before a situation: what led to it may go another way as well.
+/// Maximum time before a situation at which a run branches, so that its causes vary too.
 const LEAD_NS: u64 = 60_000_000;
 
 impl Steering {
-    /// The next run for a seed that was not used before: every other one is new from its beginning, the
-    /// others begin where few have been.
+    /// The next run for an unused seed. Every other run starts from scratch; the rest branch from a
+    /// rare situation.
     pub fn next(&mut self, seed: u64) -> RunPath {
         self.chosen += 1;
         let rarest = self.known.values_mut().min_by_key(|known| known.runs + 2 * known.begun);
@@ -110,21 +110,21 @@ impl Steering {
         path
     }
 
-    /// Learns what a run has met.
+    /// Adds the coverage of a finished run.
     pub fn learn(&mut self, path: &RunPath, report: &Report) {
         for (situation, at_ns) in &report.situations {
             let (path, at_ns) = (path.clone(), *at_ns);
             let new = || Known { runs: 0, begun: 0, path: path.clone(), at_ns };
             let known = self.known.entry(*situation).or_insert_with(new);
             known.runs += 1;
-            // Not always from the same run.
+            // Vary the run that later ones branch from.
             if known.runs.is_power_of_two() {
                 (known.path, known.at_ns) = (path, at_ns);
             }
         }
     }
 
-    /// How many runs have met each situation, the rarest first.
+    /// The number of runs that reached each situation, rarest first.
     pub fn situations(&self) -> Vec<(Situation, u64)> {
         let mut all: Vec<_> = self.known.iter().map(|(what, known)| (*what, known.runs)).collect();
         all.sort_by_key(|(what, runs)| (*runs, *what));
@@ -139,7 +139,7 @@ impl World {
         }
     }
 
-    /// From now on everything is drawn from this seed.
+    /// Reseeds all random generators.
     pub(in crate::sim) fn turn(&mut self, seed: u64) {
         self.rng = SmallRng::seed_from_u64(seed);
         let drawn = self.rng.random();
@@ -149,7 +149,7 @@ impl World {
         }
     }
 
-    /// Notes what a node has decided, or changed, and what else it was in the middle of.
+    /// Records a situation: a branch or change on a node, with its concurrent activity.
     pub(in crate::sim) fn met(&mut self, node: u64, region: u64, what: &'static str) {
         let Some(running) = &self.node(node).running else { return };
         let now = running.ctx.monotonic_raw_now();
@@ -174,8 +174,7 @@ impl World {
         }
     }
 
-    /// Notes the changes that a node is in the middle of when its power goes: what it finds after its
-    /// restart is another matter than what it would have come to.
+    /// Records the changes that a crash interrupts, since recovery is a separate code path.
     pub(in crate::sim) fn met_crash(&mut self, node: u64) {
         let Some(running) = &self.node(node).running else { return };
         let is_busy = |fsm: &&PeerFsm<Disk>| busy_with(&fsm.peer).is_some();
@@ -185,7 +184,7 @@ impl World {
     }
 }
 
-/// The change that a replica is in the middle of.
+/// The change that a peer has in progress.
 fn busy_with(peer: &Peer<Disk>) -> Option<&'static str> {
     if !peer.is_initialized() {
         Some("a first snapshot")

@@ -1,10 +1,9 @@
-//! What mattered in a run, as data: who led, what the leases were, what was asked and answered, which
-//! messages went where. For whoever explains a violation to people.
+//! A structured timeline of a run, for explaining a violation: leaders, leases, operations and
+//! messages.
 //!
-//! The log of a world (`trace_log`) has everything, in lines; a story has less, with its causes: each
-//! message knows when it was sent, each answer what its node believed at that moment. It is kept for
-//! a span of time only, and only when asked for: see [`World::keep_story`]. Keeping it changes
-//! nothing of what happens.
+//! It has fewer events than the log (`trace_log`) but keeps causality: each message has its send
+//! time, and each response the state of its node. It is kept only for the interval passed to
+//! [`World::keep_story`], and does not affect the run.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -17,165 +16,165 @@ use crate::sim::world::World;
 use crate::sim::world::network::MessageLine;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 
-/// A story: scenes in the order of true time, and the operations that they speak of.
+/// The events of an interval in true-time order, and the operations that they refer to.
 #[derive(Clone, Debug, Default)]
 pub struct Story {
-    /// What happened.
+    /// The events.
     pub scenes: Vec<Scene>,
-    /// What was asked, by whom, and what became of it.
+    /// The operations and their results.
     pub operations: BTreeMap<OpId, Operation>,
 }
 
-/// Something that happened.
+/// One event of a [`Story`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct Scene {
-    /// When, in true nanoseconds.
+    /// The time, in nanoseconds of true time.
     pub at_ns: u64,
-    /// On which node; none for what happened to the whole network.
+    /// The node; `None` for a network-wide event.
     pub node: Option<u64>,
-    /// In which region, or zero.
+    /// The region, or zero.
     pub region: u64,
-    /// What it was.
+    /// The event.
     pub what: Happening,
 }
 
-/// The kinds of scenes.
+/// The kinds of event.
 #[derive(Clone, Debug, PartialEq)]
 pub enum Happening {
-    /// An operation was handed to the node.
+    /// An operation was submitted to the node.
     Called(OpId),
-    /// An operation was answered, by a node that was in this state.
+    /// An operation completed on a peer in this state.
     Answered(OpId, ReplicaState),
     /// The node became the leader of a term.
     Leads {
         /// The term.
         term: u64,
     },
-    /// The node leads no more, and knows it.
+    /// The node stepped down.
     StepsDown {
-        /// The term that it is in now.
+        /// Its new term.
         term: u64,
     },
-    /// The lease of a leader was renewed, put under suspicion, or ended before its time.
+    /// A leader's lease was renewed, became suspect or expired early.
     Lease {
-        /// What it is worth now.
+        /// The new state.
         state: LeaseState,
-        /// How long it lasts yet by the node's own clock, in nanoseconds.
+        /// The remaining time on the node's clock, in nanoseconds.
         left_ns: i64,
-        /// What renewed it last.
+        /// The source of the last renewal.
         by: RenewedBy,
     },
-    /// A message left.
+    /// A message was sent.
     Sent(Message),
-    /// A message arrived.
+    /// A message was received.
     Received(Message),
     /// The node has applied its log up to this index.
     Applied {
         /// The index.
         index: u64,
     },
-    /// A fault began or ended.
+    /// A fault started or ended.
     Fault(String),
-    /// The node lost its power.
+    /// The node lost power.
     Crashed,
-    /// The node started again.
+    /// The node restarted.
     Started,
-    /// What a script says of itself.
+    /// An annotation from a script.
     Remark(String),
 }
 
-/// A message between nodes. The same number stands at its sending and at its arrival.
+/// A message between nodes. Its send and receive events have the same number.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
-    /// Counts sendings, from 1; zero if the sending lies before the story.
+    /// The send sequence number, starting at 1; zero if it was sent before the story began.
     pub number: u64,
-    /// When it was sent, in true nanoseconds.
+    /// The send time, in nanoseconds of true time.
     pub sent_ns: u64,
-    /// From which node.
+    /// The sending node.
     pub from: u64,
-    /// To which node.
+    /// The receiving node.
     pub to: u64,
-    /// Its type.
+    /// The message type.
     pub kind: MessageKind,
-    /// Its term.
+    /// The term.
     pub term: u64,
-    /// How many log entries it carries.
+    /// The number of log entries.
     pub entries: usize,
-    /// Its log index; of a response to a read index the index to read at.
+    /// The log index; in a `MsgReadIndexResp`, the read index.
     pub index: u64,
-    /// Whether it carries the id of a read.
+    /// Whether it carries a read ID.
     pub is_for_read: bool,
-    /// Whether it says no.
+    /// Whether it is a rejection.
     pub rejects: bool,
 }
 
-/// What a replica believed at some moment.
+/// The state of a peer at one instant.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub struct ReplicaState {
-    /// Its term.
+    /// The term.
     pub term: u64,
-    /// Whether it led.
+    /// Whether it was the leader.
     pub is_leader: bool,
-    /// The largest index that anybody outside can have seen committed.
+    /// The published commit index.
     pub commit: u64,
-    /// The index up to which it had applied.
+    /// The applied index.
     pub applied: u64,
-    /// What its lease was worth on the raft thread.
+    /// The lease state on the Raft thread.
     pub lease: Option<LeaseState>,
-    /// How long the lease lasted yet on the raft thread, in nanoseconds.
+    /// The remaining lease time on the Raft thread, in nanoseconds.
     pub lease_left_ns: Option<i64>,
-    /// How long it lasted yet for the reader threads.
+    /// The remaining time of the remote lease, in nanoseconds.
     pub reader_lease_left_ns: Option<i64>,
 }
 
 /// An operation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Operation {
-    /// Who asked, or none for a script.
+    /// The client; `None` for a script.
     pub client: Option<usize>,
-    /// Which node.
+    /// The target node.
     pub node: u64,
-    /// Of which region.
+    /// The target region.
     pub region: u64,
-    /// Which key; empty for a transfer.
+    /// The key; empty for a leader transfer.
     pub key: Vec<u8>,
-    /// What.
+    /// The request.
     pub asked: Asked,
-    /// What became of it.
+    /// The result.
     pub result: OpResult,
 }
 
-/// What was asked.
+/// The request of an [`Operation`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Asked {
-    /// To write this value.
+    /// A write of this value.
     Write(Vec<u8>),
-    /// To read.
+    /// A read.
     Read(AskRead),
-    /// To hand over to the replica on this node.
+    /// A leader transfer to the peer on this node.
     Transfer(u64),
-    /// To change the region, by the name of the command.
+    /// An admin command with this name.
     Change(&'static str),
 }
 
-/// What the story of each replica was told last.
+/// The last recorded state of a peer.
 #[derive(Clone, Copy, Debug, Default)]
-struct Told {
+struct RecordedState {
     is_leader: bool,
     lease: Option<LeaseState>,
-    /// When the lease ends, by the node's own clock, in nanoseconds.
+    /// The lease expiry on the node's clock, in nanoseconds.
     until_ns: i128,
 }
 
-/// Keeps a story while the world runs.
+/// Records a story while the world runs.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct Timeline {
     span: Option<Range<u64>>,
     scenes: Vec<Scene>,
-    told: BTreeMap<(u64, u64), Told>,
+    reported: BTreeMap<(u64, u64), RecordedState>,
     sent: u64,
-    /// Messages on their way, each in its printed form.
-    on_their_way: Vec<(String, Message)>,
+    /// In-flight messages, each with its formatted text.
+    in_flight: Vec<(String, Message)>,
 }
 
 impl Timeline {
@@ -189,50 +188,50 @@ impl Timeline {
         }
     }
 
-    /// A message leaves; it may be lost, held back or repeated afterwards.
+    /// Records a send. The message may later be dropped, held or duplicated.
     pub(in crate::sim) fn sent(&mut self, now_ns: u64, message: &RaftMessage) {
         if !self.keeps(now_ns) {
             return;
         }
         self.sent += 1;
-        let told = told_of(message, self.sent, now_ns);
-        self.on_their_way.push((MessageLine(message).to_string(), told.clone()));
-        let (node, region) = (Some(told.from), message.region_id.0);
-        self.push(now_ns, node, region, Happening::Sent(told));
+        let reported = to_story_message(message, self.sent, now_ns);
+        self.in_flight.push((MessageLine(message).to_string(), reported.clone()));
+        let (node, region) = (Some(reported.from), message.region_id.0);
+        self.push(now_ns, node, region, Happening::Sent(reported));
     }
 
-    /// The message that was sent last is lost at once.
+    /// Drops the message that was sent last.
     pub(in crate::sim) fn lost_last(&mut self) {
-        self.on_their_way.pop();
+        self.in_flight.pop();
     }
 
-    /// A message that was held back is lost: the oldest one that looks the same.
+    /// Drops a held message: the oldest in-flight one with the same text.
     pub(in crate::sim) fn lost(&mut self, message: &RaftMessage) {
         if self.span.is_some() {
             let line = MessageLine(message).to_string();
-            let found = self.on_their_way.iter().position(|(sent, _)| *sent == line);
-            found.map(|place| self.on_their_way.remove(place));
+            let found = self.in_flight.iter().position(|(sent, _)| *sent == line);
+            found.map(|place| self.in_flight.remove(place));
         }
     }
 
-    /// A message arrives: the oldest one that looks the same.
+    /// Records the arrival of the oldest in-flight message with the same text.
     pub(in crate::sim) fn received(&mut self, now_ns: u64, message: &RaftMessage) {
         if !self.keeps(now_ns) {
             return;
         }
         let line = MessageLine(message).to_string();
-        let found = self.on_their_way.iter().position(|(sent, _)| *sent == line);
-        let told = match found {
-            Some(place) => self.on_their_way.remove(place).1,
-            None => told_of(message, 0, now_ns),
+        let found = self.in_flight.iter().position(|(sent, _)| *sent == line);
+        let reported = match found {
+            Some(place) => self.in_flight.remove(place).1,
+            None => to_story_message(message, 0, now_ns),
         };
-        let (node, region) = (Some(told.to), message.region_id.0);
-        self.push(now_ns, node, region, Happening::Received(told));
+        let (node, region) = (Some(reported.to), message.region_id.0);
+        self.push(now_ns, node, region, Happening::Received(reported));
     }
 }
 
-fn told_of(message: &RaftMessage, number: u64, sent_ns: u64) -> Message {
-    let mut told = Message {
+fn to_story_message(message: &RaftMessage, number: u64, sent_ns: u64) -> Message {
+    let mut reported = Message {
         number,
         sent_ns,
         from: message.from.store_id,
@@ -245,24 +244,24 @@ fn told_of(message: &RaftMessage, number: u64, sent_ns: u64) -> Message {
         rejects: false,
     };
     if let Payload::Raft(raft) = &message.payload {
-        (told.term, told.index, told.rejects) = (raft.term, raft.index, raft.reject);
-        told.entries = raft.entries.len();
-        let is_asking = ["MsgReadIndex", "MsgReadIndexResp"].contains(&told.kind.as_str());
-        told.is_for_read = is_asking || raft.context.len() == 16;
+        (reported.term, reported.index, reported.rejects) = (raft.term, raft.index, raft.reject);
+        reported.entries = raft.entries.len();
+        let is_asking = ["MsgReadIndex", "MsgReadIndexResp"].contains(&reported.kind.as_str());
+        reported.is_for_read = is_asking || raft.context.len() == 16;
     }
-    told
+    reported
 }
 
-/// Keeping a story.
+/// Recording a story.
 impl World {
-    /// Keeps a story of what happens in a span of true time.
+    /// Records a story for an interval of true time.
     pub fn keep_story(&mut self, span: Range<u64>) {
         self.story.span = Some(span);
-        // What is so already is told first.
-        (1..=self.nodes.len() as u64).for_each(|node| self.tell_changes(node));
+        // Start with the current state.
+        (1..=self.nodes.len() as u64).for_each(|node| self.record_changes(node));
     }
 
-    /// From when on the story is kept, in true nanoseconds.
+    /// The start of the story, in nanoseconds of true time.
     pub fn story_began_ns(&self) -> u64 {
         self.story.span.as_ref().map_or(0, |span| span.start)
     }
@@ -271,17 +270,17 @@ impl World {
     pub fn story(&self) -> Story {
         let ids = (1..).map(OpId);
         let operations =
-            ids.zip(&self.requests).map(|(op, request)| (op, self.told_operation(request)));
+            ids.zip(&self.requests).map(|(op, request)| (op, self.to_story_operation(request)));
         Story { scenes: self.story.scenes.clone(), operations: operations.collect() }
     }
 
-    /// Adds words of a script to the story.
+    /// Adds an annotation to the story.
     pub fn remark(&mut self, node: Option<u64>, words: impl Into<String>) {
         let (now_ns, words) = (self.now_ns(), words.into());
         self.story.push(now_ns, node, 0, Happening::Remark(words));
     }
 
-    /// Which requests these operations of the history were.
+    /// The request IDs of these history operations.
     pub fn operation_ids(&self, operations: &[Op]) -> Vec<OpId> {
         let is_one = |request: &Request| {
             let op = request.history.and_then(|slot| self.history[slot].as_ref());
@@ -291,14 +290,15 @@ impl World {
         all.filter(|(_, request)| is_one(request)).map(|(op, _)| op).collect()
     }
 
-    fn told_operation(&self, request: &Request) -> Operation {
+    fn to_story_operation(&self, request: &Request) -> Operation {
         let asked = match &request.what {
             RequestBody::Write(value) => Asked::Write(value.clone()),
             RequestBody::Read(ask) => Asked::Read(*ask),
             RequestBody::Admin(admin) => Asked::Change(admin.as_str()),
             RequestBody::Transfer(to) => {
                 let region = self.regions.iter().find(|region| region.id == request.region);
-                let peer = region.and_then(|it| it.peers.iter().find(|peer| peer.peer_id() == *to));
+                let peer = region
+                    .and_then(|region| region.peers.iter().find(|peer| peer.peer_id() == *to));
                 Asked::Transfer(peer.map_or(0, |peer| peer.store_id))
             }
         };
@@ -312,7 +312,7 @@ impl World {
         }
     }
 
-    /// What a node's replica of a region believes now.
+    /// The current state of a node's peer.
     fn replica_state(&self, id: u64, region: u64) -> ReplicaState {
         let node = self.node(id);
         let now = node.clock.monotonic_raw_now();
@@ -333,17 +333,17 @@ impl World {
         }
     }
 
-    pub(in crate::sim) fn tell_called(&mut self, op: OpId) {
+    pub(in crate::sim) fn record_call(&mut self, op: OpId) {
         let (node, region) = (self.request(op).node, self.request(op).region);
         self.story.push(self.truth.now_ns(), Some(node), region, Happening::Called(op));
     }
 
-    pub(in crate::sim) fn tell_answered(&mut self, op: OpId) {
+    pub(in crate::sim) fn record_response(&mut self, op: OpId) {
         if !self.story.keeps(self.now_ns()) {
             return;
         }
         let request = self.request(op);
-        // The consumer of a read index reads its own data.
+        // The consumer of a read index serves the value.
         let node = match request.what {
             RequestBody::Read(AskRead::Index { consumer }) => consumer,
             RequestBody::Read(_)
@@ -355,12 +355,12 @@ impl World {
         self.story.push(self.now_ns(), Some(node), region, Happening::Answered(op, state));
     }
 
-    pub(in crate::sim) fn tell(&mut self, node: Option<u64>, region: u64, what: Happening) {
+    pub(in crate::sim) fn record_event(&mut self, node: Option<u64>, region: u64, what: Happening) {
         self.story.push(self.truth.now_ns(), node, region, what);
     }
 
-    /// Tells what has become of a node's leaderships and leases since it was looked at last.
-    pub(in crate::sim) fn tell_changes(&mut self, id: u64) {
+    /// Records the changes in a node's leadership and leases since the last call.
+    pub(in crate::sim) fn record_changes(&mut self, id: u64) {
         let now_ns = self.now_ns();
         if !self.story.keeps(now_ns) {
             return;
@@ -371,7 +371,7 @@ impl World {
         let mut changes = Vec::new();
         for (region, fsm) in node.running.iter().flat_map(|running| &running.fsms) {
             let (peer, region) = (&fsm.peer, region.0);
-            let before = story.told.get(&(id, region)).copied().unwrap_or_default();
+            let before = story.reported.get(&(id, region)).copied().unwrap_or_default();
             let is_leader = peer.is_leader();
             let lease = &peer.leader_lease;
             let left_ns = lease.remaining_ns(now).unwrap_or_default();
@@ -383,7 +383,7 @@ impl World {
                 (true, true) | (false, false) => {}
             }
             if let Some(state) = state {
-                // That a lease runs out is no event: it was known when it was renewed.
+                // A normal expiry is not an event: it was known at the renewal.
                 let is_renewed = state == LeaseState::Valid && until_ns > before.until_ns;
                 let is_other = before.lease != Some(state) && state == LeaseState::Suspect;
                 if is_renewed || is_other {
@@ -391,8 +391,8 @@ impl World {
                     changes.push((region, Happening::Lease { state, left_ns, by }));
                 }
             }
-            let told = Told { is_leader, lease: state, until_ns };
-            story.told.insert((id, region), told);
+            let reported = RecordedState { is_leader, lease: state, until_ns };
+            story.reported.insert((id, region), reported);
         }
         for (region, what) in changes {
             self.story.push(now_ns, Some(id), region, what);

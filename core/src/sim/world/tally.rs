@@ -1,6 +1,6 @@
-//! How many messages of which type were sent, for scripts that must know how a read was confirmed.
+//! Counts sent messages by type, for scripts that check how a read was confirmed.
 //!
-//! Counted only after [`World::start_tally`]: random search has no use for it.
+//! Counting starts with [`World::start_tally`]; random search does not use it.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,12 +10,11 @@ use crate::router::message::{MessageKind, Payload, RaftMessage};
 use crate::sim::world::World;
 use crate::sim::world::network::MessagePattern;
 
-/// What was sent since [`World::start_tally`], lost messages and held ones as well.
+/// Messages sent since [`World::start_tally`], including lost and held ones.
 #[derive(Clone, Debug, Default)]
 pub struct Tally {
     sent: BTreeMap<(&'static str, u64, u64), u64>,
-    /// Heartbeats carry the read id that they confirm, and later ones carry it once more: a round
-    /// is an id, not a message.
+    /// Heartbeat rounds, counted by read ID because later heartbeats repeat the ID.
     rounds: BTreeSet<(u64, Vec<u8>)>,
 }
 
@@ -31,7 +30,7 @@ impl Tally {
         }
     }
 
-    /// How many messages of a type went from one node to another one.
+    /// The number of matching messages sent from one node to another.
     pub fn sent(&self, pattern: MessagePattern, from: u64, to: u64) -> u64 {
         let meant = |(kind, at, other): &(&str, u64, u64)| {
             pattern.name().is_none_or(|name| name == *kind) && *at == from && *other == to
@@ -39,19 +38,19 @@ impl Tally {
         self.sent.iter().filter(|(key, _)| meant(key)).map(|(_, count)| count).sum()
     }
 
-    /// How many times a node has begun to ask its quorum for a read index.
+    /// The number of ReadIndex heartbeat rounds that a node has started.
     pub fn read_rounds(&self, node: u64) -> usize {
         self.rounds.iter().filter(|(from, _)| *from == node).count()
     }
 }
 
 impl World {
-    /// Counts messages from now on, from zero.
+    /// Resets and starts the message counters.
     pub fn start_tally(&mut self) {
         self.network.tally = Some(Tally::default());
     }
 
-    /// What was sent since [`World::start_tally`].
+    /// The counts since [`World::start_tally`].
     pub fn tally(&self) -> Option<&Tally> {
         self.network.tally.as_ref()
     }

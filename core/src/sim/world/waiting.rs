@@ -1,4 +1,4 @@
-//! The requests that wait for their answers, and what the answers are.
+//! Pending requests and their responses.
 
 use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::TryRecvError;
@@ -11,17 +11,17 @@ use crate::sim::disk::{Disk, DiskSnapshot};
 use crate::sim::world::requests::OpId;
 use crate::trace::context::Tracer;
 
-/// Where the answer to a request will be.
+/// The source of a request's response.
 #[derive(Debug)]
 pub(in crate::sim) enum Receiver {
-    /// The answer to a read, whose stage lasts until it is there.
+    /// A pending read, with its span, which stays open until the response arrives.
     Read(oneshot::Receiver<ReadResponse<DiskSnapshot>>, tracing::Span),
-    /// A read that was answered at once; its caller's thread has the answer from this moment on.
+    /// A read served locally. Its caller has the response from this time on.
     Answered(Box<Answer>, u64),
     Write(oneshot::Receiver<WriteResponse>),
 }
 
-/// What a callback was given.
+/// A response as delivered to a callback.
 #[derive(Debug)]
 pub(in crate::sim) struct Answer {
     pub(in crate::sim) result: Result<Found, Error>,
@@ -36,40 +36,40 @@ pub(in crate::sim) enum Found {
 }
 
 impl Default for Answer {
-    /// That of a store that has stopped.
+    /// The response of a stopped store.
     fn default() -> Self {
         Answer { result: Err(Error::Stopped(RegionId(0))), term: 0, mode: None }
     }
 }
 
 impl Answer {
-    pub(in crate::sim) fn of_read(response: ReadResponse<DiskSnapshot>) -> Self {
+    pub(in crate::sim) fn from_read(response: ReadResponse<DiskSnapshot>) -> Self {
         let ReadResponse { result, term, mode, .. } = response;
         Answer { result: result.map(Found::Value), term, mode }
     }
 
-    fn of_write(response: WriteResponse) -> Self {
+    fn from_write(response: WriteResponse) -> Self {
         Answer { result: response.result.map(|_| Found::Written), term: 0, mode: None }
     }
 }
 
-/// The requests that wait for their answers, oldest first.
+/// The pending requests, oldest first.
 #[derive(Debug, Default)]
 pub(in crate::sim) struct Waiting(Vec<(OpId, Receiver)>);
 
 impl Waiting {
-    /// From now on a request waits with this.
+    /// Adds a pending request.
     pub(in crate::sim) fn add(&mut self, op: OpId, receiver: Receiver) {
         self.0.push((op, receiver));
     }
 
-    /// Takes out what a request waits with.
+    /// Removes a pending request and returns its receiver.
     pub(in crate::sim) fn take(&mut self, op: OpId) -> Option<Receiver> {
-        let place = self.0.iter().position(|(waiting, _)| *waiting == op)?;
-        Some(self.0.remove(place).1)
+        let position = self.0.iter().position(|(waiting, _)| *waiting == op)?;
+        Some(self.0.remove(position).1)
     }
 
-    /// Takes the answers that are there.
+    /// Takes the available responses.
     pub(in crate::sim) fn take_answered(
         &mut self,
         now_ns: u64,
@@ -81,15 +81,15 @@ impl Waiting {
                 Receiver::Answered(_, from_ns) if *from_ns > now_ns => return true,
                 Receiver::Answered(answer, _) => Ok(std::mem::take(&mut **answer)),
                 Receiver::Read(receiver, span) => receiver.try_recv().map(|response| {
-                    RaftKv::<Disk>::answered(tracer, span, &response);
-                    Answer::of_read(response)
+                    RaftKv::<Disk>::record_response(tracer, span, &response);
+                    Answer::from_read(response)
                 }),
-                Receiver::Write(receiver) => receiver.try_recv().map(Answer::of_write),
+                Receiver::Write(receiver) => receiver.try_recv().map(Answer::from_write),
             };
             let answer = match answer {
                 Ok(answer) => answer,
                 Err(TryRecvError::Empty) => return true,
-                // A callback answers even when it is dropped, so this one was leaked.
+                // A dropped callback responds, so this one was leaked.
                 Err(TryRecvError::Closed) => Answer::default(),
             };
             answered.push((*op, answer));

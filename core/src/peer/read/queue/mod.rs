@@ -1,8 +1,8 @@
-//! The reads that wait for a read index, in one first-in first-out queue (rule B4).
+//! [`ReadIndexQueue`], the FIFO queue of a peer's pending ReadIndex requests (rule B4).
 //!
-//! The leader's and the replica's reads wait in the same queue: a round of acknowledgements, or the
-//! leader's answer, confirms them by id, never by count. What is confirmed stays at the front until
-//! this replica has applied far enough.
+//! Leaders and followers use the same queue. A heartbeat round or the leader's response confirms
+//! requests by ID, never by count. A confirmed request stays at the front until the peer has
+//! applied far enough.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -22,30 +22,30 @@ use crate::trace::spans::{enter_function, record};
 #[derive(Debug)]
 pub(crate) struct WaitingRead<S> {
     pub(crate) command: RaftCommand<S>,
-    /// The commit index when it joined: the least index it may be told (rule T16).
+    /// The commit index when the read joined: a lower bound for its read index (rule T16).
     pub(crate) joined_at_index: u64,
     pub(crate) joined_at: Instant,
-    /// From the mailbox to the raft thread.
+    /// Time spent in the mailbox.
     pub(crate) mailbox_wait: Duration,
-    /// Its `read_index` span, or the stage that stands for it.
+    /// The read's `read_index` span, or the enclosing stage if that span is disabled.
     pub(crate) trace: Option<TraceContext>,
 }
 
-/// One read index on its way, with all commands that wait for it.
+/// One ReadIndex request and the commands that wait for it.
 #[derive(Debug)]
 pub(crate) struct ReadIndexRequest<S> {
     pub(crate) id: Uuid,
     pub(crate) reads: Vec<WaitingRead<S>>,
-    /// When it was handed to raft-rs; a renewal of the lease counts from here (rules L1, B5).
+    /// When it was passed to raft-rs. A lease renewal counts from here (rules L1, B5).
     pub(crate) propose_time: Instant,
     /// The confirmed index.
     pub(crate) read_index: Option<u64>,
     pub(crate) confirmed_at: Option<Instant>,
-    /// The leader answered a replica from its lease, without a round (rule P13).
+    /// The leader responded from its lease, without a heartbeat round (rule P13).
     pub(crate) from_lease: bool,
-    /// The message that confirmed it.
+    /// The span of the message that confirmed it.
     pub(crate) confirmed_by: Option<TraceContext>,
-    /// The span of the read that caused it, the carrier of all others.
+    /// The span of the batch leader, the read that caused the request.
     pub(crate) trace: Option<TraceContext>,
 }
 
@@ -65,12 +65,12 @@ impl<S> ReadIndexRequest<S> {
         }
     }
 
-    /// Whether all that wait for it want only the index, no data.
+    /// Whether every command wants only the index and no data.
     pub(crate) fn wants_index_only(&self) -> bool {
         self.reads.iter().all(|read| read.command.request.read() == Some(&ReadCommand::ReadIndex))
     }
 
-    /// Lets another read wait for the same index.
+    /// Adds a read to the batch.
     pub(crate) fn push_command(&mut self, read: WaitingRead<S>) {
         let _span =
             enter_function!("push_command", "ReadIndexRequest", "ReadIndexRequest::push_command");
@@ -78,7 +78,7 @@ impl<S> ReadIndexRequest<S> {
     }
 }
 
-/// A confirmation, as raft-rs or the leader gives it.
+/// A confirmed read index, from raft-rs or from the leader.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Confirmation {
     pub(crate) id: Uuid,
@@ -87,17 +87,17 @@ pub(crate) struct Confirmation {
     pub(crate) trace: Option<TraceContext>,
 }
 
-/// All read indexes of a peer that are on their way or wait for the apply loop.
+/// A peer's ReadIndex requests that are in flight or waiting for apply.
 #[derive(Debug)]
 pub(crate) struct ReadIndexQueue<S> {
     reads: VecDeque<ReadIndexRequest<S>>,
-    /// How many at the front are confirmed.
+    /// Number of confirmed requests at the front.
     ready_cnt: usize,
-    /// How many have left at the front since the start: positions in `contexts` count from it.
+    /// Number of requests popped so far; the offset of the positions in `contexts`.
     handled_cnt: usize,
-    /// Where an unconfirmed read stands.
+    /// Position of each unconfirmed request, by read ID.
     contexts: BTreeMap<Uuid, usize>,
-    /// Ticks until an unconfirmed read of a replica is asked for again (rule P4).
+    /// Ticks until a follower retries an unconfirmed request (rule P4).
     retry_countdown: usize,
     rules: Rules,
 }
@@ -116,7 +116,7 @@ impl<S> Default for ReadIndexQueue<S> {
 }
 
 impl<S> ReadIndexQueue<S> {
-    /// The same queue under other rules, for simulations.
+    /// Replaces the enabled safety rules, for simulations.
     pub(crate) fn with_rules(self, rules: Rules) -> Self {
         ReadIndexQueue { rules, ..self }
     }
@@ -129,8 +129,7 @@ impl<S> ReadIndexQueue<S> {
             fields = "reads|ready_cnt|handled_cnt|contexts|retry_countdown",
             port = "reads"
         );
-        // The countdown of an earlier read goes on, or a stream of new ones would put off the
-        // repetition for ever.
+        // Keep a running countdown, or a steady stream of reads would postpone the retry forever.
         if !self.has_unresolved() {
             self.retry_countdown = retry_ticks;
         }
@@ -150,13 +149,13 @@ impl<S> ReadIndexQueue<S> {
         self.contexts.insert(id, self.handled_cnt + self.reads.len());
     }
 
-    /// The newest read, if it is not confirmed yet: the one that others may join.
+    /// The newest request if it is unconfirmed. Only this one can be joined.
     pub(crate) fn back_mut(&mut self) -> Option<&mut ReadIndexRequest<S>> {
         let _span = enter_function!("back_mut", "Peer/if is_leader", "ReadIndexQueue::back_mut");
         if self.ready_cnt == self.reads.len() { None } else { self.reads.back_mut() }
     }
 
-    /// The newest confirmed read.
+    /// The newest confirmed request.
     pub(crate) fn last_ready(&self) -> Option<&ReadIndexRequest<S>> {
         self.ready_cnt.checked_sub(1).and_then(|last| self.reads.get(last))
     }
@@ -169,18 +168,18 @@ impl<S> ReadIndexQueue<S> {
         self.ready_cnt < self.reads.len()
     }
 
-    /// Whether the read with this id still waits for its confirmation.
+    /// Whether the request with this ID is still unconfirmed.
     pub(crate) fn has(&self, id: Uuid) -> bool {
         self.contexts.contains_key(&id)
     }
 
-    /// The span of the read with this id, for the messages that it causes.
+    /// The span of the request with this ID, for the messages that it causes.
     pub(crate) fn trace_of(&self, id: Uuid) -> Option<TraceContext> {
         let position = self.contexts.get(&id)?.checked_sub(self.handled_cnt)?;
         self.reads.get(position)?.trace
     }
 
-    /// Confirms reads of a leader. A round that confirms a read has confirmed all before it.
+    /// Confirms a leader's requests. Confirming one also confirms all earlier ones.
     pub(crate) fn advance_leader_reads(
         &mut self,
         confirmations: impl IntoIterator<Item = Confirmation>,
@@ -196,8 +195,8 @@ impl<S> ReadIndexQueue<S> {
         }
     }
 
-    /// Confirms reads of a replica. A read whose own answer was lost takes over the index of one
-    /// that was asked for later, never a lower one than it has, never none (rule P5).
+    /// Confirms a follower's requests. A request whose response was lost inherits the index of a
+    /// later one; its index is never lowered or left unset (rule P5).
     pub(crate) fn advance_replica_reads(
         &mut self,
         confirmations: impl IntoIterator<Item = Confirmation>,
@@ -213,21 +212,20 @@ impl<S> ReadIndexQueue<S> {
         }
     }
 
-    /// Marks the read with this id, and every unconfirmed one before it, as confirmed.
+    /// Confirms the request with this ID and all earlier ones.
     ///
-    /// Sound for both roles: the later read was proposed after the earlier ones had arrived, so its
-    /// index is at least what theirs would have been. An unknown id is one whose read has left the
-    /// queue, or never was in it (rule T13), and is ignored.
+    /// This is sound in both roles: the later request was proposed after the earlier ones arrived,
+    /// so its index is at least as high as theirs. An unknown ID is ignored; its request has left
+    /// the queue or was never in it (rule T13).
     fn confirm(&mut self, confirmation: Confirmation, now: Instant) {
         let Some(position) = self.contexts_remove(confirmation.id) else { return };
-        // Under whichever ids they were asked for.
+        // Remove by position, because a retried request has several IDs.
         let last = self.handled_cnt + position;
-        self.contexts.retain(|_, place| *place > last);
-        for (place, read) in (self.ready_cnt..).zip(self.reads.range_mut(self.ready_cnt..=position))
-        {
+        self.contexts.retain(|_, at| *at > last);
+        for (at, read) in (self.ready_cnt..).zip(self.reads.range_mut(self.ready_cnt..=position)) {
             if read.read_index.is_none() {
-                // Never none, for which there would be nothing to wait (rule P5).
-                let has_index = place == position || self.rules.holds(Rule::P5);
+                // Without an index the read would not wait for apply (rule P5).
+                let has_index = at == position || self.rules.holds(Rule::P5);
                 read.read_index = Some(if has_index { confirmation.index } else { 0 });
                 read.confirmed_at = Some(now);
                 read.from_lease = confirmation.from_lease;
@@ -243,7 +241,7 @@ impl<S> ReadIndexQueue<S> {
         (position >= self.ready_cnt && position < self.reads.len()).then_some(position)
     }
 
-    /// Takes the oldest read if it is confirmed.
+    /// Pops the oldest request if it is confirmed.
     pub(crate) fn pop_front(&mut self) -> Option<ReadIndexRequest<S>> {
         let _span = enter_function!("pop_front", "Peer/pending_reads", "ReadIndexQueue::pop_front");
         self.ready_cnt = self.ready_cnt.checked_sub(1)?;
@@ -251,7 +249,7 @@ impl<S> ReadIndexQueue<S> {
         self.reads.pop_front()
     }
 
-    /// Puts back a confirmed read that cannot be answered yet.
+    /// Puts back a confirmed request that cannot be served yet.
     pub(crate) fn push_front(&mut self, read: ReadIndexRequest<S>) {
         let _span =
             enter_function!("push_front", "Peer/pending_reads", "ReadIndexQueue::push_front");
@@ -261,14 +259,14 @@ impl<S> ReadIndexQueue<S> {
         self.reads.push_front(read);
     }
 
-    /// Takes every read that is not confirmed: a new leader or term will never confirm it (T9).
+    /// Removes all unconfirmed requests, which a new leader or term never confirms (rule T9).
     pub(crate) fn take_uncommitted(&mut self) -> Vec<ReadIndexRequest<S>> {
         self.contexts.clear();
         self.reads.drain(self.ready_cnt..).collect()
     }
 
-    /// Answers all unconfirmed reads with "stale command" (rule T9), after the read states of the
-    /// same Ready were handled (rule T10).
+    /// Fails all unconfirmed reads with `StaleCommand` (rule T9). Call it after handling the read
+    /// states of the same Ready (rule T10).
     pub(crate) fn clear_uncommitted_on_role_change(&mut self, region: RegionId, term: u64) {
         for request in self.take_uncommitted() {
             for read in request.reads {
@@ -278,14 +276,14 @@ impl<S> ReadIndexQueue<S> {
         }
     }
 
-    /// Takes the reads that nobody waits for any more. What they waited for stays: others may have
-    /// joined it, and raft-rs will confirm it.
-    pub(crate) fn take_late(&mut self, now: Instant) -> Vec<WaitingRead<S>> {
-        let late = |read: &mut WaitingRead<S>| read.command.is_late(now);
+    /// Removes the reads whose deadline has passed. Their requests stay: other reads may have
+    /// joined them, and raft-rs will still confirm them.
+    pub(crate) fn take_expired(&mut self, now: Instant) -> Vec<WaitingRead<S>> {
+        let late = |read: &mut WaitingRead<S>| read.command.is_expired(now);
         self.reads.iter_mut().flat_map(|request| request.reads.extract_if(.., late)).collect()
     }
 
-    /// Takes everything, when the replica goes away.
+    /// Removes all requests, when the peer is destroyed.
     pub(crate) fn take_all(&mut self) -> Vec<ReadIndexRequest<S>> {
         self.contexts.clear();
         self.handled_cnt += self.reads.len();
@@ -293,20 +291,20 @@ impl<S> ReadIndexQueue<S> {
         self.reads.drain(..).collect()
     }
 
-    /// The newest read is asked for again, under another id as well.
+    /// Registers an additional ID for a retry of the newest request.
     pub(crate) fn ask_again_as(&mut self, id: Uuid) {
         if let Some(last) = self.reads.len().checked_sub(1) {
             self.contexts.insert(id, self.handled_cnt + last);
         }
     }
 
-    /// What waits for its confirmation is asked for again with the next tick.
+    /// Schedules a retry of the unconfirmed requests for the next tick.
     pub(crate) fn ask_again_at_next_tick(&mut self) {
         self.retry_countdown = self.retry_countdown.min(1);
     }
 
-    /// Counts a tick; the id to ask for again when a read of a replica has waited too long. The
-    /// newest one is enough: its answer confirms all before it.
+    /// Counts a tick and returns the ID to retry once the countdown expires. Retrying the newest
+    /// request suffices, since its response confirms all earlier ones.
     pub(crate) fn check_needs_retry(&mut self, retry_ticks: usize) -> Option<Uuid> {
         if !self.has_unresolved() {
             return None;

@@ -1,4 +1,4 @@
-//! The queue of pending reads: order, ids, what a role change takes, and when a replica asks again.
+//! ReadIndex queue tests: order, IDs, role changes and retries.
 
 use tokio::sync::oneshot;
 
@@ -33,7 +33,7 @@ fn waiting(deadline_ns: Option<u64>) -> (WaitingRead<()>, oneshot::Receiver<Read
     (read, receiver)
 }
 
-/// A queue with one read for each id, in order, and where their answers arrive.
+/// A queue with one request per ID, and the receivers of their responses.
 fn queue_of(ids: &[u128]) -> (ReadIndexQueue<()>, Vec<oneshot::Receiver<ReadResponse<()>>>) {
     let mut queue = ReadIndexQueue::default();
     let push = |&number: &u128| {
@@ -49,7 +49,7 @@ fn confirmed(number: u128, index: u64) -> Confirmation {
     Confirmation { id: id(number), index, from_lease: false, trace: None }
 }
 
-/// Takes all that is confirmed: ids and indexes.
+/// Pops all confirmed requests as (ID, index).
 fn drain(queue: &mut ReadIndexQueue<()>) -> Vec<(u128, Option<u64>)> {
     std::iter::from_fn(|| queue.pop_front())
         .map(|read| (read.id.as_u128(), read.read_index))
@@ -57,7 +57,7 @@ fn drain(queue: &mut ReadIndexQueue<()>) -> Vec<(u128, Option<u64>)> {
 }
 
 #[test]
-fn reads_leave_in_the_order_in_which_they_came() {
+fn reads_are_popped_in_fifo_order() {
     let (mut queue, _answers) = queue_of(&[1, 2, 3]);
     assert!(queue.pop_front().is_none(), "nothing is confirmed");
     queue.advance_leader_reads([confirmed(1, 7), confirmed(2, 8)], at(5));
@@ -74,7 +74,7 @@ fn a_later_confirmation_confirms_the_earlier_reads() {
     queue.advance_replica_reads([confirmed(2, 8)], at(5));
     assert_eq!(queue.last_ready().unwrap().id, id(2));
     assert_eq!(drain(&mut queue), [(1, Some(8)), (2, Some(8))]);
-    // The first one's own answer comes late, when it has left.
+    // The first request's own response arrives after it has left the queue.
     queue.advance_replica_reads([confirmed(1, 6)], at(6));
     assert!(queue.pop_front().is_none());
 }
@@ -83,7 +83,7 @@ fn a_later_confirmation_confirms_the_earlier_reads() {
 fn a_read_keeps_the_index_that_it_has() {
     let (mut queue, _answers) = queue_of(&[1, 2]);
     queue.advance_replica_reads([confirmed(1, 9)], at(5));
-    // A reordered answer with a lower index: only the second read may get it (rule P5).
+    // A reordered response with a lower index may apply only to the second read (rule P5).
     queue.advance_replica_reads([confirmed(2, 4)], at(6));
     let first = queue.pop_front().unwrap();
     assert_eq!((first.read_index, first.confirmed_at), (Some(9), Some(at(5))));
@@ -100,12 +100,12 @@ fn ids_that_are_unknown_or_repeated_change_nothing() {
 }
 
 #[test]
-fn what_is_put_back_is_first_again() {
+fn push_front_restores_the_head() {
     let (mut queue, _answers) = queue_of(&[1, 2, 3]);
     queue.advance_leader_reads([confirmed(2, 8)], at(5));
     let first = queue.pop_front().unwrap();
     queue.push_front(first);
-    // Positions still fit the ids behind it.
+    // The positions of the later IDs are still correct.
     queue.advance_leader_reads([confirmed(3, 9)], at(6));
     assert_eq!(drain(&mut queue), [(1, Some(8)), (2, Some(8)), (3, Some(9))]);
 }
@@ -140,13 +140,13 @@ fn a_leader_that_becomes_a_follower_and_leads_again_mixes_nothing_up() {
     let (mut queue, _answers) = queue_of(&[1, 2]);
     queue.advance_leader_reads([confirmed(1, 7)], at(5));
     queue.clear_uncommitted_on_role_change(REGION, 6);
-    // As a follower it asks the new leader, and becomes leader before the answer.
+    // As a follower it sends a request to the new leader, and is elected before the response.
     let (read, _second) = waiting(None);
     queue.push_back(ReadIndexRequest::new(id(3), read, at(10)), RETRY_TICKS);
     queue.clear_uncommitted_on_role_change(REGION, 7);
     let (read, _third) = waiting(None);
     queue.push_back(ReadIndexRequest::new(id(4), read, at(20)), RETRY_TICKS);
-    // Answers to both cleared reads arrive all the same (rule T13).
+    // Responses to both cleared reads still arrive (rule T13).
     queue.advance_leader_reads([confirmed(2, 8), confirmed(3, 8)], at(21));
     assert_eq!(drain(&mut queue), [(1, Some(7))]);
     queue.advance_leader_reads([confirmed(4, 9)], at(22));
@@ -154,7 +154,7 @@ fn a_leader_that_becomes_a_follower_and_leads_again_mixes_nothing_up() {
 }
 
 #[test]
-fn new_reads_do_not_put_off_the_repetition() {
+fn new_reads_do_not_postpone_the_retry() {
     let (mut queue, _answers) = queue_of(&[1]);
     let mut asked_again = Vec::new();
     let mut answers = Vec::new();
@@ -164,7 +164,7 @@ fn new_reads_do_not_put_off_the_repetition() {
         queue.push_back(ReadIndexRequest::new(id(10 + tick), read, at(0)), RETRY_TICKS);
         asked_again.extend(queue.check_needs_retry(RETRY_TICKS).map(|again| (tick, again)));
     }
-    // Every fourth tick, and for the newest: its answer confirms all before it.
+    // Every fourth tick, for the newest request, whose response confirms all earlier ones.
     assert_eq!(asked_again, [(3, id(13)), (7, id(17))]);
 
     queue.advance_replica_reads([confirmed(17, 9)], at(9));
@@ -176,15 +176,15 @@ fn new_reads_do_not_put_off_the_repetition() {
 }
 
 #[test]
-fn late_reads_leave_and_their_round_goes_on() {
+fn expired_reads_are_removed_and_request_stays() {
     let mut queue = ReadIndexQueue::default();
     let (late, _late_answer) = waiting(Some(100));
     let (patient, _answer) = waiting(Some(900));
     let mut request = ReadIndexRequest::new(id(1), late, at(0));
     request.push_command(patient);
     queue.push_back(request, RETRY_TICKS);
-    assert!(queue.take_late(at(99)).is_empty());
-    assert_eq!(queue.take_late(at(100)).len(), 1);
+    assert!(queue.take_expired(at(99)).is_empty());
+    assert_eq!(queue.take_expired(at(100)).len(), 1);
     queue.advance_leader_reads([confirmed(1, 7)], at(200));
     let request = queue.pop_front().unwrap();
     assert_eq!(request.reads.len(), 1);
@@ -192,7 +192,7 @@ fn late_reads_leave_and_their_round_goes_on() {
 }
 
 #[test]
-fn all_is_taken_when_the_replica_goes() {
+fn take_all_empties_the_queue() {
     let (mut queue, _answers) = queue_of(&[1, 2, 3]);
     queue.advance_leader_reads([confirmed(1, 7)], at(5));
     let taken: Vec<_> = queue.take_all().iter().map(|read| read.id.as_u128()).collect();

@@ -1,4 +1,4 @@
-//! Carries out commands, whether a script gives them or chance, and says which command a request was.
+//! Executes scripted and random commands, and maps requests back to commands.
 
 use crate::region::PeerRole;
 use crate::request::admin::{AdminCommand, PeerChange, PeerChangeKind};
@@ -6,45 +6,45 @@ use crate::sim::command::{Burden, ClockChange, Command, Edges, Member, Part, Rea
 use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, Request, RequestBody};
 
-/// What came of a command at once.
+/// The immediate result of a command.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(in crate::sim) struct CarriedOut {
-    /// What it has asked of a node.
+pub(in crate::sim) struct Executed {
+    /// The request that it submitted.
     pub(in crate::sim) op: Option<OpId>,
-    /// How many messages it has let go, or lost.
+    /// The number of messages that it released or dropped.
     pub(in crate::sim) messages: usize,
 }
 
 impl World {
-    /// Does what a command says. What it asks of a node is asked a nanosecond later than whatever was
-    /// before, as for every line of a script.
-    pub(in crate::sim) fn carry_out(&mut self, command: &Command) -> CarriedOut {
-        match self.asked_by(command) {
-            Some(request) => CarriedOut { op: Some(self.ask(request)), messages: 0 },
+    /// Executes a script command. Its request is submitted one nanosecond after the preceding
+    /// event.
+    pub(in crate::sim) fn execute(&mut self, command: &Command) -> Executed {
+        match self.request_for(command) {
+            Some(request) => Executed { op: Some(self.ask(request)), messages: 0 },
             None => {
-                // A script lets everything happen before the moment that it names.
+                // A script runs all events before the time that it names.
                 self.record_at(self.now_ns() + 1, || command.clone());
-                CarriedOut { op: None, messages: self.inflict(command) }
+                Executed { op: None, messages: self.inject(command) }
             }
         }
     }
 
-    /// Does what chance has drawn, at this very moment, and records it.
-    pub(in crate::sim) fn happens(&mut self, command: Command) {
-        match self.asked_by(&command) {
+    /// Executes and records a random command at the current instant.
+    pub(in crate::sim) fn execute_random(&mut self, command: Command) {
+        match self.request_for(&command) {
             Some(request) => {
                 let op = self.new_request(request);
                 self.submit(op);
             }
             None => {
                 self.record(|| command.clone());
-                self.inflict(&command);
+                self.inject(&command);
             }
         }
     }
 
-    /// What a command asks of a node, if it does that.
-    fn asked_by(&mut self, command: &Command) -> Option<Request> {
+    /// The request that a command submits, if any.
+    fn request_for(&mut self, command: &Command) -> Option<Request> {
         match command {
             Command::Transfer { region, to } => {
                 let from = self.leader(*region).unwrap_or(*to);
@@ -55,7 +55,7 @@ impl World {
             Command::Write { node, key, value, client } => {
                 let body = RequestBody::Write(value.clone());
                 let request = Request::new(*node, self.region_for(key), key, body);
-                Some(Request { door: *client, ..request })
+                Some(Request { reader: *client, ..request })
             }
             Command::Read { node, key, how, client } => {
                 let (ask, batch) = match how {
@@ -67,7 +67,7 @@ impl World {
                 };
                 let request =
                     Request::new(*node, self.region_for(key), key, RequestBody::Read(ask));
-                Some(Request { door: *client, batch, ..request })
+                Some(Request { reader: *client, batch, ..request })
             }
             Command::Split(split) => Some(self.split_request(split)),
             Command::Merge { source, target } => Some(self.merge_request(*source, *target)),
@@ -87,8 +87,9 @@ impl World {
         }
     }
 
-    /// Does what asks nothing of a node; how many messages it has let go, or lost.
-    fn inflict(&mut self, command: &Command) -> usize {
+    /// Executes a command that submits no request. Returns the number of messages released or
+    /// dropped.
+    fn inject(&mut self, command: &Command) -> usize {
         let each = |nodes: &[u64], act: &mut dyn FnMut(u64)| nodes.iter().copied().for_each(act);
         match command {
             Command::Campaign { node, region } => self.campaign(*node, *region),
@@ -153,7 +154,7 @@ impl World {
             Command::Slow { edges, extra } => {
                 edges.pairs().for_each(|(from, to)| self.slow(from, to, *extra));
             }
-            Command::Spoil { fault, percent } => self.spoil_network(*fault, *percent),
+            Command::Spoil { fault, percent } => self.set_network_fault(*fault, *percent),
             Command::Cut { edges } => edges.pairs().for_each(|(from, to)| self.cut(from, to)),
             Command::Mend { edges } => edges.pairs().for_each(|(from, to)| self.mend(from, to)),
             Command::Isolate { nodes } => {
@@ -165,7 +166,7 @@ impl World {
                 }
             }
             Command::Heal => self.heal(),
-            // They ask something.
+            // These submit a request.
             Command::Transfer { .. }
             | Command::Write { .. }
             | Command::Read { .. }
@@ -177,11 +178,11 @@ impl World {
         0
     }
 
-    /// The command that a request is; `None` if no script can say it.
+    /// The command for a request; `None` if scripts cannot express it.
     pub(in crate::sim) fn command_of(&self, op: OpId) -> Option<Command> {
         let request = self.request(op);
         let (node, region, key) = (request.node, request.region, request.key.clone());
-        let client = request.client.or(request.door);
+        let client = request.client.or(request.reader);
         Some(match &request.what {
             RequestBody::Write(value) => Command::Write { node, key, value: value.clone(), client },
             RequestBody::Read(ask) => {

@@ -1,4 +1,4 @@
-//! What a script can see of a world.
+//! Read-only queries on a world.
 
 use crate::clock::Clock;
 use crate::engine::{Engine, Family};
@@ -9,12 +9,13 @@ use crate::sim::world::World;
 use crate::sim::world::node::Node;
 
 impl World {
-    /// How many nodes there are.
+    /// The number of nodes.
     pub fn nodes(&self) -> u64 {
         self.nodes.len() as u64
     }
 
-    /// The node that leads a region, as it says itself; the one of the highest term if two do.
+    /// The node that considers itself the leader of a region; of several, the one with the highest
+    /// term.
     pub fn leader(&self, region: u64) -> Option<u64> {
         let leads = |node: &Node| {
             let peer = &node.running.as_ref()?.fsms.get(&RegionId(region))?.peer;
@@ -23,7 +24,7 @@ impl World {
         self.nodes.iter().filter_map(leads).max().map(|(_, node)| node)
     }
 
-    /// What a node's lease of a region is worth now, if its replica leads.
+    /// The state of a node's lease for a region, if it is the leader.
     pub fn lease_state(&self, node: u64, region: u64) -> Option<LeaseState> {
         let node = self.nodes.get(node as usize - 1)?;
         let peer = &node.running.as_ref()?.fsms.get(&RegionId(region))?.peer;
@@ -31,14 +32,14 @@ impl World {
         peer.is_leader().then_some(state)
     }
 
-    /// Until when a node's lease of a region lasts, in nanoseconds from now by its own clock.
+    /// The remaining time of a node's lease, in nanoseconds on its own clock.
     pub fn lease_left_ns(&self, node: u64, region: u64) -> Option<i64> {
         let node = self.nodes.get(node as usize - 1)?;
         let peer = &node.running.as_ref()?.fsms.get(&RegionId(region))?.peer;
         peer.leader_lease.remaining_ns(node.clock.monotonic_raw_now())
     }
 
-    /// A node's term of a region, whether it leads, and its commit and applied index.
+    /// The term, role and log positions of a node's peer.
     pub fn replica(&self, node: u64, region: u64) -> Option<ReplicaView> {
         let running = self.nodes.get(node as usize - 1)?.running.as_ref()?;
         let peer = &running.fsms.get(&RegionId(region))?.peer;
@@ -54,43 +55,43 @@ impl World {
         })
     }
 
-    /// What a node has in its data for a key, however old.
+    /// The value of a key in a node's engine, however stale.
     pub fn applied_value(&self, node: u64, key: &[u8]) -> Option<Vec<u8>> {
         let running = self.nodes.get(node as usize - 1)?.running.as_ref()?;
         running.ctx.engine.get(Family::Data, key).ok().flatten()
     }
 
-    /// The last lines of the log, oldest first; all of them after [`World::keep_log`].
+    /// The most recent log lines, oldest first; all lines after [`World::keep_log`].
     pub fn log(&self) -> impl DoubleEndedIterator<Item = &str> {
         self.log.lines()
     }
 
-    /// Keeps every line of the log from now on.
+    /// Keeps all log lines from now on.
     pub fn keep_log(&mut self) {
         self.log.keep_all();
     }
 
-    /// Keeps the lines of the log of a span of true time, in nanoseconds, and no others.
+    /// Keeps only the log lines in an interval of true time, in nanoseconds.
     pub fn keep_log_of(&mut self, span: std::ops::Range<u64>) {
         self.log.keep_span(span);
     }
 
-    /// A number that stands for every line of the log.
+    /// The hash of all log lines.
     pub fn trace_hash(&self) -> u64 {
         self.log.hash()
     }
 
-    /// How many lines the log has had.
+    /// The number of events logged.
     pub fn events(&self) -> u64 {
         self.log.events()
     }
 
-    /// How many leaders there have been.
+    /// The number of leaders elected.
     pub fn elections(&self) -> u64 {
         self.oracles.elections.elections()
     }
 
-    /// Judges what clients have seen so far, and notes it if it is a violation; whether it is sound.
+    /// Checks the history so far, records any violation, and returns whether it is linearizable.
     pub fn check_history(&mut self) -> bool {
         match linearizability(&self.history()) {
             Ok(()) => true,
@@ -101,30 +102,29 @@ impl World {
         }
     }
 
-    /// The region of a key, as the placement driver has last heard; 0, which is none, while it has
-    /// heard of one part of a split and not yet of the other.
+    /// The region of a key according to PD; 0 while PD knows only one part of a split.
     pub fn region_for(&self, key: &[u8]) -> u64 {
         self.pd.region_for(key).map_or(0, |(region, _)| region.id)
     }
 }
 
-/// What a script sees of one replica.
+/// The observable state of one peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReplicaView {
-    /// Its term.
+    /// The current term.
     pub term: u64,
-    /// Whether it leads.
+    /// Whether it is the leader.
     pub is_leader: bool,
-    /// The largest index that anybody outside can have seen committed.
+    /// The published commit index.
     pub commit: u64,
-    /// The index up to which it has applied.
+    /// The applied index.
     pub applied: u64,
-    /// The index of its last log entry.
+    /// The index of the last log entry.
     pub last: u64,
-    /// How many read indexes wait for its quorum, if it leads.
+    /// The number of unconfirmed ReadIndex requests, on a leader.
     pub pending_reads: usize,
     /// Whether it knows a leader.
     pub has_leader: bool,
-    /// Whether it sleeps.
+    /// Whether it is hibernating.
     pub is_asleep: bool,
 }

@@ -1,5 +1,4 @@
-//! What a script can do to a region's replicas: add, remove, promote and demote them, and look at
-//! their logs and at the snapshots that they get.
+//! Membership changes in a world, and queries on the logs and snapshots of its peers.
 
 use std::collections::BTreeMap;
 
@@ -14,29 +13,29 @@ use crate::sim::world::World;
 use crate::sim::world::requests::{OpId, Request};
 
 impl World {
-    /// Asks a region's leader to put a replica on a node, or to change the role of the one there.
+    /// Requests a peer on a node, or a new role for the existing one.
     pub fn put_replica(&mut self, region: u64, node: u64, role: PeerRole) -> OpId {
         let change = self.put_change(region, node, role);
         self.change_replicas(region, vec![change])
     }
 
-    /// Asks a region's leader to remove the replica on a node.
+    /// Requests the removal of the peer on a node.
     pub fn remove_replica(&mut self, region: u64, node: u64) -> OpId {
         let change = self.remove_change(region, node);
         self.change_replicas(region, change.into_iter().collect())
     }
 
-    /// Asks a region's leader for several changes at once; none leaves a joint configuration.
+    /// Requests several changes atomically. An empty list leaves joint consensus.
     pub fn change_replicas(&mut self, region: u64, changes: Vec<PeerChange>) -> OpId {
         let request = self.change_request(region, changes);
         self.ask(request)
     }
 
-    /// The change that puts a replica on a node, or gives the one that is there a role.
+    /// The change that adds a peer on a node or sets its role.
     pub fn put_change(&mut self, region: u64, node: u64, role: PeerRole) -> PeerChange {
         let known = self.regions.iter().find(|known| known.id == region);
         let known = known.and_then(|known| known.peer_on(StoreId(node))).copied();
-        // Who was told to go may still be in the list; what comes after it is another replica.
+        // A peer being removed may still be listed. Its successor needs a new ID.
         let known = known.filter(|known| !self.dismissed.contains(&known.id));
         let peer = known.unwrap_or_else(|| {
             self.next_peer_id += 1;
@@ -46,7 +45,7 @@ impl World {
         PeerChange { kind: PeerChangeKind::Put as i32, peer }
     }
 
-    /// The change that removes the replica on a node, if there is one.
+    /// The change that removes the peer on a node, if there is one.
     pub fn remove_change(&self, region: u64, node: u64) -> Option<PeerChange> {
         let known = self.regions.iter().find(|known| known.id == region)?;
         let peer = *known.peer_on(StoreId(node))?;
@@ -62,27 +61,27 @@ impl World {
         Some(&running.fsms.get(&RegionId(region))?.peer)
     }
 
-    /// Whether a node runs a replica of a region.
+    /// Whether a node runs a peer of a region.
     pub fn has_replica(&self, node: u64, region: u64) -> bool {
         self.peer_on(node, region).is_some()
     }
 
-    /// The first index that a replica's log still has.
+    /// The first index in a peer's log.
     pub fn first_index(&self, node: u64, region: u64) -> Option<u64> {
         self.peer_on(node, region)?.storage().first_index().ok()
     }
 
-    /// How many pieces of a snapshot a replica has got so far, while one is coming.
+    /// The number of snapshot chunks that a peer has received, during a transfer.
     pub fn snapshot_pieces(&self, node: u64, region: u64) -> Option<u64> {
         self.peer_on(node, region)?.snapshot_pieces()
     }
 
-    /// Whether a replica is putting in a snapshot.
+    /// Whether a peer is installing a snapshot.
     pub fn is_installing_snapshot(&self, node: u64, region: u64) -> bool {
         self.peer_on(node, region).is_some_and(|peer| peer.snapshots.installing.is_some())
     }
 
-    /// How many pieces of snapshots a node has refused since it started, by why.
+    /// The number of snapshot chunks that a node has rejected since it started, by reason.
     pub fn piece_faults(&self, node: u64) -> BTreeMap<&'static str, u64> {
         let running = self.nodes.get(node as usize - 1).and_then(|node| node.running.as_ref());
         running.map(|running| running.ctx.meta.piece_faults()).unwrap_or_default()

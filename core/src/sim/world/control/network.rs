@@ -1,4 +1,4 @@
-//! What a script can do to the network: hold messages back, lose them, or make them late.
+//! Network faults: holding, dropping and delaying messages.
 
 use std::time::Duration;
 
@@ -9,12 +9,12 @@ use crate::sim::world::network::{MessageLine, MessagePattern, NetworkCounts};
 use crate::sim::world::queue::Event;
 
 impl World {
-    /// Holds back messages of a type between two nodes, from now on. Others overtake them.
+    /// Holds matching messages on a link from now on. Other messages overtake them.
     pub fn hold(&mut self, pattern: MessagePattern, from: u64, to: u64) {
         self.network.hold(pattern, from, to);
     }
 
-    /// Ends a hold, and lets what it held back go, in its order; how many that were.
+    /// Ends a hold and delivers its messages in order. Returns their number.
     pub fn release(&mut self, pattern: MessagePattern, from: u64, to: u64) -> usize {
         let released = self.network.end_hold(pattern, from, to);
         let (count, now_ns) = (released.len(), self.now_ns());
@@ -29,43 +29,43 @@ impl World {
         count
     }
 
-    /// Ends every hold, and lets all that was held back go.
+    /// Ends all holds and delivers their messages.
     pub fn release_all(&mut self) -> usize {
         let nodes = 1..=self.nodes.len() as u64;
         let edges = nodes.clone().flat_map(|from| nodes.clone().map(move |to| (from, to)));
         edges.map(|(from, to)| self.release(MessagePattern::ANY, from, to)).sum()
     }
 
-    /// Ends a hold, and loses what it held back; how many that were.
+    /// Ends a hold and drops its messages. Returns their number.
     pub fn drop_held(&mut self, pattern: MessagePattern, from: u64, to: u64) -> usize {
         let lost = self.network.end_hold(pattern, from, to);
         lost.iter().for_each(|message| self.story.lost(message));
         lost.len()
     }
 
-    /// What is held back, each in its printed form.
+    /// The held messages, formatted.
     pub fn held(&self) -> Vec<String> {
         self.network.parked().map(|message| MessageLine(message).to_string()).collect()
     }
 
-    /// Loses all messages from one node to another one, not those back.
+    /// Drops all messages from one node to another, in that direction only.
     pub fn cut(&mut self, from: u64, to: u64) {
         self.network.edge(from, to).cuts = 1;
     }
 
-    /// Lets messages from one node to another one through again.
+    /// Restores the link from one node to another.
     pub fn mend(&mut self, from: u64, to: u64) {
         self.network.edge(from, to).cuts = 0;
     }
 
-    /// Makes messages from one node to another one take so much longer; zero ends that.
+    /// Adds latency to the link from one node to another; zero removes it.
     pub fn slow(&mut self, from: u64, to: u64, extra: Duration) {
         let extra_ns = whole_ns(extra);
         self.network.edge(from, to).extra_ns = extra_ns;
     }
 
-    /// Makes the network lose, repeat or reorder a share of all messages, in percent.
-    pub(in crate::sim) fn spoil_network(&mut self, fault: NetworkFault, percent: u32) {
+    /// Drops, duplicates or reorders a percentage of all messages.
+    pub(in crate::sim) fn set_network_fault(&mut self, fault: NetworkFault, percent: u32) {
         for edge in self.network.edges_mut() {
             match fault {
                 NetworkFault::Drops => edge.drop_percent = percent,
@@ -75,7 +75,7 @@ impl World {
         }
     }
 
-    /// Loses all messages to and from a node.
+    /// Drops all messages to and from a node.
     pub fn isolate(&mut self, node: u64) {
         for other in (1..=self.nodes.len() as u64).filter(|other| *other != node) {
             self.cut(node, other);
@@ -83,12 +83,12 @@ impl World {
         }
     }
 
-    /// Ends every fault of the network; what is held back stays so.
+    /// Ends all network faults. Held messages stay held.
     pub fn heal(&mut self) {
         self.network.heal();
     }
 
-    /// What the network has done so far.
+    /// The message counters of the network.
     pub fn network_counts(&self) -> NetworkCounts {
         self.network.counts
     }

@@ -1,5 +1,4 @@
-//! What a script can do to nodes: stop them or a part of them, spoil their disks and clocks, and have them
-//! lead.
+//! Node faults (pauses, crashes, disks and clocks) and elections.
 
 use std::time::Duration;
 
@@ -16,12 +15,12 @@ use crate::sim::world::node::PollStage;
 use crate::sim::world::queue::Event;
 
 impl World {
-    /// Stops a node's raft thread; its readers, its apply loop and its ticks go on.
+    /// Pauses a node's Raft thread. Its readers, apply worker and ticker continue.
     pub fn pause_raft(&mut self, node: u64) {
         self.node_mut(node).paused_raft += 1;
     }
 
-    /// Lets a node's raft thread go on: what has come meanwhile is one batch.
+    /// Resumes a node's Raft thread, which handles the queued messages as one batch.
     pub fn resume_raft(&mut self, id: u64) {
         let now_ns = self.now_ns();
         let node = self.node_mut(id);
@@ -39,24 +38,24 @@ impl World {
         self.wake(id);
     }
 
-    /// Stops a node's apply loop.
+    /// Pauses a node's apply worker.
     pub fn pause_apply(&mut self, node: u64) {
         self.node_mut(node).paused_apply += 1;
     }
 
-    /// Lets a node's apply loop go on.
+    /// Resumes a node's apply worker.
     pub fn resume_apply(&mut self, node: u64) {
         let paused = &mut self.node_mut(node).paused_apply;
         *paused = paused.saturating_sub(1);
         self.plan_apply(node);
     }
 
-    /// Stops a node's reader threads: reads asked of it wait, and so do the next parts of batches.
+    /// Pauses a node's reader threads. New reads and the remaining reads of batches wait.
     pub fn pause_reader(&mut self, node: u64) {
         self.node_mut(node).paused_reader += 1;
     }
 
-    /// Lets a node's reader threads go on.
+    /// Resumes a node's reader threads.
     pub fn resume_reader(&mut self, id: u64) {
         let node = self.node_mut(id);
         node.paused_reader = node.paused_reader.saturating_sub(1);
@@ -66,30 +65,29 @@ impl World {
         }
     }
 
-    /// Lets each read of a node's leader stand still from now on, between its checks and its value.
+    /// Pauses each subsequent leader read on a node between its checks and its snapshot.
     pub(in crate::sim) fn pause_reading(&mut self, node: u64) {
         self.node_mut(node).paused_reading += 1;
     }
 
-    /// Lets the reads go on that stand still on a node.
+    /// Resumes the paused reads on a node.
     pub(in crate::sim) fn resume_reading(&mut self, id: u64) {
         let node = self.node_mut(id);
         node.paused_reading = node.paused_reading.saturating_sub(1);
         if node.paused_reading == 0 {
             let stopped = std::mem::take(&mut node.stopped_reads);
             stopped.into_iter().for_each(|read| {
-                let _ = self.let_go_on(read);
+                let _ = self.resume_read(read);
             });
         }
     }
 
-    /// A node loses its power, and some or all of what was not synced.
+    /// Powers a node off, losing some or all unsynced writes.
     pub fn crash(&mut self, node: u64) {
         self.crash_node(node);
     }
 
-    /// Starts a node that has crashed. One that does not start is a violation, unless its disk is
-    /// full.
+    /// Restarts a crashed node. A failure to start is a violation, unless the disk is full.
     pub fn restart(&mut self, node: u64) {
         if let Err(error) = self.start_node(node) {
             if matches!(error, Error::DiskFull(_)) {
@@ -100,8 +98,8 @@ impl World {
         }
     }
 
-    /// Makes what a node that is down has kept of its regions what version 0.1.0 would have kept: no word of
-    /// what they have taken over, nor of how replicas have ended.
+    /// Rewrites a crashed node's region states as version 0.1.0 stored them: without merge records
+    /// and tombstone reasons.
     pub fn downgrade(&mut self, node: u64) {
         let disk = &self.node(node).disk;
         let mut batch = WriteBatch::new();
@@ -117,28 +115,28 @@ impl World {
         }
     }
 
-    /// Makes synced writes of a node take so much longer; zero ends that.
+    /// Adds latency to a node's synced writes; zero removes it.
     pub fn stall_disk(&mut self, node: u64, extra: Duration) {
         self.node_mut(node).disk_extra_ns = whole_ns(extra);
     }
 
-    /// Makes a snapshot of a node's engine take its readers so long; zero ends that.
+    /// Sets the duration of an engine snapshot for a node's readers; zero removes it.
     pub fn slow_snapshots(&mut self, node: u64, span: Duration) {
-        self.node_mut(node).hardship.snapshot_ns = whole_ns(span);
+        self.node_mut(node).read_cost.snapshot_ns = whole_ns(span);
     }
 
-    /// Makes each get and each scan of a node's readers fetch so many blocks, which take so long
-    /// each; zero ends that.
+    /// Makes each get and scan of a node's readers read `blocks` blocks, taking `each` per block.
+    /// Zero removes it.
     pub fn lose_cache(&mut self, node: u64, blocks: u64, each: Duration) {
-        let hardship = &mut self.node_mut(node).hardship;
-        (hardship.blocks, hardship.block_ns) = (blocks, whole_ns(each));
+        let read_cost = &mut self.node_mut(node).read_cost;
+        (read_cost.blocks, read_cost.block_ns) = (blocks, whole_ns(each));
     }
 
-    /// Makes each scan of a node's readers pass so many deleted keys, which take so long each; zero
-    /// ends that.
+    /// Makes each scan of a node's readers skip `tombstones` tombstones, taking `each` per
+    /// tombstone. Zero removes it.
     pub fn add_tombstones(&mut self, node: u64, tombstones: u64, each: Duration) {
-        let hardship = &mut self.node_mut(node).hardship;
-        (hardship.tombstones, hardship.tombstone_ns) = (tombstones, whole_ns(each));
+        let read_cost = &mut self.node_mut(node).read_cost;
+        (read_cost.tombstones, read_cost.tombstone_ns) = (tombstones, whole_ns(each));
     }
 
     /// The former name of [`World::add_tombstones`].
@@ -147,8 +145,7 @@ impl World {
         self.add_tombstones(node, tombstones, each);
     }
 
-    /// Makes each round of a region take a node's raft thread so long, which then serves no other
-    /// region; zero ends that.
+    /// Makes each poll of a region occupy the node's Raft thread for `span`; zero removes it.
     pub fn burden_raft(&mut self, node: u64, region: u64, span: Duration) {
         let span_ns = whole_ns(span);
         let burdens = &mut self.node_mut(node).burdens;
@@ -158,12 +155,12 @@ impl World {
         };
     }
 
-    /// Fills a node's disk up, or frees room on it. A store that had stopped has to be started.
+    /// Sets a node's free disk space. A store that stopped must be restarted separately.
     pub fn set_disk_room(&mut self, node: u64, room: Room) {
         self.node(node).disk.set_room(room);
     }
 
-    /// Whether a node's store runs.
+    /// Whether a node's store is running.
     pub fn is_running(&self, node: u64) -> bool {
         self.node(node).running.is_some()
     }
@@ -173,7 +170,7 @@ impl World {
         &self.node(node).clock
     }
 
-    /// Lets a node's replica of a region campaign.
+    /// Makes a node's peer of a region campaign.
     pub fn campaign(&mut self, node: u64, region: u64) {
         if let Some(running) = &self.node(node).running {
             running.router.post(RegionId(region), PeerMsg::Casual(CasualMessage::Campaign));
@@ -181,8 +178,7 @@ impl World {
         self.wake(node);
     }
 
-    /// Sets after how many ticks of silence a node's replica of a region campaigns, until its role
-    /// or its term changes.
+    /// Sets a peer's election timeout, in ticks, until its role or term changes.
     pub fn set_election_timeout(&mut self, node: u64, region: u64, ticks: usize) {
         let running = self.node_mut(node).running.as_mut();
         let Some(running) = running else { return };
@@ -191,17 +187,16 @@ impl World {
         }
     }
 
-    /// From now on nothing is wrong: a read that is ended by its deadline long after is one that was
-    /// lost.
+    /// Marks the start of a fault-free period. A read that times out long after it counts as lost.
     pub fn calm_down(&mut self) {
         let now_ns = self.now_ns();
         self.nemesis.calms_down(now_ns);
     }
 
-    /// Runs until a region has a leader that answers a read, with `node` campaigning for it.
+    /// Makes `node` campaign until the region has a leader that serves a read.
     ///
     /// # Errors
-    /// [`Error::NotLeader`] when that takes more than ten election timeouts.
+    /// [`Error::NotLeader`] after ten election timeouts.
     pub fn elect(&mut self, node: u64, region: u64) -> Result<(), Error> {
         let region_id = RegionId(region);
         let limit = self.config.core.election_timeout();

@@ -1,4 +1,4 @@
-//! What a script can do to the shape of regions: split and merge them, and look at them.
+//! Splits and merges in a world, and queries on its regions.
 
 use std::sync::Arc;
 
@@ -9,13 +9,13 @@ use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 
 impl World {
-    /// Asks a region's leader to cut it at a key: a new region begins there. Its id, and the request
-    /// that makes it.
+    /// Requests a split whose new region starts at `key`. Returns the region's ID and the request.
     pub fn split(&mut self, region: u64, key: &[u8]) -> (u64, OpId) {
         self.split_at(SplitAt { region, key: key.to_vec(), ..SplitAt::default() })
     }
 
-    /// As [`World::split`], but the old region keeps the right part and the new one ends at the key.
+    /// Like [`World::split`], but the original region keeps the right part and the new one ends at
+    /// `key`.
     pub fn split_right_derive(&mut self, region: u64, key: &[u8]) -> (u64, OpId) {
         let key = key.to_vec();
         self.split_at(SplitAt { region, key, right_derive: true, new: None })
@@ -27,15 +27,14 @@ impl World {
         (new, self.ask(request))
     }
 
-    /// Asks a region's leader to let its neighbour `target` take it over. The answer says that the
-    /// region is ready for it; see [`World::run_until_merged`].
+    /// Requests a merge of `source` into the adjacent `target`. The response confirms only the
+    /// `PrepareMerge`; see [`World::run_until_merged`].
     pub fn merge(&mut self, source: u64, target: u64) -> OpId {
         let request = self.merge_request(source, target);
         self.ask(request)
     }
 
-    /// Runs until no node has a replica of a region any more, for `limit` at most; whether that is
-    /// so.
+    /// Runs until no node has a peer of `source`, for at most `limit`. Returns whether it is gone.
     pub fn run_until_merged(&mut self, source: u64, limit: std::time::Duration) -> bool {
         let region = crate::ids::RegionId(source);
         self.run_while(limit, |world| {
@@ -44,26 +43,25 @@ impl World {
         })
     }
 
-    /// A region as a node's replica of it knows it.
+    /// A node's view of a region.
     pub fn region_on(&self, node: u64, region: u64) -> Option<Region> {
         let running = self.nodes.get(node as usize - 1)?.running.as_ref()?;
         let fsm = running.fsms.get(&crate::ids::RegionId(region))?;
         Some(fsm.peer.region().as_ref().clone())
     }
 
-    /// The regions as the placement driver has last heard of them, in the order of their ids.
+    /// PD's view of all regions, ordered by ID.
     pub fn known_regions(&self) -> Vec<Arc<Region>> {
         self.regions.clone()
     }
 
-    /// Asks a node to read from a region as it was once, whatever it is now: as a client does that
-    /// has not heard of a split or a merge.
+    /// Sends a read with the given region metadata, like a client that has missed a split or merge.
     pub fn start_read_of(&mut self, node: u64, region: &Region, key: &[u8], ask: AskRead) -> OpId {
         let request = Request::new(node, region.id, key, RequestBody::Read(ask));
         self.ask(Request { as_known: Some(Arc::new(region.clone())), ..request })
     }
 
-    /// What became of a request, `None` while there is nothing.
+    /// The result of a request; `None` while it is pending.
     pub fn answer(&self, op: OpId) -> Option<&OpResult> {
         Some(self.result(op)).filter(|result| **result != OpResult::Pending)
     }
@@ -93,7 +91,7 @@ impl World {
         Request::new(node, region, b"", RequestBody::Admin(Box::new(admin)))
     }
 
-    /// Some region that touches this one.
+    /// Any region adjacent to this one.
     pub(in crate::sim) fn neighbour(&self, region: u64) -> Option<u64> {
         let this = self.regions.iter().find(|known| known.id == region)?;
         self.regions.iter().find(|other| this.touches(other)).map(|other| other.id)

@@ -1,4 +1,4 @@
-//! A read that stands still between its checks and its snapshot, as a reader's thread can.
+//! Pauses a local read between its checks and its snapshot, as a preempted thread would.
 
 use crate::ids::RegionId;
 use crate::local_reader::{Checked, LocalRead};
@@ -10,7 +10,7 @@ use crate::sim::world::World;
 use crate::sim::world::requests::{AskRead, OpId, OpResult, Request, RequestBody};
 use crate::sim::world::waiting::Receiver;
 
-/// A read on a reader's thread that has passed its checks, and stands still before its snapshot.
+/// A local read that has passed its checks and is paused before its snapshot.
 pub struct StoppedRead {
     op: OpId,
     request: RaftCmdRequest,
@@ -24,8 +24,7 @@ impl std::fmt::Debug for StoppedRead {
 }
 
 impl World {
-    /// Asks a node's leader to read, and stops the read once its checks are done, before it takes
-    /// its snapshot. `None` if the node does not run.
+    /// Starts a leader read and pauses it before its snapshot. `None` if the node is down.
     pub fn start_read_and_stop(&mut self, node: u64, key: &[u8]) -> Option<StoppedRead> {
         let region = self.region_for(key);
         self.run_until(self.now_ns() + 1);
@@ -37,19 +36,19 @@ impl World {
     fn check_and_stop(&mut self, op: OpId) -> Option<StoppedRead> {
         self.note_request(op);
         let request = self.command(self.request(op))?;
-        let checked = self.door_of(op)?.router().reader().check(&request);
+        let checked = self.reader_for(op)?.router().reader().check(&request);
         Some(StoppedRead { op, request, checked })
     }
 
-    /// The reader's thread that a request is for.
-    fn door_of(&self, op: OpId) -> Option<&RaftKv<Disk>> {
+    /// The reader that serves a request.
+    fn reader_for(&self, op: OpId) -> Option<&RaftKv<Disk>> {
         let request = self.request(op);
         let running = self.node(request.node).running.as_ref()?;
-        running.doors.get(request.client.or(request.door).map_or(0, |client| client + 1))
+        running.handles.get(request.client.or(request.reader).map_or(0, |client| client + 1))
     }
 
-    /// Stops a read of the leader half way, where its node's readers do; false if it is none of those.
-    pub(in crate::sim) fn stops_half_way(&mut self, op: OpId) -> bool {
+    /// Pauses a leader read if its node pauses reads. Returns whether it did.
+    pub(in crate::sim) fn pauses_mid_read(&mut self, op: OpId) -> bool {
         let request = self.request(op);
         let (node, is_alone) =
             (request.node, request.batch.is_none() && request.deadline.is_none());
@@ -62,24 +61,24 @@ impl World {
         true
     }
 
-    /// Lets a stopped read go on.
+    /// Resumes a paused read.
     pub fn go_on_with(&mut self, stopped: StoppedRead) -> OpId {
         self.run_until(self.now_ns() + 1);
-        self.let_go_on(stopped)
+        self.resume_read(stopped)
     }
 
-    pub(in crate::sim) fn let_go_on(&mut self, stopped: StoppedRead) -> OpId {
+    pub(in crate::sim) fn resume_read(&mut self, stopped: StoppedRead) -> OpId {
         let StoppedRead { op, request, checked } = stopped;
         if *self.result(op) != OpResult::Pending {
             return op;
         }
         self.await_one_answer(op);
         let (callback, receiver) = Callback::read(RegionId(self.request(op).region));
-        if let Some(door) = self.door_of(op) {
+        if let Some(reader) = self.reader_for(op) {
             let deadline = Some(self.config.core.deadline);
-            let place = &mut ResponseSlot::Empty;
-            let asked = LocalRead { request: &request, read_id: None, place, callback, deadline };
-            door.router().reader().answer(checked, asked);
+            let slot = &mut ResponseSlot::Empty;
+            let asked = LocalRead { request: &request, read_id: None, slot, callback, deadline };
+            reader.router().reader().answer(checked, asked);
         }
         self.wait_for(op, Receiver::Read(receiver, tracing::Span::none()));
         op

@@ -1,12 +1,9 @@
-//! For each rule that has a switch a situation in which it is needed: with every rule on it is sound, without
-//! that one it shows what the rule is for.
+//! A scenario for each switchable rule: it passes with all rules enabled and fails without that
+//! one.
 //!
-//! Most are scripts (`sim/scenarios`, see `scripts.rs`). Here are those that no script can say, and those of
-//! rules that another one covers. Node 1 leads at first, `k` is `v1` everywhere, and reads are those of TiKV:
-//! rule X1 would hide half of them.
-
-// Two test binaries share this, and not each of them uses all of it.
-#![allow(dead_code)]
+//! Most are scripts (`sim/scenarios`, see `scripts.rs`). This module has those that scripts cannot
+//! express and those for redundant rules. Node 1 starts as the leader, `k` is `v1` everywhere, and
+//! consistency is TiKV's, since rule X1 would mask half of them.
 
 mod batch;
 mod lease;
@@ -25,18 +22,18 @@ pub(crate) const MS: Duration = Duration::from_millis(1);
 pub(crate) const KEY: &[u8] = b"k";
 const SEED: u64 = 7;
 
-/// A situation in which a rule is needed.
+/// A scenario that needs a rule.
 pub(crate) struct Scenario {
     pub(crate) rule: Rule,
-    /// The second line of defence: with it on, the rule's absence is harmless.
+    /// The redundant rule that masks this one while it is enabled.
     pub(crate) pair: Option<Rule>,
-    /// What goes wrong, in a few words.
+    /// A short description of the failure.
     pub(crate) shows: &'static str,
     pub(crate) setup: fn(&mut SimConfig),
     pub(crate) play: fn(&mut World),
 }
 
-/// Every scenario.
+/// All scenarios.
 pub(crate) fn all() -> Vec<&'static Scenario> {
     let parts = [
         lease::SCENARIOS,
@@ -49,11 +46,11 @@ pub(crate) fn all() -> Vec<&'static Scenario> {
 }
 
 /// The scenarios of a rule that are not scripts.
-pub(crate) fn of(rule: Rule) -> Vec<&'static Scenario> {
+pub(crate) fn for_rule(rule: Rule) -> Vec<&'static Scenario> {
     all().into_iter().filter(|scenario| scenario.rule == rule).collect()
 }
 
-/// What must notice that a rule is off.
+/// The invariant that must fail for an outcome.
 pub(crate) fn noticed_by(outcome: Outcome) -> Invariant {
     match outcome {
         Outcome::OneAnswer => Invariant::OneAnswer,
@@ -65,7 +62,7 @@ pub(crate) fn noticed_by(outcome: Outcome) -> Invariant {
 }
 
 impl Scenario {
-    /// What goes wrong under these rules. A panic of a store is an invariant of its own.
+    /// The violated invariants under these rules, including a store panic.
     pub(crate) fn violations(&self, rules: Rules) -> Vec<Invariant> {
         let mut world = world(rules, self.setup);
         (self.play)(&mut world);
@@ -73,7 +70,7 @@ impl Scenario {
         world.violations().iter().map(|violation| violation.invariant).collect()
     }
 
-    /// Whether the scenario shows what it is for; else in words what it shows instead.
+    /// Checks that the scenario fails as expected, and describes any other result.
     pub(crate) fn verdict(&self) -> Result<(), String> {
         let expected = noticed_by(self.rule.outcome());
         let alone = Rules::ALL_ON.without(self.rule);
@@ -104,7 +101,7 @@ impl Scenario {
     }
 }
 
-/// A world in which only what a scenario does renews a lease.
+/// A world without automatic lease renewal.
 pub(crate) fn world(rules: Rules, setup: fn(&mut SimConfig)) -> World {
     let mut config = SimConfig::scripted(SEED);
     config.core.renew_lease_by_tick = false;
@@ -114,7 +111,7 @@ pub(crate) fn world(rules: Rules, setup: fn(&mut SimConfig)) -> World {
     let mut world = World::new(config).expect("a world");
     world.elect(1, 1).expect("n1 leads");
     write(&mut world, 1, b"v1");
-    // Commit indexes get around with the next heartbeats.
+    // Let heartbeats propagate the commit index.
     world.run_for(25 * MS);
     world
 }
@@ -134,7 +131,7 @@ pub(crate) fn write_to(world: &mut World, node: u64, key: &[u8], value: &[u8]) {
     assert_eq!(world.wait(op, 60 * MS), OpResult::Written, "{world:?}");
 }
 
-/// Reads, and waits a little: what is not answered by then has no quorum.
+/// Reads and waits briefly. A read that is still pending then has no quorum.
 pub(crate) fn read(world: &mut World, node: u64, ask: AskRead) -> OpId {
     let op = world.start_read(node, KEY, ask);
     world.wait(op, 15 * MS);
@@ -145,34 +142,27 @@ pub(crate) fn leads(world: &World, node: u64) -> bool {
     world.replica(node, 1).is_some_and(|replica| replica.is_leader)
 }
 
-/// Right after the leader has found its quorum alive: cut off now, it remains one for the better part
-/// of two election timeouts.
+/// Runs until just after a quorum check. A leader partitioned now stays leader for almost two
+/// election timeouts.
 pub(crate) fn run_to_a_fresh_quorum_window(world: &mut World) {
     world.run_until(world.now_ns().next_multiple_of(100_000_000) + 15_000_000);
 }
 
-/// n2 will be the next leader by its own timeout, as soon as n3 may vote for it.
+/// Sets election timeouts so that n2 becomes the next leader as soon as n3 may vote.
 pub(crate) fn n2_is_next(world: &mut World) {
     world.set_election_timeout(2, 1, 11);
     world.set_election_timeout(3, 1, 19);
 }
 
-/// Waits until n2 or n3 leads, by its own timeout.
+/// Waits until n2 or n3 is elected.
 pub(crate) fn elect_another(world: &mut World) -> u64 {
     let leader = |world: &World| [2, 3].into_iter().find(|node| leads(world, *node));
     world.run_while(600 * MS, |world| leader(world).is_some());
     leader(world).expect("a leader")
 }
 
-/// Hands the leadership over.
+/// Transfers leadership.
 pub(crate) fn transfer(world: &mut World, to: u64) {
     world.transfer(1, to);
     assert!(world.run_while(50 * MS, |world| leads(world, to)), "{world:?}");
-}
-
-/// From now on nothing reaches the node.
-pub(crate) fn deafen(world: &mut World, node: u64) {
-    for other in (1..=world.nodes()).filter(|other| *other != node) {
-        world.cut(other, node);
-    }
 }

@@ -1,7 +1,7 @@
-//! The read path on the real driver: three stores, RocksDB, tokio. Ticks are real, the leases' clock
-//! stands still until a test moves it, so that no lease runs out by chance.
+//! The read path on the real driver: three stores, RocksDB and tokio. Ticks are real, but the lease
+//! clock is manual, so that no lease expires by accident.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The tests poll conditions with a timeout and do not depend on timing.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)]
 
 use std::path::Path;
@@ -28,7 +28,7 @@ struct World {
 
 fn config(path: &Path) -> ClusterConfig {
     let mut config = ClusterConfig::new(path, vec![b"m".to_vec()]);
-    // Renewals by ticks would take the place of the reads that the tests look at.
+    // Renewals on ticks would replace the reads under test.
     config.config = Config { renew_lease_by_tick: false, deadline: LIMIT, ..Config::fast() };
     config
 }
@@ -36,7 +36,7 @@ fn config(path: &Path) -> ClusterConfig {
 impl World {
     async fn new() -> World {
         let folder = tempfile::tempdir().unwrap();
-        // Not at zero, where "never" lies.
+        // Not zero, which means expired.
         let clock = ManualClock::new(Instant::from_ns(1_000_000_000));
         let mut config = config(folder.path());
         config.clock = Arc::new(clock.clone());
@@ -70,7 +70,7 @@ impl World {
         self.clock.advance(Config::fast().max_leader_lease);
     }
 
-    /// A read of `a` that goes on while the test does something else.
+    /// Starts a read of `a` in the background.
     fn start_read(&self, from: ReadFrom) -> Reading {
         let client = self.client.clone();
         tokio::spawn(async move { client.read_once(b"a", from).await })
@@ -93,7 +93,7 @@ async fn eventually(what: &str, mut holds: impl FnMut() -> bool) {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn what_was_written_is_read_in_every_way() {
+async fn write_is_visible_in_every_read_mode() {
     let world = World::new().await;
     let client = &world.client;
     client.write(b"z", Some(b"2".to_vec())).await.unwrap();
@@ -116,7 +116,7 @@ async fn what_was_written_is_read_in_every_way() {
     world.cluster.stop().await;
 }
 
-/// Three stores have six threads and more. Were they tasks of the pool, one would run.
+/// Three stores have at least six threads. As tasks of the blocking pool, only one would run.
 #[test]
 fn a_pool_of_one_thread_is_enough_and_stays_free() {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
@@ -130,7 +130,7 @@ fn a_pool_of_one_thread_is_enough_and_stays_free() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn after_the_lease_acknowledgements_answer_and_a_second_read_joins() {
+async fn expired_lease_uses_read_index_and_second_read_joins() {
     let world = World::new().await;
     let leader = world.leader();
     let held = world.hold(MessageType::MsgHeartbeatResponse, leader, Action::Hold);
@@ -139,7 +139,7 @@ async fn after_the_lease_acknowledgements_answer_and_a_second_read_joins() {
     eventually("acknowledgements", || world.cluster.network().held(held) > 0).await;
     let expired = world.rejects(leader, RejectReason::LeaseExpire);
     let joined = world.start_read(ReadFrom::Leader);
-    // It is in the raft thread's mailbox, in front of whatever comes now.
+    // It is now in the mailbox, ahead of any later message.
     eventually("the second read", || world.rejects(leader, RejectReason::LeaseExpire) > expired)
         .await;
     eventually("a later acknowledgement", || world.cluster.network().held(held) > 3).await;
@@ -152,14 +152,14 @@ async fn after_the_lease_acknowledgements_answer_and_a_second_read_joins() {
         (ReadMode::ReadIndex, Some(RejectReason::LeaseExpire))
     );
     assert_eq!(joined.await.unwrap().unwrap().mode, ReadMode::ReadIndexBatched);
-    // The round has renewed the lease.
+    // The heartbeat round renewed the lease.
     let renewed = world.client.read(b"a", ReadFrom::Leader).await.unwrap();
     assert_eq!(renewed.mode, ReadMode::LeaseLocal);
     world.cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_transfer_puts_the_lease_under_suspicion() {
+async fn leader_transfer_makes_lease_suspect() {
     let world = World::new().await;
     let (leader, follower) = (world.leader(), world.follower());
     world.hold(MessageType::MsgTimeoutNow, follower, Action::Drop);
@@ -174,8 +174,8 @@ async fn a_transfer_puts_the_lease_under_suspicion() {
     };
     let answer = tokio::time::timeout(LIMIT, asking).await.expect("a suspect lease");
     assert_eq!(answer.mode, ReadMode::ReadIndex);
-    // raft-rs gives the transfer up; then a read's empty entry, which must be younger than the
-    // suspicion, lifts it.
+    // raft-rs aborts the transfer. A read then proposes a no-op, which renews the lease only if it
+    // is later than the suspicion.
     world.clock.advance(Duration::from_millis(1));
     let asking = async {
         while world.client.read(b"a", ReadFrom::Leader).await.unwrap().mode != ReadMode::LeaseLocal
@@ -210,7 +210,7 @@ async fn a_replica_that_is_behind_catches_up_before_it_answers() {
     world.client.write(b"a", Some(b"2".to_vec())).await.unwrap();
     let reading = world.start_read(ReadFrom::Replica(follower));
     eventually("the read", || world.rejects(follower, RejectReason::ReplicaRead) > 0).await;
-    // Others answer meanwhile.
+    // The other peers still serve reads.
     let answer = world.client.read(b"a", ReadFrom::Leader).await.unwrap();
     assert_eq!(answer.value.as_deref(), Some(&b"2"[..]));
     assert!(!reading.is_finished());
@@ -222,14 +222,14 @@ async fn a_replica_that_is_behind_catches_up_before_it_answers() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_leader_that_has_not_applied_sends_its_reads_on() {
+async fn leader_with_apply_lag_redirects_reads() {
     let world = World::new().await;
     let leader = world.leader();
     world.cluster.store(leader).unwrap().apply_gate().close();
     let client = world.client.clone();
     let writing = tokio::spawn(async move { client.write(b"a", Some(b"2".to_vec())).await });
     let asking = async {
-        // A replica shows the write before the leader acknowledges it.
+        // A follower returns the write before the leader acknowledges it.
         let from = ReadFrom::Replica(world.follower());
         while world.client.read(b"a", from).await.unwrap().value.as_deref() != Some(b"2") {}
     };
@@ -245,14 +245,14 @@ async fn a_leader_that_has_not_applied_sends_its_reads_on() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_replica_without_a_leader_says_so() {
+async fn replica_without_leader_returns_not_leader() {
     let world = World::new().await;
     let alone = world.follower();
     world.cluster.network().isolate(alone);
     let asking = async {
         loop {
             let (kv, mut ctx) = world.client.context(b"a", ReadFrom::Replica(alone)).unwrap();
-            // What is asked before it has noticed is never answered.
+            // A read sent before it detects the partition gets no response.
             ctx.deadline = Some(Duration::from_millis(100));
             if let Err(Error::NotLeader { leader, .. }) = kv.async_snapshot(ctx).await {
                 return leader;
@@ -260,13 +260,13 @@ async fn a_replica_without_a_leader_says_so() {
         }
     };
     assert_eq!(tokio::time::timeout(LIMIT, asking).await.expect("an answer"), None);
-    // The others go on, and it is no reason for them to doubt their leader.
+    // The others continue with the same leader.
     assert_eq!(world.client.get(b"a").await.unwrap().as_deref(), Some(&b"1"[..]));
     world.cluster.stop().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_request_that_does_not_fit_is_refused() {
+async fn mismatched_request_is_rejected() {
     let world = World::new().await;
     let (kv, ctx) = world.client.context(b"a", ReadFrom::Leader).unwrap();
     let mut wrong_epoch = ctx.clone();
@@ -317,7 +317,7 @@ async fn a_batch_shares_a_snapshot() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_stopping_store_answers_what_waits_and_refuses_the_rest() {
+async fn stopping_store_fails_pending_and_new_requests() {
     let mut world = World::new().await;
     let leader = world.leader();
     let held = world.hold(MessageType::MsgHeartbeatResponse, leader, Action::Hold);
@@ -328,7 +328,7 @@ async fn a_stopping_store_answers_what_waits_and_refuses_the_rest() {
     world.cluster.stop_store(leader).await;
     assert_eq!(waiting.await.unwrap().unwrap_err(), Error::Stopped(LEFT));
 
-    // Whoever still has a door to it gets an answer at once, well before the deadline.
+    // A remaining handle gets an error immediately, well before the deadline.
     let asking = tokio::time::timeout(LIMIT / 4, kv.async_snapshot(ctx));
     let error = asking.await.expect("an answer").unwrap_err();
     assert_eq!(error, Error::RegionNotFound(LEFT));
@@ -337,7 +337,7 @@ async fn a_stopping_store_answers_what_waits_and_refuses_the_rest() {
     assert_eq!(answer.unwrap_err(), Error::Stopped(LEFT));
     drop(kv);
 
-    // The others elect a leader, and it comes back with what it had.
+    // The others elect a leader, and the store restarts with its data.
     world.cluster.network().heal();
     assert_eq!(world.client.get(b"a").await.unwrap().as_deref(), Some(&b"1"[..]));
     world.cluster.start_store(leader).unwrap();
@@ -363,7 +363,7 @@ fn store_config(path: &Path, cluster_id: u64) -> StoreConfig {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_store_takes_no_folder_that_is_not_its_own() {
+async fn store_rejects_foreign_data_directory() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(config(folder.path())).await.unwrap();
     let error = Cluster::start(config(folder.path())).await.unwrap_err();
@@ -373,7 +373,7 @@ async fn a_store_takes_no_folder_that_is_not_its_own() {
     let network = LocalNetwork::default();
     let error = Store::start(store_config(folder.path(), 2), &network).unwrap_err();
     assert!(matches!(error, StoreError::Ident(_)), "{error}");
-    // A store that is only dropped ends as well, a moment later.
+    // A store that is only dropped also stops, shortly afterwards.
     drop(Store::start(store_config(folder.path(), 1), &network).unwrap());
     let mut reopened = None;
     eventually("the folder is free", || {
@@ -385,7 +385,7 @@ async fn a_store_takes_no_folder_that_is_not_its_own() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn stores_of_a_cluster_measure_elections_alike() {
+async fn stores_must_share_election_settings() {
     let folder = tempfile::tempdir().unwrap();
     let network = LocalNetwork::default();
     let first = Store::start(store_config(folder.path(), 1), &network).unwrap();
@@ -402,7 +402,7 @@ async fn stores_of_a_cluster_measure_elections_alike() {
     let StoreError::OtherTiming { store, other } = refused else { panic!("{refused}") };
     assert_eq!((store, other), (StoreId(2), StoreId(1)), "hole H6");
     assert!(!folder.path().join("store-2").exists(), "nothing was begun");
-    // What each store may set for itself differs, and another cluster is no concern of this one.
+    // Local settings may differ, and so may those of another cluster.
     let slower = Config { raft_pollers: 1, ..Config::fast() };
     Store::start(second(slower, 1), &network).unwrap().stop().await;
     let other_folder = tempfile::tempdir().unwrap();

@@ -1,11 +1,9 @@
-//! `core/READ_PATH.md` and the code agree: a rule that a comment names has a line there, and the walk
-//! of a read is the one that the functions take.
+//! `core/READ_PATH.md` matches the code: it defines every rule that a comment cites, and its call
+//! chain is the real one.
 //!
-//! A new rule needs one line in the page's tables: `| L1 | what it says |`.
+//! A new rule needs a table row there: `| L1 | its statement |`.
 
 #![allow(clippy::unwrap_used, reason = "a test stops")]
-
-mod walk;
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -13,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use raftlens_core::Rule;
 
-use walk::{cells, walk, walk_faults};
+use crate::walk::{cells, walk, walk_faults};
 
 fn crate_folder() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -25,7 +23,7 @@ fn page() -> String {
 
 // --- Rules ---
 
-/// An id such as `L1`, `T3a` or `Hb2`.
+/// Whether a word is a rule ID such as `L1`, `T3a` or `Hb2`.
 fn is_rule_id(word: &str) -> bool {
     let letters = word.trim_start_matches("Hb").len() < word.len();
     let rest = match letters {
@@ -38,11 +36,14 @@ fn is_rule_id(word: &str) -> bool {
     (1..=2).contains(&number.len()) && number.bytes().all(|byte| byte.is_ascii_digit())
 }
 
-/// The rules that the page's tables define. A switch may stand for half a rule, as `L5a` does for L5.
+/// The rules that the page defines. A switch may cover part of a rule, as `L5a` does for L5.
 fn defined(page: &str) -> BTreeSet<&str> {
     let rows = page.lines().filter_map(cells);
-    let mut found: BTreeSet<&str> =
-        rows.filter(|cells| cells.len() == 2).map(|it| it[0]).filter(|id| is_rule_id(id)).collect();
+    let mut found: BTreeSet<&str> = rows
+        .filter(|cells| cells.len() == 2)
+        .map(|cells| cells[0])
+        .filter(|id| is_rule_id(id))
+        .collect();
     let halves =
         page.split(['(', ')']).filter(|word| is_rule_id(word) && word.ends_with(['a', 'b']));
     found.extend(halves);
@@ -66,7 +67,7 @@ fn rust_files(folder: PathBuf) -> Vec<(PathBuf, String)> {
     found
 }
 
-/// The rules that the comments of a file name.
+/// The rules that the comments of a file cite.
 fn cited(text: &str) -> impl Iterator<Item = (usize, &str)> {
     let comments =
         (1..).zip(text.lines()).filter_map(|(at, line)| Some((at, line.split_once("//")?.1)));
@@ -77,7 +78,7 @@ fn cited(text: &str) -> impl Iterator<Item = (usize, &str)> {
 }
 
 #[test]
-fn every_rule_that_is_named_has_its_line() {
+fn every_cited_rule_is_documented() {
     let page = page();
     let defined = defined(&page);
     let mut faults: Vec<String> = Rule::ALL
@@ -105,7 +106,7 @@ fn an_unknown_rule_is_noticed() {
 // --- The walk ---
 
 #[test]
-fn the_walk_of_a_read_is_the_one_that_the_code_takes() {
+fn documented_call_chain_matches_the_code() {
     let page = page();
     let steps = walk(&page);
     assert!(steps.len() > 15, "the walk has {} lines: was its table changed?", steps.len());

@@ -1,7 +1,7 @@
-//! A raft thread that panics takes its store down: what waits is answered, and what comes later is
-//! refused at once, instead of everything waiting for a region that nobody drives any more.
+//! A panic on a Raft thread stops its store: pending and later requests fail immediately instead of
+//! waiting for a region that nothing drives.
 
-// A condition is looked at again in small steps, with a bound.
+// The test polls conditions in real time, with a timeout.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)]
 
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use raftlens_core::{
 
 const LIMIT: Duration = Duration::from_secs(20);
 
-/// A clock that fails every thread but the test's own, once it is told to.
+/// A clock that can be made to panic on every thread but the test's.
 struct FaultyClock {
     is_faulty: AtomicBool,
     test: ThreadId,
@@ -31,9 +31,9 @@ impl Clock for FaultyClock {
     }
 }
 
-// On one thread, so that everything else that reads the clock is a thread of a store.
+// Single-threaded, so that every other thread that reads the clock belongs to a store.
 #[tokio::test(flavor = "current_thread")]
-async fn a_panic_of_a_raft_thread_is_an_answer_to_all_who_wait() {
+async fn raft_thread_panic_fails_all_pending_requests() {
     let folder = tempfile::tempdir().unwrap();
     let is_faulty = AtomicBool::new(false);
     let clock = Arc::new(FaultyClock { is_faulty, test: std::thread::current().id() });

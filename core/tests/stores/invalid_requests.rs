@@ -1,7 +1,7 @@
-//! Requests that make no sense, or that no store could carry out: each is refused with its reason, the
-//! cluster serves on, and finds everything again when it is started once more.
+//! Invalid requests are rejected with a reason. The cluster keeps serving and restarts with all its
+//! data.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The tests poll conditions with a timeout and do not depend on timing.
 #![allow(clippy::disallowed_methods)]
 
 use std::time::Duration;
@@ -22,8 +22,8 @@ fn config(path: &std::path::Path) -> ClusterConfig {
     ClusterConfig { config: Config::fast(), ..ClusterConfig::new(path, split_keys) }
 }
 
-/// What the leader of region 2 says.
-async fn asked(cluster: &Cluster, command: AdminCommand) -> Result<u64, Error> {
+/// Sends an admin command to the leader of region 2.
+async fn admin_request(cluster: &Cluster, command: AdminCommand) -> Result<u64, Error> {
     let (kv, ctx) = cluster.client().context(b"g", ReadFrom::Leader)?;
     kv.admin(ctx, command).await
 }
@@ -65,9 +65,9 @@ fn splits() -> Vec<(AdminCommand, &'static str)> {
         (split(vec![piece(&long, 9)]), "4097 bytes"),
         (split(vec![piece(b"h", 0)]), "other than 0"),
         (split(vec![piece(b"h", 2)]), "names a region twice"),
-        (split(vec![piece(b"h", 3)]), "region 3 is there already"),
+        (split(vec![piece(b"h", 3)]), "region 3 exists or has existed"),
         (split(vec![piece(b"h", 8), piece(b"i", 8)]), "names a region twice"),
-        (split(vec![piece(b"i", 8), piece(b"h", 9)]), "not behind the one before it"),
+        (split(vec![piece(b"i", 8), piece(b"h", 9)]), "not after the previous one"),
         (split(vec![two_peers]), "2 ids for its 3 replicas"),
     ]
 }
@@ -80,11 +80,11 @@ fn merges(cluster: &Cluster) -> Vec<(AdminCommand, &'static str)> {
     vec![
         (merge(region(2)), "they are the same"),
         (merge(Region { id: 2, ..region(1) }), "they are the same"),
-        (merge(Region { start_key: b"q".to_vec(), ..region(3) }), "not side by side"),
+        (merge(Region { start_key: b"q".to_vec(), ..region(3) }), "not adjacent"),
         (merge(later), "region 1 is at 1.1, not at 1.1000"),
-        (AdminCommand::CommitMerge(commit), "for its replicas"),
-        (AdminCommand::RollbackMerge(RollbackMerge { commit: 7 }), "for its replicas"),
-        (AdminCommand::CompactLog(CompactLog { index: u64::MAX, term: 9 }), "for its replicas"),
+        (AdminCommand::CommitMerge(commit), "an internal command"),
+        (AdminCommand::RollbackMerge(RollbackMerge { commit: 7 }), "an internal command"),
+        (AdminCommand::CompactLog(CompactLog { index: u64::MAX, term: 9 }), "an internal command"),
     ]
 }
 
@@ -106,8 +106,8 @@ fn changes() -> Vec<(AdminCommand, &'static str)> {
     ]
 }
 
-/// A replica of region 2 that does not lead is removed, and cannot come back but as another one.
-async fn not_put_back_under_its_name(cluster: &Cluster) {
+/// Removes a follower of region 2, which can return only under a new ID.
+async fn removed_peer_id_is_not_reused(cluster: &Cluster) {
     let (region, leader) = cluster.pd().region(RegionId(2)).expect("region 2");
     let mut others = region.peers.iter().filter(|peer| Some(**peer) != leader);
     let gone = *others.next_back().expect("another one");
@@ -115,17 +115,19 @@ async fn not_put_back_under_its_name(cluster: &Cluster) {
         let changes = vec![PeerChange { kind: kind as i32, peer }];
         AdminCommand::ChangePeers(ChangePeers { changes })
     };
-    asked(cluster, change(PeerChangeKind::Remove, gone)).await.expect("it is removed");
-    let error = asked(cluster, change(PeerChangeKind::Put, gone))
+    admin_request(cluster, change(PeerChangeKind::Remove, gone)).await.expect("it is removed");
+    let error = admin_request(cluster, change(PeerChangeKind::Put, gone))
         .await
-        .expect_err("nobody can be put there");
+        .expect_err("the request is invalid");
     assert!(error.to_string().contains("needs its own id"), "{error}");
     let successor = PeerMeta { id: 777, ..gone };
-    asked(cluster, change(PeerChangeKind::Put, successor)).await.expect("another one is added");
+    admin_request(cluster, change(PeerChangeKind::Put, successor))
+        .await
+        .expect("another one is added");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn what_cannot_be_is_refused_and_the_cluster_serves_on() {
+async fn invalid_requests_are_rejected_and_cluster_keeps_serving() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(config(folder.path())).await.unwrap();
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
@@ -134,22 +136,22 @@ async fn what_cannot_be_is_refused_and_the_cluster_serves_on() {
     let all = splits().into_iter().chain(merges(&cluster)).chain(changes());
     for (command, words) in all {
         let name = format!("{command:?}");
-        let error = asked(&cluster, command).await.expect_err(&name);
+        let error = admin_request(&cluster, command).await.expect_err(&name);
         assert!(error.to_string().contains(words), "{error} has no {words:?}");
         assert!(!error.is_retryable() && !error.is_undetermined(), "{error}");
     }
     assert_eq!(cluster.pd().regions(), before);
     serves(&cluster, "1").await;
-    not_put_back_under_its_name(&cluster).await;
+    removed_peer_id_is_not_reused(&cluster).await;
 
     let (kv, mut ctx) = cluster.client().context(b"g", ReadFrom::Leader).unwrap();
     let error =
-        kv.transfer_leader(ctx.clone(), PeerId(999)).await.expect_err("nobody can be put there");
+        kv.transfer_leader(ctx.clone(), PeerId(999)).await.expect_err("the request is invalid");
     assert!(error.to_string().contains("peer 999 has no vote"), "{error}");
     let mutation = |key: &[u8]| Mutation { key: key.to_vec(), value: Some(b"2".to_vec()) };
     let long = [b"g".as_slice(), &[b'k'; MAX_KEY_BYTES]].concat();
     let both = vec![mutation(b"g"), mutation(&long)];
-    let error = kv.write(ctx.clone(), both).await.expect_err("nobody can be put there");
+    let error = kv.write(ctx.clone(), both).await.expect_err("the request is invalid");
     assert!(matches!(&error, Error::Engine(words) if words.contains("4097 bytes")), "{error}");
     ctx.header.term = u64::MAX;
     kv.write(ctx, vec![mutation(&long[..MAX_KEY_BYTES])]).await.expect("the longest key there is");
@@ -165,7 +167,7 @@ async fn what_cannot_be_is_refused_and_the_cluster_serves_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn keys_of_a_split_region_are_there_as_soon_as_the_cluster_is_ready_again() {
+async fn split_regions_are_routable_right_after_restart() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(config(folder.path())).await.unwrap();
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
@@ -189,25 +191,33 @@ async fn keys_of_a_split_region_are_there_as_soon_as_the_cluster_is_ready_again(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn while_a_region_is_flashed_back_nothing_else_is_written_to_it() {
+async fn flashback_rejects_other_writes() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(config(folder.path())).await.unwrap();
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
     write(&cluster, "1").await;
     for _ in 0..2 {
-        asked(&cluster, AdminCommand::SetFlashback(true)).await.expect("as often as one likes");
+        admin_request(&cluster, AdminCommand::SetFlashback(true))
+            .await
+            .expect("as often as one likes");
     }
     let client = cluster.client();
-    let error = client.write(b"g", Some(b"2".to_vec())).await.expect_err("nobody can be put there");
+    let error = client.write(b"g", Some(b"2".to_vec())).await.expect_err("the request is invalid");
     assert_eq!(error, Error::FlashbackInProgress(RegionId(2)));
-    let error =
-        asked(&cluster, split(vec![piece(b"h", 9)])).await.expect_err("nobody can be put there");
+    let error = admin_request(&cluster, split(vec![piece(b"h", 9)]))
+        .await
+        .expect_err("the request is invalid");
     assert_eq!(error, Error::FlashbackInProgress(RegionId(2)));
     let target = cluster.pd().region(RegionId(1)).unwrap().0.as_ref().clone();
     let merge = AdminCommand::PrepareMerge(PrepareMerge { target, min_index: 0 });
-    assert_eq!(asked(&cluster, merge).await.unwrap_err(), Error::FlashbackInProgress(RegionId(2)));
+    assert_eq!(
+        admin_request(&cluster, merge).await.unwrap_err(),
+        Error::FlashbackInProgress(RegionId(2))
+    );
     for _ in 0..2 {
-        asked(&cluster, AdminCommand::SetFlashback(false)).await.expect("as often as one likes");
+        admin_request(&cluster, AdminCommand::SetFlashback(false))
+            .await
+            .expect("as often as one likes");
     }
     serves(&cluster, "1").await;
     write(&cluster, "2").await;

@@ -1,12 +1,9 @@
-//! Clients on real threads read in every mode and write while leaders change, a store dies and comes
-//! back, and a leader is cut off; the history they saw must be linearizable.
+//! Checks the linearizability of concurrent clients on real threads, during leader transfers, store
+//! restarts, partitions, splits and merges.
 //!
-//! The same while regions are split and merged.
-//!
-//! Nothing here waits for a time: each fault lasts until clients have done a number of operations in
-//! spite of it, so that on a slow machine the test takes longer and checks the same.
+//! Each fault lasts for a number of completed operations, not for a time, so a slow machine takes
+//! longer but checks the same.
 
-#[path = "linearizable/reshape.rs"]
 mod reshape;
 
 use std::collections::BTreeMap;
@@ -22,21 +19,21 @@ use rand::{Rng, SeedableRng};
 use tokio::sync::watch;
 
 const CLIENTS: u64 = 6;
-/// Two in each region, which are split at `m`.
+/// Two keys in each region. The regions are split at `m`.
 const KEYS: [&[u8]; 4] = [b"a", b"b", b"x", b"y"];
-/// Beyond this a phase has hung.
+/// Timeout of one phase.
 const PHASE_MAX: Duration = Duration::from_secs(20);
 
-/// What clients and the one who makes the faults tell each other.
+/// State shared by the clients and the fault injector.
 #[derive(Clone, Debug, Default)]
 struct Progress {
-    /// Operations that were answered, by what they were.
+    /// Completed operations, by type.
     answered: BTreeMap<&'static str, u64>,
     total: u64,
     is_over: bool,
 }
 
-/// One client: a loop of operations, each noted.
+/// A client that runs and records operations in a loop.
 struct Worker {
     id: u64,
     client: Client,
@@ -75,7 +72,7 @@ impl Worker {
             self.recorder.call_write(key, value.clone(), MonotonicRawClock.monotonic_raw_now());
         match self.client.write(key, Some(value)).await {
             Ok(()) => self.recorder.write_returned(call, MonotonicRawClock.monotonic_raw_now()),
-            // Open: it may take effect at any time.
+            // Undetermined: it may take effect at any time.
             Err(error) if error.is_undetermined() => return None,
             Err(_) => {
                 self.recorder.refused(call);
@@ -100,7 +97,7 @@ impl Worker {
         }
     }
 
-    /// Two reads of the key's region that share a snapshot. Both begin when the batch does.
+    /// Two reads that share a snapshot. Both are invoked when the batch starts.
     async fn batch(&mut self, key: &[u8]) -> Option<&'static str> {
         let (kv, mut ctx) = self.client.context(key, ReadFrom::Leader).ok()?;
         let now = MonotonicRawClock.monotonic_raw_now();
@@ -125,7 +122,7 @@ impl Worker {
     }
 }
 
-/// Lets clients do `count` more operations.
+/// Waits for `count` more operations.
 async fn more(progress: &watch::Sender<Progress>, count: u64) {
     let mut watched = progress.subscribe();
     let until = watched.borrow().total + count;
@@ -145,11 +142,11 @@ fn other_store(store: StoreId) -> StoreId {
 
 async fn transfer(cluster: &Cluster, region: RegionId) {
     let to = other_store(leader_store(cluster, region));
-    // Refused when the leader has just changed by itself, which is a change as well.
+    // Fails if the leader has just changed anyway, which is equally useful.
     let _ = cluster.client().transfer_leader(region, to).await;
 }
 
-/// The faults, one after the other, with healthy stretches between.
+/// Injects the faults sequentially, with healthy periods in between.
 async fn make_faults(cluster: &mut Cluster, progress: &watch::Sender<Progress>) {
     let (left, right) = (RegionId(1), RegionId(2));
     more(progress, 300).await;
@@ -176,8 +173,7 @@ async fn make_faults(cluster: &mut Cluster, progress: &watch::Sender<Progress>) 
     more(progress, 150).await;
 }
 
-/// Runs the clients and the faults; what they saw, and how often each kind of operation was
-/// answered.
+/// Runs clients and faults. Returns the history and the completed operations by type.
 async fn run(seed: u64, reshapes: bool) -> (History, BTreeMap<&'static str, u64>) {
     let folder = tempfile::tempdir().expect("a folder");
     let mut config = ClusterConfig::new(folder.path(), vec![b"m".to_vec()]);
@@ -210,7 +206,7 @@ async fn run(seed: u64, reshapes: bool) -> (History, BTreeMap<&'static str, u64>
     for worker in workers {
         worker.await.expect("a client");
     }
-    // All faults are gone: everything must work again.
+    // After the faults, every read must succeed.
     let client = cluster.client();
     for key in KEYS {
         client.read(key, ReadFrom::Leader).await.expect("a read after the faults");
@@ -219,7 +215,7 @@ async fn run(seed: u64, reshapes: bool) -> (History, BTreeMap<&'static str, u64>
     (record.take(), progress.borrow().answered.clone())
 }
 
-/// The same history, in which one read sees a value that was overwritten before it began.
+/// The same history with one read changed to a value that was overwritten before it began.
 fn with_a_stale_read(history: &History) -> History {
     let mut history = history.clone();
     let returned = |op: &Op| op.returned_ns.filter(|_| op.is_write());
@@ -255,7 +251,7 @@ fn assert_linearizable(history: &History, answered: &BTreeMap<&'static str, u64>
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_clients_see_of_regions_that_are_split_and_merged_is_linearizable() {
+async fn history_is_linearizable_during_splits_and_merges() {
     let (history, answered) = run(2, true).await;
     for kind in ["write", ReadMode::LeaseLocal.as_str(), ReadMode::ReplicaLease.as_str()] {
         let count = answered.get(kind).copied().unwrap_or(0);
@@ -265,7 +261,7 @@ async fn what_clients_see_of_regions_that_are_split_and_merged_is_linearizable()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_clients_see_is_linearizable() {
+async fn history_is_linearizable_under_faults() {
     let (history, answered) = run(1, false).await;
     for kind in [
         "write",
@@ -278,7 +274,7 @@ async fn what_clients_see_is_linearizable() {
         assert!(count >= 20, "too few of {kind}: {answered:?}");
     }
     assert_linearizable(&history, &answered);
-    // The check would have seen it.
+    // The checker detects a stale read in this history.
     let verdict = check(&with_a_stale_read(&history));
     assert!(matches!(verdict, Verdict::Violation { .. }), "{verdict:?}");
 }

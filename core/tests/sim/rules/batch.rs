@@ -1,4 +1,4 @@
-//! Reads that share something: a read index on its way, or a snapshot.
+//! Scenarios for reads that share a ReadIndex request or a snapshot.
 
 use raftlens_core::Rule;
 use raftlens_core::sim::{AskRead, World};
@@ -9,14 +9,14 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         rule: Rule::T11,
         pair: Some(Rule::B2),
-        shows: "a deposed leader answers as a replica what was asked of a leader",
+        shows: "a deposed leader serves a leader read as a replica read",
         setup: as_it_is,
         play: t11,
     },
     Scenario {
         rule: Rule::T16,
         pair: None,
-        shows: "a read that joins a carrier gets the index of before it was asked",
+        shows: "a read that joins a pending request gets an index from before its arrival",
         setup: as_it_is,
         play: t16,
     },
@@ -29,8 +29,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     },
 ];
 
-/// A quorum read of n1 whose acknowledgements are held back.
-fn carrier(world: &mut World, node: u64) {
+/// Starts a quorum read whose acknowledgements are held.
+fn start_pending_read(world: &mut World, node: u64) {
     for voter in [1, 2, 3] {
         if voter != node {
             world.hold(messages("MsgHeartbeatResponse"), voter, node);
@@ -51,12 +51,12 @@ fn release_acknowledgements(world: &mut World, node: u64) {
     world.run_for(5 * MS);
 }
 
-/// A new leader has not applied an entry of its term, so that what is confirmed waits.
+/// The new leader has not applied an entry of its term, so confirmed reads wait.
 fn t11(world: &mut World) {
     world.pause_apply(2);
     transfer(world, 2);
     world.run_for(5 * MS);
-    carrier(world, 2);
+    start_pending_read(world, 2);
     for other in [1, 3] {
         world.hold(messages("*"), other, 2);
     }
@@ -66,14 +66,14 @@ fn t11(world: &mut World) {
     world.start_read(2, KEY, AskRead::Quorum);
     world.run_for(MS);
     release_acknowledgements(world, 2);
-    // It hears that it is deposed, and nothing of what is written.
+    // It learns that it is deposed, but not of the new writes.
     assert!(world.release(messages("MsgRequestVote"), 3, 2) > 0);
     assert!(world.run_while(5 * MS, |world| !leads(world, 2)));
     world.resume_apply(2);
     world.run_for(10 * MS);
 }
 
-/// The index is for n3, which applies what is committed with the next heartbeat only.
+/// The index is for n3, which learns the commit index only with the next heartbeat.
 fn t16(world: &mut World) {
     for voter in [2, 3] {
         world.hold(messages("MsgHeartbeatResponse"), voter, 1);

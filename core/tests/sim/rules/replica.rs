@@ -1,4 +1,4 @@
-//! Reads of replicas.
+//! Scenarios for replica reads.
 
 use raftlens_core::Rule;
 use raftlens_core::sim::{AskRead, SimConfig, World};
@@ -43,7 +43,7 @@ fn a_learner(config: &mut SimConfig) {
     config.learners = 1;
 }
 
-/// n3 lags, and the answer to the first of its two questions is lost.
+/// n3 lags, and the response to the first of its two requests is lost.
 fn p5(world: &mut World) {
     world.pause_apply(3);
     write(world, 1, b"v2");
@@ -59,7 +59,7 @@ fn p5(world: &mut World) {
     world.wait(second, 15 * MS);
 }
 
-/// n1 leads on its side of a partition, with the learner if there is one.
+/// n1 is still the leader on its side of a partition, with the learner if there is one.
 fn quorum_read_of_a_deposed_leader(world: &mut World) {
     run_to_a_fresh_quorum_window(world);
     n2_is_next(world);

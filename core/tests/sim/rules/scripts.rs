@@ -1,4 +1,4 @@
-//! The scripts of `sim/scenarios`, and what each says of missing rules.
+//! Loads the scripts in `sim/scenarios` and their expectations for disabled rules.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ pub(crate) fn folder() -> PathBuf {
     Path::new(".").join("tests/sim/scenarios")
 }
 
-/// Every script and its text, by name.
+/// The name, path and text of every script.
 pub(crate) fn scripts() -> Vec<(String, PathBuf, String)> {
     let files = fs::read_dir(folder()).expect("the scenarios");
     let mut scripts: Vec<_> = files
@@ -25,7 +25,7 @@ pub(crate) fn scripts() -> Vec<(String, PathBuf, String)> {
     scripts
 }
 
-/// What a script shows without some rules.
+/// A script's expected result with some rules disabled.
 pub(crate) struct Without<'a> {
     pub(crate) rules: Vec<Rule>,
     pub(crate) words: &'a str,
@@ -40,8 +40,8 @@ pub(crate) fn without(text: &str) -> impl Iterator<Item = Without<'_>> {
     })
 }
 
-/// The names of the scripts that show what a rule alone is for.
-pub(crate) fn of(rule: Rule) -> Vec<String> {
+/// The names of the scripts that fail without this rule alone.
+pub(crate) fn for_rule(rule: Rule) -> Vec<String> {
     let shows = |text: &str| without(text).any(|without| without.rules == [rule]);
     scripts().into_iter().filter(|(.., text)| shows(text)).map(|(name, ..)| name).collect()
 }

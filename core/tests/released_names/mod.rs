@@ -1,16 +1,13 @@
 //! Programs written against a released `raftlens-core` still compile. A renamed item keeps a
 //! deprecated alias.
 
-#![cfg(all(feature = "rocksdb", feature = "sim"))]
 #![allow(deprecated, reason = "released names may be deprecated")]
 
 #[macro_use]
-#[path = "released_names/macros.rs"]
 mod macros;
 
 #[rustfmt::skip]
 #[allow(unused, clippy::all, reason = "generated, and only compiled")]
-#[path = "released_names/api.rs"]
 mod api;
 
 #[test]

@@ -1,5 +1,5 @@
-//! Splits and merges: a key changes its region while reads of it are on their way.
-//! Region 1 has all keys at first; `k` is one of its right half.
+//! Scenarios in which a split or merge moves a key while reads are in flight. Region 1 starts with
+//! all keys, and `k` is in its right half.
 
 use raftlens_core::sim::{AskRead, MessagePattern, OpResult, World};
 use raftlens_core::{Region, Rule};
@@ -14,9 +14,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         setup: as_it_is,
         play: l11,
     },
-    // A reader that stands still between its checks and its snapshot needs no rule: its read began
-    // before the region changed, and what it then finds was right at that moment. What it must not do
-    // is to go on using what it knew.
+    // A reader paused between its checks and its snapshot needs no rule: its read began before the
+    // region changed, so its result was valid then. It only must not reuse its stale delegate.
     Scenario {
         rule: Rule::M4,
         pair: Some(Rule::S3),
@@ -65,7 +64,7 @@ fn leads(world: &World, node: u64, region: u64) -> bool {
     world.replica(node, region).is_some_and(|replica| replica.is_leader)
 }
 
-/// Splits before `k`, and waits until both halves are led.
+/// Splits before `k` and waits until both halves have a leader.
 fn split(world: &mut World) -> u64 {
     let (new, op) = world.split(1, b"g");
     world.wait(op, 20 * MS);
@@ -74,7 +73,7 @@ fn split(world: &mut World) -> u64 {
     new
 }
 
-/// Waits until the first so many nodes have all of a new region.
+/// Waits until the first `nodes` nodes have caught up in a new region.
 fn settle(world: &mut World, region: u64, nodes: u64) {
     let has_all = |world: &World| {
         let commit = |node| world.replica(node, region).map(|replica| replica.commit);
@@ -85,7 +84,7 @@ fn settle(world: &mut World, region: u64, nodes: u64) {
     world.run_for(20 * MS);
 }
 
-/// n1 has not applied a split that the others have; the right half is led and written elsewhere.
+/// n1 has not applied a split that the others have. The right half is led and written elsewhere.
 fn while_a_split_is_unapplied(world: &mut World) -> Region {
     let old = world.region_on(1, 1).expect("a replica");
     world.pause_apply(1);
@@ -120,7 +119,8 @@ fn l11(world: &mut World) {
     read_of(world, 1, &old, AskRead::Leader);
 }
 
-/// The source's leader n1 has not applied its prepared merge; n2 leads the target, and takes it over.
+/// The source's leader n1 has not applied its `PrepareMerge`. n2 leads the target and commits the
+/// merge.
 fn merged_away_from_n1(world: &mut World, before_merge: impl FnOnce(&mut World)) -> u64 {
     let source = split(world);
     let transfer = world.transfer(1, 2);
@@ -131,7 +131,7 @@ fn merged_away_from_n1(world: &mut World, before_merge: impl FnOnce(&mut World))
     world.pause_apply(1);
     before_merge(world);
     world.merge(source, 1);
-    let taken = |world: &World| world.region_on(2, 1).is_some_and(|it| it.contains(KEY));
+    let taken = |world: &World| world.region_on(2, 1).is_some_and(|region| region.contains(KEY));
     assert!(world.run_while(60 * MS, taken), "{world:?}");
     world.run_while(20 * MS, |world| world.region_for(KEY) == 1);
     write(world, 2, b"v2");
@@ -140,7 +140,7 @@ fn merged_away_from_n1(world: &mut World, before_merge: impl FnOnce(&mut World))
 
 fn p2(world: &mut World) {
     let source = merged_away_from_n1(world, |world| {
-        // n3 hears nothing of the target, so that it keeps the source.
+        // n3 gets no messages from the target, so it keeps the source.
         for from in [1, 2] {
             world.hold(MessagePattern::ANY.in_region(1), from, 3);
         }
@@ -151,14 +151,14 @@ fn p2(world: &mut World) {
     world.wait(op, 60 * MS);
 }
 
-/// n1's reader knows the region from before a split, and the right half is led and written by n2.
+/// n1's reader has the delegate from before a split, and n2 leads and writes the right half.
 fn reader_of_a_split_region(world: &mut World) {
     super::read(world, 1, AskRead::Leader);
     let old = world.region_on(1, 1).expect("a replica");
     let new = split(world);
     move_to_n2(world, new);
     write(world, 2, b"v2");
-    // The left half's lease is renewed, more than once, since readers are told in steps.
+    // Renew the left half's lease several times, since small renewals are not published.
     for number in 0..3_u8 {
         super::write_to(world, 1, b"a", &[b'0' + number]);
         world.run_for(30 * MS);
@@ -167,7 +167,7 @@ fn reader_of_a_split_region(world: &mut World) {
     world.wait(op, 15 * MS);
 }
 
-/// n2 leads the region, and n1 hears nothing of what is written there.
+/// Makes n2 the leader and hides its writes from n1.
 fn move_to_n2(world: &mut World, region: u64) {
     world.transfer(region, 2);
     assert!(world.run_while(100 * MS, |world| leads(world, 2, region)));
@@ -175,7 +175,7 @@ fn move_to_n2(world: &mut World, region: u64) {
     world.hold(MessagePattern::ANY.in_region(region), 2, 1);
 }
 
-/// n3 has not heard of a split, nor has who asks it.
+/// Neither n3 nor its client knows of the split.
 fn t15(world: &mut World) {
     let old = world.region_on(3, 1).expect("a replica");
     world.pause_apply(3);
@@ -191,9 +191,8 @@ fn t15(world: &mut World) {
     read_of(world, 3, &old, AskRead::Replica);
 }
 
-/// A read that stands still between its checks and its snapshot while its key is split away: what it
-/// answers, and whether that is sound.
-pub(crate) fn read_that_stands_still(world: &mut World) -> OpResult {
+/// Pauses a read before its snapshot while its key is split away, and returns the result.
+pub(crate) fn paused_read(world: &mut World) -> OpResult {
     let stopped = world.start_read_and_stop(1, KEY).expect("n1 runs");
     let new = split(world);
     move_to_n2(world, new);

@@ -1,5 +1,5 @@
-//! What the stores were asked and have answered, outside of them: a file that a killed process leaves whole
-//! but for its last line.
+//! A journal of attempted and acknowledged writes, kept outside the stores. A kill can truncate
+//! only its last line.
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};
@@ -8,17 +8,17 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// What a key may have.
+/// The values that a key may have.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Kept {
     /// The last number that was acknowledged.
     acknowledged: Option<u64>,
-    /// The last one that was asked for.
+    /// The last number that was attempted.
     tried: u64,
 }
 
 impl Kept {
-    /// What was acknowledged, or something later that nobody knows the fate of.
+    /// Accepts the acknowledged value or a later, undetermined one.
     pub(crate) fn allows(&self, found: Option<u64>) -> bool {
         match found {
             Some(found) => Some(found) >= self.acknowledged && found <= self.tried,
@@ -27,14 +27,14 @@ impl Kept {
     }
 }
 
-/// What was written down so far.
+/// The parsed journal.
 #[derive(Debug, Default)]
 pub(crate) struct Journal {
     pub(crate) keys: BTreeMap<String, Kept>,
     pub(crate) acknowledged: u64,
-    /// How many changes of regions were made.
+    /// Number of region changes.
     pub(crate) changes: u64,
-    /// How often the stores were found whole.
+    /// Number of successful recoveries.
     pub(crate) starts: u64,
     last_number: u64,
 }
@@ -43,7 +43,7 @@ impl Journal {
     pub(crate) fn read(folder: &Path) -> Self {
         let text = std::fs::read_to_string(folder.join("journal")).unwrap_or_default();
         let mut journal = Journal::default();
-        // A line without its end was being written.
+        // Skip a truncated last line.
         for line in text.split_inclusive('\n').filter_map(|line| line.strip_suffix('\n')) {
             let words: Vec<&str> = line.split(' ').collect();
             match words[..] {
@@ -72,10 +72,10 @@ impl Journal {
         self.last_number = self.last_number.max(number.parse().expect("a number"));
     }
 
-    /// Writes on behind what there is.
-    pub(crate) fn go_on(&self, folder: &Path) -> Writer {
+    /// Opens the journal for appending.
+    pub(crate) fn resume(&self, folder: &Path) -> Writer {
         let path = folder.join("journal");
-        // The end of a line that was cut short would be part of the next one.
+        // Remove a truncated last line, or it would merge with the next.
         let text = std::fs::read(&path).unwrap_or_default();
         let whole = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |place| place + 1);
         let file = OpenOptions::new().create(true).append(true).open(path).expect("the journal");
@@ -84,7 +84,7 @@ impl Journal {
     }
 }
 
-/// Writes a journal, from many tasks.
+/// Appends to a journal from many tasks.
 #[derive(Clone, Debug)]
 pub(crate) struct Writer {
     file: Arc<File>,
@@ -92,12 +92,12 @@ pub(crate) struct Writer {
 }
 
 impl Writer {
-    /// A number that was never used before, for a value or an id.
+    /// A unique number, for a value or an ID.
     pub(crate) fn next(&self) -> u64 {
         self.last.fetch_add(1, Ordering::Relaxed) + 1
     }
 
-    /// One call is one line, whoever else writes.
+    /// Appends one line atomically.
     pub(crate) fn note(&self, line: &str) {
         (&*self.file).write_all(format!("{line}\n").as_bytes()).expect("it is written");
     }

@@ -1,6 +1,6 @@
-//! Regions are split and merged while clients read and write them, and a store goes in the middle.
+//! Splits and merges regions under client load, and stops a store during a merge.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The test polls conditions with a timeout and does not depend on timing.
 #![allow(clippy::disallowed_methods)]
 
 use std::time::Duration;
@@ -12,8 +12,8 @@ use tokio::sync::watch;
 
 use super::{PHASE_MAX, Progress, leader_store, more, transfer};
 
-/// Both regions are split, their parts change leaders, and they are merged again, from the right
-/// and from the left; a store goes in the middle of the second merge.
+/// Splits both regions, transfers the new leaders, and merges from the right and from the left. A
+/// store stops during the second merge.
 pub(crate) async fn reshape(cluster: &mut Cluster, progress: &watch::Sender<Progress>) {
     let (left, right) = (RegionId(1), RegionId(2));
     more(progress, 200).await;
@@ -26,7 +26,7 @@ pub(crate) async fn reshape(cluster: &mut Cluster, progress: &watch::Sender<Prog
 
     let outer = split(cluster, b"y", 4, true).await;
     more(progress, 150).await;
-    // The store of the source's leader goes in the middle of it.
+    // Stop the store of the source's leader during the merge.
     let killed = leader_store(cluster, outer);
     prepare_merge(cluster, outer, right).await;
     cluster.stop_store(killed).await;
@@ -34,7 +34,7 @@ pub(crate) async fn reshape(cluster: &mut Cluster, progress: &watch::Sender<Prog
     cluster.start_store(killed).expect("the data that it has left");
     merge(cluster, outer, right).await;
     more(progress, 100).await;
-    // The store that was down must do its part of the merge before it can lead.
+    // The restarted store must complete the merge before it can be the leader.
     let leads_there = async {
         while leader_store(cluster, right) != killed {
             let _ = cluster.client().transfer_leader(right, killed).await;
@@ -56,13 +56,13 @@ async fn a_moment() {
     tokio::time::sleep(Duration::from_millis(10)).await;
 }
 
-/// Asks the leader of the region of `key`; a refusal is for the caller to find out.
+/// Sends an admin command to the leader of the region of `key`.
 async fn ask(client: &Client, key: &[u8], admin: AdminCommand) -> Result<u64, Error> {
     let (kv, ctx) = client.context(key, ReadFrom::Leader)?;
     kv.admin(ctx, admin).await
 }
 
-/// Splits the region of `key` there, and again until it is done. The new region.
+/// Splits at `key`, retrying until it succeeds. Returns the new region.
 async fn split(cluster: &Cluster, key: &[u8], id: u64, right_derive: bool) -> RegionId {
     let (client, new) = (cluster.client(), RegionId(id));
     let peer_ids = (1..=3).map(|store| id * 10 + store).collect();
@@ -79,8 +79,7 @@ async fn split(cluster: &Cluster, key: &[u8], id: u64, right_derive: bool) -> Re
     new
 }
 
-/// Merges a region into its neighbour. What is taken back, since the target has changed, is begun
-/// again.
+/// Merges a region into its neighbour, retrying after a rollback.
 async fn merge(cluster: &Cluster, source: RegionId, target: RegionId) {
     let done = async {
         while cluster.pd().region(source).is_some() {
@@ -91,7 +90,7 @@ async fn merge(cluster: &Cluster, source: RegionId, target: RegionId) {
     in_time(cluster, "a merge", done).await;
 }
 
-/// Asks once. A refusal shows in what comes of it.
+/// Proposes the merge once. The caller observes the outcome.
 async fn prepare_merge(cluster: &Cluster, source: RegionId, target: RegionId) {
     let known = |id: RegionId| cluster.pd().region(id).map(|(region, _)| region);
     let (Some(source), Some(target)) = (known(source), known(target)) else { return };

@@ -1,17 +1,14 @@
-//! Real stores on RocksDB whose process is killed at random moments, while operators split, merge and move
-//! regions, and clients write: everything that was acknowledged has to be there after each start, and in the
-//! end every replica has to answer.
+//! Kills real stores at random times during writes, splits, merges and peer moves. Every
+//! acknowledged write must survive each restart, and finally every peer must serve a read.
 //!
-//! Some seconds by default; `make soak` goes on for longer (`RAFTLENS_SOAK_SECONDS`), and
-//! `RAFTLENS_SOAK_FOLDER` keeps the data. The stores run in a process of their own: this very program, with
+//! It runs for a few seconds by default, and longer with `make soak` (`RAFTLENS_SOAK_SECONDS`).
+//! `RAFTLENS_SOAK_FOLDER` keeps the data. The stores run in a child process: this test binary with
 //! [`FOLDER`] set.
 
-// Times are real, and helpers of tests may fail as tests do.
+// The test uses real time, and its helpers may panic.
 #![allow(clippy::disallowed_methods, clippy::unwrap_used, clippy::print_stdout)]
 
-#[path = "soak/journal.rs"]
 mod journal;
-#[path = "soak/operator.rs"]
 mod operator;
 
 use std::hash::{BuildHasher as _, RandomState};
@@ -24,18 +21,18 @@ use raftlens_core::{Client, Cluster, ClusterConfig, Config, Error, ReadFrom};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
-/// Where the stores of a process that is to be killed have their data.
+/// The data directory of the child process.
 const FOLDER: &str = "RAFTLENS_SOAK_CHILD";
-/// The last process is not killed: it ends when every replica has answered.
+/// Marks the last child, which is not killed and exits once every peer has served a read.
 const IS_LAST: &str = "RAFTLENS_SOAK_LAST";
 
 const STORES: u64 = 4;
 const WRITERS: u64 = 4;
-/// How long a cluster may take until all of it answers again.
+/// Timeout for the cluster to recover.
 const PATIENCE: Duration = Duration::from_secs(90);
 
-/// Another one each time: these runs cannot be had again anyway.
-pub(crate) fn chance() -> SmallRng {
+/// A randomly seeded generator, since these runs are not reproducible anyway.
+pub(crate) fn random_generator() -> SmallRng {
     SmallRng::seed_from_u64(RandomState::new().hash_one(0))
 }
 
@@ -43,21 +40,21 @@ fn seconds() -> u64 {
     std::env::var("RAFTLENS_SOAK_SECONDS").map_or(8, |text| text.parse().expect("a number"))
 }
 
-/// A process that does not outlive its test.
+/// A child process that is killed on drop.
 struct Stores(Child);
 
 impl Drop for Stores {
     fn drop(&mut self) {
-        // It may have ended by itself.
+        // It may already have exited.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
 }
 
-/// The same program again, with the stores in it.
+/// Spawns this test binary as the child that runs the stores.
 fn start(folder: &Path, is_last: bool) -> Stores {
     let mut command = Command::new(std::env::current_exe().expect("this program"));
-    command.args(["--exact", "stores_until_they_are_killed", "--ignored", "--nocapture"]);
+    command.args(["--exact", "soak::stores_until_they_are_killed", "--ignored", "--nocapture"]);
     command.env(FOLDER, folder).stdout(Stdio::null());
     if is_last {
         command.env(IS_LAST, "1");
@@ -65,15 +62,15 @@ fn start(folder: &Path, is_last: bool) -> Stores {
     Stores(command.spawn().expect("a process"))
 }
 
-/// Waits until something is so; the process must not end meanwhile.
-fn wait_until(stores: &mut Stores, span: Duration, is_so: impl Fn() -> bool) -> bool {
+/// Waits for a condition. The child must not exit meanwhile.
+fn wait_until(stores: &mut Stores, span: Duration, condition: impl Fn() -> bool) -> bool {
     let until = Instant::now() + span;
-    while Instant::now() < until && !is_so() {
+    while Instant::now() < until && !condition() {
         let ended = stores.0.try_wait().expect("its state");
         assert!(ended.is_none(), "the stores have ended by themselves: {ended:?}");
         std::thread::sleep(Duration::from_millis(5));
     }
-    is_so()
+    condition()
 }
 
 #[test]
@@ -81,12 +78,12 @@ fn stores_that_are_killed_at_random_moments_keep_what_was_acknowledged() {
     let temporary = tempfile::tempdir().expect("a folder");
     let kept = std::env::var_os("RAFTLENS_SOAK_FOLDER").map(PathBuf::from);
     let folder = kept.unwrap_or_else(|| temporary.path().to_owned());
-    let (began, mut rng) = (Instant::now(), chance());
+    let (began, mut rng) = (Instant::now(), random_generator());
     let mut kills = 0;
     while began.elapsed() < Duration::from_secs(seconds()) {
         let before = Journal::read(&folder).starts;
         let mut stores = start(&folder, false);
-        // One in four does not even come to be whole.
+        // One child in four is killed before it has recovered.
         if !rng.random_ratio(1, 4) {
             let is_whole = || Journal::read(&folder).starts > before;
             assert!(wait_until(&mut stores, PATIENCE, is_whole), "it is not whole again");
@@ -109,7 +106,7 @@ fn stores_that_are_killed_at_random_moments_keep_what_was_acknowledged() {
 fn config(folder: &Path) -> ClusterConfig {
     let config = Config {
         allow_remove_leader: true,
-        // So that snapshots are sent all the time.
+        // Makes snapshots frequent.
         raft_log_gc_entries: 20,
         raft_log_max_entries: 60,
         ..Config::fast()
@@ -128,7 +125,7 @@ async fn stores_until_they_are_killed() {
         let found = read(&cluster, key).await;
         assert!(kept.allows(found), "{key} is {found:?}, and {kept:?} was said of it");
     }
-    let journal = journal.go_on(&folder);
+    let journal = journal.resume(&folder);
     journal.note("whole");
     if std::env::var_os(IS_LAST).is_some() {
         operator::expect_every_replica(&cluster, PATIENCE).await;
@@ -146,7 +143,7 @@ async fn read(cluster: &Cluster, key: &str) -> Option<u64> {
         loop {
             match cluster.client().read(key.as_bytes(), ReadFrom::Leader).await {
                 Ok(answer) => return answer.value,
-                // One may have been on its way when the process was killed.
+                // A flashback may have been in progress when the process was killed.
                 Err(Error::FlashbackInProgress(region)) => {
                     operator::end_flashback(cluster, region).await;
                 }
@@ -161,9 +158,9 @@ async fn read(cluster: &Cluster, key: &str) -> Option<u64> {
     value.map(|bytes| String::from_utf8_lossy(&bytes).parse().expect("a number that was written"))
 }
 
-/// Writes numbers that rise, each to one of its own keys.
+/// Writes increasing numbers to this writer's keys.
 async fn write(client: Client, journal: journal::Writer, writer: u64) {
-    let mut rng = chance();
+    let mut rng = random_generator();
     loop {
         let letter = char::from(rng.random_range(b'a'..=b'z'));
         let key = format!("{letter}{writer}");

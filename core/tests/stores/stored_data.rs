@@ -1,7 +1,7 @@
-//! Data of an earlier version opens, whole, and goes on: `data/format_2` was written by version 0.1.0. Its
-//! region was split twice and merged, and store 3 was stopped before the others.
+//! Data of an earlier version opens completely and stays usable. Version 0.1.0 wrote
+//! `data/format_2`: its region was split twice and merged, and store 3 stopped before the others.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The test polls conditions with a timeout and does not depend on timing.
 #![allow(clippy::disallowed_methods)]
 
 use std::path::Path;
@@ -54,7 +54,7 @@ async fn data_of_format_2_opens_whole_and_its_regions_are_merged_on() {
         has(&cluster, ReadFrom::Leader, &format!("a{number}"), newest).await;
         has(&cluster, ReadFrom::Leader, &format!("x{number}"), &format!("second {number}")).await;
     }
-    // What store 3 had missed.
+    // The write that store 3 missed.
     has(&cluster, ReadFrom::Replica(StoreId(3)), "h", "without store 3").await;
 
     let client = cluster.client();

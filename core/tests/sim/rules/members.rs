@@ -1,4 +1,4 @@
-//! Replicas that are removed or get a snapshot: their data goes while reads are on their way.
+//! Scenarios in which a removed peer's data is deleted while reads are in flight.
 
 use raftlens_core::Rule;
 use raftlens_core::sim::{AskRead, World};
@@ -16,7 +16,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
     Scenario {
         rule: Rule::S1,
         pair: None,
-        shows: "a reader stands still behind its look at the lease, until the data is gone",
+        shows: "a reader is paused after its lease check until the data is deleted",
         setup: as_it_is,
         play: s1,
     },
@@ -32,13 +32,13 @@ fn s4(world: &mut World) {
     world.wait(op, 15 * MS);
 }
 
-/// TiKV's scenario 41: n1 hands over and is removed while its reader is half way.
+/// TiKV's scenario 41: n1 transfers leadership and is removed while its reader is paused mid-read.
 fn s1(world: &mut World) {
     write(world, 1, b"v2");
     let stopped = world.start_read_and_stop(1, KEY).expect("n1 runs");
     let transfer = world.transfer(1, 2);
     world.wait(transfer, 20 * MS);
-    let n2_leads = |world: &World| world.replica(2, 1).is_some_and(|it| it.is_leader);
+    let n2_leads = |world: &World| world.replica(2, 1).is_some_and(|peer| peer.is_leader);
     assert!(world.run_while(100 * MS, n2_leads), "{world:?}");
     world.run_for(20 * MS);
     world.remove_replica(1, 1);

@@ -1,8 +1,7 @@
-//! Replicas come and go on real threads and RocksDB: one is removed with its data, comes back under
-//! another id with a snapshot of what it missed, votes again, and takes the place of another one in
-//! one step of two configurations.
+//! Membership changes on real threads and RocksDB. A peer is removed with its data, returns under a
+//! new ID through a snapshot, votes again, and replaces another through joint consensus.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The tests poll conditions with a timeout and do not depend on timing.
 #![allow(clippy::disallowed_methods)]
 
 use std::time::Duration;
@@ -14,14 +13,14 @@ use raftlens_core::{
 
 const REGION: RegionId = RegionId(1);
 const PATIENCE: Duration = Duration::from_secs(20);
-/// The replica that comes back on store 4; the one before it was 14.
+/// The ID of the new peer on store 4, which replaces peer 14.
 const NEWCOMER: u64 = 104;
 
 fn config(path: &std::path::Path) -> ClusterConfig {
     ClusterConfig {
         stores: 4,
         config: Config {
-            // Whoever was away does not find the log that it lacks.
+            // A peer that was down will need a snapshot.
             raft_log_gc_entries: 8,
             raft_log_max_entries: 16,
             ..Config::fast()
@@ -43,7 +42,7 @@ fn remove(id: u64, store_id: u64) -> PeerChange {
     PeerChange { kind: PeerChangeKind::Remove as i32, ..put(id, store_id, PeerRole::Voter) }
 }
 
-/// Asks the leader again and again until the region is as it should be.
+/// Retries a membership change until the region satisfies `done`.
 async fn change(cluster: &Cluster, changes: &[PeerChange], done: impl Fn(&Region) -> bool) {
     let client = cluster.client();
     let asked = async {
@@ -59,7 +58,7 @@ async fn change(cluster: &Cluster, changes: &[PeerChange], done: impl Fn(&Region
     assert!(in_time, "never: {changes:?}, {:?}", region(cluster));
 }
 
-/// Reads from a store's own replica until it has the value.
+/// Retries a replica read on a store until it returns the value.
 async fn reads_from(cluster: &Cluster, store: u64, key: &[u8], value: &str) {
     let client = cluster.client();
     let mut last = None;
@@ -84,14 +83,19 @@ async fn write(cluster: &Cluster, key: &str, value: &str) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_replica_goes_comes_back_with_a_snapshot_and_takes_another_ones_place() {
+async fn removed_replica_returns_by_snapshot_and_replaces_another() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = Cluster::start(config(folder.path())).await.unwrap();
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
-    // Store 4 must not lead, or it would have to hand over first.
+    // Store 4 must not be the leader, which cannot be removed.
     let client = cluster.client();
     let handed_over = async {
-        while cluster.pd().region(REGION).and_then(|it| it.1).is_none_or(|it| it.store_id != 1) {
+        while cluster
+            .pd()
+            .region(REGION)
+            .and_then(|known| known.1)
+            .is_none_or(|known| known.store_id != 1)
+        {
             let _ = client.transfer_leader(REGION, StoreId(1)).await;
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
@@ -101,19 +105,20 @@ async fn a_replica_goes_comes_back_with_a_snapshot_and_takes_another_ones_place(
 
     let is_gone = |region: &Region| region.peer_on(StoreId(4)).is_none();
     change(&cluster, &[remove(14, 4)], is_gone).await;
-    // Enough of it that the log does not reach back.
+    // Enough writes to compact the log.
     for number in 0..100 {
         write(&cluster, &format!("k{number}"), &format!("v{number}")).await;
     }
     write(&cluster, "k", "after").await;
     reads_from(&cluster, 2, b"k", "after").await;
 
-    let learns = |region: &Region| region.peer_on(StoreId(4)).is_some_and(|it| it.id == NEWCOMER);
+    let learns =
+        |region: &Region| region.peer_on(StoreId(4)).is_some_and(|peer| peer.id == NEWCOMER);
     change(&cluster, &[put(NEWCOMER, 4, PeerRole::Learner)], learns).await;
     reads_from(&cluster, 4, b"k", "after").await;
     reads_from(&cluster, 4, b"k7", "v7").await;
 
-    // It takes the place of store 3's replica, which will only learn: two configurations joined.
+    // Promote it and demote the peer on store 3, through joint consensus.
     let swapped = |region: &Region| {
         let role = |store| region.peer_on(StoreId(store)).map(PeerMeta::role);
         role(4) == Some(PeerRole::Voter) && role(3) == Some(PeerRole::Learner)
@@ -122,7 +127,7 @@ async fn a_replica_goes_comes_back_with_a_snapshot_and_takes_another_ones_place(
     change(&cluster, &swap, swapped).await;
     assert!(!region(&cluster).is_joint());
 
-    // The voters 1, 2 and 4 go on without store 2: the newcomer's vote counts.
+    // Voters 1 and 4 form a quorum without store 2, so the new peer's vote counts.
     cluster.stop_store(StoreId(2)).await;
     write(&cluster, "k", "of two").await;
     reads_from(&cluster, 4, b"k", "of two").await;
@@ -137,7 +142,7 @@ async fn a_replica_goes_comes_back_with_a_snapshot_and_takes_another_ones_place(
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn changes_that_make_no_sense_are_refused_and_change_nothing() {
+async fn invalid_membership_changes_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = Cluster::start(config(folder.path())).await.unwrap();
     cluster.wait_for_leaders(PATIENCE).await.unwrap();
@@ -160,7 +165,7 @@ async fn changes_that_make_no_sense_are_refused_and_change_nothing() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_merge_into_what_there_is_not_is_refused_and_the_region_serves_on() {
+async fn merge_into_unknown_target_is_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let config = ClusterConfig { split_keys: vec![b"m".to_vec()], ..config(folder.path()) };
     let cluster = Cluster::start(config).await.unwrap();
@@ -170,7 +175,7 @@ async fn a_merge_into_what_there_is_not_is_refused_and_the_region_serves_on() {
     let larger = Region { end_key: b"x".to_vec(), ..right };
     let client = cluster.client();
     for (target, words) in [
-        (Region::default(), "not side by side"),
+        (Region::default(), "not adjacent"),
         (invented, "there is no region 99: region 2 has its keys"),
         (larger, "region 2 has other keys or replicas"),
     ] {

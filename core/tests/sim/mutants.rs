@@ -1,13 +1,11 @@
-//! The table of mutants: each safety rule is taken away in turn, and its scenario and random search
-//! say whether that is noticed, and by what.
+//! Mutation testing of the safety rules: each is disabled in turn, and its scenario and random
+//! search must detect that.
 //!
-//! `MUTANTS_SEEDS` worlds are searched for each rule, `MUTANTS_SECONDS` of simulated time each. A rule that
-//! shows in none of them is searched for in up to `MUTANTS_MAX` worlds, until it does.
-//! `UPDATE_GOLDENFILES=1` searches among `MUTANTS_OPERATORS` operators as well, and puts the table of what
-//! was found into docs/simulation.md.
+//! Each rule gets `MUTANTS_SEEDS` worlds of `MUTANTS_SECONDS` simulated seconds. If none fails, the
+//! search continues up to `MUTANTS_MAX` worlds. `UPDATE_GOLDENFILES=1` also runs
+//! `MUTANTS_OPERATORS` operator runs and writes the results into docs/simulation.md.
 
-#[path = "rules/mod.rs"]
-mod rules;
+use crate::rules;
 
 use std::io::Write as _;
 use std::ops::Range;
@@ -19,16 +17,16 @@ use std::time::Duration;
 use raftlens_core::sim::{Fault, Invariant, RunConfig, World, operate_in, operators_config, run};
 use raftlens_core::{Consistency, Outcome, Rule, Rules};
 
-/// So that it all ends in about three minutes on two cores.
+/// Sized to finish in about three minutes on two cores.
 const SEEDS: u64 = 30;
 const SECONDS: u64 = 4;
-/// As many as `raftlens sim --operators` plays.
+/// The default of `raftlens sim --operators`.
 const OPERATORS: u64 = 2000;
 
-/// What a search has found: how many worlds violate each invariant, and the first of them.
+/// The result of a search: the number of violating worlds per invariant, and the first of them.
 #[derive(Clone, Debug, Default)]
 struct Search {
-    /// How many worlds there were.
+    /// The number of worlds searched.
     seeds: u64,
     by_kind: Vec<(Invariant, usize, u64)>,
 }
@@ -45,7 +43,7 @@ impl Search {
         self.by_kind.iter().find(|(known, ..)| *known == invariant).map_or(0, |found| found.1)
     }
 
-    /// As another search of the same rules has gone on.
+    /// Adds the result of a continued search.
     fn and(mut self, seeds: u64, first: Option<(Invariant, u64)>) -> Self {
         self.seeds = seeds;
         if let Some((invariant, seed)) = first {
@@ -54,14 +52,14 @@ impl Search {
         self
     }
 
-    fn told(&self) -> String {
+    fn summary(&self) -> String {
         let seeds = self.seeds;
-        let told = |(invariant, count, first): &(Invariant, usize, u64)| {
+        let summary = |(invariant, count, first): &(Invariant, usize, u64)| {
             format!("{} {count}/{seeds} (seed {first})", invariant.as_str())
         };
         match self.by_kind.is_empty() {
             true => format!("nothing in {seeds}"),
-            false => self.by_kind.iter().map(told).collect::<Vec<_>>().join(", "),
+            false => self.by_kind.iter().map(summary).collect::<Vec<_>>().join(", "),
         }
     }
 }
@@ -70,13 +68,13 @@ fn from_env(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().map_or(default, |text| text.parse().expect("a number"))
 }
 
-/// Worlds of different kinds, by their seed: each hides some rules behind others. Replicas are not
-/// read as TiKV reads, where that alone is a violation (hole H1).
+/// Varies the kind of world by seed, since each kind masks some rules. Worlds with TiKV's
+/// consistency have no replica reads, which would be violations by themselves (gap H1).
 fn world_of(seed: u64, seconds: u64, rules: Rules) -> RunConfig {
     let mut config = RunConfig { duration: Duration::from_secs(seconds), ..RunConfig::default() };
     config.sim.rules = rules;
     match seed % 7 {
-        // Strict, as a store is by default.
+        // Strict consistency, the default.
         0 => {}
         1 => config.sim.learners = 1,
         2 => read_leaders_as_tikv(&mut config),
@@ -84,7 +82,7 @@ fn world_of(seed: u64, seconds: u64, rules: Rules) -> RunConfig {
             read_leaders_as_tikv(&mut config);
             one_busy_region(&mut config);
         }
-        // Little but what deposes leaders, and many who ask the old one.
+        // Mostly faults that depose leaders, with many clients on the old one.
         4 => {
             read_leaders_as_tikv(&mut config);
             one_busy_region(&mut config);
@@ -96,7 +94,7 @@ fn world_of(seed: u64, seconds: u64, rules: Rules) -> RunConfig {
                 Fault::PauseApply,
             ];
         }
-        // Little but what changes regions and their replicas, and who does not hear of it.
+        // Mostly region and membership changes, with peers that miss them.
         5 => {
             config.sim.spares = 1;
             config.faults = vec![
@@ -109,7 +107,7 @@ fn world_of(seed: u64, seconds: u64, rules: Rules) -> RunConfig {
                 Fault::TransferLeader,
             ];
         }
-        // Little but what moves keys to other regions and those to other leaders.
+        // Mostly faults that move keys between regions and regions between leaders.
         _ => {
             read_leaders_as_tikv(&mut config);
             config.sim.think_ns = 0..3_000_000;
@@ -136,21 +134,22 @@ fn one_busy_region(config: &mut RunConfig) {
     config.sim.think_ns = 0..3_000_000;
 }
 
-/// Searches for each of these sets of rules, on all cores.
+/// Searches with each set of rules, on all cores.
 fn search(all: &[Rules], seeds: u64, seconds: u64) -> Vec<Search> {
     let next = AtomicUsize::new(0);
     let worker = || {
         let mut found = Vec::new();
         loop {
             let job = next.fetch_add(1, Ordering::Relaxed);
-            let (place, seed) = (job / seeds as usize, job as u64 % seeds + 1);
-            let Some(rules) = all.get(place) else { return found };
+            let (index, seed) = (job / seeds as usize, job as u64 % seeds + 1);
+            let Some(rules) = all.get(index) else { return found };
             let report = run(seed, &world_of(seed, seconds, *rules)).expect("a world");
-            let mut kinds: Vec<_> = report.violations.iter().map(|it| it.invariant).collect();
+            let mut kinds: Vec<_> =
+                report.violations.iter().map(|violation| violation.invariant).collect();
             kinds.dedup();
             kinds.sort_by_key(|kind| kind.as_str());
             kinds.dedup();
-            found.extend(kinds.into_iter().map(|kind| (place, kind, seed)));
+            found.extend(kinds.into_iter().map(|kind| (index, kind, seed)));
         }
     };
     let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get());
@@ -158,35 +157,35 @@ fn search(all: &[Rules], seeds: u64, seconds: u64) -> Vec<Search> {
     std::thread::scope(|scope| {
         let workers: Vec<_> = (0..cores).map(|_| scope.spawn(worker)).collect();
         for worker in workers {
-            for (place, kind, seed) in worker.join().expect("a worker ends") {
-                searches[place].note(kind, seed);
+            for (index, kind, seed) in worker.join().expect("a worker ends") {
+                searches[index].note(kind, seed);
             }
         }
     });
     searches
 }
 
-/// Goes on behind the first worlds, until these rules show or there are `max`: how many there were, and
-/// what has shown.
+/// Continues a search until the first violation or `max` worlds. Returns the number of worlds and
+/// the violation.
 fn search_on(rules: Rules, seeds: u64, max: u64, seconds: u64) -> (u64, Option<(Invariant, u64)>) {
     let shows = |seed| {
         let report = run(seed, &world_of(seed, seconds, rules)).expect("a world");
-        report.violations.first().map(|it| it.invariant)
+        report.violations.first().map(|violation| violation.invariant)
     };
     let first = first_of(seeds + 1..max + 1, &shows);
     (first.map_or(max, |(_, seed)| seed), first)
 }
 
-/// The first of the operators whose run shows that these rules are off.
+/// The first operator run that fails under these rules.
 fn search_operators(rules: Rules, max: u64) -> Option<(Invariant, u64)> {
     let shows = |seed| {
         let mut world = World::new(operators_config(seed, rules)).expect("a world");
-        operate_in(&mut world).violations.first().map(|it| it.invariant)
+        operate_in(&mut world).violations.first().map(|violation| violation.invariant)
     };
     first_of(1..max + 1, &shows)
 }
 
-/// What shows first, on all cores, with its seed.
+/// The first violation and its seed, searching on all cores.
 fn first_of(
     seeds: Range<u64>,
     shows: &(dyn Fn(u64) -> Option<Invariant> + Sync),
@@ -220,14 +219,14 @@ fn on_all_cores(worker: &(dyn Fn() + Sync)) {
     });
 }
 
-/// One row: what was expected, what the scenarios say, what the search says; and what is wrong.
+/// One table row (expectation, scenario result, search result) and its mismatches.
 fn row(rule: Rule, search: &Search) -> (String, Vec<String>) {
     let (id, mut wrong) = (rule.id(), Vec::new());
     let expected = rules::noticed_by(rule.outcome());
     let is_redundant = rule.outcome() == Outcome::Redundant;
-    let scenarios = rules::of(rule);
-    // Whether a script shows what it says, `sim/scripts.rs` checks.
-    let mut shown = rules::scripts::of(rule);
+    let scenarios = rules::for_rule(rule);
+    // `sim/scripts.rs` checks that each script has its stated result.
+    let mut shown = rules::scripts::for_rule(rule);
     if scenarios.is_empty() && shown.is_empty() {
         wrong.push(format!("{id} has no scenario"));
     }
@@ -238,22 +237,22 @@ fn row(rule: Rule, search: &Search) -> (String, Vec<String>) {
         }
     }
     if is_redundant && !search.by_kind.is_empty() {
-        wrong.push(format!("{id} is not redundant: {}", search.told()));
+        wrong.push(format!("{id} is not redundant: {}", search.summary()));
     }
-    let pair = rules::of(rule).iter().find_map(|scenario| scenario.pair);
+    let pair = rules::for_rule(rule).iter().find_map(|scenario| scenario.pair);
     let caught = match pair {
         Some(pair) => format!("redundant with {}", pair.id()),
         None => expected.as_str().to_owned(),
     };
     let by_chance = match (is_redundant, search.count(expected)) {
         (false, 0) if search.by_kind.is_empty() => "script only".to_owned(),
-        _ => search.told(),
+        _ => search.summary(),
     };
     (format!("{id:<5}{caught:<22}{:<80}{by_chance}", shown.join("; ")), wrong)
 }
 
 #[test]
-fn every_mutant_is_noticed_as_expected() {
+fn every_mutant_is_detected_as_expected() {
     let (seeds, seconds) = (from_env("MUTANTS_SEEDS", SEEDS), from_env("MUTANTS_SECONDS", SECONDS));
     let max = from_env("MUTANTS_MAX", seeds);
     let mut all = vec![Rules::ALL_ON];
@@ -267,7 +266,7 @@ fn every_mutant_is_noticed_as_expected() {
     }
     let mut wrong = Vec::new();
     if !searches[0].by_kind.is_empty() {
-        wrong.push(format!("with every rule on: {}", searches[0].told()));
+        wrong.push(format!("with every rule on: {}", searches[0].summary()));
     }
     let mut table = format!(
         "{:<5}{:<22}{:<80}by chance, in {seeds} worlds of {seconds} s\n",
@@ -278,7 +277,7 @@ fn every_mutant_is_noticed_as_expected() {
         table.push_str(&format!("{line}\n"));
         wrong.extend(faults);
     }
-    // Around the test harness, which would keep it to itself.
+    // Bypasses the output capture of the test harness.
     let _ = writeln!(std::io::stdout(), "\n{table}");
     assert!(wrong.is_empty(), "{wrong:#?}");
     if std::env::var_os("UPDATE_GOLDENFILES").is_some() {
@@ -286,7 +285,7 @@ fn every_mutant_is_noticed_as_expected() {
     }
 }
 
-/// The table for readers: of how many worlds a missing rule shows in how many.
+/// Writes the table of detection rates into the documentation.
 fn write_table(searches: &[Search], seconds: u64) {
     const BEGIN: &str = "<!-- rules -->\n";
     const END: &str = "<!-- end of rules -->";
@@ -316,10 +315,12 @@ fn write_table(searches: &[Search], seconds: u64) {
             Some((invariant, first)) => format!("{first} | {}", invariant.as_str()),
             None => "none |".to_owned(),
         };
-        // Its scenario tells which things have to meet.
-        let scenario = match (most, first, rules::scripts::of(*rule).first()) {
+        // The scenario describes the required interleaving.
+        let scenario = match (most, first, rules::scripts::for_rule(*rule).first()) {
             (None, None, Some(name)) => format!("[{name}](../core/tests/sim/scenarios/{name})"),
-            (None, None, None) => rules::of(*rule).first().map_or("", |it| it.shows).to_owned(),
+            (None, None, None) => {
+                rules::for_rule(*rule).first().map_or("", |scenario| scenario.shows).to_owned()
+            }
             _ => String::new(),
         };
         table.push_str(&format!("| {id} | {worlds} | {by_operators} | {scenario} |\n"));

@@ -1,4 +1,4 @@
-//! Lease arithmetic, clocks, suspicion and the voters' promise.
+//! Scenarios for lease arithmetic, clocks, suspect leases and withheld votes.
 
 use raftlens_core::Rule;
 use raftlens_core::sim::{AskRead, World};
@@ -9,8 +9,8 @@ use super::{
 };
 
 pub(super) const SCENARIOS: &[Scenario] = &[
-    // The lease of a leader that steps down can only still run after a transfer, and that has ended
-    // it for readers before: without one, nobody can be elected before the lease is over.
+    // A deposed leader's lease can still be valid only after a transfer, which has already expired
+    // the remote lease. Without a transfer, no election can finish before the lease expires.
     Scenario {
         rule: Rule::L8,
         pair: Some(Rule::L7),
@@ -18,8 +18,8 @@ pub(super) const SCENARIOS: &[Scenario] = &[
         setup: as_it_is,
         play: l8,
     },
-    // L13 off alone is caught too, by a reader, which knows no quorum check; this one is sent to the
-    // raft thread.
+    // Disabling only L13 is caught by a local reader, which ignores check-quorum. This read goes to
+    // the Raft thread.
     Scenario {
         rule: Rule::L14,
         pair: Some(Rule::L13),
@@ -52,7 +52,7 @@ pub(super) const SCENARIOS: &[Scenario] = &[
 
 fn l8(world: &mut World) {
     write(world, 1, b"v2");
-    // It hears that there is a higher term, and nothing of what is written in it.
+    // It learns of the higher term, but not of the writes in it.
     for kind in ["MsgAppend", "MsgHeartbeat"] {
         world.hold(messages(kind), 2, 1);
     }
@@ -71,7 +71,7 @@ fn l14(world: &mut World) {
     world.run_until(began_ns + 80_000_000);
     read(world, 1, AskRead::Quorum);
     world.run_until(began_ns + 100_000_000);
-    // Too small a renewal to tell readers of it: theirs ends 86 ms after the first one.
+    // This renewal is too small to publish, so the remote lease ends 86 ms after the first.
     read(world, 1, AskRead::Quorum);
     world.isolate(1);
     let other = elect_another(world);
@@ -91,7 +91,7 @@ fn l4(world: &mut World) {
     read(world, 1, AskRead::Leader);
 }
 
-/// n2 is elected, its first entry leaves, and its disk takes long; it is cut off in between.
+/// n2 is elected and sends its first entry. It is partitioned while its slow disk writes.
 fn l12(world: &mut World) {
     for voter in [1, 3] {
         world.hold(messages("MsgRequestVoteResponse"), voter, 2);

@@ -1,8 +1,7 @@
-//! A store whose folder was emptied has forgotten what it has promised. It must not come back as if it had
-//! not: with it, a leader could be elected that lacks what was acknowledged. A store with a new id takes its
-//! place.
+//! A store that lost its data must not rejoin under its old ID: its vote could elect a leader that
+//! lacks acknowledged writes. A store with a new ID replaces it.
 
-// Conditions are looked at again in small steps, each wait with a bound; nothing counts on a time.
+// The tests poll conditions with a timeout and do not depend on timing.
 #![allow(clippy::disallowed_methods)]
 
 use std::path::Path;
@@ -55,12 +54,12 @@ async fn change(cluster: &Cluster, kind: PeerChangeKind, id: u64, store_id: u64)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_store_that_was_emptied_does_not_vote_away_what_it_has_acknowledged() {
+async fn emptied_store_cannot_lose_acknowledged_writes() {
     let folder = tempfile::tempdir().expect("a folder");
     let mut cluster = Cluster::start(config(folder.path(), 3)).await.expect("three stores");
     cluster.wait_for_leaders(PATIENCE).await.expect("a leader");
     write(&cluster, "old").await;
-    // Stores 1 and 3 alone have the new value.
+    // Only stores 1 and 3 have the new value.
     cluster.stop_store(StoreId(2)).await;
     write(&cluster, "new").await;
     cluster.stop_store(StoreId(3)).await;
@@ -76,11 +75,11 @@ async fn a_store_that_was_emptied_does_not_vote_away_what_it_has_acknowledged() 
     assert_eq!(found.value.as_deref(), Some(&b"new"[..]));
     cluster.stop().await;
 
-    // The same for a cluster that is started as a whole.
+    // The same holds when the whole cluster starts.
     let mut cluster = Cluster::start(config(folder.path(), 3)).await.expect("two are enough");
     cluster.wait_for_leaders(PATIENCE).await.expect("a leader");
     assert!(cluster.store(StoreId(3)).is_none());
-    // Store 4 takes its place.
+    // Store 4 replaces it.
     cluster.start_store(StoreId(4)).expect("a new store");
     change(&cluster, PeerChangeKind::Remove, 13, 3).await;
     change(&cluster, PeerChangeKind::Put, 104, 4).await;
@@ -102,7 +101,7 @@ async fn a_store_that_was_emptied_does_not_vote_away_what_it_has_acknowledged() 
     assert!(refused.to_string().contains("store 1"), "{refused}");
 }
 
-/// Store 1 of a new cluster of three, with nobody else.
+/// Store 1 of a new three-store cluster, running alone.
 fn first_store(path: &Path) -> Store {
     let peer = |store_id| PeerMeta { id: 10 + store_id, store_id, ..PeerMeta::default() };
     let epoch = RegionEpoch { conf_ver: 1, version: 1 };
@@ -123,10 +122,10 @@ fn first_store(path: &Path) -> Store {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 4)]
-async fn a_cluster_whose_first_start_was_cut_short_is_still_a_new_one() {
+async fn interrupted_bootstrap_is_completed() {
     let folder = tempfile::tempdir().expect("a folder");
     let alone = first_store(folder.path());
-    // It asks for votes, and nobody is there.
+    // It campaigns without any response.
     tokio::time::sleep(3 * Config::fast().election_timeout()).await;
     alone.stop().await;
     let cluster = Cluster::start(config(folder.path(), 3)).await.expect("three stores");

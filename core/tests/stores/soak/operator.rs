@@ -1,4 +1,4 @@
-//! What an operator does to real stores: much at once, and not all of it wise.
+//! Random concurrent admin commands on real stores, including unwise ones.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,9 +12,9 @@ use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 
 use super::journal::Writer;
-use super::{STORES, chance};
+use super::{STORES, random_generator};
 
-/// No region is split beyond this many.
+/// Maximum number of regions.
 const REGIONS_MAX: usize = 8;
 
 async fn ask(cluster: &Cluster, region: &Region, admin: AdminCommand) -> Result<u64, Error> {
@@ -22,14 +22,14 @@ async fn ask(cluster: &Cluster, region: &Region, admin: AdminCommand) -> Result<
     kv.admin(ctx, admin).await
 }
 
-/// Asks for the end of a flashback that somebody has begun who was killed.
+/// Ends a flashback that a killed process started.
 pub(crate) async fn end_flashback(cluster: &Cluster, region: RegionId) {
     if let Some((region, _)) = cluster.pd().region(region) {
         let _ = ask(cluster, &region, AdminCommand::SetFlashback(false)).await;
     }
 }
 
-/// Each replica of each region has to answer a read, and no region may be left in the middle of a change.
+/// Checks that every peer of every region serves a read and no region change is unfinished.
 pub(crate) async fn expect_every_replica(cluster: &Cluster, limit: Duration) {
     let mut last = None;
     let answered = async {
@@ -55,9 +55,9 @@ pub(crate) async fn expect_every_replica(cluster: &Cluster, limit: Duration) {
     assert!(in_time, "not every replica answers: {last:?}, {:?}", cluster.pd().regions());
 }
 
-/// Works until the process ends.
+/// Runs until the process exits.
 pub(crate) async fn work(cluster: &mut Cluster, journal: &Writer) {
-    let mut rng = chance();
+    let mut rng = random_generator();
     let mut down: Option<StoreId> = None;
     loop {
         tokio::time::sleep(Duration::from_millis(rng.random_range(0..120))).await;
@@ -76,7 +76,7 @@ pub(crate) async fn work(cluster: &mut Cluster, journal: &Writer) {
                 let regions = cluster.pd().regions();
                 let Some(region) = regions.choose(&mut rng) else { continue };
                 let Some(admin) = draw(&mut rng, region, &regions, journal) else { continue };
-                // Whoever asks need not wait for the answer.
+                // The caller need not wait for the response.
                 let asked = ask(cluster, region, admin);
                 let patience = Duration::from_millis(rng.random_range(1..400));
                 if let Ok(Ok(_)) = tokio::time::timeout(patience, asked).await {

@@ -1,5 +1,4 @@
-//! What a get and a scan make the engine do, on the real driver with RocksDB: the answer and the read's
-//! span say it.
+//! Engine statistics of gets and scans on the real driver with RocksDB.
 
 #![allow(clippy::unwrap_used)]
 
@@ -13,7 +12,7 @@ const LIMIT: Duration = Duration::from_secs(20);
 const DELETED: usize = 500;
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_scan_says_what_it_passed_whoever_is_asked() {
+async fn scan_reports_tombstones_on_any_replica() {
     let folder = tempfile::tempdir().unwrap();
     let config = ClusterConfig::new(folder.path(), vec![b"m".to_vec()]);
     let cluster = Cluster::start(config).await.unwrap();
@@ -34,7 +33,7 @@ async fn a_scan_says_what_it_passed_whoever_is_asked() {
         let usage = answer.waits.usage;
         assert_eq!((usage.tombstones, usage.keys), (DELETED as u64, Some(2)), "{from:?}");
         assert!(answer.waits.engine > Duration::ZERO, "{from:?}");
-        // Behind the deleted keys there are none to pass.
+        // There are no tombstones after the deleted range.
         let range = ScanRange { from: b"e".to_vec(), to: b"l".to_vec(), limit: 1 };
         let answer = kv.scan(ctx.clone(), range).await.unwrap();
         assert_eq!((answer.value.len(), answer.waits.usage.tombstones), (1, 0), "{from:?}");

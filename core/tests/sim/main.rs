@@ -1,21 +1,14 @@
-//! The simulator: the same seed gives the same world, random search finds nothing wrong with the
-//! rules as they are, and finds it when something is.
+//! Simulator tests: runs are deterministic, and random search passes with all rules enabled and
+//! fails when one is broken.
 
-#[path = "sim/fresh.rs"]
-mod fresh;
-#[path = "sim/full_disk.rs"]
 mod full_disk;
-#[path = "sim/hibernation.rs"]
 mod hibernation;
-#[path = "sim/regions.rs"]
+mod mutants;
 mod regions;
-#[path = "rules/mod.rs"]
 mod rules;
-#[path = "sim/scenarios.rs"]
 mod scenarios;
-#[path = "sim/scripts.rs"]
 mod scripts;
-#[path = "sim/settings.rs"]
+mod seeds;
 mod settings;
 
 use std::time::Duration;
@@ -29,8 +22,8 @@ fn seconds(seconds: u64) -> RunConfig {
     RunConfig { duration: Duration::from_secs(seconds), ..RunConfig::default() }
 }
 
-/// What a failed test prints of a run.
-fn told(report: &Report) -> String {
+/// Formats a report for a failure message.
+fn describe(report: &Report) -> String {
     let mut text = String::new();
     for violation in &report.violations {
         text.push_str(&format!("{violation}\n"));
@@ -44,7 +37,7 @@ fn told(report: &Report) -> String {
 fn assert_clean(seeds: std::ops::RangeInclusive<u64>, config: &RunConfig) {
     for seed in seeds {
         let report = run(seed, config).expect("a world");
-        assert!(report.violations.is_empty(), "{}", told(&report));
+        assert!(report.violations.is_empty(), "{}", describe(&report));
         assert!(report.answered() > 100, "seed {seed} did next to nothing: {report:?}");
     }
 }
@@ -78,7 +71,7 @@ fn learners_and_more_voters_are_as_safe() {
 }
 
 #[test]
-fn replicas_that_come_to_a_node_without_any_are_as_safe() {
+fn peers_added_to_spare_nodes_are_safe() {
     let mut config = seconds(4);
     config.sim.spares = 1;
     assert_clean(1..=30, &config);
@@ -120,7 +113,7 @@ fn every_mode_and_every_fault_takes_part() {
     }
     assert!(reports.iter().any(|report| report.network.duplicated > 0));
     assert!(reports.iter().any(|report| report.sleeps > 0), "no region ever slept");
-    // Sound replicas say nothing that only broken ones can.
+    // Correct peers never send messages that only faulty ones can.
     for label in ["malformed_entries", "beyond_log", "impossible_term", "forged_sender", "stranger"]
     {
         assert!(reports.iter().all(|report| !report.refused.contains_key(label)), "{label}");
@@ -135,11 +128,11 @@ fn the_real_engine_runs_in_the_same_world() {
     let mut config = seconds(1);
     config.sim.disk = raftlens_core::sim::DiskKind::Rocks;
     let (first, second) = (run(5, &config).unwrap(), run(5, &config).unwrap());
-    assert!(first.violations.is_empty(), "{}", told(&first));
+    assert!(first.violations.is_empty(), "{}", describe(&first));
     assert_eq!(first.hash, second.hash);
 }
 
-/// The seeds of these that violate an invariant.
+/// The seeds that violate an invariant.
 fn finding(
     seeds: std::ops::RangeInclusive<u64>,
     config: &RunConfig,
@@ -151,7 +144,7 @@ fn finding(
     })
 }
 
-/// How many of these seeds violate which invariant.
+/// The number of seeds that violate an invariant.
 fn found(seeds: std::ops::RangeInclusive<u64>, config: &RunConfig, invariant: Invariant) -> usize {
     finding(seeds, config, invariant).count()
 }
@@ -167,7 +160,7 @@ fn a_lease_longer_than_an_election_is_found() {
 
 #[test]
 fn clocks_beyond_the_allowed_drift_are_found() {
-    // The slowest clock and the fastest one are fifty percent apart, the lease allows for four.
+    // The slowest and fastest clocks differ by fifty percent; the lease allows four.
     let mut config = seconds(5);
     config.allow_unsafe = true;
     config.sim.core.allowed_drift = 0.2;
@@ -190,18 +183,18 @@ fn rules_that_are_off_are_found() {
     for (rule, invariant) in cases {
         let mut config = seconds(5);
         config.sim.rules = Rules::ALL_ON.without(rule);
-        // The rarest of them shows in one seed of eighty.
+        // The rarest of them fails in one seed of eighty.
         let is_found = (1..=240).any(|seed| found(seed..=seed, &config, invariant) == 1);
         assert!(is_found, "{} is off and nothing shows it", rule.id());
     }
 }
 
 #[test]
-fn every_rule_has_a_scenario_that_is_sound_with_it_and_shows_what_it_is_for() {
+fn every_rule_has_a_scenario_that_fails_only_without_it() {
     let mut wrong = Vec::new();
     for rule in Rule::ALL {
-        let scenarios = rules::of(*rule);
-        if scenarios.is_empty() && rules::scripts::of(*rule).is_empty() {
+        let scenarios = rules::for_rule(*rule);
+        if scenarios.is_empty() && rules::scripts::for_rule(*rule).is_empty() {
             wrong.push(format!("{} has no scenario", rule.id()));
         }
         wrong.extend(scenarios.into_iter().filter_map(|scenario| scenario.verdict().err()));
@@ -210,10 +203,10 @@ fn every_rule_has_a_scenario_that_is_sound_with_it_and_shows_what_it_is_for() {
 }
 
 #[test]
-fn a_read_that_stands_still_between_its_steps_is_refused_and_would_be_sound_without_rule_m4() {
+fn paused_read_is_rejected_and_would_be_safe_without_rule_m4() {
     for (rules, is_answered) in [(Rules::ALL_ON, false), (Rules::ALL_ON.without(Rule::M4), true)] {
         let mut world = rules::world(rules, rules::as_it_is);
-        let result = rules::regions::read_that_stands_still(&mut world);
+        let result = rules::regions::paused_read(&mut world);
         assert_eq!(matches!(result, OpResult::Value { .. }), is_answered, "{result:?}");
         assert!(world.check_history(), "{:?}", world.violations());
     }
@@ -227,7 +220,7 @@ fn mixed_reads_are_not_linearizable_in_the_consistency_of_tikv() {
 }
 
 #[test]
-fn worlds_that_make_no_sense_are_refused() {
+fn invalid_worlds_are_rejected() {
     let unsafe_lease = SimConfig {
         core: Config { max_leader_lease: Duration::from_secs(1), ..SimConfig::core() },
         ..SimConfig::new(1)

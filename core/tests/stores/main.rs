@@ -1,0 +1,26 @@
+//! Tests of real stores on threads and RocksDB, of the released API and of `READ_PATH.md`.
+//!
+//! The simulator's tests are a separate binary, because their searches occupy every core and these
+//! tests run on real time.
+
+mod broken_store;
+#[cfg(feature = "rocksdb")]
+mod driver;
+#[cfg(feature = "rocksdb")]
+mod emptied_store;
+#[cfg(feature = "rocksdb")]
+mod engine_reads;
+#[cfg(feature = "rocksdb")]
+mod invalid_requests;
+mod linearizable;
+mod membership;
+mod read_path;
+#[cfg(all(feature = "rocksdb", feature = "sim"))]
+#[path = "../released_names/mod.rs"]
+mod released_names;
+#[cfg(feature = "rocksdb")]
+mod soak;
+#[cfg(feature = "rocksdb")]
+mod stored_data;
+#[path = "../walk/mod.rs"]
+mod walk;
