@@ -11,6 +11,9 @@ use raftlens_tracer::sorting::Order as _;
 
 use crate::usage::Usage;
 
+/// Most warnings that are printed for one DOT file: about a screen.
+const MAX_WARNINGS: usize = 20;
+
 /// The charts of the read path, by the names that `--chart` takes; the demonstration draws them.
 pub(crate) const REFERENCES: [(&str, &str); 6] = [
     ("async_snapshot", include_str!("../dot/1_async_snapshot.dot")),
@@ -67,7 +70,22 @@ pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> 
         let more = graph.left_out.more_graphs;
         eprintln!("raftlens: {input}: only the first graph is drawn, {more} more follow");
     }
+    for warning in graph.warnings().iter().take(MAX_WARNINGS) {
+        eprintln!("raftlens: {input}: {warning}");
+    }
+    if let Some(more @ 1..) = graph.warnings().len().checked_sub(MAX_WARNINGS) {
+        eprintln!("raftlens: {input}: {more} more warnings");
+    }
     Ok(graph)
+}
+
+/// Adds the notes, fields and call order of the built-in chart `name`, if there is one, to `graph`.
+pub(crate) fn annotate(graph: &mut FlowGraph, name: &str) -> Result<()> {
+    if let Some((_, text)) = REFERENCES.iter().chain(&NEIGHBOURS).find(|(known, _)| *known == name)
+    {
+        graph.annotate_from(&FlowGraph::from_dot(text.as_bytes(), &DotOptions::default())?);
+    }
+    Ok(())
 }
 
 /// The DOT files in a folder, by name; those in its folders are not looked for.

@@ -97,3 +97,36 @@ fn the_next_picture_keeps_the_order_of_the_earlier_one() {
         assert!(error.contains(says) && output.stdout.is_empty(), "{args:?}: {error}");
     }
 }
+
+#[test]
+fn statements_without_effect_are_reported_and_end_labels_stand_at_the_ends() {
+    let folder = tempfile::tempdir().unwrap();
+    let chart = r#"digraph {
+        rankdir=LR; ranksap=1
+        subgraph cluster_dock { rankdir=TB; crane; ship [xlabel="moored"] }
+        truck [shape=record, label="<cab> cab|load: Vec<Crate>"]
+        truck:hitch -> crane [lhead=cluster_dock]
+        truck:cab:e -> ship:n [lhead=cluster_pier, code=x]
+        yard -> depot [taillabel="one", label="fills", headlabel="many"]
+    }"#;
+    fs::write(folder.path().join("port.dot"), chart).unwrap();
+    let output = draw(folder.path(), &["port.dot"]);
+    let said = String::from_utf8_lossy(&output.stderr);
+    let expected = [
+        "did you mean ranksep",
+        "{rank=same",
+        "no port \"hitch\"",
+        "compound=true",
+        "no such cluster",
+    ];
+    assert_eq!(said.lines().count(), expected.len(), "{said}");
+    assert!(said.lines().zip(expected).all(|(line, expected)| line.contains(expected)), "{said}");
+    let svg = String::from_utf8_lossy(&output.stdout);
+    assert!(svg.contains(">moored<") && svg.contains("Vec&lt;Crate&gt;<"), "{svg}");
+    let x = |text: &str| -> f64 {
+        let line = svg.lines().find(|line| line.contains(&format!(">{text}</text>"))).unwrap();
+        line.split_once(" x=\"").unwrap().1.split('"').next().unwrap().parse().unwrap()
+    };
+    let order = ["yard", "one", "fills", "many", "depot"].map(x);
+    assert!(order.windows(2).all(|pair| pair[0] + 12.0 < pair[1]), "{order:?}");
+}

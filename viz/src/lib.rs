@@ -46,7 +46,8 @@
 //! | a label of an arrow | | `label` | |
 //! | the legend | | `legend` | |
 //!
-//! More classes say more: `wrong`; `faint` for what a measured run never took; `heat0` to `heat4`
+//! More classes say more: `wrong`; `target`, `external` and `wait` for those nodes; `end` for a label at
+//! the end of an arrow; `faint` for what a measured run never took; `heat0` to `heat4`
 //! ([`Heat`]); `never-taken`, `silent`, `gone`, `undocumented`
 //! `code-only`, and of two graphs `added`, `removed`, `slower`, `faster` ([`Provenance`]); `data-seen` names the views that have a part ([`Seen`]). Every colour is a variable
 //! on `.raftlens-chart` that a page can set: `--ground`, `--ink`, `--quiet`, `--call`, `--data`,

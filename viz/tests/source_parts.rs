@@ -170,3 +170,22 @@ fn a_trait_for_all_types_gives_its_methods_only_where_it_is_in_scope() {
     let uses: Vec<_> = parts.uses.iter().map(|it| (name(it.from), name(it.to))).collect();
     assert_eq!(uses, [("all", "resolve"), ("resolve", "client"), ("user", "resolve")]);
 }
+
+#[test]
+fn a_shortcut_with_many_calls_stays() {
+    let calls = |name: &str, count: usize| format!("crate::{name}::f();\n").repeat(count);
+    let text = format!(
+        "mod a {{ fn f() {{ {}{}{} }} }} mod b {{ pub fn f() {{ {} }} }}
+         mod c {{ pub fn f() {{ {} }} }} mod d {{ pub fn f() {{}} }}",
+        calls("b", 30),
+        calls("c", 9),
+        calls("d", 1),
+        calls("c", 2),
+        calls("d", 2)
+    );
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("lib.rs"), text).unwrap();
+    let source = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    let brief = source.parts(PartKind::Module { levels: 1 }).without_light_shortcuts();
+    assert_eq!(brief.uses.iter().map(|used| used.calls).collect::<Vec<_>>(), [30, 9, 2, 2]);
+}

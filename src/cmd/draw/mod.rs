@@ -182,8 +182,11 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     if args.picture.is_folder() {
         return operations::draw_each(args, &traces, &options);
     }
-    let graph =
+    let mut graph =
         FlowGraph::from_trace(&traces, &options).with_context(|| source_name(args.input()))?;
+    if let [name] = &args.chart[..] {
+        charts::annotate(&mut graph, name)?;
+    }
     // Who names a chart wants its boxes.
     let boxes_max = if charts.is_empty() { BOXES_MAX } else { usize::MAX };
     let is_chosen = options.trace_id.is_some() || options.root.is_some() || !charts.is_empty();
@@ -196,7 +199,8 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
 }
 
 /// The graph with as many boxes as were asked for, or `boxes_max`; says what became of the others.
-pub(crate) fn fold(args: &DrawArgs, graph: FlowGraph, boxes_max: usize) -> Result<FlowGraph> {
+pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> Result<FlowGraph> {
+    graph.add_wait_nodes();
     let mut options = FoldOptions::default();
     options.boxes_max = args.most.unwrap_or(boxes_max);
     options.depth_max = args.depth;

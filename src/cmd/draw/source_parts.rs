@@ -83,9 +83,9 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
     if parts.uses.len() <= USES_MAX || args.most.is_some() {
         return write_picture(args, &parts.flow_graph(title));
     }
-    let brief = parts.without_shortcuts();
+    let brief = parts.without_light_shortcuts();
     eprintln!(
-        "raftlens: {} of {} arrows are left out, from parts to what they also use through others (--by with \
+        "raftlens: {} of {} edges are omitted: they have few calls, and a path through other parts is drawn (--by with \
          --max-nodes {} draws all)",
         parts.uses.len() - brief.uses.len(),
         parts.uses.len(),

@@ -1,7 +1,9 @@
 //! What must hold for any bytes that the reader of Rust source is given as a file. The fuzz target
 //! calls it, and so does the test `fuzz_source`, which needs no fuzzer.
 
-use raftlens_viz::from_source::{FlowOptions, SourceGraph, flow_graph};
+use raftlens_viz::from_source::{
+    CallFlowOptions, FlowOptions, SourceGraph, SourceModel, flow_graph,
+};
 use raftlens_viz::{DotOptions, DrawOptions, FlowGraph, Format, draw};
 
 /// Name of the target, and of the folder of seeds.
@@ -12,15 +14,30 @@ pub fn read(bytes: &[u8]) -> SourceGraph {
     let Ok(folder) = tempfile::tempdir() else { panic!("there is no room for files") };
     let file = folder.path().join("lib.rs");
     assert!(std::fs::write(&file, bytes).is_ok(), "there is no room for files");
-    let read = || match SourceGraph::read(std::slice::from_ref(&file)) {
+    let graph = match SourceGraph::read(std::slice::from_ref(&file)) {
         Ok(graph) => graph,
         // A panic of the reader arrives here as an error, too.
         Err(error) => panic!("a file that is there cannot be read: {error}"),
     };
-    let graph = read();
     check(&graph, bytes);
-    assert!(graph == read(), "the same file was read in two ways");
+    let Ok(model) = SourceModel::read(std::slice::from_ref(&file)) else {
+        panic!("the second reading failed")
+    };
+    assert!(graph == *model.graph(), "the same file was read in two ways");
+    check_call_flows(&model);
     graph
+}
+
+/// The callees and the callers of the last function can be drawn.
+fn check_call_flows(model: &SourceModel) {
+    let Some(function) = model.graph().functions.last() else { return };
+    let name = Some(function.name.clone());
+    for ends in [(name.clone(), None), (None, name)] {
+        let mut options = CallFlowOptions::default();
+        (options.root, options.to) = ends;
+        let Ok(flow) = model.call_flow(&options) else { panic!("no chart of {}", function.name) };
+        assert!(draw(&flow.graph, &DrawOptions::default()).is_ok(), "{}", function.name);
+    }
 }
 
 /// Everything that is told has its place in the file, and can be drawn.

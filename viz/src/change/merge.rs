@@ -186,6 +186,7 @@ impl Merged {
             flow_box.latency.merge(&measured.latency);
             flow_box.line = flow_box.line.or(measured.line);
             flow_box.seen.get_or_insert_default().measured = Some(true);
+            self.graph.timings.merge_box(place, &run.timings, id);
         }
         for (_, from, to, measured) in run.arrows() {
             let (Some(from), Some(to)) = (known.get(&from), known.get(&to)) else { continue };

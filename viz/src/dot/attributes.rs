@@ -3,6 +3,7 @@
 use super::escape::{quoted, quoted_lines, record_field};
 use super::names::port_names;
 use super::syntax::Attributes;
+use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Reading, Tone};
 use crate::graph::source_link::source_link;
@@ -76,13 +77,12 @@ pub(super) fn of_box(
     flow_box: &FlowBox,
     source_url: Option<&str>,
 ) -> Attributes {
-    let is_target = graph.annotations.targets.contains(&flow_box.identity);
-    let look = if is_target { style::TARGET } else { style::look_of(flow_box) };
+    let mark = graph.annotations.mark(&flow_box.identity);
+    let look = mark.map_or(style::look_of(flow_box), style::mark_style);
     let (class, shape, style) = match &flow_box.kind {
-        BoxKind::Function if is_target => ("function target", "box", "rounded,bold,filled"),
-        BoxKind::Function if graph.annotations.external.contains(&flow_box.identity) => {
-            ("function external", "box", "rounded,dashed,filled")
-        }
+        _ if mark == Some(Mark::Target) => ("function target", "box", "rounded,bold,filled"),
+        _ if mark == Some(Mark::External) => ("function external", "box", "rounded,dashed,filled"),
+        _ if mark == Some(Mark::Wait) => ("function wait", "box", "rounded,filled"),
         BoxKind::Function => ("function", "box", "rounded,filled"),
         BoxKind::Variable => ("variable", "note", "filled"),
         BoxKind::Struct { .. } => ("struct", "record", "filled"),

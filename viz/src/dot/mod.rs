@@ -76,10 +76,13 @@ impl Writer<'_> {
             let (tail, head) = (self.graph.flow_box(from), self.graph.flow_box(to));
             let from_port = names::port_name(tail, arrow.from_port.as_deref());
             let to_port = names::port_name(head, arrow.to_port.as_deref());
+            let mut attributes = attributes::of_arrow(arrow, (tail, head), shares[id.index()]);
+            let head_label = self.graph.head_label(from, to, arrow);
+            attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));
             syntax::edge(
                 (&self.names[from.index()], from_port.as_deref()),
                 (&self.names[to.index()], to_port.as_deref()),
-                attributes::of_arrow(arrow, (tail, head), shares[id.index()]),
+                attributes,
             )
         };
         self.graph.arrows().map(arrow).collect()

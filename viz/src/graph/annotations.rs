@@ -1,16 +1,16 @@
 //! Presentation hints that the maker of a graph leaves for the layout and the writers.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashMap;
 
 /// Hints that refer to boxes and clusters by name, so they survive selection and folding.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Annotations {
     /// Titles of clusters, by path, that differ from the last name of the path.
     pub(crate) cluster_titles: HashMap<Vec<String>, String>,
-    /// Identities of the boxes to highlight.
-    pub(crate) targets: HashSet<String>,
-    /// Identities of the boxes that stand for functions of other crates.
-    pub(crate) external: HashSet<String>,
+    /// Boxes with a look of their own, by identity.
+    pub(crate) marks: HashMap<String, Mark>,
+    /// Labels at the heads of arrows, by the identities of tail and head.
+    pub(crate) head_labels: HashMap<(String, String), String>,
     /// Whether the first arrow into each box comes from its parent in a call tree, and siblings must
     /// keep their order.
     pub(crate) is_call_tree: bool,
@@ -18,4 +18,29 @@ pub(crate) struct Annotations {
     pub(crate) legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.
     pub(crate) warnings: Vec<String>,
+}
+
+/// A role that changes the look of a box.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Mark {
+    /// The function that a chart leads to.
+    Target,
+    /// A function of another crate.
+    External,
+    /// Time spent waiting.
+    Wait,
+}
+
+impl Mark {
+    pub(crate) const ALL: [Mark; 3] = [Mark::Target, Mark::External, Mark::Wait];
+}
+
+impl Annotations {
+    pub(crate) fn mark(&self, identity: &str) -> Option<Mark> {
+        self.marks.get(identity).copied()
+    }
+
+    pub(crate) fn has(&self, mark: Mark) -> bool {
+        self.marks.values().any(|known| *known == mark)
+    }
 }

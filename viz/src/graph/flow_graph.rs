@@ -16,6 +16,7 @@ use crate::graph::folded_box::Fold;
 use crate::graph::geometry::Direction;
 use crate::graph::latency::Latency;
 use crate::graph::provenance::{Provenance, Seen};
+use crate::graph::timings::Timings;
 
 /// What a box stands for.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -153,7 +154,7 @@ pub struct FlowGraph {
     // Beside the boxes and arrows, since programs fill those field by field.
     failures: HashMap<BoxId, u64>,
     arrow_failures: HashMap<ArrowId, u64>,
-    self_times: HashMap<BoxId, Latency>,
+    pub(crate) timings: Timings,
     folds: Vec<Fold>,
     fold_index: HashMap<BoxId, usize>,
 }
@@ -192,6 +193,16 @@ impl FlowGraph {
             self.annotations.is_call_tree && !is_first && arrow.kind == ArrowKind::Call
         };
         self.arrows().map(is_repeated).collect()
+    }
+
+    /// Returns the label at the head of a call that has no author.
+    pub(crate) fn head_label(&self, from: BoxId, to: BoxId, arrow: &Arrow) -> Option<&str> {
+        let labels = &self.annotations.head_labels;
+        if labels.is_empty() || arrow.kind != ArrowKind::Call {
+            return None;
+        }
+        let ends = (self.graph[from].identity.clone(), self.graph[to].identity.clone());
+        labels.get(&ends).map(String::as_str)
     }
 
     /// Adds a box, or finds the one with the same owner and identity.
@@ -290,19 +301,6 @@ impl FlowGraph {
         }
     }
 
-    /// Returns the self time of each run of a box: its duration minus the time covered by its
-    /// children. None if the graph was not made from spans.
-    pub fn self_time(&self, id: BoxId) -> Option<&Latency> {
-        self.self_times.get(&id)
-    }
-
-    /// Merges self times into those of a box.
-    pub(crate) fn add_self_time(&mut self, id: BoxId, times: Option<&Latency>) {
-        if let Some(times) = times {
-            self.self_times.entry(id).or_default().merge(times);
-        }
-    }
-
     /// Returns the problems in the input that did not prevent drawing it, one sentence each.
     pub fn warnings(&self) -> &[String] {
         &self.annotations.warnings
@@ -370,7 +368,7 @@ impl FlowGraph {
             if keep(flow_box) {
                 let place = selected.add_box(flow_box.clone());
                 selected.count_failures(place, self.failures(id));
-                selected.add_self_time(place, self.self_time(id));
+                selected.timings.merge_box(place, &self.timings, id);
                 places[id.index()] = Some(place);
             }
         }
@@ -378,6 +376,7 @@ impl FlowGraph {
             if let (Some(from), Some(to)) = (places[from.index()], places[to.index()]) {
                 let place = selected.add_parallel(from, to, arrow.clone());
                 selected.count_arrow_failures(place, self.arrow_failures(id));
+                selected.timings.merge_arrow(place, &self.timings, id);
             }
         }
         for fold in &self.folds {

@@ -1,11 +1,12 @@
 //! Heat: one measure of boxes and arrows as five steps of a colour.
 
-use crate::graph::flow_graph::FlowGraph;
+use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
 use crate::graph::latency::Latency;
 use crate::graph::style::Color;
 use crate::graph::units;
 
-/// What the colours of boxes and arrows tell.
+/// What the colours of boxes and arrows tell. In a graph made from spans, the time of a box is its self
+/// time, so that a wrapper is not hot because of its callees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Heat {
     /// Nothing; thicker arrows took more of the time.
@@ -46,6 +47,7 @@ pub(crate) const SCALE: [(Color, Color); STEPS] = [
 /// The step of every box and arrow; `None` where nothing was measured.
 pub(crate) struct Heated {
     heat: Heat,
+    is_self_time: bool,
     boxes: Vec<f64>,
     arrows: Vec<f64>,
     least: f64,
@@ -54,15 +56,24 @@ pub(crate) struct Heated {
 
 impl Heated {
     pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> Heated {
-        let boxes: Vec<f64> =
-            graph.boxes().map(|(_, it)| value(heat, it.calls, &it.latency)).collect();
-        let arrows: Vec<f64> =
-            graph.arrows().map(|(.., it)| value(heat, it.count, &it.latency)).collect();
+        let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
+        let of_box = |(id, node): (BoxId, &FlowBox)| {
+            value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency))
+        };
+        // The time of a call is in its callee's colour already; what remains is the time in transit.
+        let of_arrow = |(id, _, _, arrow): (ArrowId, BoxId, BoxId, &Arrow)| match arrow.kind {
+            ArrowKind::Call if is_self_time => {
+                graph.transit_time(id).map_or(0.0, |transit| value(heat, arrow.count, transit))
+            }
+            ArrowKind::Call | ArrowKind::Data => value(heat, arrow.count, &arrow.latency),
+        };
+        let boxes: Vec<f64> = graph.boxes().map(of_box).collect();
+        let arrows: Vec<f64> = graph.arrows().map(of_arrow).collect();
         let most = boxes.iter().chain(&arrows).copied().fold(0.0, f64::max);
         let measured = boxes.iter().chain(&arrows).copied().filter(|value| *value > 0.0);
         // Small differences stay small: the coolest step is well below the hottest part.
         let least = measured.fold(most / MIN_SPAN, f64::min);
-        Heated { heat, boxes, arrows, least, most }
+        Heated { heat, is_self_time, boxes, arrows, least, most }
     }
 
     pub(crate) fn of_box(&self, index: usize) -> Option<usize> {
@@ -85,6 +96,7 @@ impl Heated {
             Heat::P99 => format!("p99, {} to {}", units::duration(least), units::duration(most)),
             Heat::Share => "share of the time, darkest: most".to_owned(),
         };
+        let words = if self.is_self_time { format!("self time: {words}") } else { words };
         (self.most > 0.0).then_some(words)
     }
 
@@ -117,7 +129,6 @@ fn value(heat: Heat, count: u64, latency: &Latency) -> f64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::graph::flow_graph::FlowBox;
 
     fn steps(calls: &[u64]) -> Vec<Option<usize>> {
         let mut graph = FlowGraph::new("");

@@ -14,4 +14,5 @@ pub(crate) mod provenance;
 pub(crate) mod source_link;
 pub(crate) mod style;
 pub(crate) mod text;
+pub(crate) mod timings;
 pub(crate) mod units;

@@ -3,7 +3,9 @@
 //! Each colour has a light and a dark form. Colour is never the only sign: data arrows are dashed,
 //! and each kind of box has a shape of its own.
 
+use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Tone};
+use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 
 /// The font that is asked for; text is measured with its metrics (those of Arial and Helvetica).
@@ -118,8 +120,33 @@ pub(crate) const SLOWER: BoxStyle = BoxStyle {
     line: color("#d95f02", "#f09a4a"),
 };
 
-/// Of the function that a chart leads to.
-pub(crate) const TARGET: BoxStyle = BoxStyle { class: "target", name: "target", ..UNDOCUMENTED };
+/// Returns the look of a marked box. Its colours are those of existing CSS variables, named by
+/// [`mark_variable`].
+pub(crate) fn mark_style(mark: Mark) -> BoxStyle {
+    match mark {
+        Mark::Target => BoxStyle { class: "target", name: "target", ..UNDOCUMENTED },
+        Mark::External => BoxStyle { class: "external", name: "outside the source", ..FUNCTION },
+        Mark::Wait => BoxStyle { class: "wait", name: "wait", fill: SCALE[2].0, line: SCALE[2].1 },
+    }
+}
+
+/// Returns the stem of the CSS variables with the colours of a mark.
+pub(crate) fn mark_variable(mark: Mark) -> &'static str {
+    match mark {
+        Mark::Target => UNDOCUMENTED.class,
+        Mark::External => FUNCTION.class,
+        Mark::Wait => "heat2",
+    }
+}
+
+/// Returns the SVG attribute that sets a marked box apart without colour.
+pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
+    match mark {
+        Mark::Target => ("stroke-width", "2.5"),
+        Mark::External => ("stroke-dasharray", "3 3"),
+        Mark::Wait => ("stroke-width", "1.8"),
+    }
+}
 
 /// The looks that provenances have of their own.
 pub(crate) const PROVENANCE_STYLES: [BoxStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];

@@ -63,6 +63,8 @@ fn draw_placed(
     let source_url = options.source_url.as_deref();
     let written = failures::written(graph);
     let graph = written.as_ref().unwrap_or(graph);
+    let labelled = graph.with_transit_labels();
+    let graph = labelled.as_ref().unwrap_or(graph);
     if options.format == Format::Dot {
         return Ok(dot::write(graph, source_url));
     }

@@ -1,6 +1,7 @@
 //! From a [`FlowGraph`] to sizes: which lines of text stand in each box, and what room they need.
 
 pub(crate) mod cells;
+pub(crate) mod end_labels;
 mod hints;
 pub(crate) mod polygons;
 
@@ -11,7 +12,8 @@ use crate::graph::flow_graph::{
 use crate::graph::style::{ARROW_LABEL_SIZE, CLUSTER_SIZE, NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
-    ArrowHints, Rect, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph, SizedPort,
+    ArrowHints, Direction, Hints, Rect, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph,
+    SizedPort,
 };
 use cells::DrawnCells;
 use hints::Ports;
@@ -47,6 +49,8 @@ const NOTE_LINES: usize = 3;
 const FIELDS: usize = 40;
 /// The fold of a value's corner and the round ends of a branch need room of their own.
 const SHAPE_ROOM: f64 = 5.0;
+/// Least gap between ranks where arrows have labels at their ends: the layout's own default.
+const END_LABEL_GAP: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
 
 /// The texts of a box.
@@ -68,6 +72,8 @@ pub(crate) struct Scene {
     pub(crate) boxes: Vec<BoxText>,
     pub(crate) clusters: Vec<Line>,
     pub(crate) arrows: Vec<Vec<Line>>,
+    /// The labels at the tail and at the head of each arrow.
+    pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
 }
 
 /// Measures everything that is written in the picture of `graph`.
@@ -78,6 +84,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         boxes: Vec::with_capacity(graph.box_count()),
         clusters: Vec::with_capacity(clusters.len()),
         arrows: Vec::with_capacity(graph.arrow_count()),
+        end_labels: Vec::with_capacity(graph.arrow_count()),
     };
     for cluster in &clusters {
         let title = Line::shortened(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_ROOM);
@@ -115,12 +122,29 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     for (_, from, to, arrow) in graph.arrows() {
         let lines =
             if is_told_by_box(graph.flow_box(to), arrow) { Vec::new() } else { arrow_lines(arrow) };
+        let (ends, lines) = end_labels::split(graph, (from, to), arrow, lines);
+        widen_ranks(&mut scene.sized.hints, &ends);
+        scene.end_labels.push(ends);
         let sized = sized_arrow(graph, (from, to), arrow, &lines);
         scene.sized.arrows.push(sized);
         authored_ends(&mut scene, &mut ports, (from, to), arrow, &clusters);
         scene.arrows.push(lines);
     }
     scene
+}
+
+/// Keeps the ranks far enough apart for the labels at both ends of an arrow.
+fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
+    let is_horizontal = matches!(hints.direction, Direction::LeftRight | Direction::RightLeft);
+    let along = |lines: &Vec<Line>| {
+        let size = end_labels::size(lines);
+        end_labels::OFFSET + if is_horizontal { size.width } else { size.height }
+    };
+    if ends.iter().any(|lines| !lines.is_empty()) {
+        // Twice the longer one, since a label in the middle halves the gap.
+        let needed = 2.0 * ends.iter().map(along).fold(0.0, f64::max);
+        hints.rank_gap = Some(hints.rank_gap.unwrap_or(0.0).max(needed).max(END_LABEL_GAP));
+    }
 }
 
 /// Height of the part of a box above its fields.

@@ -4,6 +4,7 @@
 //! meets the whole record, and the file says how many do. Every text stands in quotes with whatever
 //! Mermaid or HTML would read written as an entity, so that a label is only ever a label.
 
+use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{
     Arrow, ArrowKind, BoxId, BoxKind, Cluster, ClusterMembers, FlowBox, FlowGraph, Reading,
@@ -122,10 +123,15 @@ fn looks(graph: &FlowGraph, out: &mut String) {
             out.push_str(&format!("  class {ids} {}\n", kind.class));
         }
     }
-    let targets = list(&|flow_box| graph.annotations.targets.contains(&flow_box.identity));
-    if !targets.is_empty() {
-        out.push_str(&look(style::TARGET.class, style::TARGET));
-        out.push_str(&format!("  class {targets} {}\n", style::TARGET.class));
+    for mark in Mark::ALL {
+        let (ids, style) = (
+            list(&|node| graph.annotations.mark(&node.identity) == Some(mark)),
+            style::mark_style(mark),
+        );
+        if !ids.is_empty() {
+            out.push_str(&look(style.class, style));
+            out.push_str(&format!("  class {ids} {}\n", style.class));
+        }
     }
     for provenance in Provenance::SAID {
         let ids = list(&|it| it.provenance == provenance);

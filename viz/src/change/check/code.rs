@@ -107,6 +107,8 @@ impl<'s> Code<'s> {
 
     /// The fields of a type: only the one of this name, if one is asked for.
     pub(super) fn fields(&self, of: &str, field: Option<&str>) -> Vec<Thing> {
+        // A chart may write a field with its type.
+        let field = field.map(|field| field.split_once(':').map_or(field, |(name, _)| name.trim()));
         let names = self.source.names.iter().enumerate().filter(|(_, name)| {
             name.kind == NameKind::Field
                 && name

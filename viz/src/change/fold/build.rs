@@ -34,6 +34,7 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
             }),
         };
         folded.count_failures(place, graph.failures(id));
+        folded.timings.merge_box(place, &graph.timings, id);
         places.push(place);
     }
     let totals_ns = totals(graph, groups, &members);
@@ -61,6 +62,7 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
             }
         };
         folded.count_arrow_failures(place, graph.arrow_failures(id));
+        folded.timings.merge_arrow(place, &graph.timings, id);
     }
     let made = folds.iter().zip(&groups.folds).zip(&members).enumerate();
     for (at, ((place, named), members)) in made {

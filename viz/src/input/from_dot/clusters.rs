@@ -82,6 +82,11 @@ impl Clusters {
         self.paths.get(&self.around[subgraph]).cloned().unwrap_or_default()
     }
 
+    /// Whether a cluster has this name.
+    pub(crate) fn has_name(&self, name: &str) -> bool {
+        self.by_name.contains_key(name)
+    }
+
     /// The cluster of this name, if it holds `inside` and not `outside`: what `lhead` may name.
     pub(crate) fn around(&self, name: &str, inside: usize, outside: usize) -> Option<Vec<String>> {
         let path = self.paths.get(self.by_name.get(name)?)?;

@@ -8,6 +8,7 @@ mod html;
 pub(crate) mod label;
 mod look;
 pub(crate) mod record;
+mod warnings;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -87,6 +88,7 @@ fn graph(document: &Document) -> FlowGraph {
         let arrow = arrow(document, edge, &clusters, &graph);
         graph.add_parallel(boxes[edge.tail.node], boxes[edge.head.node], arrow);
     }
+    graph.annotations.warnings = warnings::find(document, &clusters, &graph);
     graph.authored = Some(Box::new(AuthoredGraph {
         name: root.name.to_string(),
         attributes: attributes(&root.own),
@@ -171,11 +173,13 @@ fn flow_box(
     };
     let title = texts.into_iter().find(|text| !text.is_empty());
     let names = Names { label: title.as_deref().unwrap_or(""), ..names };
+    let note = node.attributes.get("xlabel").map(|value| text_lines(value, &names).join("\n"));
     let tooltip = node.attributes.get("tooltip").map(|value| text(value, &names));
     FlowBox {
         identity: node.name.to_string(),
         title: title.unwrap_or_default(),
         kind,
+        note: note.filter(|note| !note.is_empty()),
         owner: clusters.owner(index),
         file,
         line,
@@ -337,6 +341,20 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<Autho
         }
     }
     ranks
+}
+
+/// Returns how many of the first and of the last words of an arrow are its tail and head labels.
+pub(crate) fn end_label_lines(arrow: &AuthoredArrow) -> [usize; 2] {
+    ["taillabel", "headlabel"].map(|name| {
+        let Some(attribute) = arrow.attributes.iter().find(|attribute| attribute.name == name)
+        else {
+            return 0;
+        };
+        let value = Value { text: attribute.value.as_str().into(), is_html: attribute.is_html };
+        // The names only need to be nonempty, so that a line such as `\T` counts.
+        let names = Names { ends: ("tail", "head"), ..Names::default() };
+        text_lines(&value, &names).iter().filter(|line| !line.is_empty()).count()
+    })
 }
 
 /// A label as one line.

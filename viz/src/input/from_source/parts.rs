@@ -173,6 +173,19 @@ impl Parts {
     /// both itself and through others, the way through others stays. So do all steps of circles, and what each part
     /// uses most.
     pub fn without_shortcuts(&self) -> Parts {
+        self.without_shortcuts_up_to(usize::MAX)
+    }
+
+    /// As [`Parts::without_shortcuts`], but a shortcut stays if it has more calls than the median of
+    /// the uses that would stay without it. An omitted use thus never outweighs a typical drawn one.
+    pub fn without_light_shortcuts(&self) -> Parts {
+        let mut calls: Vec<usize> =
+            self.without_shortcuts().uses.iter().map(|used| used.calls).collect();
+        calls.sort_unstable();
+        self.without_shortcuts_up_to(calls.get(calls.len() / 2).copied().unwrap_or(0))
+    }
+
+    fn without_shortcuts_up_to(&self, max_calls: usize) -> Parts {
         let back: BTreeSet<usize> = self.circles.iter().map(|circle| circle.weakest).collect();
         let mut ways = Ways::new(self.parts.len());
         let onward = self.uses.iter().enumerate().filter(|(at, _)| !back.contains(at));
@@ -190,6 +203,7 @@ impl Parts {
                 back.contains(at)
                     || in_circles.contains(&(from, to))
                     || is_heavy
+                    || *calls > max_calls
                     || !ways.leads_around(*from, *to)
             })
             .collect();

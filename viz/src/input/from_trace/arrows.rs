@@ -8,11 +8,13 @@ use raftlens_tracer::view::SpanView as _;
 
 use super::places::Places;
 use super::scope::Scope;
+use super::times::{self, Coverage};
 use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowGraph};
 
 /// Adds all arrows of the wanted spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, places: &Places) {
-    let mut maker = Maker { index: HashMap::new(), graph, traces, scope, places };
+    let coverage = vec![Coverage::default(); traces.spans.len()];
+    let mut maker = Maker { coverage, index: HashMap::new(), graph, traces, scope, places };
     for index in &scope.spans {
         let Some(place) = places.of_span(*index) else { continue };
         let span = &traces.spans[*index];
@@ -24,6 +26,7 @@ pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, p
             maker.event(*index, position, place);
         }
     }
+    times::add(maker.graph, traces, scope, places, &maker.coverage);
 }
 
 /// What is needed to add arrows, and those that were added.
@@ -31,6 +34,8 @@ struct Maker<'a> {
     graph: &'a mut FlowGraph,
     // A million spans take few ways: looked up by borrowed text, made once.
     index: HashMap<(BoxId, BoxId, Way<'a>), ArrowId>,
+    /// By span index.
+    coverage: Vec<Coverage>,
     traces: &'a TraceSet,
     scope: &'a Scope<'a>,
     places: &'a Places,
@@ -50,6 +55,11 @@ impl<'a> Maker<'a> {
         let Some(caller) = self.places.of_span(parent) else { return };
         let arrow = self.record(caller, place, Way::new(ArrowKind::Call), span.duration_ns());
         self.graph.count_arrow_failures(arrow, u64::from(span.has_failed()));
+        let parent_span = &self.traces.spans[parent];
+        self.coverage[parent].add(parent_span, span);
+        if let Some(transit_ns) = times::transit_ns(self.traces, parent_span, span) {
+            self.graph.timings.transits.entry(arrow).or_default().record(transit_ns);
+        }
     }
 
     /// From the box of the span that is followed to the follower's.

@@ -11,6 +11,7 @@ mod places;
 mod roots;
 mod scope;
 mod subjects;
+mod times;
 mod workers;
 
 use raftlens_tracer::model::{Span, TraceId, TraceSet};

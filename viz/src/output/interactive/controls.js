@@ -27,8 +27,10 @@
   let view = {x: 0, y: 0, scale: 1}, isWhole = true;
   const show = () => stage.setAttribute("transform", `translate(${view.x} ${view.y}) scale(${view.scale})`);
   const fit = () => {
-    const scale = Math.min(innerWidth / width, innerHeight / height, 1);
-    view = {x: (innerWidth - width * scale) / 2, y: 0, scale};
+    // The chart starts below the toolbar, which would otherwise cover its legend.
+    const top = bar.getBoundingClientRect().bottom;
+    const scale = Math.min(innerWidth / width, Math.max(innerHeight - top, 1) / height, 1);
+    view = {x: (innerWidth - width * scale) / 2, y: top, scale};
     isWhole = true;
     show();
   };

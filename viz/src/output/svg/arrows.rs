@@ -13,8 +13,9 @@ use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowGraph, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::source_link::{plain_link, source_link};
 use crate::graph::style::{self, ARROW_LABEL_SIZE, QUIET};
+use crate::graph::text::Line;
 use crate::layout::{Corner, Placed, Point, Rect, corners};
-use crate::output::measure::{LABEL_LINE, Scene};
+use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 
 /// Length and half width of a head.
 pub(super) const HEAD: (f64, f64) = (8.0, 3.4);
@@ -204,12 +205,20 @@ fn smooth(points: &[Point], shaft: &[Point]) -> String {
 /// Writes the labels, each on a ground of the colour that it stands on.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
     let (clusters, _) = graph.clusters();
+    let mut taken: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
     let depths: Vec<usize> = clusters.iter().map(|cluster| cluster.path.len() - 1).collect();
     for (id, from, to, arrow) in graph.arrows() {
-        let Some(rect) = &placed.arrows[id.index()].label else { continue };
         if arrow.authored.as_ref().is_some_and(|it| it.look.is_invisible) {
             continue;
         }
+        write_end_labels(
+            out,
+            &scene.end_labels[id.index()],
+            &placed.arrows[id.index()].points,
+            [from, to],
+            &mut taken,
+        );
+        let Some(rect) = &placed.arrows[id.index()].label else { continue };
         let depth = depth_at(rect, placed, &depths);
         let (on, ground) = match depth {
             Some(depth) => {
@@ -233,6 +242,33 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
             let is_failed = failures::is_told_by(&line.text, graph.arrow_failures(id));
             let look = if is_failed { FAILED_LOOK } else { look };
             out.centered(look, line, Point { x, y });
+        }
+        out.close("g");
+    }
+}
+
+/// Writes the labels at the tail and head of an arrow; `taken` has, for each box, what they must avoid.
+fn write_end_labels(
+    out: &mut Markup,
+    labels: &[Vec<Line>; 2],
+    points: &[Point],
+    ends: [BoxId; 2],
+    taken: &mut [Vec<Rect>],
+) {
+    let places = [
+        end_labels::place(&labels[0], points.iter(), &taken[ends[0].index()]),
+        end_labels::place(&labels[1], points.iter().rev(), &taken[ends[1].index()]),
+    ];
+    for ((lines, rect), end) in labels.iter().zip(places).zip(ends) {
+        let Some(rect) = rect else { continue };
+        taken[end.index()].push(rect);
+        out.open("g", &[("class", "label end")]);
+        for (row, line) in lines.iter().enumerate() {
+            out.centered(
+                LABEL_LOOK,
+                line,
+                Point { x: rect.center().x, y: rect.y + LABEL_LINE * (row as f64 + 0.8) },
+            );
         }
         out.close("g");
     }

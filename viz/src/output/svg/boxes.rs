@@ -52,17 +52,13 @@ pub(super) fn write(
         let more = classes(flow_box.tone, flow_box.provenance, heat, faint);
         let fold = graph.fold(id);
         let folded = if fold.is_some() { " fold" } else { "" };
-        let is_target = graph.annotations.targets.contains(&flow_box.identity);
-        let is_external = graph.annotations.external.contains(&flow_box.identity);
-        if is_target && heat.is_none() {
-            look = BoxStyle { fill: style::TARGET.fill, line: style::TARGET.line, ..look };
+        let mark = graph.annotations.mark(&flow_box.identity);
+        let marked = mark.map(style::mark_style);
+        if let Some(marked) = marked.filter(|_| heat.is_none()) {
+            look = BoxStyle { fill: marked.fill, line: marked.line, ..look };
         }
-        let mark = match (is_target, is_external) {
-            (true, _) => " target",
-            (false, true) => " external",
-            (false, false) => "",
-        };
-        let class = format!("box {}{folded}{mark}{more}", look.class);
+        let marked = marked.map(|marked| format!(" {}", marked.class)).unwrap_or_default();
+        let class = format!("box {}{folded}{marked}{more}", look.class);
         let told = told(flow_box);
         let label = told.first().map_or("", |(_, identity)| identity.as_str());
         let mut attributes = vec![
@@ -78,8 +74,8 @@ pub(super) fn write(
         // A link takes the focus by itself.
         attributes.extend(link.is_none().then_some(("tabindex", "0")));
         attributes.extend(faint.then_some(("opacity", "0.45")));
-        attributes.extend(is_target.then_some(("stroke-width", "2.5")));
-        if flow_box.provenance.is_dashed() || is_external {
+        attributes.extend(mark.map(style::mark_stroke));
+        if mark.is_none() && flow_box.provenance.is_dashed() {
             attributes.push(("stroke-dasharray", "3 3"));
         }
         out.open("g", &attributes);

@@ -3,6 +3,7 @@
 use super::Tint;
 use super::markup::{Markup, TextLook};
 use super::{arrows, boxes};
+use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowGraph, LeftOut, Reading, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
@@ -31,8 +32,7 @@ enum Sample {
     Box(BoxKind),
     Arrow((ArrowKind, Tone), f64),
     Wrong,
-    Target,
-    External,
+    Mark(Mark),
     Provenance(Provenance),
     Faint,
     Heat,
@@ -124,12 +124,8 @@ impl Entry {
                 boxes::shape(out, &rect, kind, look);
                 out.close("g");
             }
-            Sample::Target | Sample::External => {
-                let function = style::box_style(&BoxKind::Function);
-                let (look, stroke) = match self.sample {
-                    Sample::Target => (style::TARGET, ("stroke-width", "2.5")),
-                    _ => (function, ("stroke-dasharray", "3 3")),
-                };
+            Sample::Mark(mark) => {
+                let (look, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", look.class), stroke]);
                 boxes::shape(out, &rect, &BoxKind::Function, look);
@@ -211,11 +207,10 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
             entries.push(Entry::new(Sample::Box(kind), words));
         }
     }
-    if !graph.annotations.targets.is_empty() {
-        entries.push(Entry::new(Sample::Target, style::TARGET.name));
-    }
-    if !graph.annotations.external.is_empty() {
-        entries.push(Entry::new(Sample::External, "outside the source"));
+    for mark in Mark::ALL {
+        if graph.boxes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
+            entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
+        }
     }
     let arrows = match graph.reading {
         Reading::Flow => [(ArrowKind::Call, "call"), (ArrowKind::Data, "data, hand-over")],

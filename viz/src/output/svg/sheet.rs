@@ -3,6 +3,7 @@
 //! All of it stands inside `@supports`, so that viewers without variables skip it as a whole and
 //! use the plain attributes of the elements.
 
+use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{ArrowKind, FlowGraph};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
@@ -31,13 +32,11 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         "@media (prefers-color-scheme:dark){{.raftlens-chart{{{}}}}}\n",
         list(true)
     ));
-    // A target borrows the blue of undocumented parts; the two never occur together.
-    let target = (!graph.annotations.targets.is_empty()).then(|| {
-        ".box.target .shape{stroke:var(--undocumented-line)}\n\
-         .target .shape{fill:var(--undocumented-fill)}"
-            .to_owned()
+    let marks = Mark::ALL.into_iter().filter(|mark| graph.annotations.has(*mark)).map(|mark| {
+        let (class, name) = (style::mark_style(mark).class, style::mark_variable(mark));
+        format!(".{class} .shape{{fill:var(--{name}-fill);stroke:var(--{name}-line)}}")
     });
-    for rule in rules(has_wrong).into_iter().chain(target).chain(more_rules(&provenances)) {
+    for rule in rules(has_wrong).into_iter().chain(marks).chain(more_rules(&provenances)) {
         out.push_str(&rule);
         out.push('\n');
     }

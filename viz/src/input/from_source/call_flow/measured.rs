@@ -46,7 +46,7 @@ impl FlowGraph {
                 flow_box.calls += measured.calls;
                 flow_box.latency.merge(&measured.latency);
                 self.count_failures(*place, run.failures(id));
-                self.add_self_time(*place, run.self_time(id));
+                self.timings.merge_box(*place, &run.timings, id);
             }
         }
         let measured = self.boxes().filter(|(_, flow_box)| flow_box.calls > 0).count();

@@ -4,6 +4,7 @@
 //! magnitude is meant. They encode that a reader follows the request (calls that are passed the
 //! caller's parameters), prefers the success path, and skips small or ubiquitous helpers.
 
+use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
 
 use super::SourceModel;
@@ -73,6 +74,16 @@ pub(super) struct Relevance<'a> {
     implementations: HashMap<usize, HashSet<usize>>,
     /// Types without fields whose trait methods all do nothing.
     null_objects: HashSet<NameId>,
+    bodies: RefCell<HashMap<Site, Body>>,
+}
+
+/// The amount of work in a function or closure.
+#[derive(Clone, Copy)]
+struct Body {
+    /// Number of calls that are neither plumbing nor accessors.
+    size: usize,
+    /// Whether it passes a parameter on to a method of `self` or of one of its fields.
+    forwards: bool,
 }
 
 impl<'a> Relevance<'a> {
@@ -97,7 +108,7 @@ impl<'a> Relevance<'a> {
         }
         let null_objects =
             is_idle.into_iter().filter_map(|(id, is_idle)| is_idle.then_some(id)).collect();
-        Relevance { model, callers, implementations, null_objects }
+        Relevance { model, callers, implementations, null_objects, bodies: RefCell::default() }
     }
 
     /// Whether a function belongs to a mock, a fake or a null object, or to a module of test support.
@@ -147,7 +158,7 @@ impl<'a> Relevance<'a> {
         let id = self.model.outlines.functions[function].constructs?;
         let is_struct =
             self.model.outlines.data.get(&id).is_some_and(|data| data.variants.is_empty());
-        (is_struct && self.size((function, 0)) <= CONSTRUCTOR_CALLS).then_some(id)
+        (is_struct && self.body((function, 0)).size <= CONSTRUCTOR_CALLS).then_some(id)
     }
 
     /// Rates the construction of a struct or a variant.
@@ -224,19 +235,18 @@ impl<'a> Relevance<'a> {
 
     /// Returns the weight of a function or closure by the amount of work in it.
     pub(super) fn size_weight(&self, site: Site) -> f64 {
-        let size = self.size(site) as f64;
         // A function that only forwards is part of the path to whatever it forwards to.
-        let outline = &self.model.outlines.functions[site.0];
-        let forwards = outline.steps[outline.blocks[site.1].steps.clone()].iter().any(|step| {
-            matches!(step.kind, StepKind::Call { .. })
-                && step.context.passes_input
-                && step.context.is_on_self
-        });
-        if forwards { 1.0 } else { LEAF + (1.0 - LEAF) * (size / LARGE_BODY).min(1.0) }
+        match self.body(site) {
+            Body { forwards: true, .. } => 1.0,
+            Body { size, .. } => LEAF + (1.0 - LEAF) * (size as f64 / LARGE_BODY).min(1.0),
+        }
     }
 
-    /// Returns the number of calls in a block that are neither plumbing nor accessors.
-    fn size(&self, (function, block): Site) -> usize {
+    fn body(&self, site: Site) -> Body {
+        *self.bodies.borrow_mut().entry(site).or_insert_with(|| self.measure(site))
+    }
+
+    fn measure(&self, (function, block): Site) -> Body {
         let outlines = &self.model.outlines.functions;
         let counts = |step: &&Step| match &step.kind {
             _ if Relevance::context_noise(step).is_some() => false,
@@ -250,11 +260,17 @@ impl<'a> Relevance<'a> {
             StepKind::Invoke | StepKind::InvokeParameter | StepKind::Send(_) => true,
             StepKind::Build(_) | StepKind::Closure(_) | StepKind::Retracted => false,
         };
-        let outline = &outlines[function];
-        outline.steps[outline.blocks[block].steps.clone()].iter().filter(counts).count()
+        let steps = &outlines[function].steps[outlines[function].blocks[block].steps.clone()];
+        let forwards = |step: &Step| {
+            matches!(step.kind, StepKind::Call { .. })
+                && step.context.passes_input
+                && step.context.is_on_self
+        };
+        Body { size: steps.iter().filter(counts).count(), forwards: steps.iter().any(forwards) }
     }
 
     fn is_getter(&self, function: usize) -> bool {
-        self.model.outlines.functions[function].has_accessor_shape && self.size((function, 0)) == 0
+        self.model.outlines.functions[function].has_accessor_shape
+            && self.body((function, 0)).size == 0
     }
 }

@@ -9,6 +9,7 @@ use super::comments::{Comment, SourceText, first_sentence, repeats_name};
 use super::program::{Edge, EdgeKind, Node, Program};
 use super::select::Selection;
 use super::{CallFlowOptions, Collapsed, Notes};
+use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph};
 use crate::graph::style::{CLUSTER_SIZE, NOTE_SIZE};
 use crate::graph::text::{Line, wrap};
@@ -229,14 +230,14 @@ impl<'a> Renderer<'a> {
         flow_box.owner =
             caller.map(|caller| self.cluster_path(caller, &child.frames)).unwrap_or_default();
         flow_box.note = self.note(&child.node, &flow_box, step, child.comment.as_ref());
-        let annotations = &mut self.graph.annotations;
-        match &child.node {
-            Node::Boundary(..) => drop(annotations.external.insert(flow_box.identity.clone())),
+        let mark = match &child.node {
+            Node::Boundary(..) => Some(Mark::External),
             Node::Function(function) if self.selection.targets.contains(function) => {
-                annotations.targets.insert(flow_box.identity.clone());
+                Some(Mark::Target)
             }
-            _ => {}
-        }
+            _ => None,
+        };
+        self.graph.annotations.marks.extend(mark.map(|mark| (flow_box.identity.clone(), mark)));
         let place = self.graph.add_box(flow_box);
         self.places.insert(child.node.clone(), place);
         if let Some(parent) = parent {

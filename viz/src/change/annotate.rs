@@ -1,0 +1,57 @@
+//! Copies what the author of a DOT chart explains to a measured graph of the same functions.
+
+use std::collections::HashMap;
+
+use crate::graph::authored::DotAttribute;
+use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
+
+impl FlowGraph {
+    /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph
+    /// read from DOT. A node is matched by its attribute `id`, or else by its name.
+    pub fn annotate_from(&mut self, reference: &FlowGraph) {
+        let identity = |id: BoxId| {
+            let node = reference.flow_box(id);
+            node.authored
+                .as_ref()
+                .and_then(|authored| value(&authored.attributes, "id"))
+                .unwrap_or(&node.identity)
+        };
+        let documented: HashMap<&str, BoxId> =
+            reference.boxes().map(|(id, _)| (identity(id), id)).collect();
+        for id in (0..self.box_count()).map(BoxId::new) {
+            let node = self.flow_box_mut(id);
+            let Some(known) =
+                documented.get(node.identity.as_str()).map(|id| reference.flow_box(*id))
+            else {
+                continue;
+            };
+            node.note = node.note.take().or_else(|| known.note.clone());
+            if let (BoxKind::Struct { fields }, BoxKind::Struct { fields: declared }) =
+                (&mut node.kind, &known.kind)
+                && fields.is_empty()
+            {
+                fields.clone_from(declared);
+            }
+        }
+        for (_, from, to, arrow) in reference.arrows() {
+            if let Some(label) = arrow
+                .authored
+                .as_ref()
+                .and_then(|authored| value(&authored.attributes, "headlabel"))
+            {
+                let ends = (identity(from).to_owned(), identity(to).to_owned());
+                self.annotations.head_labels.insert(ends, label.to_owned());
+            }
+        }
+        if !self.annotations.head_labels.is_empty() {
+            self.annotations.legend.push("1, 2, 3: call order".to_owned());
+        }
+    }
+}
+
+fn value<'a>(attributes: &'a [DotAttribute], name: &str) -> Option<&'a str> {
+    attributes
+        .iter()
+        .find(|attribute| attribute.name == name)
+        .map(|attribute| attribute.value.as_str())
+}

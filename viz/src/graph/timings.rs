@@ -1,0 +1,102 @@
+//! Times beside the durations of boxes and arrows: self time, waits and transit time.
+
+use std::collections::{BTreeMap, HashMap};
+
+use crate::graph::annotations::Mark;
+use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
+use crate::graph::latency::Latency;
+use crate::graph::units;
+
+/// A wait is drawn if it is at least 1/10 of the longest wait of its box, and a transit time if it is
+/// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
+const SIGNIFICANT_PARTS: u128 = 10;
+
+/// The additional times of a graph made from spans.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Timings {
+    pub(crate) self_times: HashMap<BoxId, Latency>,
+    /// By the name in the attribute `wait.NAME_ns`.
+    pub(crate) waits: HashMap<BoxId, BTreeMap<String, Latency>>,
+    /// Of calls between processes.
+    pub(crate) transits: HashMap<ArrowId, Latency>,
+}
+
+impl Timings {
+    /// Adds the times of box `from` in `other` to box `to`.
+    pub(crate) fn merge_box(&mut self, to: BoxId, other: &Timings, from: BoxId) {
+        if let Some(times) = other.self_times.get(&from) {
+            self.self_times.entry(to).or_default().merge(times);
+        }
+        for (name, times) in other.waits.get(&from).into_iter().flatten() {
+            self.waits.entry(to).or_default().entry(name.clone()).or_default().merge(times);
+        }
+    }
+
+    /// Adds the times of arrow `from` in `other` to arrow `to`.
+    pub(crate) fn merge_arrow(&mut self, to: ArrowId, other: &Timings, from: ArrowId) {
+        if let Some(times) = other.transits.get(&from) {
+            self.transits.entry(to).or_default().merge(times);
+        }
+    }
+}
+
+impl FlowGraph {
+    /// Returns the self time of each run of a box: its duration minus the time covered by its child
+    /// spans and by the waits that it records. None if the graph was not made from spans.
+    pub fn self_time(&self, id: BoxId) -> Option<&Latency> {
+        self.timings.self_times.get(&id)
+    }
+
+    /// Returns the time that each call along an arrow spent between two processes. None for a call
+    /// within one process.
+    pub fn transit_time(&self, id: ArrowId) -> Option<&Latency> {
+        self.timings.transits.get(&id)
+    }
+
+    /// Adds a node for each significant wait that spans record in an attribute `wait.NAME_ns`, with an
+    /// edge from the function that records it.
+    pub fn add_wait_nodes(&mut self) {
+        let mut all: Vec<_> = std::mem::take(&mut self.timings.waits).into_iter().collect();
+        all.sort_unstable_by_key(|(id, _)| *id);
+        for (id, waits) in all {
+            let longest_ns = waits.values().map(Latency::sum_ns).max().unwrap_or(0);
+            let is_significant =
+                |(_, times): &(String, Latency)| times.sum_ns() * SIGNIFICANT_PARTS >= longest_ns;
+            for (name, latency) in waits.into_iter().filter(is_significant) {
+                let waiting = self.flow_box(id);
+                let title = format!("{} wait", name.replace('_', " "));
+                let identity = format!("{title} of {}", waiting.identity);
+                let (owner, calls) = (waiting.owner.clone(), latency.count());
+                self.annotations.marks.insert(identity.clone(), Mark::Wait);
+                let wait = self.add_box(FlowBox {
+                    identity,
+                    title,
+                    owner,
+                    calls,
+                    latency: latency.clone(),
+                    ..FlowBox::default()
+                });
+                self.timings.self_times.insert(wait, latency.clone());
+                self.add_arrow(
+                    id,
+                    wait,
+                    Arrow { count: calls, latency, ..Arrow::new(ArrowKind::Call) },
+                );
+            }
+        }
+    }
+
+    /// Returns the graph with significant transit times written at its arrows; none if it has none.
+    pub(crate) fn with_transit_labels(&self) -> Option<FlowGraph> {
+        let mut labelled = None;
+        for (id, transit) in &self.timings.transits {
+            let is_significant =
+                transit.sum_ns() * SIGNIFICANT_PARTS >= self.arrow(*id).latency.sum_ns().max(1);
+            if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
+                let graph = labelled.get_or_insert_with(|| self.clone());
+                graph.arrow_mut(*id).words.push(format!("transit {times}"));
+            }
+        }
+        labelled
+    }
+}

@@ -1,0 +1,114 @@
+//! Finds statements in a DOT file that have no effect, and that its author probably meant to have one.
+
+use std::collections::HashSet;
+
+use super::clusters::Clusters;
+use super::{is_true, port};
+use crate::dot::read::{Document, Edge};
+use crate::graph::flow_graph::{BoxId, FlowGraph};
+
+/// The attributes that affect a drawing here. A name one edit away from one of them is a typo.
+const DRAWN: &str = "arrowhead arrowtail bgcolor class cluster color colorscheme compound constraint \
+    fillcolor fontcolor fontsize headlabel headport height label lhead ltail minlen nodesep pencolor \
+    penwidth peripheries rankdir ranksep shape splines style taillabel tailport tooltip weight width xlabel";
+
+/// Returns the warnings for a document, each once; `graph` has its nodes.
+pub(super) fn find(document: &Document, clusters: &Clusters, graph: &FlowGraph) -> Vec<String> {
+    let mut warnings = misspelt_attributes(document);
+    let rankdir = document.subgraphs[0].get("rankdir").map_or("TB", |value| &value.text);
+    for subgraph in &document.subgraphs[1..] {
+        let own =
+            subgraph.own.iter().find(|(key, value)| &**key == "rankdir" && &*value.text != rankdir);
+        if let Some((_, value)) = own {
+            let name = if subgraph.is_anonymous {
+                "a subgraph".to_owned()
+            } else {
+                format!("{:?}", subgraph.name)
+            };
+            warnings.push(format!(
+                "rankdir={:?} in {name} is ignored, as in Graphviz: only the whole graph has a direction; \
+                 {{rank=same; a; b}} puts nodes side by side",
+                value.text
+            ));
+        }
+    }
+    for edge in &document.edges {
+        warnings.extend(edge_warnings(document, clusters, graph, edge));
+    }
+    let mut seen = HashSet::new();
+    warnings.retain(|warning| seen.insert(warning.clone()));
+    warnings
+}
+
+fn misspelt_attributes(document: &Document) -> Vec<String> {
+    let graphs = document.subgraphs.iter().map(|subgraph| subgraph.own.clone());
+    let nodes = document.nodes.iter().map(|node| node.attributes.all());
+    let edges = document.edges.iter().map(|edge| edge.attributes.all());
+    let mut seen = HashSet::new();
+    let names = graphs.chain(nodes).chain(edges).flatten().map(|(name, _)| name);
+    let unknown = names.filter(|name| {
+        seen.insert(name.clone()) && !DRAWN.split(' ').any(|known| known == &**name)
+    });
+    let warning = |name: std::rc::Rc<str>| {
+        let is_near = |known: &&str| {
+            name.len().abs_diff(known.len()) <= 1 && strsim::osa_distance(&name, known) == 1
+        };
+        let meant = DRAWN.split(' ').find(is_near)?;
+        // Graphviz has these too, although they are one edit from `height` and `width`.
+        (!matches!(&*name, "lheight" | "lwidth"))
+            .then(|| format!("unknown attribute {name:?} is ignored; did you mean {meant}?"))
+    };
+    unknown.filter_map(warning).collect()
+}
+
+fn edge_warnings(
+    document: &Document,
+    clusters: &Clusters,
+    graph: &FlowGraph,
+    edge: &Edge,
+) -> Vec<String> {
+    let name = |node: usize| &document.nodes[node].name;
+    let get = |key: &str| {
+        edge.attributes.get(key).map(|value| &*value.text).filter(|text| !text.is_empty())
+    };
+    let is_compound = document.subgraphs[0]
+        .get("compound")
+        .is_some_and(|value| !value.text.is_empty() && is_true(&value.text));
+    let mut warnings = Vec::new();
+    for (end, other, cluster_key, port_key) in [
+        (&edge.tail, &edge.head, "ltail", "tailport"),
+        (&edge.head, &edge.tail, "lhead", "headport"),
+    ] {
+        if let Some(cluster) = get(cluster_key) {
+            let reason = if !clusters.has_name(cluster) {
+                Some("there is no such cluster".to_owned())
+            } else if !is_compound {
+                Some("it needs compound=true on the graph".to_owned())
+            } else {
+                let holds = clusters.around(cluster, end.node, other.node).is_some();
+                (!holds).then(|| {
+                    format!(
+                        "the cluster must contain {:?} and not {:?}",
+                        name(end.node),
+                        name(other.node)
+                    )
+                })
+            };
+            warnings.extend(
+                reason.map(|reason| format!("{cluster_key}={cluster:?} is ignored: {reason}")),
+            );
+        }
+        if let Some(raw) = end.port.as_deref().or(get(port_key)).filter(|raw| !raw.is_empty()) {
+            let (field, side) = port(graph.flow_box(BoxId::new(end.node)).authored.as_deref(), raw);
+            let is_compass_point =
+                !raw.contains(':') && (side.is_some() || matches!(raw, "c" | "_"));
+            if field.is_none() && !is_compass_point {
+                warnings.push(format!(
+                    "node {:?} has no port {raw:?}; the edge meets the whole node",
+                    name(end.node)
+                ));
+            }
+        }
+    }
+    warnings
+}

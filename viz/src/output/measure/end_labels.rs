@@ -1,0 +1,93 @@
+//! Labels at the ends of an arrow (`taillabel` and `headlabel` of DOT): their text and their place.
+
+use super::LABEL_LINE;
+use crate::graph::flow_graph::{Arrow, BoxId, FlowGraph};
+use crate::graph::style::ARROW_LABEL_SIZE;
+use crate::graph::text::Line;
+use crate::input::from_dot::end_label_lines;
+use crate::layout::{Point, Rect, Size};
+
+/// Longest line of such a label, in points.
+const ROOM: f64 = 120.0;
+/// Distance along the arrow from its end, in points: just past an arrowhead.
+pub(super) const OFFSET: f64 = 9.0;
+
+/// Most places that are tried for a label, and most neighbours that it avoids.
+const MAX_TRIES: usize = 16;
+
+/// Splits the label lines of an arrow into those at its tail and head, and those in its middle.
+pub(super) fn split(
+    graph: &FlowGraph,
+    (from, to): (BoxId, BoxId),
+    arrow: &Arrow,
+    mut lines: Vec<Line>,
+) -> ([Vec<Line>; 2], Vec<Line>) {
+    let short = |text: &str| Line::shortened(text, ARROW_LABEL_SIZE, ROOM);
+    let [tail, head] = arrow.authored.as_deref().map_or([0, 0], end_label_lines);
+    if tail + head == 0 || tail + head > arrow.words.len().min(lines.len()) {
+        return (
+            [Vec::new(), graph.head_label(from, to, arrow).map(short).into_iter().collect()],
+            lines,
+        );
+    }
+    let words = arrow.words.len().min(lines.len());
+    let head = lines.drain(words - head..words).map(|line| short(&line.text)).collect();
+    let tail = lines.drain(..tail).map(|line| short(&line.text)).collect();
+    ([tail, head], lines)
+}
+
+/// Returns the size of a label.
+pub(super) fn size(lines: &[Line]) -> Size {
+    Size {
+        width: lines.iter().map(|line| line.width).fold(0.0, f64::max),
+        height: LABEL_LINE * lines.len() as f64,
+    }
+}
+
+/// Returns the place of a label beside the end of an arrow; `points` start at that end. It moves along
+/// the arrow until it is clear of `taken`, the node there and the labels around that.
+pub(crate) fn place<'a>(
+    lines: &[Line],
+    points: impl Iterator<Item = &'a Point>,
+    taken: &[Rect],
+) -> Option<Rect> {
+    if lines.is_empty() {
+        return None;
+    }
+    let points: Vec<Point> = points.copied().collect();
+    let Size { width, height } = size(lines);
+    let beside = |step: usize| {
+        let (at, dx, dy) = walk(&points, OFFSET * (1 + step / 2) as f64)?;
+        // Half the extent of the label along the arrow, and across it.
+        let along = (dx.abs() * width + dy.abs() * height) / 2.0;
+        let across = (dy.abs() * width + dx.abs() * height) / 2.0 + 1.0;
+        // Above the arrow first, then below.
+        let side = if step.is_multiple_of(2) == (dx > 0.0) { across } else { -across };
+        let (x, y) = (at.x + dx * along + dy * side, at.y + dy * along - dx * side);
+        Some(Rect { x: x - width / 2.0, y: y - height / 2.0, width, height })
+    };
+    let is_free =
+        |rect: &Rect| !taken.iter().take(MAX_TRIES).any(|other| other.overlaps(rect, -1.0));
+    (0..MAX_TRIES).filter_map(beside).find(is_free).or_else(|| beside(0))
+}
+
+/// Returns the point at `distance` along a polyline, or its end, and the direction there.
+fn walk(points: &[Point], mut distance: f64) -> Option<(Point, f64, f64)> {
+    let mut last = None;
+    for pair in points.windows(2) {
+        let length = (pair[1].x - pair[0].x).hypot(pair[1].y - pair[0].y);
+        if length > 0.0 {
+            let (dx, dy, part) = (
+                (pair[1].x - pair[0].x) / length,
+                (pair[1].y - pair[0].y) / length,
+                distance.min(length),
+            );
+            last = Some((Point { x: pair[0].x + dx * part, y: pair[0].y + dy * part }, dx, dy));
+        }
+        distance -= length;
+        if distance < 0.0 {
+            break;
+        }
+    }
+    last
+}
