@@ -358,10 +358,32 @@ fn calls_that_never_ran_are_counted_as_missing() {
 fn records_keep_their_fields_and_ports() {
     let chart = Chart::parse(CHARTS[4].1).unwrap();
     let queue = chart.boxes.iter().position(|drawn| drawn.id == "ReadIndexQueue").unwrap();
-    let fields = ["reads", "ready_cnt", "handled_cnt", "contexts", "retry_countdown"];
+    let fields = [
+        "reads: VecDeque<ReadIndexRequest<S>>",
+        "ready_cnt: usize",
+        "handled_cnt: usize",
+        "contexts: BTreeMap<Uuid, usize>",
+        "retry_countdown: usize",
+    ];
     let expected = BoxKind::Struct { fields: fields.map(str::to_owned).into() };
     assert_eq!(chart.boxes[queue].kind, expected);
     let ports: BTreeSet<&str> =
         chart.arrows.iter().filter_map(|arrow| arrow.to_port.as_deref()).collect();
-    assert_eq!(ports, BTreeSet::from(["contexts", "reads"]));
+    assert_eq!(ports, BTreeSet::from([fields[0], fields[3]]));
+}
+
+#[test]
+fn the_fields_of_the_six_charts_are_declared_in_their_files() {
+    let mut checked = 0;
+    for (_, text) in CHARTS {
+        for record in Chart::parse(text).unwrap().boxes.iter().filter(|node| !node.is_external()) {
+            let BoxKind::Struct { fields } = &record.kind else { continue };
+            let code = fs::read_to_string(root().join(record.url.as_ref().unwrap())).unwrap();
+            for field in fields {
+                assert!(code.contains(field), "{} has no field `{field}`", record.id);
+                checked += 1;
+            }
+        }
+    }
+    assert!(checked > 10, "{checked}");
 }

@@ -1,6 +1,7 @@
 //! The demonstration: drives a cluster through every mode and condition of a read, then shows what
 //! its traces say.
 
+mod charts;
 mod conditions;
 mod drive;
 pub(crate) mod report;

@@ -10,11 +10,11 @@ use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::reader_view::ReaderView;
 use raftlens_tracer::selection::{Selection, Slow};
 use raftlens_tracer::sorting::Order as _;
+use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
-use raftlens_viz::{Chart, DrawOptions, Engine, FlowGraph, Format, Options, draw, interactive};
 
+use crate::output;
 use crate::view::MAX_PAGE_BYTES;
-use crate::{charts, output};
 
 /// All requests on one page, for a browser.
 pub(crate) const PAGE: &str = "report.html";
@@ -36,21 +36,7 @@ pub(crate) fn write(
     let path = out.join(PAGE);
     output::write_file(&path, &page.file(MAX_PAGE_BYTES).context("the page")?)?;
     let mut written = vec![path];
-    for (name, text) in charts::REFERENCES {
-        let chart = Chart::parse(text).with_context(|| format!("the built-in chart {name}"))?;
-        let options = Options {
-            title: chart.title.clone(),
-            boxes: Some(charts::boxes(&chart)),
-            ..Options::default()
-        };
-        write_chart(traces, &options, engine, &out.join(name), &mut written)?;
-    }
-    let whole = Options {
-        title: "A read, from call to answer".to_owned(),
-        root: Some("async_snapshot".to_owned()),
-        ..Options::default()
-    };
-    write_chart(traces, &whole, engine, &out.join("read_path"), &mut written)?;
+    written.extend(super::charts::write(traces, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     let mut selected = selection.of(traces);
     // Where whole kinds of reads were slow, the slowest are nothing unusual, and still what people look for.
@@ -78,24 +64,4 @@ fn slowest_reads(view: &TraceSet) -> impl Iterator<Item = TraceId> {
         view.spans.iter().filter(|span| span.text("cause").is_some()).collect();
     reads.order_by_key(|span| Reverse(span.duration_ns()));
     reads.into_iter().take(SLOWEST_READS).map(|span| span.trace_id)
-}
-
-fn write_chart(
-    traces: &TraceSet,
-    options: &Options,
-    engine: Engine,
-    path: &Path,
-    written: &mut Vec<PathBuf>,
-) -> Result<()> {
-    let graph = FlowGraph::from_trace(traces, options)
-        .with_context(|| format!("the chart {}", options.title))?;
-    for (ending, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
-        let path = path.with_extension(ending);
-        let text = draw(&graph, &DrawOptions { format, engine, ..DrawOptions::default() })?;
-        // A browser opens these by themselves.
-        let text = if format == Format::Svg { interactive(&text) } else { text };
-        output::write_file(&path, &text)?;
-        written.push(path);
-    }
-    Ok(())
 }
