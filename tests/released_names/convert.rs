@@ -1,4 +1,4 @@
-//! `raftlens convert` still writes the same bytes for every trace fixture in the repository.
+//! `raftlens convert` still writes the same output for every trace fixture in the repository.
 //!
 //! `convert.txt` has one line per fixture: its file name, its digest, and the digests of
 //! [`OUTPUTS`]. A fixture is found by its name and content, so it can move to another directory.
@@ -70,11 +70,21 @@ fn convert(fixture: &Path, name: &str) -> Vec<String> {
         let output = command.args(arguments.split(' ')).output().unwrap();
         match (output.status.success(), is_undated) {
             (false, _) => "-".to_owned(),
-            (true, false) => digest(&output.stdout),
+            (true, false) => digest(&with_sorted_keys(output.stdout)),
             (true, true) => digest(&without_timestamps_and_ids(&output.stdout)),
         }
     };
     OUTPUTS[..if is_undated { 1 } else { OUTPUTS.len() }].iter().map(run).collect()
+}
+
+/// Sorts the keys of a JSON document, whose order depends on the features of `serde_json` in a
+/// build. Other output is returned unchanged.
+fn with_sorted_keys(output: Vec<u8>) -> Vec<u8> {
+    let Ok(mut document) = serde_json::from_slice::<serde_json::Value>(&output) else {
+        return output;
+    };
+    document.sort_all_objects();
+    document.to_string().into_bytes()
 }
 
 /// Drops the JSON strings that consist of 16 or more hexadecimal digits.
