@@ -53,8 +53,7 @@ pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
     }
     if inputs.len() > 1 {
         all.append(finish(deduplicator));
-        // Each half of a call may be in a file of its own.
-        format::part_shared_ids(&mut all);
+        merge(&mut all, &source_names(inputs));
     }
     Ok(all)
 }
@@ -66,6 +65,14 @@ fn finish(mut deduplicator: Deduplicator) -> TraceSet {
         note!("{overlap}");
     }
     rest
+}
+
+/// Makes one set of the spans of several files, which may overlap and may each hold one half of a call.
+fn merge(traces: &mut TraceSet, name: &str) {
+    if let copies @ 1.. = format::remove_copies(traces) {
+        tell(name, &[Notice::SentAgain(copies)]);
+    }
+    format::part_shared_ids(traces);
 }
 
 /// Reads the traces of inputs in which one trace is to be explained: `asked` by its id, or else the slowest.
@@ -157,7 +164,7 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
     if all.traces.spans.is_empty() {
         return Err(no_spans(folder, None, &[]));
     }
-    format::part_shared_ids(&mut all.traces);
+    merge(&mut all.traces, folder);
     all.warnings = format::oddities(&all.traces);
     Ok(all)
 }

@@ -51,7 +51,9 @@ proptest! {
         let slow = sandbox.json(&["slow", "input"]);
         prop_assert_eq!(&slow["requests"], requests);
         prop_assert_eq!(&slow["total_ns"], durations.values().sum::<u64>());
-        prop_assert_eq!(&strings(&slow["operations"], "service"), &services);
+        // `slow` lists the services on critical paths, where a parallel call may never be.
+        let on_path = strings(&slow["operations"], "service");
+        prop_assert!(on_path == services || workload.has_fan_out && on_path.is_subset(&services));
         prop_assert_eq!(&sandbox.json_from_stdin(&["slow", "-"], "input"), &slow);
 
         let explain = sandbox.json(&["explain", "input"]);
@@ -75,6 +77,32 @@ proptest! {
         let graph = FlowGraph::from_trace(&traces, &Options::default()).unwrap();
         prop_assert_eq!(graph.boxes().count(), workload.operations);
         prop_assert!(graph.boxes().all(|(_, node)| node.calls == requests));
+    }
+
+    /// Two exports whose time ranges overlap.
+    #[test]
+    fn spans_that_are_in_two_files_count_once(
+        workload in workloads(3..60),
+        formats in [formats(), formats()],
+    ) {
+        let traces = workload.traces();
+        let sandbox = Sandbox::new();
+        let third = traces.spans.len() / 3;
+        let parts = [("early", &traces.spans[..2 * third]), ("late", &traces.spans[third..])];
+        for ((name, spans), format) in parts.into_iter().zip(formats) {
+            let part = TraceSet { resources: traces.resources.clone(), spans: spans.to_vec() };
+            sandbox.write(name, &part, format);
+        }
+        sandbox.write("whole", &traces, Format::OtlpJsonLines);
+        let figures = |inputs: &[&str]| {
+            let run = |subcommand| sandbox.json(&[&[subcommand], inputs].concat());
+            let (slow, overview) = (run("slow"), sandbox.page(inputs).remove(0));
+            let chart = sandbox.stdout(&[&["draw", "-f", "mermaid", "--title", "t"], inputs].concat());
+            let counts = [&slow["requests"], &slow["total_ns"], &overview["spans"]].map(Value::clone);
+            let explain = run("explain");
+            (counts, ["critical_path", "others"].map(|field| explain[field].clone()), chart)
+        };
+        prop_assert_eq!(figures(&["early", "late"]), figures(&["whole"]));
     }
 
     #[test]

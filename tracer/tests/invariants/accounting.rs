@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{Explainer, Settings};
-use raftlens_tracer::format::{Format, Notice};
+use raftlens_tracer::format::{Format, Notice, Warning};
 use raftlens_tracer::model::{SpanId, TraceSet};
 use rand::rngs::SmallRng;
 use rand::seq::SliceRandom as _;
@@ -32,6 +32,12 @@ fn accounted(outcome: &Outcome) -> (usize, usize) {
         }
     }
     (spans, other_signals)
+}
+
+/// Whether the reader said that it skipped something. Orphan spans only hint at that.
+fn is_reported(outcome: &Outcome) -> bool {
+    let is_skip = |warning: &Warning| !matches!(warning, Warning::WithoutParent(_));
+    outcome.error.is_some() || !outcome.notices.is_empty() || outcome.warnings.iter().any(is_skip)
 }
 
 proptest! {
@@ -64,6 +70,26 @@ proptest! {
         prop_assert_eq!(accounted(&outcome), (traces.spans.len(), log_lines));
     }
 
+    /// A writer that crashed and was restarted leaves a truncated line in the middle of a file.
+    #[test]
+    fn a_damaged_line_is_reported(
+        workload in workloads(2..30),
+        (line, cut) in any::<(prop::sample::Index, prop::sample::Index)>(),
+        keeps_start in any::<bool>(),
+        delivery in deliveries(),
+    ) {
+        let traces = workload.traces();
+        let mut lines = export_lines(&traces, 10, &mut SmallRng::seed_from_u64(workload.seed));
+        let line = line.get_mut(&mut lines);
+        let end = line.split_off(1 + cut.index(line.len() - 1));
+        if !keeps_start {
+            *line = end;
+        }
+        let outcome = delivery.read((lines.join("\n") + "\n").as_bytes());
+        let read = outcome.traces.spans.len();
+        prop_assert!(is_reported(&outcome) || read == traces.spans.len(), "{read} spans, no warning");
+    }
+
     #[test]
     fn a_truncated_file_is_an_error(
         workload in workloads(1..30),
@@ -90,9 +116,8 @@ proptest! {
         };
         let bytes: Vec<u8> = [first, second].into_iter().zip(formats).flat_map(file).collect();
         let outcome = delivery.read(&bytes);
-        let is_reported = outcome.error.is_some() || outcome.notices.len() + outcome.warnings.len() > 0;
         let read = outcome.traces.spans.len();
-        prop_assert!(is_reported || read == traces.spans.len(), "{read} spans and no warning");
+        prop_assert!(is_reported(&outcome) || read == traces.spans.len(), "{read} spans, no warning");
     }
 }
 

@@ -18,7 +18,8 @@ pub(crate) fn config(cases: u32) -> Config {
         },
         // The seed reproduces a failure, so no regression file is written into the source tree.
         failure_persistence: None,
-        max_shrink_iters: 64,
+        // A case of the command takes a second, so shrinking is kept short.
+        max_shrink_iters: from_env.max_shrink_iters.min(64),
         ..from_env
     }
 }

@@ -69,6 +69,7 @@ pub mod enclosed;
 mod error;
 mod field_lines;
 mod flat;
+mod foreign_documents;
 mod giving_back;
 mod graphql_tracing;
 mod handing_out;
@@ -108,7 +109,7 @@ use crate::model::TraceSet;
 use crate::threads::Threads;
 
 pub use builder::notices::Notice;
-pub use builder::report::{ReadReport, Warning, oddities};
+pub use builder::report::{ReadReport, Warning, oddities, remove_copies};
 pub use detect::detect;
 pub use error::{FormatError, WriteFileError};
 pub use input::unpack::Packing;

@@ -60,6 +60,7 @@ impl Sections {
         for section in sections {
             builder.lost_scope_attributes += section.builder.lost_scope_attributes;
             builder.notices.without_id += section.builder.notices.without_id;
+            builder.notices.no_spans += section.builder.notices.no_spans;
             builder.notices.other_signals += section.builder.notices.other_signals;
             batches.extend(section.batches);
         }

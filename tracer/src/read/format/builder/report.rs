@@ -9,6 +9,7 @@ use foldhash::fast::RandomState;
 use super::Builder;
 use super::notices::Notice;
 use crate::model::TraceSet;
+use crate::model::conventions::is_of_log;
 use crate::read::format::together::{complete, part_shared_ids};
 use crate::read::format::{Format, FormatError};
 
@@ -160,6 +161,35 @@ pub(crate) fn finish(
 /// Different spans with the same id, name and times that an equal one is looked for among: more are
 /// made up, and would take time without end.
 const MAX_ALIKE: usize = 16;
+
+/// Removes the spans of a set, merged from several inputs, that an earlier input already had. Returns
+/// their number.
+///
+/// Overlapping exports may come in different formats, so a copy is recognised by its ids, name and service,
+/// and by its times to the microsecond.
+pub fn remove_copies(traces: &mut TraceSet) -> usize {
+    let TraceSet { resources, spans } = traces;
+    let services: Vec<_> = resources.iter().map(|resource| resource.service_name()).collect();
+    let mut seen = HashSet::with_capacity_and_hasher(spans.len(), RandomState::default());
+    let before = spans.len();
+    spans.retain(|span| {
+        // Equal lines of a log may be different events; `logs::Deduplicator` handles those.
+        if resources.get(span.resource as usize).is_some_and(is_of_log) {
+            return true;
+        }
+        let service = services.get(span.resource as usize).copied().flatten();
+        let times_us = [span.start_ns, span.end_ns].map(|ns| ns / 1_000);
+        seen.insert((
+            span.trace_id,
+            span.span_id,
+            span.kind as u8,
+            times_us,
+            span.name.clone(),
+            service,
+        ))
+    });
+    before - spans.len()
+}
 
 /// Leaves out spans that are equal to an earlier one in everything; how many.
 fn take_once(traces: &mut TraceSet) -> usize {

@@ -14,6 +14,7 @@ use super::document::Document;
 use super::event::{Event, Last};
 use super::long_document::LongDocument;
 use crate::read::format::builder::Builder;
+use crate::read::format::foreign_documents::Keys;
 use crate::read::format::parse::ahead::Ahead;
 use crate::read::format::parse::fault::{Fault, Parsed};
 use crate::read::format::parse::json::Cursor;
@@ -42,6 +43,8 @@ pub(in crate::read::format) struct ChromeJson {
     depth: Option<usize>,
     ahead: Ahead<Box<Event>>,
     last: Last,
+    /// Of the outermost object.
+    keys: Keys,
     /// Documents that have ended, whose spans are still to be made; none if nobody asks for them later.
     long: Option<VecDeque<LongDocument>>,
 }
@@ -57,7 +60,10 @@ impl ChromeJson {
 
     /// Where the reader is behind the end of an object.
     fn leave_object(&mut self, builder: &mut Builder) -> Place {
-        let Some(depth @ 1..) = self.depth else { return Place::Between };
+        let Some(depth @ 1..) = self.depth else {
+            self.keys.close(builder);
+            return Place::Between;
+        };
         self.depth = Some(depth - 1);
         if self.document.events > 0 {
             self.end_whole_document(builder);
@@ -160,6 +166,7 @@ impl ChromeJson {
                 }
                 // The times of each document count from a beginning of its own.
                 self.end_whole_document(builder);
+                self.keys = Keys::None;
                 cursor.at += 1;
                 Ok(match first {
                     b'[' => Place::Events { is_first: true, is_in_object: false },
@@ -170,6 +177,10 @@ impl ChromeJson {
                 let Some(key) = cursor.next_key(is_first)? else {
                     return Ok(self.leave_object(builder));
                 };
+                match &*key {
+                    b"traceEvents" => self.keys = Keys::Accounted,
+                    _ => self.keys.skip(),
+                }
                 match &*key {
                     b"traceEvents" if cursor.peek()? == b'[' => {
                         cursor.at += 1;

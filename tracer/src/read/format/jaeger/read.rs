@@ -13,6 +13,7 @@ use super::tags::UNKNOWN_SERVICE;
 use crate::model::conventions::SERVICE_NAME;
 use crate::model::{ArcStr, Attribute, Value};
 use crate::read::format::builder::Builder;
+use crate::read::format::foreign_documents::Keys;
 use crate::read::format::parse::fault::{Fault, Parsed};
 use crate::read::format::parse::json::{Cursor, serde_value};
 use crate::read::format::parse::plain::Text;
@@ -67,6 +68,8 @@ pub(crate) struct JaegerJson {
     names: Vec<String>,
     /// The processes of this trace, as indexes of resources.
     processes: HashMap<String, u32>,
+    /// Of the innermost trace, or the object around the traces.
+    keys: Keys,
 }
 
 impl Reader for JaegerJson {
@@ -143,7 +146,10 @@ impl JaegerJson {
                 let errors = serde_value::<serde_json::Value>(cursor)?;
                 builder.notices.reply_error = reply_error(&errors);
             }
-            _ => cursor.skip()?,
+            _ => {
+                cursor.skip()?;
+                self.keys.skip();
+            }
         }
         self.went_on();
         Ok(())
@@ -155,6 +161,7 @@ impl JaegerJson {
         if cursor.peek()? != bracket {
             return match cursor.null()? {
                 true => {
+                    self.keys = Keys::Accounted;
                     self.went_on();
                     Ok(())
                 }
@@ -167,6 +174,7 @@ impl JaegerJson {
         cursor.at += 1;
         self.went_on();
         self.open.push((level, true));
+        self.keys = if level == Level::Trace { Keys::None } else { Keys::Accounted };
         Ok(())
     }
 
@@ -174,6 +182,7 @@ impl JaegerJson {
         self.open.pop();
         if level == Level::Trace {
             self.assign_processes(builder);
+            self.keys.close(builder);
         }
         Ok(())
     }

@@ -11,6 +11,7 @@ use super::groups::Groups;
 use super::json_span::{attributes, has_ids, links, resource, scope, span};
 use crate::model::{Attribute, Link, TraceSet};
 use crate::read::format::builder::{Builder, Interner, Values};
+use crate::read::format::foreign_documents::Keys;
 use crate::read::format::parse::fault::{Fault, Parsed};
 use crate::read::format::parse::json::Cursor;
 use crate::read::format::reader::{Piece, Reader};
@@ -61,6 +62,8 @@ pub(crate) struct OtlpJson {
     /// The levels that are open, each with whether nothing in it was read yet.
     open: Vec<(Level, bool)>,
     groups: Groups,
+    /// Of the innermost request.
+    keys: Keys,
 }
 
 impl Reader for OtlpJson {
@@ -207,7 +210,11 @@ impl OtlpJson {
             }
             (Level::Request | Level::Group, key) => {
                 cursor.skip()?;
-                builder.notices.other_signals += usize::from(is_other_signal(key));
+                self.keys.skip();
+                if is_other_signal(key) {
+                    builder.notices.other_signals += 1;
+                    self.keys = Keys::Accounted;
+                }
             }
             _ => cursor.skip()?,
         }
@@ -226,6 +233,7 @@ impl OtlpJson {
         if cursor.peek()? != bracket {
             return match cursor.null()? {
                 true => {
+                    self.keys = Keys::Accounted;
                     self.went_on();
                     Ok(())
                 }
@@ -238,6 +246,7 @@ impl OtlpJson {
         cursor.at += 1;
         self.went_on();
         self.open.push((level, true));
+        self.keys = if level == Level::Request { Keys::None } else { Keys::Accounted };
         match level {
             Level::Group => self.groups.begin_resource(builder),
             Level::Scope => self.groups.begin_scope(builder),
@@ -248,8 +257,10 @@ impl OtlpJson {
 
     fn close(&mut self, builder: &mut Builder, level: Level) -> Parsed<()> {
         self.open.pop();
-        if level == Level::Group {
-            self.groups.end_resource(builder);
+        match level {
+            Level::Group => self.groups.end_resource(builder),
+            Level::Request => self.keys.close(builder),
+            _ => {}
         }
         Ok(())
     }
