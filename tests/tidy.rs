@@ -263,9 +263,9 @@ fn a_forbidden_dependency_is_noticed() {
 /// A library that only one place may name: the beginnings of its crates' names, and that place. A protocol
 /// has two: where it is heard and where it is spoken.
 const ONE_PLACE: [(&[&str], &[&str]); 5] = [
-    (&["opentelemetry", "tracing_opentelemetry"], &["tracer/src/record/otel/"]),
-    (&["opentelemetry_proto", "tonic"], &["tracer/src/read/receiver/", "tracer/src/forward/"]),
-    (&["reqwest"], &["tracer/src/read/live/", "tracer/src/record/otel/receipts.rs"]),
+    (&["opentelemetry", "tracing_opentelemetry"], &["tracer/record/src/otel/"]),
+    (&["opentelemetry_proto", "tonic"], &["tracer/net/src/receiver/", "tracer/net/src/forward/"]),
+    (&["reqwest"], &["tracer/net/src/live/", "tracer/record/src/otel/receipts.rs"]),
     (&["rocksdb"], &["core/src/engine/"]),
     (&["graphviz_rust"], &["viz/src/dot/syntax.rs"]),
 ];
@@ -336,8 +336,8 @@ fn a_heavy_library_elsewhere_is_noticed() {
     assert_eq!(place_faults("core/src/store/start.rs", "use rocksdb::DB;").len(), 1);
     assert_eq!(place_faults("src/main.rs", "use opentelemetry_sdk::Resource;").len(), 1);
     let proto = "use opentelemetry_proto::tonic::trace::v1::Span;";
-    assert_eq!(place_faults("tracer/src/read/receiver/decode.rs", proto), Vec::<String>::new());
-    assert_eq!(place_faults("tracer/src/record/otel/otlp.rs", proto).len(), 1);
+    assert_eq!(place_faults("tracer/net/src/receiver/decode.rs", proto), Vec::<String>::new());
+    assert_eq!(place_faults("tracer/record/src/otel/otlp.rs", proto).len(), 1);
     assert_eq!(place_faults("src/main.rs", "pub use graphviz_rust as dot;").len(), 1);
     assert_eq!(place_faults("core/src/trace/spans.rs", "use tracing_opentelemetry::X;").len(), 1);
 

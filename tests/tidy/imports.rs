@@ -75,7 +75,18 @@ fn circles(files: &[(String, String)]) -> Vec<String> {
 #[test]
 fn no_folder_imports_what_imports_it() {
     let all = rust_files();
-    for source in ["core/src/", "tracer/src/", "viz/src/", "src/"] {
+    let crates = [
+        "core",
+        "tracer/analysis",
+        "tracer/formats",
+        "tracer/model",
+        "tracer/net",
+        "tracer/record",
+        "viz",
+    ];
+    for source in
+        crates.map(|name| format!("{name}/src/")).iter().map(String::as_str).chain(["src/"])
+    {
         let inside = |(name, text): &(String, String)| {
             Some((name.strip_prefix(source)?.to_owned(), text.clone()))
         };

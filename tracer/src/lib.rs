@@ -46,13 +46,17 @@
 //! - **[Redaction](redact)** removes credentials and SQL literals before a report is shared.
 //! - **[Assembly](assemble)** puts spans together; **[the golden form](normalize)** compares runs.
 //!
-//! # Rooms
+//! # Crates
 //!
-//! The folders follow a trace: `record` takes spans down, `read` gets them from files, logs and the
-//! network, `explain` says why they took long, `show` makes them fit for viewers. `model` is what all
-//! of them speak of. `read` and `explain` know the model alone, `show` both of them, and `record` writes through
-//! `read` and `show`. `forward` sends on what `read` has received; `database` has `read` fetch some traces,
-//! `explain` say why they took long, and the database count how many others did for that.
+//! This crate is a facade. Depend on it, and not on the crates behind it:
+//!
+//! | crate | contents | depends on |
+//! |---|---|---|
+//! | `raftlens-model` | spans, assembly, redaction | |
+//! | `raftlens-formats` | trace files and store logs | model |
+//! | `raftlens-analysis` | critical paths, wait states, causes; traces prepared for viewers | formats |
+//! | `raftlens-record` | flight recorder, OpenTelemetry setup | analysis |
+//! | `raftlens-net` | backends, OTLP receiver, forwarder | analysis |
 //!
 //! # When a span ends
 //!
@@ -78,41 +82,33 @@
 //! Recording never blocks the program on a file or a receiver and never fails it: what finds no
 //! room is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
-#[cfg(feature = "clickhouse")]
-pub mod database;
-pub mod explain;
-#[cfg(feature = "receiver")]
-pub mod forward;
-pub mod model;
-mod read;
-#[cfg(any(feature = "otel", feature = "recorder", feature = "simulated"))]
-mod record;
-mod show;
+pub use raftlens_analysis::explain;
+pub use raftlens_analysis::show::{reader_view, selection, viewer};
+pub use raftlens_formats::{format, logs};
+pub use raftlens_model as model;
+pub use raftlens_model::duration::{parse_duration, write_duration};
 #[doc(hidden)]
-pub mod sorting;
-mod threads;
-
-pub use model::context::{TraceContext, TraceParentError};
-pub use model::duration::{parse_duration, write_duration};
-pub use model::{assemble, conventions, normalize, operation_names, redact, view};
+pub use raftlens_model::sorting;
+pub use raftlens_model::threads::Threads;
+pub use raftlens_model::{assemble, conventions, normalize, operation_names, redact, view};
+#[cfg(feature = "clickhouse")]
+pub use raftlens_net::database;
 #[cfg(feature = "live")]
-pub use read::live;
+pub use raftlens_net::live;
 #[cfg(feature = "receiver")]
-pub use read::receiver;
-pub use read::{format, logs};
-#[cfg(any(feature = "recorder", feature = "simulated"))]
-pub use record::clock::TimeSource;
+pub use raftlens_net::{forward, receiver};
 #[cfg(feature = "otlp")]
-pub use record::otel::Destination;
+pub use raftlens_record::Destination;
+#[cfg(any(feature = "recorder", feature = "simulated"))]
+pub use raftlens_record::TimeSource;
+#[cfg(feature = "simulated")]
+pub use raftlens_record::simulated;
 #[cfg(feature = "otel")]
-pub use record::otel::{
+pub use raftlens_record::{
     Counts, ExportError, Guard, Init, InitError, MemoryHandle, init, otel_resource, span_data,
 };
 #[cfg(all(feature = "otel", feature = "recorder"))]
-pub use record::otel::{InitRecorder, ToExporter, ToProcessor};
+pub use raftlens_record::{InitRecorder, ToExporter, ToProcessor};
+pub use raftlens_record::{TraceContext, TraceParentError};
 #[cfg(feature = "recorder")]
-pub use record::recorder;
-#[cfg(feature = "simulated")]
-pub use record::simulated;
-pub use show::{reader_view, selection, viewer};
-pub use threads::Threads;
+pub use raftlens_record::{kind, recorder};

@@ -1,7 +1,7 @@
 //! What threads do to the blocks of the flight recorder, in every order that the memory model
 //! allows: `make loom`.
 //!
-//! The blocks here are the files of `tracer/src/record/recorder` themselves, made small. Each model says
+//! The blocks here are the files of `tracer/record/src/recorder` themselves, made small. Each model says
 //! what must hold; each that is about an order has a twin in which the order is wrong, and the twin
 //! must be found out, or the model shows nothing.
 
@@ -9,13 +9,11 @@
 #![allow(dead_code, unused_imports, unused_macros)]
 
 #[cfg(loom)]
-mod record {
-    pub(crate) mod recorder;
-}
+mod recorder;
 
 #[cfg(loom)]
 fn main() -> std::process::ExitCode {
-    record::recorder::models::run()
+    recorder::models::run()
 }
 
 #[cfg(not(loom))]

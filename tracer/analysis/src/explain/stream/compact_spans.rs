@@ -1,0 +1,373 @@
+//! Briefs of spans: what explaining looks at of each, one behind the other in a few pieces of memory.
+//!
+//! A span of the model stands in five or more places of memory and takes about 500 bytes; its brief
+//! takes about 200, is made while the span is at hand, and is all that a stream keeps of it. Going
+//! through briefs in their order means going through memory in its order.
+
+use std::mem;
+
+use crate::explain::clocks::Shifts;
+use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
+use crate::explain::stream::key_cache::KnownKeys;
+use raftlens_model::called_names::CalledNames;
+use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
+use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
+
+/// Kinds of links that explaining tells apart.
+const LINK_KINDS: [&str; 4] = ["batch", "message", "head_of_line", "apply"];
+/// Only spans of this name are asked for their function.
+const WITH_FUNCTION: &str = "read_index";
+
+/// Of a span without messages.
+const NO_GAP: u32 = u32::MAX;
+
+/// What is kept of a span.
+#[derive(Clone, Debug)]
+struct Brief {
+    trace_id: TraceId,
+    span_id: SpanId,
+    parent_span_id: Option<SpanId>,
+    start_ns: u64,
+    end_ns: u64,
+    name: ArcStr,
+    resource: u32,
+    /// Where its attributes begin, and how many it has; the same of its links.
+    first_noted: u32,
+    first_link: u32,
+    links: u32,
+    /// The same of the ids of all its attributes.
+    first_id: u32,
+    ids: u32,
+    /// Its place among the gaps; [`NO_GAP`] without one.
+    gap: u32,
+    noted: u8,
+    kind: SpanKind,
+    has_failed: bool,
+}
+
+/// An attribute that is looked at.
+#[derive(Clone, Debug)]
+enum Noted {
+    Number(Key, i64),
+    Text(Key, ArcStr),
+    /// Of a type that nobody looks into.
+    Other(Key),
+}
+
+impl Noted {
+    fn of(key: Key, value: &Value) -> Noted {
+        match value {
+            Value::Int(number) => Noted::Number(key, *number),
+            Value::Str(text) => Noted::Text(key, ArcStr::clone(text)),
+            _ => Noted::Other(key),
+        }
+    }
+
+    fn key(&self) -> Key {
+        match self {
+            Noted::Number(key, _) | Noted::Text(key, _) | Noted::Other(key) => *key,
+        }
+    }
+}
+
+#[derive(Clone, Debug)]
+struct NotedLink {
+    trace_id: TraceId,
+    span_id: SpanId,
+    /// The open trace of its own span.
+    trace: u32,
+    /// One of [`LINK_KINDS`], or the number of a kind that there is not.
+    kind: u8,
+}
+
+/// Briefs of spans, in the order in which they came.
+#[derive(Debug, Default)]
+pub(crate) struct Briefs {
+    briefs: Vec<Brief>,
+    /// Of each of them the trace, by its place with the stream's open traces.
+    traces: Vec<u32>,
+    /// Of all spans, in their order.
+    noted: Vec<Noted>,
+    links: Vec<NotedLink>,
+    /// Of all attributes, unless the spans are of reads.
+    ids: Vec<u32>,
+    /// Of spans with messages the longest time between two, counted from their start.
+    gaps: Vec<Gap>,
+    /// Spans of reads came, or of requests that a log tells, which are explained by other means than their attributes.
+    has_reads: bool,
+    keys: KnownKeys,
+    names: CalledNames,
+    /// What the spans came from.
+    pub(crate) resources: Vec<Resource>,
+}
+
+/// Room grows by this part of what there is: not by as much again, which no bound would count.
+const GROWTH: usize = 4;
+
+/// Adds to a list that may become long.
+#[inline]
+pub(crate) fn push<T>(list: &mut Vec<T>, item: T) {
+    if list.len() == list.capacity() {
+        list.reserve_exact(1_024.max(list.len() / GROWTH));
+    }
+    list.push(item);
+}
+
+impl Briefs {
+    /// Takes down what is looked at of `span`, which is of the open trace `trace`. Returns how many
+    /// bytes that takes, with texts as if nobody shared them.
+    pub(crate) fn add(&mut self, span: &Span, trace: u32, all: &mut AttributeNumbering) -> usize {
+        let (first_noted, first_link) = (self.noted.len(), self.links.len());
+        let first_id = self.ids.len();
+        let mut text_bytes = 0;
+        let mut seen = 0_u64;
+        for Attribute { key, value } in &span.attributes {
+            let Some(key) = self.keys.key(key) else { continue };
+            let is_asked = key != Key::Function || *span.name == *WITH_FUNCTION;
+            // Of a key that occurs twice the first counts.
+            if is_asked && seen & 1 << key as u8 == 0 {
+                seen |= 1 << key as u8;
+                text_bytes += value.as_str().map_or(0, str::len);
+                push(&mut self.noted, Noted::of(key, value));
+            }
+        }
+        const OF_READS: u64 = 1 << Key::Store as u8 | 1 << Key::LogRequest as u8;
+        self.has_reads |= seen & OF_READS != 0;
+        let mut gap = NO_GAP;
+        let mut gap_bytes = 0;
+        if !self.has_reads {
+            let duration_ns = Some(span.duration_ns());
+            for attribute in &span.attributes {
+                all.each(attribute, duration_ns, |id| push(&mut self.ids, id));
+            }
+            let said = if span.has_failed() { failure_of(span) } else { None };
+            if let Some(said) = said {
+                let failure = Attribute { key: FAILURE, value: Value::Str(said) };
+                all.each(&failure, None, |id| push(&mut self.ids, id));
+            }
+            if let Some(longest) = longest_gap(span) {
+                gap = self.gaps.len() as u32;
+                gap_bytes = size_of::<Gap>() + longest.before.len() + longest.after.len();
+                push(&mut self.gaps, longest.moved(|ns| ns.saturating_sub(span.start_ns)));
+            }
+        }
+        let ids = self.ids.len() - first_id;
+        for LinkView { trace_id, span_id, kind } in span.links() {
+            let known = LINK_KINDS.iter().position(|known| kind == Some(known));
+            let kind = known.unwrap_or(LINK_KINDS.len()) as u8;
+            push(&mut self.links, NotedLink { trace_id, span_id, trace, kind });
+        }
+        let (noted, links) = (self.noted.len() - first_noted, self.links.len() - first_link);
+        push(&mut self.traces, trace);
+        push(
+            &mut self.briefs,
+            Brief {
+                trace_id: span.trace_id,
+                span_id: span.span_id,
+                parent_span_id: span.parent_span_id,
+                start_ns: span.start_ns,
+                end_ns: span.end_ns,
+                name: self.names.name(span),
+                resource: span.resource,
+                first_noted: first_noted as u32,
+                first_link: first_link as u32,
+                links: links as u32,
+                first_id: first_id as u32,
+                ids: ids as u32,
+                gap,
+                noted: noted as u8,
+                kind: span.kind,
+                has_failed: span.has_failed(),
+            },
+        );
+        size_of::<Brief>()
+            + size_of::<u32>()
+            + noted * size_of::<Noted>()
+            + links * size_of::<NotedLink>()
+            + ids * size_of::<u32>()
+            + text_bytes
+            + gap_bytes
+    }
+
+    /// The open trace of each span.
+    pub(crate) fn traces(&self) -> &[u32] {
+        &self.traces
+    }
+
+    /// All links, with the open trace of their span and the trace that they lead to.
+    pub(crate) fn linked_traces(&self) -> impl Iterator<Item = (u32, TraceId)> {
+        self.links.iter().map(|it| (it.trace, it.trace_id))
+    }
+
+    fn links_of(&self, brief: &Brief) -> &[NotedLink] {
+        let first = brief.first_link as usize;
+        self.links.get(first..first + brief.links as usize).unwrap_or_default()
+    }
+
+    /// Gives all spans away, and keeps a copy of those of the open traces that stay, in their order: in the
+    /// room of `spare`, since memory that is new costs more than filling it.
+    pub(crate) fn take(&mut self, spare: Briefs, stays: impl Fn(u32) -> bool) -> Briefs {
+        /// An empty list with room for as much as `full` has: the next window will be as large.
+        fn emptied<T>(mut spare: Vec<T>, full: &[T]) -> Vec<T> {
+            spare.clear();
+            spare.shrink_to(2 * full.len());
+            spare.reserve_exact(full.len());
+            spare
+        }
+        let next = Briefs {
+            briefs: emptied(spare.briefs, &self.briefs),
+            traces: emptied(spare.traces, &self.traces),
+            noted: emptied(spare.noted, &self.noted),
+            links: emptied(spare.links, &self.links),
+            ids: emptied(spare.ids, &self.ids),
+            gaps: emptied(spare.gaps, &self.gaps),
+            has_reads: self.has_reads,
+            keys: mem::take(&mut self.keys),
+            names: mem::take(&mut self.names),
+            resources: self.resources.clone(),
+        };
+        let all = mem::replace(self, next);
+        for (brief, trace) in all.briefs.iter().zip(&all.traces).filter(|it| stays(*it.1)) {
+            let gap = all.gaps.get(brief.gap as usize);
+            self.briefs.push(Brief {
+                first_noted: self.noted.len() as u32,
+                first_link: self.links.len() as u32,
+                first_id: self.ids.len() as u32,
+                gap: gap.map_or(NO_GAP, |_| self.gaps.len() as u32),
+                ..brief.clone()
+            });
+            self.traces.push(*trace);
+            self.noted.extend_from_slice(all.noted_of(brief));
+            self.links.extend_from_slice(all.links_of(brief));
+            self.ids.extend_from_slice(BriefView { all: &all, brief }.attribute_ids());
+            self.gaps.extend(gap.cloned());
+        }
+        all
+    }
+
+    fn noted_of(&self, brief: &Brief) -> &[Noted] {
+        let first = brief.first_noted as usize;
+        self.noted.get(first..first + usize::from(brief.noted)).unwrap_or_default()
+    }
+
+    /// The resource of each span, to be changed.
+    pub(crate) fn resources_of_spans(&mut self) -> impl Iterator<Item = &mut u32> {
+        self.briefs.iter_mut().map(|it| &mut it.resource)
+    }
+
+    /// Moves the spans as the clocks say.
+    pub(crate) fn shift(&mut self, shifts: &Shifts) {
+        for (brief, shift) in self.briefs.iter_mut().zip(shifts.each()) {
+            brief.start_ns = brief.start_ns.saturating_add_signed(*shift);
+            brief.end_ns = brief.end_ns.saturating_add_signed(*shift);
+        }
+    }
+}
+
+/// One brief, with where its attributes and links are.
+#[derive(Clone, Copy)]
+pub(crate) struct BriefView<'a> {
+    all: &'a Briefs,
+    brief: &'a Brief,
+}
+
+impl<'a> BriefView<'a> {
+    fn noted(self, key: Key) -> Option<&'a Noted> {
+        self.all.noted_of(self.brief).iter().find(|it| it.key() == key)
+    }
+}
+
+impl SpanSet for Briefs {
+    type View<'a> = BriefView<'a>;
+
+    fn count(&self) -> usize {
+        self.briefs.len()
+    }
+
+    fn view(&self, at: usize) -> Option<BriefView<'_>> {
+        self.briefs.get(at).map(|brief| BriefView { all: self, brief })
+    }
+
+    fn resources(&self) -> &[Resource] {
+        &self.resources
+    }
+}
+
+impl<'a> SpanView<'a> for BriefView<'a> {
+    fn trace_id(self) -> TraceId {
+        self.brief.trace_id
+    }
+
+    fn span_id(self) -> SpanId {
+        self.brief.span_id
+    }
+
+    fn parent_span_id(self) -> Option<SpanId> {
+        self.brief.parent_span_id
+    }
+
+    fn name(self) -> &'a ArcStr {
+        &self.brief.name
+    }
+
+    fn kind(self) -> SpanKind {
+        self.brief.kind
+    }
+
+    fn has_failed(self) -> bool {
+        self.brief.has_failed
+    }
+
+    fn start_ns(self) -> u64 {
+        self.brief.start_ns
+    }
+
+    fn end_ns(self) -> u64 {
+        self.brief.end_ns
+    }
+
+    fn resource(self) -> u32 {
+        self.brief.resource
+    }
+
+    fn links(self) -> impl Iterator<Item = LinkView<'a>> {
+        self.all.links_of(self.brief).iter().map(|link| LinkView {
+            trace_id: link.trace_id,
+            span_id: link.span_id,
+            kind: LINK_KINDS.get(usize::from(link.kind)).copied(),
+        })
+    }
+
+    fn has(self, key: Key) -> bool {
+        self.noted(key).is_some()
+    }
+
+    fn number(self, key: Key) -> Option<i64> {
+        match self.noted(key)? {
+            Noted::Number(_, number) => Some(*number),
+            _ => None,
+        }
+    }
+
+    fn text(self, key: Key) -> Option<&'a ArcStr> {
+        match self.noted(key)? {
+            Noted::Text(_, text) => Some(text),
+            _ => None,
+        }
+    }
+
+    fn attribute_ids(self) -> &'a [u32] {
+        let first = self.brief.first_id as usize;
+        self.all.ids.get(first..first + self.brief.ids as usize).unwrap_or_default()
+    }
+
+    fn longest_gap(self) -> Option<Gap> {
+        let gap = self.all.gaps.get(self.brief.gap as usize)?;
+        Some(gap.moved(|ns| ns.saturating_add(self.brief.start_ns)))
+    }
+}
+
+#[cfg(test)]
+// Helpers of tests may fail as tests do.
+#[allow(clippy::unwrap_used)]
+mod tests;

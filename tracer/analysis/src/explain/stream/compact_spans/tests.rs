@@ -1,0 +1,120 @@
+//! Briefs say what their spans say, also after others have gone.
+
+use super::*;
+use raftlens_model::{Link, SpanEvent, Status};
+
+fn attribute(key: &str, value: Value) -> Attribute {
+    Attribute { key: key.into(), value }
+}
+
+/// A span whose attributes, links and kind depend on its number.
+fn span(number: u64) -> Span {
+    let value = |at: u64| match at % 4 {
+        0 => Value::Int(at as i64 - 20),
+        1 => Value::Str(format!("text {at}").into()),
+        2 => Value::Bool(true),
+        _ => Value::Int(i64::MAX),
+    };
+    let of_keys = (0..).zip(Key::ALL).filter(|(at, _)| !(number + at).is_multiple_of(3));
+    let of_keys = of_keys.map(|(at, key)| attribute(key.as_str(), value(at + number)));
+    let again = attribute(Key::Store.as_str(), Value::Int(99));
+    let other = attribute("http.route", Value::Str("/".into()));
+    let link = |at: usize| Link {
+        trace_id: TraceId(at as u128),
+        span_id: SpanId(number),
+        trace_state: "".into(),
+        attributes: vec![attribute("link.kind", Value::Str(LINK_KINDS[at].into()))],
+        dropped_attributes: 0,
+        flags: 0,
+    };
+    Span {
+        trace_id: TraceId(number.into()),
+        span_id: SpanId(number + 1),
+        parent_span_id: number.is_multiple_of(2).then_some(SpanId(7)),
+        name: if number.is_multiple_of(2) { WITH_FUNCTION.into() } else { "step".into() },
+        kind: if number.is_multiple_of(5) { SpanKind::Client } else { SpanKind::Internal },
+        start_ns: 100 + number,
+        end_ns: 50 + 2 * number,
+        status: if number.is_multiple_of(3) { Status::Error("".into()) } else { Status::Ok },
+        attributes: std::iter::once(other).chain(of_keys).chain([again]).collect(),
+        links: (0..number as usize % 5).map(link).collect(),
+        ..Span::default()
+    }
+}
+
+#[track_caller]
+fn assert_same(span: &Span, brief: BriefView<'_>) {
+    assert_eq!(brief.trace_id(), span.trace_id);
+    assert_eq!(brief.span_id(), span.span_id);
+    assert_eq!(brief.parent_span_id(), span.parent_span_id);
+    assert_eq!((brief.name(), brief.kind()), (&span.name, span.kind));
+    assert_eq!((brief.start_ns(), brief.end_ns()), (span.start_ns, span.end_ns));
+    assert_eq!(brief.has_failed(), span.has_failed());
+    assert!(brief.links().eq(span.links()));
+    for key in Key::ALL {
+        if *key == Key::Function && *span.name != *WITH_FUNCTION {
+            continue;
+        }
+        assert_eq!(brief.has(*key), span.has(*key), "{key:?}");
+        assert_eq!(brief.number(*key), span.number(*key), "{key:?}");
+        assert_eq!(brief.nanoseconds(*key), span.nanoseconds(*key), "{key:?}");
+        assert_eq!(brief.text(*key), SpanView::text(span, *key), "{key:?}");
+    }
+}
+
+#[test]
+fn a_brief_says_what_its_span_says() {
+    let spans: Vec<Span> = (0..60).map(span).collect();
+    let mut briefs = Briefs::default();
+    let mut ids = AttributeNumbering::default();
+    for (at, span) in (0..).zip(&spans) {
+        assert!(briefs.add(span, at, &mut ids) >= size_of::<Brief>());
+    }
+    spans.iter().zip(briefs.views()).for_each(|(span, brief)| assert_same(span, brief));
+}
+
+#[test]
+fn what_stays_says_the_same_afterwards() {
+    let spans: Vec<Span> = (0..60).map(span).collect();
+    let (mut briefs, mut ids) = (Briefs::default(), AttributeNumbering::default());
+    for (at, span) in (0..).zip(&spans) {
+        briefs.add(span, at / 7, &mut ids);
+    }
+    briefs.take(Briefs::default(), |trace| trace % 2 == 1);
+    let stay: Vec<&Span> = spans.chunks(7).skip(1).step_by(2).flatten().collect();
+    assert_eq!((briefs.count(), briefs.traces().first()), (stay.len(), Some(&1)));
+    stay.into_iter().zip(briefs.views()).for_each(|(span, brief)| assert_same(span, brief));
+    let (noted, links) = (briefs.noted.len(), briefs.links.len());
+    briefs.add(&spans[4], 0, &mut ids);
+    assert_same(&spans[4], briefs.view(briefs.count() - 1).unwrap());
+    assert!(briefs.noted.len() > noted && briefs.links.len() == links + 4);
+}
+
+#[test]
+fn ids_and_gaps_stay_with_their_spans() {
+    let (mut briefs, mut all) = (Briefs::default(), AttributeNumbering::default());
+    let event = |time_ns| SpanEvent {
+        time_ns,
+        name: "asked".into(),
+        attributes: Vec::new(),
+        dropped_attributes: 0,
+    };
+    for at in 0..40_u64 {
+        let marks = (0..at % 4).map(|mark| attribute(&format!("{mark}"), Value::Bool(true)));
+        let span = Span {
+            start_ns: 1_000,
+            end_ns: 2_000,
+            attributes: marks.collect(),
+            events: (at % 3 == 0).then(|| event(1_000 + at)).into_iter().collect(),
+            ..Span::default()
+        };
+        briefs.add(&span, at as u32 % 5, &mut all);
+    }
+    briefs.take(Briefs::default(), |trace| trace != 2);
+    let stay = (0..40_u64).filter(|at| at % 5 != 2);
+    for (at, brief) in stay.zip(briefs.views()) {
+        assert_eq!(brief.attribute_ids(), (0..at as u32 % 4).collect::<Vec<_>>(), "{at}");
+        let from_ns = brief.longest_gap().map(|gap| gap.from_ns);
+        assert_eq!(from_ns, (at % 3 == 0).then_some(1_000 + at), "{at}");
+    }
+}

@@ -1,0 +1,277 @@
+//! What is found in a stream, round by round: each time that its window is full, the complete traces are put
+//! together, their clocks corrected, and their reads or other requests counted.
+//!
+//! Traces are put together and walked on any thread, and counted in their order.
+
+use std::mem;
+
+use crate::explain::clocks::{Clocks, Messages, Shifts};
+use crate::explain::logged::{is_part, troubles};
+use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
+use crate::explain::requests::Seen;
+use crate::explain::requests::attributes::{AttributeIds, News};
+use crate::explain::stream::compact_spans::Briefs;
+use crate::explain::stream::judge_reads::JudgeReads;
+use crate::explain::stream::linked_traces::{Part, Parts};
+use crate::explain::totals::path_totals::PathTotals;
+use crate::explain::totals::walked::{Walked, walk};
+use raftlens_model::TraceSet;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::conventions::is_of_log;
+use raftlens_model::remembered::Verdicts;
+use raftlens_model::threads::Threads;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+
+/// Of what members of a store have applied, so much is kept to be told.
+const PARTS_MAX: usize = 20_000;
+/// So many parts of a round make starting a thread worth it.
+const PARTS_A_THREAD: usize = 8;
+/// The requests of so many parts are counted at a time, on any number of threads.
+const PARTS_COUNTED: usize = 16;
+
+/// A full window, with all that explaining it needs.
+pub(super) struct Round {
+    pub(super) briefs: Briefs,
+    pub(super) parts: Parts,
+    /// For each span, whether its trace is explained now, and whether the next round has it again.
+    pub(super) due: Vec<bool>,
+    pub(super) staying: Vec<bool>,
+    pub(super) attributes: News,
+    /// See [`Seen::resources`].
+    pub(super) resources: Vec<(Vec<u32>, u64)>,
+    pub(super) remembered: Verdicts,
+    /// The spans themselves, if this is the only round: they are corrected as their briefs are.
+    pub(super) whole: Option<TraceSet>,
+    pub(super) threads: Threads,
+}
+
+/// What the rounds so far have found.
+pub(super) struct Findings {
+    pub(super) clocks: Clocks,
+    pub(super) reads: JudgeReads,
+    pub(super) writes: JudgeReads,
+    /// Parts of requests, such as writes as members have applied them: told if no line tells the whole.
+    in_parts: Vec<Attribution>,
+    pub(super) paths: PathTotals,
+    pub(super) attributes: AttributeIds,
+    pub(super) sent_again: u64,
+    pub(super) missing_carriers: u64,
+    /// Verdicts that came with reads, for when they are explained.
+    remembered: Verdicts,
+    /// For each span of the round, whether it was explained as the root of a request.
+    is_done: Vec<bool>,
+    /// Those of the last round, whose room serves again.
+    pub(super) spare: Briefs,
+}
+
+impl Findings {
+    pub(super) fn new(reads: JudgeReads, writes: JudgeReads, paths: PathTotals) -> Self {
+        Findings {
+            clocks: Clocks::default(),
+            reads,
+            writes,
+            in_parts: Vec::new(),
+            paths,
+            attributes: AttributeIds::default(),
+            sent_again: 0,
+            missing_carriers: 0,
+            remembered: Verdicts::default(),
+            is_done: Vec::new(),
+            spare: Briefs::default(),
+        }
+    }
+
+    /// Explains the traces that are due.
+    pub(super) fn explain_round(&mut self, round: &mut Round) {
+        self.remembered.extend(round.remembered.drain());
+        self.attributes.learn(mem::take(&mut round.attributes));
+        self.is_done.resize(round.due.len(), false);
+        let mut sent_again = Vec::new();
+        while let Err(again) = self.explain_parts(round) {
+            self.count_sent_again(&again);
+            round.parts.leave_out(&again);
+            sent_again.extend(again);
+        }
+        let mut staying = round.staying.iter();
+        self.is_done.retain(|_| staying.next() == Some(&true));
+        if let Some(whole) = &mut round.whole {
+            whole.resources.clone_from(&round.briefs.resources);
+            sent_again.sort_unstable();
+            let mut at = 0..;
+            whole.spans.retain(|_| {
+                at.next().is_some_and(|at: u32| sent_again.binary_search(&at).is_err())
+            });
+        }
+        self.spare = mem::take(&mut round.briefs);
+    }
+
+    /// Where logs have told no whole request, judges the parts that they tell, or else their troubles.
+    pub(super) fn judge_rest_of_logs(&mut self) {
+        let (writes, reads) =
+            mem::take(&mut self.in_parts).into_iter().partition::<Vec<_>, _>(is_write);
+        if self.writes.count() == 0 {
+            writes.into_iter().for_each(|it| self.writes.add(it));
+        }
+        if self.reads.count() == 0 {
+            reads.into_iter().for_each(|it| self.reads.add(it));
+        }
+        if self.reads.count() + self.writes.count() == 0 {
+            let troubles = troubles(self.writes.logs());
+            troubles.into_iter().for_each(|it| self.writes.add(it));
+        }
+    }
+
+    /// Puts the parts together and explains them. Does nothing and returns the spans that came more than
+    /// once, if there are some: they are to be left out.
+    fn explain_parts(&mut self, round: &mut Round) -> Result<(), Vec<u32>> {
+        let sets: Vec<Part<'_>> = round.parts.each(&round.briefs).collect();
+        let assemblies = round.threads.map(&sets, Assembly::new);
+        let mut again: Vec<u32> = assemblies
+            .iter()
+            .flat_map(|it| it.sent_again().filter_map(|at| it.traces().spans.get(at).copied()))
+            .collect();
+        if !again.is_empty() {
+            again.sort_unstable();
+            return Err(again);
+        }
+        let Some(shifts) = self.compare_clocks(&assemblies, &round.due) else {
+            self.explain(&assemblies, round);
+            return Ok(());
+        };
+        drop(assemblies);
+        round.briefs.shift(&shifts);
+        if let Some(whole) = &mut round.whole {
+            shifts.apply(whole);
+        }
+        let sets: Vec<Part<'_>> = round.parts.each(&round.briefs).collect();
+        self.explain(&round.threads.map(&sets, Assembly::new), round);
+        Ok(())
+    }
+
+    fn count_sent_again(&mut self, again: &[u32]) {
+        for at in again {
+            if let Some(is_done) = self.is_done.get_mut(*at as usize) {
+                self.sent_again += u64::from(!mem::replace(is_done, true));
+            }
+        }
+    }
+
+    /// Takes in what the parts say of the clocks; how their spans are to be moved, if they are.
+    fn compare_clocks(
+        &mut self,
+        assemblies: &[Assembly<'_, Part<'_>>],
+        due: &[bool],
+    ) -> Option<Shifts> {
+        let mut messages = Messages::default();
+        let hear = |it: &Assembly<'_, Part<'_>>| {
+            self.clocks.collect_messages(&mut messages, it, |at| it.traces().is_among(due, at))
+        };
+        let heard: Vec<_> = assemblies.iter().map(hear).collect();
+        if !self.clocks.settle(&messages) {
+            return None;
+        }
+        let mut shifts = Shifts::none(due.len());
+        for (assembly, nodes) in assemblies.iter().zip(&heard) {
+            shifts.set(assembly.traces().spans, &self.clocks.shifts(assembly, nodes));
+        }
+        Some(shifts)
+    }
+
+    fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
+        let Round { due, threads, .. } = round;
+        let has_logs = round.briefs.resources.iter().any(is_of_log);
+        for (assembly, reads) in
+            threads.map_ahead(assemblies, PARTS_A_THREAD, |it| attribute_due(it, due))
+        {
+            let set = assembly.traces();
+            for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
+                if let Some(span) = set.view(at).filter(|it| it.has(Key::LogEvent)) {
+                    self.reads.add_happening(span, set.resources());
+                    self.writes.add_happening(span, set.resources());
+                }
+            }
+            for (root, read) in reads {
+                if self.is_first_time(set, root)
+                    && let Some(read) = read
+                {
+                    self.add_read(set, root, read);
+                }
+            }
+            self.missing_carriers += missing_carriers(assembly, due);
+        }
+        // The report on reads covers the work of a store, which is then walked for stacks alone.
+        let has_reads = self.reads.count() > 0 || has_logs;
+        let skips_stores = has_reads && !self.paths.has_stacks();
+        for parts in assemblies.chunks(PARTS_COUNTED) {
+            let mut parts: Vec<_> = parts
+                .iter()
+                .zip(threads.map(parts, |it| walk_due(it, due, skips_stores)))
+                .collect();
+            for (assembly, requests) in &mut parts {
+                let of_store = |it: &mut Walked| has_reads && is_store_work(assembly, it.path.root);
+                for walked in requests.extract_if(.., of_store) {
+                    self.paths.add_stacks(assembly, &walked.path);
+                }
+                requests.retain_mut(|it| {
+                    self.is_first_time(assembly.traces(), it.path.root)
+                        && self.paths.number(assembly, it)
+                });
+            }
+            let seen = Seen { attributes: &self.attributes, resources: &round.resources };
+            self.paths.add(&parts, seen, threads);
+        }
+    }
+
+    fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
+        let is_logged = read.facts.logged.is_some();
+        let is_in_parts = is_logged && read.facts.mode.as_deref().is_some_and(is_part);
+        match is_write(&read) {
+            _ if is_in_parts && self.in_parts.len() < PARTS_MAX => self.in_parts.push(read),
+            _ if is_in_parts => {}
+            true => self.writes.add(read),
+            false => {
+                let id = set.view(root).map(|it| (it.trace_id(), it.span_id()));
+                let told = id.and_then(|id| self.remembered.remove(&id));
+                self.reads.add_told(read, told);
+            }
+        }
+    }
+
+    /// Whether a span was not explained before, as the root of a request.
+    fn is_first_time(&mut self, set: &Part<'_>, root: usize) -> bool {
+        let is_done = set.spans.get(root).and_then(|it| self.is_done.get_mut(*it as usize));
+        is_done.is_some_and(|it| !mem::replace(it, true))
+    }
+}
+
+/// The reads that are due, each with where its time went.
+fn attribute_due(
+    assembly: &Assembly<'_, Part<'_>>,
+    due: &[bool],
+) -> Vec<(usize, Option<Attribution>)> {
+    let roots = reads(assembly).into_iter().filter(|it| assembly.traces().is_among(due, *it));
+    roots.map(|root| (root, attribute(assembly, root))).collect()
+}
+
+/// Walks the critical paths of the requests that are due, optionally without the work of stores.
+fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool], skips_stores: bool) -> Vec<Walked> {
+    let roots = assembly.roots().filter(|it| assembly.traces().is_among(due, *it));
+    let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
+    roots.map(|root| walk(assembly, root)).collect()
+}
+
+/// Whether a log told this as a write.
+fn is_write(request: &Attribution) -> bool {
+    request.facts.logged.as_ref().is_some_and(|logged| logged.is_write)
+}
+
+/// How many spans that are due joined one that is not there.
+fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
+    let set = assembly.traces();
+    let is_missing = |at: &usize| {
+        let mut carriers = set.carriers(*at);
+        carriers.any(|it| assembly.find(it.trace_id, it.span_id).is_none())
+    };
+    let spans = (0..set.count()).filter(|at| set.is_among(due, *at));
+    spans.filter(is_missing).count() as u64
+}

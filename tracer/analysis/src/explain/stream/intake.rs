@@ -1,0 +1,69 @@
+//! Takes batches into the window of open traces, until that is full: on any thread, while more are read.
+
+use std::collections::VecDeque;
+use std::mem;
+
+use crate::explain::stream::findings::{Findings, Round};
+use crate::explain::stream::linked_traces::Parts;
+use crate::explain::stream::open_traces::OpenTraces;
+use raftlens_model::TraceSet;
+use raftlens_model::remembered::{self, Verdicts};
+use raftlens_model::threads::{Background, Threads};
+
+/// The window, and what is still to go into it.
+pub(super) struct Intake {
+    pub(super) open: OpenTraces,
+    pub(super) batches: VecDeque<TraceSet>,
+    /// Verdicts that came with reads since the last round.
+    remembered: Verdicts,
+    /// Whether the last batch filled the window, and no round has followed.
+    is_due: bool,
+}
+
+impl Intake {
+    pub(super) fn new(window_bytes: usize) -> Self {
+        let open = OpenTraces::new(window_bytes);
+        Intake { open, batches: VecDeque::new(), remembered: Verdicts::default(), is_due: false }
+    }
+
+    /// Takes in batches until there are no more, or the window is full; whether it is.
+    pub(super) fn fill(&mut self) -> bool {
+        while !self.is_due
+            && let Some(mut batch) = self.batches.pop_front()
+        {
+            remembered::take(&mut batch, &mut self.remembered);
+            self.open.add(batch);
+            self.is_due = self.open.is_full();
+        }
+        self.is_due
+    }
+
+    /// Takes the traces that seem complete out of the window; at the end, all.
+    pub(super) fn next_round(
+        &mut self,
+        is_end: bool,
+        findings: &mut Background<Findings>,
+        threads: &Threads,
+    ) -> Round {
+        self.is_due = false;
+        let open = &mut self.open;
+        open.plan(is_end);
+        let resources = open.marked_resources();
+        let (parts, due, staying) = (Parts::of(open), open.due(), open.staying());
+        let briefs = match is_end {
+            true => mem::take(&mut open.briefs),
+            false => open.let_go(mem::take(&mut findings.get().spare)),
+        };
+        Round {
+            briefs,
+            parts,
+            due,
+            staying,
+            attributes: open.attributes.news(),
+            resources,
+            remembered: mem::take(&mut self.remembered),
+            whole: open.whole.take(),
+            threads: threads.clone(),
+        }
+    }
+}

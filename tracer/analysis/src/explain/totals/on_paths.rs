@@ -1,0 +1,114 @@
+//! Counts critical paths: how long requests took, and for each operation its time on them and its room
+//! beside them.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+
+use crate::explain::requests::add_up;
+use crate::explain::totals::Went;
+use crate::explain::totals::histogram::Sketch;
+use crate::explain::totals::path_totals::Operation;
+use crate::explain::totals::slack::{Times, room_ns};
+use crate::explain::totals::walked::Walked;
+use crate::explain::totals::what_if::{Outcome, WhatIf};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{SpanSet, SpanView};
+
+/// What is known of many paths, besides their operations.
+#[derive(Debug, Default)]
+pub(super) struct OnPaths {
+    /// Requests that took less are not counted here.
+    threshold_ns: Option<u64>,
+    /// By the operation that requests begin with, how they went.
+    pub(super) begun: HashMap<u32, Went, RandomState>,
+    pub(super) durations: Sketch,
+    pub(super) outcomes: Vec<Outcome>,
+    /// Requests that begin with a span whose caller was not there.
+    pub(super) without_root: usize,
+    /// Requests that caused work which went on behind their path, and for how long.
+    pub(super) outlasted: (u64, u64),
+}
+
+/// One request's time in an operation.
+#[derive(Clone, Copy, Default)]
+struct Part {
+    ns: u64,
+    spans: usize,
+}
+
+impl OnPaths {
+    pub(super) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
+        let outcomes = what_if.iter().map(Outcome::new).collect();
+        OnPaths { threshold_ns, outcomes, ..OnPaths::default() }
+    }
+
+    /// Whether a request took long enough to count.
+    pub(super) fn counts(&self, walked: &Walked) -> bool {
+        walked.path.duration_ns() >= self.threshold_ns.unwrap_or(0)
+    }
+
+    /// Counts a request whose operations are numbered as in `operations`.
+    pub(super) fn add<S: SpanSet>(
+        &mut self,
+        assembly: &Assembly<'_, S>,
+        walked: &Walked,
+        operations: &mut [Operation],
+    ) {
+        let Walked { path, outlasted_ns, times, slacks, request, .. } = walked;
+        let Some(span) = assembly.traces().view(path.root) else { return };
+        let duration_ns = path.duration_ns();
+        if let Some(first) = request.spans.first() {
+            let went = self.begun.entry(first.operation).or_default();
+            went.durations.add(duration_ns);
+            went.failed += u64::from(span.has_failed());
+        }
+        if !self.counts(walked) {
+            return;
+        }
+        self.durations.add(duration_ns);
+        self.without_root += usize::from(span.parent_span_id().is_some());
+        if *outlasted_ns > 0 {
+            let (requests, ns) = self.outlasted;
+            self.outlasted = (requests + 1, ns.saturating_add(*outlasted_ns));
+        }
+        let id = |span: usize| Some(request.spans.get(request.place(span)?)?.operation as usize);
+        let parts =
+            times.iter().filter_map(|(at, ns)| Some((id(*at)?, Part { ns: *ns, spans: 1 })));
+        let mut parts: Vec<(usize, Part)> = parts.collect();
+        add_up(&mut parts, |sum, it| {
+            *sum = Part { ns: sum.ns + it.ns, spans: sum.spans + it.spans }
+        });
+        for (id, part) in &parts {
+            if let Some(operation) = operations.get_mut(*id) {
+                operation.on_path.add(part.ns);
+                operation.spans += part.spans;
+            }
+        }
+        for (at, slack_ns) in slacks {
+            if let Some(operation) = id(*at).and_then(|id| operations.get_mut(id)) {
+                operation.slack.add(*slack_ns);
+            }
+        }
+        if !self.outcomes.is_empty() {
+            self.ask(assembly, duration_ns, times);
+        }
+    }
+
+    /// What the request would have taken.
+    fn ask<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, duration_ns: u64, times: &Times) {
+        let spans = assembly.traces();
+        for outcome in &mut self.outcomes {
+            let of_it = times.iter().filter(|(at, _)| {
+                spans.view(*at).is_some_and(|it| outcome.what_if.is_of(it.name()))
+            });
+            let (mut change, mut is_with) = (0, false);
+            for (at, ns) in of_it {
+                let room = i128::from(room_ns(assembly, *at));
+                change += outcome.what_if.change_ns(*ns).max(-room);
+                is_with = true;
+            }
+            outcome.add(duration_ns, change, is_with);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+//! Numbers operations in the order in which they are met. An operation is a span's name within its service;
+//! names that differ in ids alone are one.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+
+use crate::explain::requests::operation_of;
+use crate::explain::totals::path_totals::Operation;
+use raftlens_model::ArcStr;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::operation_names::{OperationName, shape};
+use raftlens_model::view::{SpanSet, SpanView};
+
+/// More operations than this are counted together.
+const MAX_OPERATIONS: usize = 2_000;
+/// What the others are called.
+const OTHERS: &str = "(other operations)";
+
+/// A service, and the index of an operation of it.
+type OfService = (ArcStr, usize);
+
+/// Where the operations stand in their list.
+#[derive(Debug, Default)]
+pub(super) struct OperationIds {
+    /// By name: the services that have it, with their indices.
+    ids: HashMap<ArcStr, Vec<OfService>, RandomState>,
+    /// The same by the shape of names that carry ids.
+    shapes: HashMap<ArcStr, Vec<OfService>, RandomState>,
+    pub(super) names: HashMap<usize, OperationName, RandomState>,
+}
+
+impl OperationIds {
+    /// The number of the operation of a span.
+    pub(super) fn id<S: SpanSet>(
+        &mut self,
+        operations: &mut Vec<Operation>,
+        assembly: &Assembly<'_, S>,
+        at: usize,
+    ) -> usize {
+        let traces = assembly.traces();
+        let Some(span) = traces.view(at) else { return 0 };
+        let resource = traces.resources().get(span.resource() as usize);
+        let service = resource.and_then(|it| it.service_name()).unwrap_or("");
+        let known = |ids: &HashMap<ArcStr, Vec<OfService>, RandomState>, name: &str| {
+            let ids = ids.get(name)?;
+            ids.iter().find(|(of, _)| &**of == service).map(|(_, id)| *id)
+        };
+        let name = operation_of(assembly, at);
+        if let Some(id) = known(&self.ids, &name) {
+            return id;
+        }
+        // Names that differ in ids alone are one operation.
+        let shape: Option<ArcStr> = shape(&name).map(Into::into);
+        if let Some(id) = shape.as_ref().and_then(|shape| known(&self.shapes, shape)) {
+            if let (Some(names), Some(operation)) =
+                (self.names.get_mut(&id), operations.get_mut(id))
+                && names.add(&name)
+            {
+                operation.name = names.as_str().clone();
+            }
+            return id;
+        }
+        let (service, name): (ArcStr, ArcStr) = match operations.len() {
+            0..MAX_OPERATIONS => (service.into(), name),
+            MAX_OPERATIONS => ("".into(), OTHERS.into()),
+            _ => return MAX_OPERATIONS,
+        };
+        let id = operations.len();
+        self.ids.entry(name.clone()).or_default().push((service.clone(), id));
+        if let Some(shape) = shape.filter(|_| id < MAX_OPERATIONS) {
+            self.shapes.entry(shape).or_default().push((service.clone(), id));
+            self.names.insert(id, OperationName::new(name.clone()));
+        }
+        operations.push(Operation { service, name, ..Operation::default() });
+        id
+    }
+}

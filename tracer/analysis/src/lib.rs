@@ -1,0 +1,8 @@
+//! Finds out why requests and Raft reads were slow ([`explain`]), and prepares traces for viewers
+//! such as Jaeger ([`show`]).
+//!
+//! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
+//! may change in any release.
+
+pub mod explain;
+pub mod show;

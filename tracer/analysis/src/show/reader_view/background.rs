@@ -1,0 +1,57 @@
+//! Takes the background work of stores out of sight: what raft threads did without a request.
+
+use std::collections::{HashMap, HashSet};
+
+use foldhash::fast::RandomState;
+
+use super::words;
+use crate::show::viewer::enclosed::{EVENT, SCOPE, enclose};
+use raftlens_model::conventions::OWNER;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::view::Key;
+use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
+
+/// Leaves out traces in which nobody asked for anything; gives the number of those that were drawn as
+/// requests. What was recorded of them goes into the request that began last before, or the first one;
+/// without any request everything stays.
+pub(super) fn hide(view: &mut TraceSet) -> usize {
+    let is_drawn = |span: &Span| *span.scope_name == *SCOPE;
+    let is_own = |span: &Span| is_drawn(span) || span.attribute(OWNER).is_some();
+    // What a log tells beside its requests stands in the evidence of these.
+    let is_background = |span: &Span| {
+        words::is_background(&span.name) && is_own(span)
+            || span.attribute(Key::LogEvent.as_str()).is_some()
+    };
+    let roots = view.spans.iter().enumerate().filter(|(_, span)| span.parent_span_id.is_none());
+    let (others, requests): (Vec<_>, Vec<_>) = roots.partition(|(_, span)| is_background(span));
+    let requests = requests.into_iter().filter(|(_, span)| is_drawn(span));
+    let mut requests: Vec<(u64, usize)> = requests.map(|(at, span)| (span.start_ns, at)).collect();
+    requests.order();
+    let Some((_, first)) = requests.first().copied() else { return 0 };
+    let mut hidden: HashSet<TraceId, RandomState> = HashSet::default();
+    let mut moved: Vec<(usize, SpanEvent)> = Vec::new();
+    let drawn = others.iter().filter(|(_, root)| is_drawn(root)).count();
+    hidden.extend(others.iter().map(|(_, root)| root.trace_id));
+    let mut spans_of: HashMap<TraceId, Vec<&Span>, RandomState> = HashMap::default();
+    for span in view.spans.iter().filter(|span| hidden.contains(&span.trace_id)) {
+        spans_of.entry(span.trace_id).or_default().push(span);
+    }
+    for (_, root) in others {
+        let before = requests.partition_point(|(since_ns, _)| *since_ns <= root.start_ns);
+        let request = before.checked_sub(1).and_then(|it| requests.get(it));
+        let request = request.map_or(first, |(_, request)| *request);
+        // A trace with several beginnings moves as a whole, with the first.
+        let spans = spans_of.remove(&root.trace_id).unwrap_or_default();
+        let (drawn, kept): (Vec<&Span>, Vec<&Span>) =
+            spans.into_iter().partition(|it| is_drawn(it));
+        let recorded = drawn.into_iter().flat_map(|span| &span.events);
+        let recorded = recorded.filter(|event| *event.name == *EVENT).cloned();
+        moved.extend(recorded.chain(enclose(view, &kept, 0)).map(|event| (request, event)));
+    }
+    for (request, event) in moved {
+        let Some(request) = view.spans.get_mut(request) else { continue };
+        request.events.push(SpanEvent { time_ns: request.end_ns, ..event });
+    }
+    view.spans.retain(|span| !hidden.contains(&span.trace_id));
+    drawn
+}

@@ -1,0 +1,212 @@
+//! The bars of a read: one for each stretch of its time, with what is known of why it was long below it.
+
+use super::round;
+use super::sheet::{Bar, Sheet, US, text};
+use super::words;
+use crate::explain::{Attribution, Cause, Held, Share, Stay, Verdict, WaitState};
+use raftlens_model::duration::write_duration;
+use raftlens_model::remembered;
+use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
+
+/// Where the times of a part are not known, only how long it took.
+const LAID: (&str, &str) =
+    ("laid", "one after the other: how long each took is recorded, not when");
+
+/// Why a read took its time, and whether that was long for one of its kind.
+pub(super) struct Told {
+    pub(super) verdict: Verdict,
+    pub(super) is_slow: bool,
+}
+
+/// The span that stands for a read: how it was served, why it took so long, and in `events` what was
+/// recorded.
+pub(super) fn root(
+    recorded: &Span,
+    read: &Attribution,
+    told: Option<&Told>,
+    events: Vec<SpanEvent>,
+) -> Span {
+    let mut attributes = Vec::new();
+    let verdict = told.map(|told| &told.verdict);
+    if let Some(verdict) = verdict {
+        // Viewers sort by key, so these come first.
+        attributes.push(text(remembered::CAUSE, verdict.cause.as_str()));
+        attributes.push(text(remembered::SENTENCE, verdict.sentence.as_str()));
+        // With as many digits each, since `10` is sorted before `2`.
+        let digits = verdict.evidence.len().to_string().len();
+        let evidence = (1..).zip(&verdict.evidence);
+        attributes.extend(evidence.map(|(number, line)| {
+            text(format!("{}{number:0digits$}", remembered::EVIDENCE), line.as_str())
+        }));
+        attributes.push(text("cause.next_step", verdict.cause.next_step()));
+    }
+    // A file of slow reads alone does not say what is slow.
+    attributes.extend(told.map(|told| Attribute {
+        key: remembered::IS_SLOW.into(),
+        value: Value::Bool(told.is_slow),
+    }));
+    attributes.extend(words::readable(&recorded.attributes));
+    let times = read.by_state().filter(|(_, ns)| *ns >= US);
+    attributes.extend(times.map(|(state, ns)| {
+        text(format!("time.{}", state.as_str().replace(' ', "_")), write_duration(ns))
+    }));
+    Span {
+        name: words::root_name(&read.facts, verdict).into(),
+        kind: match recorded.kind {
+            SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
+            stated => stated,
+        },
+        start_ns: read.start_ns,
+        end_ns: read.start_ns.saturating_add(read.duration_ns),
+        attributes,
+        events,
+        links: Vec::new(),
+        ..recorded.clone()
+    }
+}
+
+/// Draws the stretches of a read's time below its root; `cause` is why it was slow or failed, if that is told.
+pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<Cause>) {
+    let root = sheet.root();
+    let shares = stretches(read);
+    let last = shares.len().saturating_sub(1);
+    for (at, share) in shares.iter().enumerate() {
+        let (from, to) = (share.from_ns, share.to_ns);
+        let stay = stay_during(read, share);
+        let name = match (share.state, cause) {
+            (WaitState::NoAnswer, Some(Cause::NoLeader)) => "no leader to answer it".to_owned(),
+            _ => words::share_name(share, &read.facts, stay),
+        };
+        let mut bar = Bar::new(name, store(read, share, stay), (from, to));
+        bar.attributes.push(text("wait.state", share.state.as_str()));
+        explain(&mut bar, read, share);
+        let Some(drawn) = sheet.draw(root, bar, at < last) else { continue };
+        // What is below must not end after it.
+        let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
+        match share.state {
+            WaitState::Quorum => round::draw(sheet, drawn, read, within),
+            WaitState::Mailbox | WaitState::HopMailbox => draw_stay(sheet, drawn, stay, within),
+            WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
+                if let Some(ns) = read.facts.apply_disk_ns {
+                    let store = read.facts.store;
+                    parts(sheet, drawn, store, &[("raft thread: its disk".into(), ns)], within);
+                }
+            }
+            _ => {}
+        }
+    }
+}
+
+/// The shares of a read, those that follow one another in the same state as one.
+fn stretches(read: &Attribution) -> Vec<Share> {
+    let mut stretches: Vec<Share> = Vec::new();
+    for share in &read.shares {
+        match stretches.last_mut().filter(|last| last.state == share.state) {
+            Some(last) => last.to_ns = share.to_ns,
+            None => stretches.push(*share),
+        }
+    }
+    stretches
+}
+
+/// What lay in a mailbox during a stretch. A read of a replica has several such stretches, and each is as
+/// long as the stay that it was.
+fn stay_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
+    let took_ns = share.to_ns.saturating_sub(share.from_ns);
+    match share.state {
+        WaitState::Mailbox => read.facts.stay.as_ref(),
+        WaitState::HopMailbox => {
+            read.facts.hop_stays.iter().min_by_key(|stay| stay.wait_ns.abs_diff(took_ns))
+        }
+        _ => None,
+    }
+}
+
+/// The store on which a read waited: where it was asked, but for what it waited for at its leader.
+fn store(read: &Attribution, share: &Share, stay: Option<&Stay>) -> Option<i64> {
+    let facts = &read.facts;
+    match share.state {
+        WaitState::Quorum | WaitState::LeaderAnswer => facts.leader.or(facts.store),
+        WaitState::HopMailbox => stay.and_then(|stay| stay.store).or(facts.store),
+        _ => facts.store,
+    }
+}
+
+/// What else is known of a stretch: indices, and the other requests that it depended on.
+fn explain(bar: &mut Bar, read: &Attribution, share: &Share) {
+    let facts = &read.facts;
+    let number = |key: &'static str, value: Option<i64>| {
+        value.map(|value| Attribute { key: key.into(), value: Value::Int(value) })
+    };
+    match share.state {
+        WaitState::Quorum => {
+            bar.links.extend(facts.carrier.map(|to| link(to, "batch")));
+            if facts.batch > 1 {
+                let reads = i64::try_from(facts.batch).ok();
+                bar.attributes.extend(number("quorum.shared_by_reads", reads));
+            }
+        }
+        WaitState::HeadOfLine => {
+            bar.links.extend(facts.in_front.map(|to| link(to, "head_of_line")));
+        }
+        WaitState::ApplyLag => {
+            bar.attributes.extend(number("read.index", facts.read_index));
+            bar.attributes.extend(number("applied.index_when_it_came", facts.applied_index));
+        }
+        _ => {}
+    }
+}
+
+fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
+    Link {
+        trace_id,
+        span_id,
+        trace_state: ArcStr::default(),
+        attributes: vec![text(raftlens_model::conventions::LINK_KIND, kind)],
+        dropped_attributes: 0,
+        flags: 0,
+    }
+}
+
+/// What a raft thread did while something lay in its mailbox.
+pub(super) fn draw_stay(
+    sheet: &mut Sheet<'_, '_>,
+    under: SpanId,
+    stay: Option<&Stay>,
+    within: (u64, u64),
+) {
+    let Some(stay) = stay else { return };
+    let (Some(disk), Some(poller)) = (stay.disk_ns, stay.poller_ns) else { return };
+    let served = match stay.region {
+        Some(region) => format!("raft thread: region {region}"),
+        None => "raft thread: other regions".to_owned(),
+    };
+    let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
+    let mut known = vec![("raft thread: its disk".to_owned(), disk), (served, poller)];
+    // A sender keeps a message for many reasons; a mailbox waits for the thread alone.
+    if stay.largest().0 == Held::Nobody && !stay.with_sender {
+        known.push(("raft thread: did not run".to_owned(), nobody));
+    }
+    parts(sheet, under, stay.store, &known, within);
+}
+
+/// Parts of a wait of which it is known how long they took, and not when they were.
+fn parts(
+    sheet: &mut Sheet<'_, '_>,
+    under: SpanId,
+    store: Option<i64>,
+    known: &[(String, u64)],
+    (from, to): (u64, u64),
+) {
+    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= sheet.least_part_ns).collect();
+    let mut now = from;
+    for (at, (name, ns)) in matter.iter().enumerate() {
+        let end = now.saturating_add(*ns).min(to);
+        let mut bar = Bar::new(name.as_str(), store, (now, end));
+        if matter.len() > 1 || end < to {
+            bar.attributes.push(text(LAID.0, LAID.1));
+        }
+        sheet.draw(under, bar, at + 1 < matter.len());
+        now = end;
+    }
+}

@@ -1,0 +1,113 @@
+//! The voters' parts of a wait for a quorum: the way of the heartbeat to each, and that of its
+//! acknowledgement back.
+
+use std::cmp::Ordering;
+
+use super::read::draw_stay;
+use super::sheet::{Bar, Sheet, US, text};
+use crate::explain::{Ack, Attribution, Stay};
+use raftlens_model::SpanId;
+use raftlens_model::duration::write_duration;
+
+/// Draws what the leader and the voters did from `from` until the quorum was there.
+pub(super) fn draw(
+    sheet: &mut Sheet<'_, '_>,
+    under: SpanId,
+    read: &Attribution,
+    (from, to): (u64, u64),
+) {
+    // The first acknowledgement of each voter; a round is asked for again if it takes long.
+    let mut acks: Vec<&Ack> = Vec::new();
+    for ack in &read.facts.acks {
+        if ack.at_ns > from && !acks.iter().any(|known| known.store == ack.store) {
+            acks.push(ack);
+        }
+    }
+    // The leader counts itself, so of three voters the first to answer decides, of five the second.
+    let deciding = acks.len().div_ceil(2).saturating_sub(1);
+    let Some(decided_ns) = acks.get(deciding).map(|ack| ack.at_ns.min(to)) else { return };
+    let leader = read.facts.leader.or(read.facts.store);
+    for (at, ack) in acks.iter().enumerate() {
+        // What decided ends last, alone: the critical path goes through it.
+        let before_ns = decided_ns.saturating_sub(US);
+        let (words, until) = match at.cmp(&deciding) {
+            Ordering::Less => ("answered earlier", ack.at_ns.min(before_ns)),
+            Ordering::Equal => ("completed the quorum", decided_ns),
+            // A mark alone: viewers count the length of a bar as time that the read spent on its store.
+            Ordering::Greater => ("not waited for", from.saturating_add(US)),
+        };
+        let mut bar =
+            Bar::new(format!("store {}: {words}", ack.store), Some(ack.store), (from, until));
+        let late_ns = ack.at_ns.saturating_sub(decided_ns);
+        if late_ns > US {
+            let late = write_duration(late_ns);
+            bar.attributes.push(text("came", format!("{late} after the quorum was there")));
+        }
+        let Some(voter) = sheet.draw(under, bar, false) else { continue };
+        if at <= deciding {
+            draw_way(Way { sheet, under: voter, now: from, until }, ack, leader);
+        }
+    }
+}
+
+/// The stages of one voter's part: the heartbeat's way to it, and that of the answer back.
+fn draw_way(mut way: Way<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
+    let store = ack.store;
+    let from = way.now;
+    // A short stay is part of the way.
+    let least_ns = way.sheet.least_part_ns;
+    let wait = |stay: Option<Stay>| {
+        stay.map(|stay| stay.wait_ns).filter(|ns| *ns >= least_ns).unwrap_or(0)
+    };
+    let Some(asked_ns) = ack.asked_ns else {
+        // Nobody traced the heartbeat, as in a round that renews a lease.
+        way.go(
+            ack.at_ns,
+            Bar::new(format!("heartbeat to store {store} and its answer"), Some(store), (0, 0)),
+            None,
+        );
+        return;
+    };
+    let mut go = |to: u64, name: String, store: Option<i64>, held: Option<Stay>| {
+        way.go(to, Bar::new(name, store, (0, 0)), held);
+    };
+    let kept = from.saturating_add(wait(ack.kept_by_leader));
+    go(kept, format!("heartbeat to store {store} held back"), leader, ack.kept_by_leader);
+    let arrived = asked_ns.saturating_sub(wait(ack.at_voter));
+    go(arrived, format!("heartbeat to store {store} on its way"), Some(store), None);
+    go(asked_ns, format!("heartbeat in store {store}'s mailbox"), Some(store), ack.at_voter);
+    let left = asked_ns.saturating_add(wait(ack.kept_by_voter));
+    go(left, format!("answer of store {store} held back"), Some(store), ack.kept_by_voter);
+    let back = ack.at_ns.saturating_sub(wait(ack.at_leader));
+    go(back, format!("answer of store {store} on its way"), Some(store), None);
+    go(
+        ack.at_ns,
+        format!("answer of store {store} in the leader's mailbox"),
+        leader,
+        ack.at_leader,
+    );
+}
+
+/// The way of a heartbeat and its acknowledgement, drawn piece by piece.
+struct Way<'s, 'a, 'b> {
+    sheet: &'s mut Sheet<'a, 'b>,
+    under: SpanId,
+    now: u64,
+    until: u64,
+}
+
+impl Way<'_, '_, '_> {
+    /// Draws `bar` from where the way has come to until `to`, with what held it below it.
+    fn go(&mut self, to: u64, bar: Bar, held: Option<Stay>) {
+        // The quorum may have been there before the heartbeat was sent: then nothing is left to draw.
+        let until = self.until.max(self.now);
+        let to_ns = to.clamp(self.now, until);
+        let is_last = to_ns == until;
+        let bar = Bar { from_ns: self.now, to_ns, ..bar };
+        if let Some(drawn) = self.sheet.draw(self.under, bar, !is_last) {
+            let end = if is_last { to_ns } else { to_ns - US };
+            draw_stay(self.sheet, drawn, held.as_ref(), (self.now, end));
+        }
+        self.now = to_ns;
+    }
+}

@@ -1,0 +1,148 @@
+//! What a viewer could not show of a trace, found by its own rule.
+
+use std::fmt;
+
+use raftlens_model::parents::{Places, by_trace, places, seen_us};
+use raftlens_model::{Span, SpanId, TraceId, TraceSet};
+
+/// What keeps a viewer from showing a span where it belongs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub enum Fault {
+    /// Every span of the trace has a parent, so none is the root: the trace opens as an empty page.
+    NoRoot,
+    /// The span's parents lead back to itself: it is not shown, nor what is below it.
+    Unreached,
+    /// The span's parent begins after it, so that its bar is cut off or lies outside.
+    ParentAfterChild,
+}
+
+/// A span that a viewer cannot show where it belongs.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Unshown {
+    /// Why.
+    pub fault: Fault,
+    /// Its trace.
+    pub trace_id: TraceId,
+    /// Itself; the first of the trace if there is no root.
+    pub span_id: SpanId,
+}
+
+impl Fault {
+    /// All of them.
+    pub const ALL: [Fault; 3] = [Fault::NoRoot, Fault::Unreached, Fault::ParentAfterChild];
+
+    /// What so many of them mean, for a person.
+    pub fn told(self, count: usize) -> String {
+        let some = |one: &str, many: &str| match count {
+            1 => format!("1 {one}"),
+            _ => format!("{count} {many}"),
+        };
+        match self {
+            Fault::NoRoot => format!(
+                "{} no root: a viewer shows an empty page",
+                some("trace has", "traces have")
+            ),
+            Fault::Unreached => format!(
+                "{} among their own ancestors: a viewer does not show them",
+                some("span is", "spans are")
+            ),
+            Fault::ParentAfterChild => format!(
+                "{} before what a viewer takes for their parent",
+                some("span begins", "spans begin")
+            ),
+        }
+    }
+}
+
+impl fmt::Display for Unshown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} (span {} of trace {})", self.fault.told(1), self.span_id, self.trace_id)
+    }
+}
+
+/// What a viewer could not show of these traces, by the rule of Jaeger's user interface: the parent of
+/// a span is the first of its caller and its links, in this order, that is a span of the trace.
+///
+/// Nothing is found in what raftlens writes, since it shows no link that would be taken for a parent
+/// wrongly (see [`Parents`](super::Parents)).
+pub fn check(traces: &TraceSet) -> Vec<Unshown> {
+    let mut found = Vec::new();
+    for trace in by_trace(traces) {
+        check_trace(traces, &trace, &mut found);
+    }
+    found
+}
+
+fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
+    let places = places(traces, trace);
+    let span = |at: usize| traces.spans.get(at);
+    let mut reached = vec![Reached::Unknown; trace.len()];
+    let numbers: std::collections::HashMap<usize, usize, foldhash::fast::RandomState> =
+        trace.iter().enumerate().map(|(number, at)| (*at, number)).collect();
+    let parents: Vec<Option<usize>> = trace
+        .iter()
+        .map(|at| numbers.get(&span(*at).and_then(|span| parent(span, &places))?).copied())
+        .collect();
+    for start in 0..trace.len() {
+        settle(start, &parents, &mut reached);
+    }
+    let unshown = |fault: Fault, number: usize| {
+        let span = trace.get(number).and_then(|at| span(*at))?;
+        Some(Unshown { fault, trace_id: span.trace_id, span_id: span.span_id })
+    };
+    if parents.iter().all(Option::is_some) {
+        found.extend(unshown(Fault::NoRoot, 0));
+        return;
+    }
+    for (number, parent) in parents.iter().enumerate() {
+        if reached.get(number) != Some(&Reached::Yes) {
+            found.extend(unshown(Fault::Unreached, number));
+            continue;
+        }
+        let start_us = |number: usize| {
+            trace.get(number).and_then(|at| span(*at)).map_or(0, |span| seen_us(span.start_ns))
+        };
+        if parent.is_some_and(|parent| start_us(parent) > start_us(number)) {
+            found.extend(unshown(Fault::ParentAfterChild, number));
+        }
+    }
+}
+
+/// Whom a viewer takes for a span's parent.
+fn parent(span: &Span, places: &Places) -> Option<usize> {
+    let links = span.links.iter().map(|link| link.span_id);
+    span.parent_span_id.into_iter().chain(links).find_map(|id| places.get(&id).copied())
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Reached {
+    Unknown,
+    /// On the way that is being followed.
+    Asked,
+    Yes,
+    No,
+}
+
+/// Follows the parents of a span up to a root, a ring, or a span that is settled.
+fn settle(start: usize, parents: &[Option<usize>], reached: &mut [Reached]) {
+    let mut way = Vec::new();
+    let mut next = Some(start);
+    let is_reached = loop {
+        let Some(at) = next else { break Reached::Yes };
+        match reached.get(at) {
+            Some(Reached::Unknown) => {}
+            Some(Reached::Yes) => break Reached::Yes,
+            Some(Reached::Asked | Reached::No) | None => break Reached::No,
+        }
+        if let Some(slot) = reached.get_mut(at) {
+            *slot = Reached::Asked;
+        }
+        way.push(at);
+        next = parents.get(at).copied().flatten();
+    };
+    for at in way {
+        if let Some(slot) = reached.get_mut(at) {
+            *slot = is_reached;
+        }
+    }
+}

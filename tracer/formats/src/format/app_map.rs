@@ -1,0 +1,138 @@
+//! Reads AppMaps: the calls and returns of a program, in the order in which each thread made them. A return names
+//! its call, and says how long that took.
+
+use std::collections::HashMap;
+
+use super::builder::Builder;
+use super::builder::plain_durations::Unit;
+use super::builder::span_parts::new_span;
+use super::detect::Beginning;
+use super::flat::inside;
+use super::parse::fault::{Fault, Parsed};
+use super::parse::ids::{fnv1a_128, foreign_span_id};
+use super::parse::loose::Loose;
+use super::reader::{Piece, Reader};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{Attribute, Span, SpanKind, Status, TraceId, Value};
+
+/// Whether an input is such a recording.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    let has_calls =
+        || it.has_inside("events", &["thread_id"]) && it.has_inside("events", &["event"]);
+    let names_methods = || memchr::memmem::find(it.text, b"\"defined_class\"").is_some();
+    has_calls() && (it.has("classMap") || names_methods())
+}
+
+/// Reads the file as a whole.
+pub(super) struct AppMap;
+
+impl Reader for AppMap {
+    fn advance(&mut self, piece: Piece<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
+        (0, Err(Fault::cut(piece.bytes.len())))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let Some(file) = Loose::new(rest.bytes, 0, &mut builder.interner).value()? else {
+            return Ok(());
+        };
+        let service = inside(Some(&file), &["metadata", "app"]).cloned();
+        let service =
+            service.map(|value| Attribute { key: builder.interner.text(SERVICE_NAME), value });
+        let resource = builder.resource(service.into_iter().collect());
+        // Events have the same numbers in every recording.
+        let seed = fnv1a_128(&String::from_utf8_lossy(rest.bytes));
+        let Some(Value::Array(events)) = inside(Some(&file), &["events"]) else { return Ok(()) };
+        // By thread, the calls that have not returned: their numbers, rising, and the places of their spans.
+        let mut threads: HashMap<Option<i64>, Vec<(i64, usize)>> = HashMap::new();
+        for event in events.iter() {
+            let open = threads.entry(integer(event, &["thread_id"])).or_default();
+            if let (Some("call"), Some(id)) = (text(event, &["event"]), integer(event, &["id"])) {
+                let caller = open.last().map(|it| &builder.traces.spans[it.1]);
+                let span = Span {
+                    trace_id: caller.map_or_else(
+                        || TraceId(fnv1a_128(&format!("{seed} {id}"))),
+                        |it| it.trace_id,
+                    ),
+                    span_id: foreign_span_id(&format!("call {id}")),
+                    parent_span_id: caller.map(|it| it.span_id),
+                    resource,
+                    ..call(event, builder)
+                };
+                open.push((id, builder.traces.spans.len()));
+                builder.starts_in_turn.take(builder.traces.spans.len());
+                builder.traces.spans.push(span);
+                continue;
+            }
+            let id = integer(event, &["parent_id"]);
+            match id.and_then(|id| open.binary_search_by_key(&id, |it| it.0).ok()) {
+                Some(at) => end(event, open.remove(at).1, builder),
+                None => builder.notices.no_spans += 1,
+            }
+        }
+        builder.open_spans.never_ended += threads.values().map(Vec::len).sum::<usize>();
+        Ok(())
+    }
+}
+
+/// What was called: a request that came or went, a statement, or a method.
+fn call(event: &Value, builder: &mut Builder) -> Span {
+    let request = |key: &str| {
+        let place = ["normalized_path_info", "path_info", "url"]
+            .iter()
+            .find_map(|it| text(event, &[key, it]))?;
+        let place = place.split('?').next().unwrap_or(place);
+        Some(format!("{} {place}", text(event, &[key, "request_method"])?))
+    };
+    let asked = || {
+        request("http_client_request")
+            .or_else(|| text(event, &["sql_query", "sql"]).map(str::to_owned))
+    };
+    let method = || {
+        let parts = ["defined_class", "method_id"].iter().filter_map(|it| text(event, &[it]));
+        parts.collect::<Vec<_>>().join(".")
+    };
+    let (name, kind) = request("http_server_request")
+        .map(|name| (name, SpanKind::Server))
+        .or_else(|| asked().map(|name| (name, SpanKind::Client)))
+        .unwrap_or_else(|| (method(), SpanKind::Internal));
+    let places = [("path", "code.file.path"), ("lineno", "code.line.number")];
+    let attributes = places.into_iter().filter_map(|(field, key)| {
+        Some(Attribute {
+            key: builder.interner.text(key),
+            value: inside(Some(event), &[field])?.clone(),
+        })
+    });
+    Span {
+        attributes: attributes.collect(),
+        name: builder.interner.text(&name),
+        kind,
+        ..new_span()
+    }
+}
+
+fn end(event: &Value, place: usize, builder: &mut Builder) {
+    let span = &mut builder.traces.spans[place];
+    span.end_ns = Unit::Seconds.of(match inside(Some(event), &["elapsed"]) {
+        Some(Value::Double(seconds)) => *seconds,
+        _ => integer(event, &["elapsed"]).unwrap_or(0) as f64,
+    });
+    let code = ["http_server_response", "http_client_response"].iter().find_map(|key| {
+        integer(event, &[key, "status_code"]).or_else(|| integer(event, &[key, "status"]))
+    });
+    if let Some(Value::Array(exceptions)) = inside(Some(event), &["exceptions"])
+        && let Some(first) = exceptions.first()
+    {
+        span.status =
+            Status::Error(builder.interner.text(text(first, &["message"]).unwrap_or_default()));
+    } else if let Some(code @ 500..) = code {
+        span.status = Status::Error(builder.interner.text(&format!("HTTP {code}")));
+    }
+}
+
+fn text<'a>(value: &'a Value, path: &[&str]) -> Option<&'a str> {
+    inside(Some(value), path)?.as_str()
+}
+
+fn integer(value: &Value, path: &[&str]) -> Option<i64> {
+    if let Value::Int(number) = inside(Some(value), path)? { Some(*number) } else { None }
+}

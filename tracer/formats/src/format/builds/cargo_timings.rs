@@ -1,0 +1,56 @@
+//! Reads the page that `cargo build --timings` writes, which has what it draws as JSON.
+
+use super::{Step, add_build};
+use crate::format::builder::Builder;
+use crate::format::builder::plain_durations::Unit;
+use crate::format::detect::Beginning;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::loose::Loose;
+use crate::format::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value, find};
+
+/// What stands before the list of what was compiled.
+const UNITS: &[u8] = b"const UNIT_DATA = ";
+
+/// Whether an input is that page.
+pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
+    it.text.first() == Some(&b'<') && memchr::memmem::find(it.text, UNITS).is_some()
+}
+
+/// Reads the page as a whole.
+pub(in crate::format) struct CargoTimings;
+
+impl Reader for CargoTimings {
+    fn advance(&mut self, piece: Piece<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
+        (0, Err(Fault::cut(piece.bytes.len())))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let begin = memchr::memmem::find(rest.bytes, UNITS).map_or(0, |at| at + UNITS.len());
+        let units = Loose::new(rest.bytes, begin, &mut builder.interner).value()?;
+        let Some(Value::Array(units)) = units else { return Ok(()) };
+        let steps = units.iter().filter_map(step).collect();
+        add_build("cargo", 0, steps, builder);
+        Ok(())
+    }
+}
+
+fn step(unit: &Value) -> Option<Step> {
+    let Value::Map(unit) = unit else { return None };
+    let text = |key| find(unit, key).and_then(Value::as_str).unwrap_or_default();
+    let time_ns = |key| match find(unit, key)? {
+        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|it| it * 1_000_000_000),
+        Value::Double(seconds) => Some(Unit::Seconds.of(*seconds)),
+        _ => None,
+    };
+    let start_ns = time_ns("start")?;
+    // The target begins with a space, and is empty for a library.
+    let name = format!("{} {}{}", text("name"), text("version"), text("target"));
+    let is_said = |it: &&Attribute| matches!(&*it.key, "mode" | "features" | "rmeta_time");
+    Some(Step {
+        name: name.trim().to_owned(),
+        start_ns,
+        end_ns: start_ns.saturating_add(time_ns("duration")?),
+        attributes: unit.iter().filter(is_said).cloned().collect(),
+    })
+}

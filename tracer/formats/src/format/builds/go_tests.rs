@@ -1,0 +1,146 @@
+//! Reads what `go test -json` prints: a line for each thing that happened to a test. A package is a trace, and its
+//! tests are what it called.
+
+use std::collections::HashMap;
+
+use crate::format::builder::Builder;
+use crate::format::builder::plain_durations::Unit;
+use crate::format::builder::span_parts::new_span;
+use crate::format::detect::Beginning;
+use crate::format::flat::times::moment;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::parse::loose::Loose;
+use crate::format::reader::{Piece, Reader};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{ArcStr, Attribute, Span, SpanId, Status, TraceId, Value, find};
+
+/// Whether an input is that.
+pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
+    it.lists == 0 && it.has("Action") && it.has_any(&["Package", "ImportPath"])
+}
+
+/// Something that runs: a test, or a package.
+#[derive(Clone, Copy)]
+struct Running {
+    start_ns: u64,
+    trace_id: TraceId,
+    span_id: SpanId,
+}
+
+/// Reads one line after another.
+#[derive(Default)]
+pub(in crate::format) struct GoTests {
+    /// By package and test; a package has no test.
+    running: HashMap<(String, String), Running>,
+}
+
+impl Reader for GoTests {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        while builder.traces.spans.len() < max_spans {
+            let Some(length) = memchr::memchr(b'\n', &piece.bytes[at..]) else {
+                return (at, Err(Fault::cut(piece.bytes.len())));
+            };
+            self.line(&piece.bytes[at..at + length], builder);
+            at += length + 1;
+        }
+        (at, Ok(()))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.line(rest.bytes, builder);
+        Ok(())
+    }
+}
+
+impl GoTests {
+    /// Takes a line; what the compiler prints in between is none of them.
+    fn line(&mut self, line: &[u8], builder: &mut Builder) {
+        let line = line.trim_ascii();
+        if line.first() != Some(&b'{') {
+            return;
+        }
+        if let Ok(Some(Value::Map(event))) = Loose::new(line, 0, &mut builder.interner).value() {
+            self.event(&event, builder);
+        }
+    }
+
+    fn event(&mut self, event: &[Attribute], builder: &mut Builder) -> Option<()> {
+        let text = |key| find(event, key).and_then(Value::as_str).unwrap_or_default();
+        let (time_ns, _) = moment(find(event, "Time")?)?;
+        let (package, test, action) = (text("Package"), text("Test"), text("Action"));
+        // Before Go 1.20, nothing said that a package began.
+        let around = *self
+            .running
+            .entry((package.to_owned(), String::new()))
+            .or_insert_with(|| begin(package, "", time_ns, None));
+        let key = (package.to_owned(), test.to_owned());
+        if action == "run" {
+            self.running.insert(key, begin(package, test, time_ns, Some(around.trace_id)));
+            return Some(());
+        }
+        if !matches!(action, "pass" | "fail" | "skip") {
+            return Some(());
+        }
+        let ended = self.running.remove(&key);
+        // What was skipped did nothing.
+        let ended = ended.filter(|_| action != "skip" || test.is_empty())?;
+        let mut span = new_span();
+        span.trace_id = ended.trace_id;
+        span.span_id = ended.span_id;
+        span.parent_span_id = self.caller(package, test);
+        span.name = builder.interner.text(if test.is_empty() { package } else { test });
+        span.start_ns = ended.start_ns;
+        span.end_ns = time_ns.max(ended.start_ns);
+        if action == "fail" {
+            span.status = Status::Error(ArcStr::default());
+        }
+        // A test that waits for others is not counted while it does.
+        if let Some(worked_ns) = find(event, "Elapsed").and_then(seconds) {
+            let key = builder.interner.text("go.test.elapsed_ms");
+            let worked_ms = i64::try_from(worked_ns / 1_000_000).unwrap_or(i64::MAX);
+            span.attributes.push(Attribute { key, value: Value::Int(worked_ms) });
+        }
+        let service = Value::Str(builder.interner.text("go test"));
+        let service = Attribute { key: builder.interner.text(SERVICE_NAME), value: service };
+        let resource = builder.resource(vec![service]);
+        builder.traces.spans.push(Span { resource, ..span });
+        Some(())
+    }
+
+    /// What a test runs in: the test that it is a part of, or its package.
+    fn caller(&self, package: &str, test: &str) -> Option<SpanId> {
+        let mut outer = Some(test).filter(|it| !it.is_empty())?;
+        loop {
+            // The name of a part may have slashes of its own.
+            outer = outer.rsplit_once('/').map_or("", |(outer, _)| outer);
+            let found = self.running.get(&(package.to_owned(), outer.to_owned()));
+            if found.is_some() || outer.is_empty() {
+                return found.map(|it| it.span_id);
+            }
+        }
+    }
+}
+
+fn begin(package: &str, test: &str, start_ns: u64, trace_id: Option<TraceId>) -> Running {
+    let place = format!("{package} {test} {start_ns}");
+    Running {
+        start_ns,
+        trace_id: trace_id.unwrap_or_else(|| TraceId(fnv1a_128(&place))),
+        span_id: foreign_span_id(&place),
+    }
+}
+
+fn seconds(value: &Value) -> Option<u64> {
+    match value {
+        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|it| it * 1_000_000_000),
+        Value::Double(seconds) if *seconds >= 0.0 => Some(Unit::Seconds.of(*seconds)),
+        _ => None,
+    }
+}

@@ -1,0 +1,278 @@
+//! One trace event as the file has it. Numbers may be in quotes and ids may be numbers.
+
+use super::value::{label, more_entries, value};
+use crate::format::builder::Values;
+use crate::format::parse::fault::Parsed;
+use crate::format::parse::ids::hexadecimal;
+use crate::format::parse::json::Cursor;
+use crate::format::parse::number::digits;
+use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value};
+
+/// A trace event.
+#[derive(Debug, PartialEq)]
+pub(super) struct Event {
+    /// The phase, which says what kind of event it is; a space when there is none.
+    pub(super) phase: char,
+    /// Its position in the file.
+    pub(super) order: usize,
+    pub(super) name: ArcStr,
+    pub(super) category: ArcStr,
+    pub(super) process: ArcStr,
+    pub(super) thread: ArcStr,
+    /// Nanoseconds since the file's zero.
+    pub(super) time_ns: Option<i128>,
+    pub(super) duration_ns: Option<i128>,
+    /// What events of one operation or flow have in common.
+    pub(super) id: Option<ArcStr>,
+    /// Whether `id` means something within the process only.
+    pub(super) is_local: bool,
+    pub(super) scope: ArcStr,
+    /// Whether the end of a flow is in the slice around it, and not in the next one.
+    pub(super) binds_around: bool,
+    /// The flow that the event itself takes part in.
+    pub(super) flow: Option<ArcStr>,
+    pub(super) flow_in: bool,
+    pub(super) flow_out: bool,
+    pub(super) args: Vec<Attribute>,
+    /// The first of them, if it is a span of ours.
+    pub(super) own: Option<Box<OwnIds>>,
+}
+
+/// What the event before said, and the next one often does.
+#[derive(Default)]
+pub(super) struct Last {
+    category: ArcStr,
+    process: ArcStr,
+    thread: ArcStr,
+    id: ArcStr,
+}
+
+/// How the arguments of our own spans begin.
+#[derive(Debug, PartialEq)]
+pub(super) struct OwnIds {
+    /// The span's position in the set from which it was written.
+    pub(super) position: i64,
+    pub(super) trace_id: TraceId,
+    pub(super) span_id: SpanId,
+    pub(super) parent_span_id: Option<SpanId>,
+}
+
+impl Event {
+    pub(super) fn new() -> Box<Self> {
+        Box::new(Event {
+            phase: ' ',
+            order: 0,
+            name: ArcStr::default(),
+            category: ArcStr::default(),
+            process: ArcStr::default(),
+            thread: ArcStr::default(),
+            time_ns: None,
+            duration_ns: None,
+            id: None,
+            is_local: false,
+            scope: ArcStr::default(),
+            binds_around: false,
+            flow: None,
+            flow_in: false,
+            flow_out: false,
+            args: Vec::new(),
+            own: None,
+        })
+    }
+
+    /// Whether it is of an asynchronous operation, and not of a thread.
+    pub(super) fn is_async(&self) -> bool {
+        matches!(self.phase, 'b' | 'n' | 'e')
+    }
+
+    /// Reads the event that comes next.
+    pub(super) fn read(
+        cursor: &mut Cursor<'_>,
+        values: &mut Values<'_>,
+        last: &mut Last,
+    ) -> Parsed<Box<Self>> {
+        let mut event = Event::new();
+        cursor.object("a trace event", |cursor, key| {
+            match key {
+                b"ph" => event.phase = phase(cursor)?,
+                b"name" => event.name = text(cursor, values)?.unwrap_or_default(),
+                b"cat" => {
+                    event.category = again(cursor, values, &mut last.category)?.unwrap_or_default()
+                }
+                b"pid" => {
+                    event.process = again(cursor, values, &mut last.process)?.unwrap_or_default()
+                }
+                b"tid" => {
+                    event.thread = again(cursor, values, &mut last.thread)?.unwrap_or_default()
+                }
+                b"scope" => event.scope = text(cursor, values)?.unwrap_or_default(),
+                b"ts" => event.time_ns = time(cursor, values)?,
+                b"dur" => event.duration_ns = time(cursor, values)?,
+                b"id" => event.id = again(cursor, values, &mut last.id)?,
+                b"id2" => take_id2(&mut event, &value(cursor, values, 0)?),
+                b"bp" => event.binds_around = value(cursor, values, 0)?.as_str() == Some("e"),
+                b"bind_id" => event.flow = text(cursor, values)?,
+                b"flow_in" => event.flow_in = is_true(&value(cursor, values, 0)?),
+                b"flow_out" => event.flow_out = is_true(&value(cursor, values, 0)?),
+                b"args" => {
+                    event.own = match event.phase {
+                        'b' => own_ids(cursor).map(Box::new),
+                        _ => None,
+                    };
+                    event.args = match event.own {
+                        Some(_) => more_entries(cursor, values)?,
+                        None => args(cursor, values)?,
+                    };
+                }
+                _ => cursor.skip()?,
+            }
+            Ok(())
+        })?;
+        Ok(event)
+    }
+}
+
+/// A scalar as text; the same for a number and for that number in quotes.
+fn text(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<ArcStr>> {
+    if let b'0'..=b'9' = cursor.peek()? {
+        let start = cursor.at;
+        let number = cursor.number()?;
+        if digits(number).is_some() {
+            return Ok(values.interner.value(number));
+        }
+        cursor.at = start;
+    }
+    Ok(label(&value(cursor, values, 0)?))
+}
+
+/// The same for what is mostly as in the event before: comparing takes less than looking it up.
+#[inline]
+fn again(
+    cursor: &mut Cursor<'_>,
+    values: &mut Values<'_>,
+    last: &mut ArcStr,
+) -> Parsed<Option<ArcStr>> {
+    let start = cursor.at;
+    let found = match cursor.peek()? {
+        b'0'..=b'9' => Some(cursor.number()?).filter(|it| digits(it).is_some()),
+        _ => cursor.take(b"\"").and_then(|()| cursor.plain()),
+    };
+    if found == Some(last.as_bytes()) {
+        return Ok(Some(last.clone()));
+    }
+    cursor.at = start;
+    Ok(text(cursor, values)?.inspect(|text| last.clone_from(text)))
+}
+
+fn phase(cursor: &mut Cursor<'_>) -> Parsed<char> {
+    if let Some([b'"', letter, b'"']) = cursor.bytes.get(cursor.at..cursor.at + 3)
+        && letter.is_ascii_alphabetic()
+    {
+        cursor.at += 3;
+        return Ok(char::from(*letter));
+    }
+    Ok(cursor.label()?.0.chars().next().unwrap_or(' '))
+}
+
+/// Takes the ids with which the arguments of our own spans begin, letter for letter as we write them:
+/// that is faster than to look each up as an attribute. Anything else is left where it is.
+fn own_ids(cursor: &mut Cursor<'_>) -> Option<OwnIds> {
+    let start = cursor.at;
+    let ids = take_own_ids(cursor);
+    if ids.is_none() {
+        cursor.at = start;
+    }
+    ids
+}
+
+fn take_own_ids(cursor: &mut Cursor<'_>) -> Option<OwnIds> {
+    let id = |cursor: &mut Cursor<'_>, length: usize| {
+        let text = cursor.plain().filter(|text| text.len() == length)?;
+        hexadecimal(text, length)
+    };
+    cursor.take(b"{\"span\":")?;
+    let position = digits(cursor.number().ok()?).and_then(|it| i64::try_from(it).ok())?;
+    cursor.take(b",\"trace_id\":\"")?;
+    let trace_id = TraceId(id(cursor, 32)?);
+    cursor.take(b",\"span_id\":\"")?;
+    let span_id = SpanId(id(cursor, 16)? as u64);
+    let parent_span_id = match cursor.take(b",\"parent_span_id\":\"") {
+        Some(()) => Some(SpanId(id(cursor, 16)? as u64)),
+        None => None,
+    };
+    Some(OwnIds { position, trace_id, span_id, parent_span_id })
+}
+
+fn args(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Vec<Attribute>> {
+    Ok(match value(cursor, values, 0)? {
+        Value::Map(entries) => *entries,
+        Value::Str(text) if text.is_empty() => Vec::new(),
+        value => vec![Attribute { key: arcstr::literal!("args"), value }],
+    })
+}
+
+/// An id that says itself where it is known: `{"local":"0x1"}` or `{"global":"0x1"}`.
+fn take_id2(event: &mut Event, value: &Value) {
+    let Value::Map(entries) = value else { return };
+    for entry in entries.iter() {
+        if let Some(id) = label(&entry.value).filter(|_| matches!(&*entry.key, "local" | "global"))
+        {
+            event.is_local = &*entry.key == "local";
+            event.id = Some(id);
+        }
+    }
+}
+
+fn is_true(value: &Value) -> bool {
+    match value {
+        Value::Bool(truth) => *truth,
+        Value::Int(number) => *number != 0,
+        Value::Str(text) => &**text == "true",
+        _ => false,
+    }
+}
+
+/// Microseconds, which may have a fraction, as nanoseconds.
+fn time(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<i128>> {
+    if let b'0'..=b'9' = cursor.peek()? {
+        let start = cursor.at;
+        if let Some(time_ns) = exact(cursor.number()?) {
+            return Ok(Some(time_ns));
+        }
+        cursor.at = start;
+    }
+    Ok(nanoseconds(&value(cursor, values, 0)?))
+}
+
+/// Plain digits with at most three behind the point, which is what a double of so few digits gives, too.
+fn exact(number: &[u8]) -> Option<i128> {
+    /// Whole microseconds below it have their nanoseconds in a double.
+    const MAX_US: u64 = 1_000_000_000_000;
+    let point = number.iter().position(|byte| *byte == b'.').unwrap_or(number.len());
+    let us = digits(&number[..point]).filter(|us| *us < MAX_US)?;
+    let ns = match number.get(point + 1..).unwrap_or_default() {
+        [] => 0,
+        fraction @ ([_] | [_, _] | [_, _, _]) => {
+            digits(fraction)? * [100, 10, 1][fraction.len() - 1]
+        }
+        _ => return None,
+    };
+    Some(i128::from(us * 1000 + ns))
+}
+
+/// The same of a number that was read, or of one in quotes.
+fn nanoseconds(value: &Value) -> Option<i128> {
+    /// Far beyond every time, and far from where sums of times would overflow.
+    const MAX: i128 = 1 << 100;
+    let from_float = |us: f64| us.is_finite().then_some((us * 1000.0).round() as i128);
+    let time_ns = match value {
+        Value::Int(us) => Some(i128::from(*us) * 1000),
+        Value::Double(us) => from_float(*us),
+        Value::Str(text) => match text.parse::<i64>() {
+            Ok(us) => Some(i128::from(us) * 1000),
+            Err(_) => text.parse().ok().and_then(from_float),
+        },
+        _ => None,
+    };
+    time_ns.map(|time_ns| time_ns.clamp(-MAX, MAX))
+}

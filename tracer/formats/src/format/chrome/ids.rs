@@ -1,0 +1,72 @@
+//! Ids for slices that have none: a hash of where and when they began, so that the same file
+//! always gives the same ids.
+//!
+//! An asynchronous operation is one trace; on a thread, each outermost slice is one.
+
+use std::collections::HashMap;
+use std::fmt::Write as _;
+
+use foldhash::fast::RandomState;
+
+use super::slices::Slice;
+use super::tracks::Track;
+use crate::format::parse::ids::{fnv1a_128, fnv1a_128_after};
+use raftlens_model::{SpanId, TraceId};
+
+/// Makes ids, and never the same one twice.
+#[derive(Default)]
+pub(super) struct Ids {
+    /// How often each id was made already.
+    made: HashMap<u64, u64, RandomState>,
+    /// The track of the last slice, with the hash of its place: the next one is mostly of the same.
+    of_track: Option<(usize, u128)>,
+    text: String,
+}
+
+impl Ids {
+    pub(super) fn span(&mut self, slice: &Slice, track: &Track) -> SpanId {
+        let known = self.of_track.filter(|(known, _)| *known == slice.track);
+        let (_, of_track) =
+            *self.of_track.insert(known.unwrap_or_else(|| (slice.track, fnv1a_128(&place(track)))));
+        self.text.clear();
+        // Writing to a text does not fail.
+        let _ = write!(self.text, "\0{}\0{}", slice.start_ns, slice.begin.name);
+        // Runs of one program begin alike: Clang's all at zero, on thread 0 of process 1.
+        if let Some(lasted_ns) = slice.begin.duration_ns.filter(|_| slice.parent.is_none()) {
+            let _ = write!(self.text, "\0{lasted_ns}");
+        }
+        let place = fnv1a_128_after(of_track, &self.text);
+        let mut id = folded(place);
+        loop {
+            let times = self.made.entry(id).or_insert(0);
+            *times += 1;
+            if *times == 1 {
+                return SpanId(id);
+            }
+            id = folded(fnv1a_128_after(place, &format!("\0{times}")));
+        }
+    }
+}
+
+/// The trace of a slice that nothing is around.
+pub(super) fn trace(span_id: SpanId, track: &Track) -> TraceId {
+    TraceId(fnv1a_128(&match track {
+        Track::Async { .. } => place(track),
+        Track::Thread { .. } => format!("{}\0{span_id}", place(track)),
+    }))
+}
+
+fn place(track: &Track) -> String {
+    match track {
+        Track::Thread { process, thread } => format!("thread\0{process}\0{thread}"),
+        Track::Async { process, category, id, scope } => {
+            let process = process.as_deref().unwrap_or_default();
+            format!("async\0{process}\0{category}\0{id}\0{scope}")
+        }
+    }
+}
+
+/// Both halves of the hash take part; zero would mean "no span".
+fn folded(hash: u128) -> u64 {
+    ((hash >> 64) as u64 ^ hash as u64).max(1)
+}

@@ -1,0 +1,266 @@
+//! Reads trace events: a list (whose closing bracket may be missing) or an object with
+//! `traceEvents`; several may follow one another. Some programs write an event a line, and no list.
+//!
+//! Events are read one by one. They come in any order, so slices are put together after the last one
+//! of a document. Of a damaged file, what had ended before the damage is given.
+//!
+//! Our own files are written trace by trace, and their spans say themselves who called them. So a stream
+//! hands out what is complete of a large one while the rest is read. Of a large file of others it keeps the
+//! events packed, and makes their spans afterwards, some at a time ([`long_document`](super::long_document)).
+
+use std::collections::VecDeque;
+
+use super::document::Document;
+use super::event::{Event, Last};
+use super::long_document::LongDocument;
+use crate::format::builder::Builder;
+use crate::format::foreign_documents::Keys;
+use crate::format::parse::ahead::Ahead;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::json::Cursor;
+use crate::format::reader::{Piece, Reader};
+use raftlens_model::threads::Threads;
+
+/// Where in a document the reader is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Place {
+    #[default]
+    Between,
+    /// In the object that has `traceEvents`.
+    Object { is_first: bool },
+    /// In the list of events.
+    Events { is_first: bool, is_in_object: bool },
+    /// Among events that are in no list.
+    Lines,
+}
+
+/// Reads one event after another.
+#[derive(Default)]
+pub(in crate::format) struct ChromeJson {
+    place: Place,
+    document: Document,
+    /// How many objects are open inside of the outermost, if documents are looked for there.
+    depth: Option<usize>,
+    ahead: Ahead<Box<Event>>,
+    last: Last,
+    /// Of the outermost object.
+    keys: Keys,
+    /// Documents that have ended, whose spans are still to be made; none if nobody asks for them later.
+    long: Option<VecDeque<LongDocument>>,
+}
+
+impl ChromeJson {
+    /// How far inside of an object documents are looked for.
+    pub(in crate::format) const MAX_DEPTH: usize = 2;
+
+    /// Reads the documents in an object, such as one for each file of a build.
+    pub(in crate::format) fn of_inner_documents() -> Self {
+        ChromeJson { depth: Some(0), ..ChromeJson::default() }
+    }
+
+    /// Where the reader is behind the end of an object.
+    fn leave_object(&mut self, builder: &mut Builder) -> Place {
+        let Some(depth @ 1..) = self.depth else {
+            self.keys.close(builder);
+            return Place::Between;
+        };
+        self.depth = Some(depth - 1);
+        if self.document.events > 0 {
+            self.end_whole_document(builder);
+        }
+        Place::Object { is_first: false }
+    }
+
+    /// Reads events that follow one another without a list around them.
+    pub(in crate::format) fn of_lines() -> Self {
+        ChromeJson { place: Place::Lines, ..ChromeJson::default() }
+    }
+}
+
+impl Reader for ChromeJson {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut cursor = Cursor::new(piece.bytes);
+        let is_streamed = max_spans != usize::MAX;
+        while !is_streamed || builder.traces.spans.len() < max_spans {
+            let before = cursor.at;
+            match self.step(&mut cursor, piece.before, builder) {
+                Ok(place) => self.place = place,
+                Err(fault) => return (before, Err(fault)),
+            }
+            if is_streamed && self.document.is_own {
+                self.document.finish_complete(builder);
+            }
+        }
+        (cursor.at, Ok(()))
+    }
+
+    fn parse_ahead(&mut self, piece: Piece<'_>, threads: &Threads) {
+        if matches!(self.place, Place::Events { .. } | Place::Lines) {
+            self.ahead.parse(piece, threads, |cursor, values, last| {
+                Event::read(cursor, values, last).ok()
+            });
+        }
+    }
+
+    fn end(&mut self, rest: Piece<'_>, _: &mut Builder) -> Parsed<()> {
+        let text = rest.bytes.trim_ascii();
+        let is_whole = match self.place {
+            Place::Between => text.is_empty(),
+            Place::Lines => matches!(text, b"" | b"," | b"]"),
+            // Programs that are ended cannot write the bracket, nor what should follow the comma.
+            Place::Events { is_in_object: false, .. } => matches!(text, b"" | b","),
+            Place::Events { .. } | Place::Object { .. } => false,
+        };
+        if !is_whole {
+            return Err(Fault::cut(rest.bytes.len()));
+        }
+        self.document.is_whole = true;
+        Ok(())
+    }
+
+    fn finish(&mut self, builder: &mut Builder) {
+        self.end_document(builder);
+    }
+
+    fn allow_later(&mut self) {
+        self.long.get_or_insert_default();
+    }
+
+    fn has_later(&self) -> bool {
+        self.long.as_ref().is_some_and(|it| !it.is_empty())
+    }
+
+    fn make_later(&mut self, builder: &mut Builder) -> Parsed<()> {
+        let Some(long) = &mut self.long else { return Ok(()) };
+        if let Some(first) = long.pop_front()
+            && let Some(rest) = first.make_some(builder)?
+        {
+            long.push_front(rest);
+        }
+        Ok(())
+    }
+
+    fn may_pause(&self) -> bool {
+        self.document.events == 0
+    }
+}
+
+impl ChromeJson {
+    /// Reads one more thing, and says where the reader is then.
+    fn step(
+        &mut self,
+        cursor: &mut Cursor<'_>,
+        before: usize,
+        builder: &mut Builder,
+    ) -> Parsed<Place> {
+        match self.place {
+            Place::Between => {
+                let first = cursor.next_document()?;
+                if !matches!(first, b'{' | b'[') {
+                    return Err(cursor.unexpected("a list of trace events, or an object with them"));
+                }
+                // The times of each document count from a beginning of its own.
+                self.end_whole_document(builder);
+                self.keys = Keys::None;
+                cursor.at += 1;
+                Ok(match first {
+                    b'[' => Place::Events { is_first: true, is_in_object: false },
+                    _ => Place::Object { is_first: true },
+                })
+            }
+            Place::Object { is_first } => {
+                let Some(key) = cursor.next_key(is_first)? else {
+                    return Ok(self.leave_object(builder));
+                };
+                match &*key {
+                    b"traceEvents" => self.keys = Keys::Accounted,
+                    _ => self.keys.skip(),
+                }
+                match &*key {
+                    b"traceEvents" if cursor.peek()? == b'[' => {
+                        cursor.at += 1;
+                        return Ok(Place::Events { is_first: true, is_in_object: true });
+                    }
+                    b"traceEvents" if !cursor.null()? => {
+                        return Err(cursor.wrong_type("a list of trace events"));
+                    }
+                    b"traceEvents" => {}
+                    b"baseTimeNanoseconds" => self.document.take_base(cursor)?,
+                    b"otherData" => self.document.take_anchor(cursor, &mut builder.values())?,
+                    _ if self.depth.is_some_and(|it| it < Self::MAX_DEPTH)
+                        && cursor.peek()? == b'{' =>
+                    {
+                        cursor.at += 1;
+                        self.depth = self.depth.map(|it| it + 1);
+                        return Ok(Place::Object { is_first: true });
+                    }
+                    _ => cursor.skip()?,
+                }
+                Ok(Place::Object { is_first: false })
+            }
+            Place::Events { is_first, is_in_object } => {
+                if !next_event(cursor, is_first)? {
+                    return Ok(match is_in_object {
+                        true => Place::Object { is_first: false },
+                        false => Place::Between,
+                    });
+                }
+                self.event(cursor, before, builder)?;
+                Ok(Place::Events { is_first: false, is_in_object })
+            }
+            Place::Lines => {
+                cursor.next_document()?;
+                self.event(cursor, before, builder)?;
+                Ok(Place::Lines)
+            }
+        }
+    }
+
+    /// Reads the next event; so many bytes of the input stand `before` those of the cursor.
+    fn event(
+        &mut self,
+        cursor: &mut Cursor<'_>,
+        before: usize,
+        builder: &mut Builder,
+    ) -> Parsed<()> {
+        cursor.peek()?;
+        let event = match self.ahead.take(cursor, before) {
+            Some(event) => event,
+            None => Event::read(cursor, &mut builder.values(), &mut self.last)?,
+        };
+        self.document.add(event, cursor.at, self.long.is_some())
+    }
+
+    /// Makes spans of the document, or leaves that for later if it is long.
+    fn end_document(&mut self, builder: &mut Builder) {
+        let mut document = std::mem::take(&mut self.document);
+        match (document.packed.take(), &mut self.long) {
+            (Some(packed), Some(long)) => long.push_back(LongDocument::new(document, packed)),
+            _ => document.finish(builder),
+        }
+    }
+
+    /// The same for a document whose end was seen.
+    fn end_whole_document(&mut self, builder: &mut Builder) {
+        self.document.is_whole = true;
+        self.end_document(builder);
+    }
+}
+
+/// As [`Cursor::next_element`], with a comma before the closing bracket, which many programs write.
+fn next_event(cursor: &mut Cursor<'_>, is_first: bool) -> Parsed<bool> {
+    if !is_first && cursor.peek()? == b',' {
+        cursor.at += 1;
+        return match cursor.peek()? {
+            b']' => cursor.next_element(true),
+            b',' => Err(cursor.unexpected("another event after the comma")),
+            _ => Ok(true),
+        };
+    }
+    cursor.next_element(is_first)
+}

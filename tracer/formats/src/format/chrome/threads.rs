@@ -1,0 +1,199 @@
+//! Slices of threads: `B`/`E` pairs by their order, `X` events by their times, and what happens
+//! inside either.
+
+use std::cmp::Reverse;
+use std::mem;
+
+use super::event::Event;
+use super::slices::{Found, Slice, add_args, bind_kind};
+use super::tracks::Track;
+use raftlens_model::ArcStr;
+
+/// A slice before it is known what is around it.
+struct Loose {
+    begin: Box<Event>,
+    end_ns: Option<i128>,
+    /// The `B` around it, by position, for a `B`.
+    parent: Option<usize>,
+    is_complete: bool,
+}
+
+/// What a walk through the time of a thread meets.
+enum Met {
+    Slice(usize),
+    Other(Box<Event>),
+}
+
+impl Found {
+    /// The slices of one thread, with the flows and instants inside them.
+    pub(super) fn thread_track(&mut self, track: Track, events: &mut Vec<Box<Event>>) {
+        let (mut pairs, mut rest) = (Vec::new(), Vec::new());
+        for event in events.drain(..) {
+            if matches!(event.phase, 'B' | 'E') { pairs.push(event) } else { rest.push(event) }
+        }
+        self.sort(&mut pairs);
+        let begins = match self.lacks_ends && !pairs.is_empty() {
+            true => begins(pairs.iter().chain(&rest).map(|it| &**it)),
+            false => Vec::new(),
+        };
+        let mut loose = self.pair(pairs, &begins);
+        let mut met = Vec::new();
+        for event in rest {
+            if event.phase == 'X' {
+                let start_ns = event.time_ns.unwrap_or_default();
+                let end_ns = Some(start_ns + event.duration_ns.unwrap_or_default().max(0));
+                loose.push(Some(Loose { begin: event, end_ns, parent: None, is_complete: true }));
+            } else {
+                met.push(Met::Other(event));
+            }
+        }
+        met.extend((0..loose.len()).map(Met::Slice));
+        met.sort_by_cached_key(|met| match met {
+            Met::Slice(index) => {
+                let slice = loose[*index].as_ref();
+                let begin = slice.map(|slice| (slice.begin.time_ns, slice.begin.order));
+                let (time_ns, order) = begin.unwrap_or_default();
+                let end_ns = slice.and_then(|slice| slice.end_ns).unwrap_or(i128::MAX);
+                (time_ns, 0, Reverse(end_ns), order)
+            }
+            // After the slices that begin at the same time, so that it is inside them.
+            Met::Other(event) => (event.time_ns, 1, Reverse(0), event.order),
+        });
+        let track_index = self.tracks.len();
+        self.tracks.push(track);
+        let mut walk = Walk { found: self, open: Vec::new(), waiting: Vec::new() };
+        let mut indexes = vec![None; loose.len()];
+        for met in met {
+            match met {
+                Met::Other(event) => walk.meet(event),
+                Met::Slice(position) => {
+                    if let Some(slice) = loose[position].take() {
+                        let around = slice.parent.and_then(|parent| indexes[parent]);
+                        indexes[position] = Some(walk.enter(slice, around, track_index));
+                    }
+                }
+            }
+        }
+        walk.finish();
+    }
+
+    /// Pairs beginnings with ends. Where ends are lacking, nothing lasts longer than until the next of
+    /// `begins`: it would hold all that the thread did afterwards.
+    fn pair(&mut self, events: Vec<Box<Event>>, begins: &[i128]) -> Vec<Option<Loose>> {
+        let mut slices: Vec<Loose> = Vec::new();
+        let mut pairs = mem::take(&mut self.pairs);
+        for (order, event) in events.into_iter().enumerate() {
+            if event.phase == 'B' {
+                pairs.begin(event.name.clone(), slices.len());
+                slices.push(Loose { begin: event, end_ns: None, parent: None, is_complete: false });
+                continue;
+            }
+            // Some programs name the end otherwise, or not at all.
+            let ended = pairs.end(&event.name, order);
+            match ended.or_else(|| pairs.end(&ArcStr::default(), order)) {
+                Some(index) => {
+                    slices[index].end_ns = event.time_ns;
+                    add_args(&mut slices[index].begin.args, event.args);
+                }
+                None => self.unopened += 1,
+            }
+        }
+        pairs.each_parent(|index, parent| {
+            slices[index].parent = parent;
+            if slices[index].end_ns.is_none() {
+                let start_ns = slices[index].begin.time_ns.unwrap_or_default();
+                let next = begins.get(begins.partition_point(|begin| *begin <= start_ns));
+                let last = self.missing_end();
+                slices[index].end_ns = match self.lacks_ends {
+                    true => last.map(|_| next.copied().unwrap_or(start_ns)),
+                    false => last,
+                };
+            }
+        });
+        self.pairs = pairs;
+        slices.into_iter().map(Some).collect()
+    }
+}
+
+/// When slices begin, in order.
+fn begins<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<i128> {
+    let slices = events.filter(|it| matches!(it.phase, 'B' | 'X'));
+    let mut begins: Vec<i128> = slices.filter_map(|it| it.time_ns).collect();
+    begins.sort_unstable();
+    begins
+}
+
+/// A walk through the time of one thread.
+struct Walk<'a> {
+    found: &'a mut Found,
+    /// The slices around the present moment.
+    open: Vec<usize>,
+    /// Ends of flows that belong to the next slice.
+    waiting: Vec<Box<Event>>,
+}
+
+impl Walk<'_> {
+    /// Adds a slice; `around` is the `B` that it is in.
+    fn enter(&mut self, slice: Loose, around: Option<usize>, track: usize) -> usize {
+        let start_ns = slice.begin.time_ns.unwrap_or_default();
+        let end_ns = slice.end_ns.unwrap_or(i128::MAX);
+        let is_over = |found: &Found, index: usize| {
+            found.slices[index].end_ns.is_some_and(|end_ns| end_ns <= start_ns)
+        };
+        while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
+        if slice.is_complete {
+            // A thread does one thing at a time: what overlaps without nesting is a fault.
+            let is_cut = |found: &Found, index: usize| {
+                found.slices[index].end_ns.is_some_and(|outer_ns| outer_ns < end_ns)
+            };
+            while self.open.pop_if(|top| is_cut(self.found, *top)).is_some() {
+                self.found.overlapping += 1;
+            }
+        }
+        let top =
+            self.open.last().copied().filter(|top| {
+                self.found.slices[*top].end_ns.is_none_or(|outer_ns| outer_ns >= end_ns)
+            });
+        // Of the two, the one that began later is inside the other.
+        let parent = top.max(around);
+        let index = self.found.push(Slice {
+            begin: slice.begin,
+            track,
+            parent,
+            start_ns,
+            end_ns: slice.end_ns,
+            events: Vec::new(),
+        });
+        self.open.push(index);
+        for event in mem::take(&mut self.waiting) {
+            self.found.flows.bind(&event, bind_kind(&event), Some(index));
+        }
+        index
+    }
+
+    /// Puts an instant or a flow into the slice around it.
+    fn meet(&mut self, event: Box<Event>) {
+        let time_ns = event.time_ns.unwrap_or_default();
+        let is_over = |found: &Found, index: usize| {
+            found.slices[index].end_ns.is_some_and(|end_ns| end_ns < time_ns)
+        };
+        while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
+        let around = self.open.last().copied();
+        let Some(kind) = bind_kind(&event) else {
+            self.found.happens(event, around);
+            return;
+        };
+        let begins_now = around.is_some_and(|index| self.found.slices[index].start_ns == time_ns);
+        if event.phase == 'f' && !event.binds_around && !begins_now {
+            self.waiting.push(event);
+        } else {
+            self.found.flows.bind(&event, Some(kind), around);
+        }
+    }
+
+    fn finish(self) {
+        for event in self.waiting {
+            self.found.flows.bind(&event, bind_kind(&event), None);
+        }
+    }
+}

@@ -1,0 +1,137 @@
+//! Which events belong together: those of a thread, and those of an asynchronous operation.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+
+use super::event::Event;
+use crate::format::giving_back::give_back;
+use raftlens_model::ArcStr;
+
+/// Where slices nest.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub(super) enum Track {
+    Thread { process: ArcStr, thread: ArcStr },
+    Async { process: Option<ArcStr>, category: ArcStr, id: ArcStr, scope: ArcStr },
+}
+
+impl Track {
+    fn of(event: &Event) -> Track {
+        match event.is_async() {
+            true => Track::Async {
+                process: event.is_local.then(|| event.process.clone()),
+                category: event.category.clone(),
+                id: event.id.clone().unwrap_or_default(),
+                scope: event.scope.clone(),
+            },
+            false => Track::Thread { process: event.process.clone(), thread: event.thread.clone() },
+        }
+    }
+
+    /// Whether it is that of an event.
+    fn has(&self, event: &Event) -> bool {
+        let is_async = event.is_async();
+        match self {
+            Track::Async { process, category, id, scope } => {
+                is_async
+                    && event.id.as_ref().map_or(id.is_empty(), |it| it == id)
+                    && *category == event.category
+                    && *scope == event.scope
+                    && process.as_ref() == event.is_local.then_some(&event.process)
+            }
+            Track::Thread { process, thread } => {
+                !is_async && *process == event.process && *thread == event.thread
+            }
+        }
+    }
+}
+
+/// A track whose events still come.
+struct Open {
+    track: Track,
+    /// The number of its last event.
+    last: usize,
+    /// How many more slices have begun than ended.
+    begun: i64,
+}
+
+/// Events with their tracks, all in one list: there may be a few of each track, and very many tracks.
+#[derive(Default)]
+pub(super) struct ByTrack {
+    tracks: Vec<Open>,
+    indexes: HashMap<Track, u32, RandomState>,
+    events: Vec<(u32, Box<Event>)>,
+    /// The track of the event that came last: the next one is mostly of the same.
+    last: u32,
+}
+
+impl ByTrack {
+    pub(super) fn push(&mut self, event: Box<Event>) {
+        let is_last = self.tracks.get(self.last as usize).is_some_and(|it| it.track.has(&event));
+        if !is_last {
+            let track = Track::of(&event);
+            let next = self.tracks.len() as u32;
+            self.last = *self.indexes.entry(track.clone()).or_insert(next);
+            if self.last == next {
+                self.tracks.push(Open { track, last: 0, begun: 0 });
+            }
+        }
+        if let Some(open) = self.tracks.get_mut(self.last as usize) {
+            open.last = event.order;
+            open.begun += i64::from(event.phase == 'b') - i64::from(event.phase == 'e');
+        }
+        self.events.push((self.last, event));
+    }
+
+    /// All events, as they came.
+    pub(super) fn into_events(self) -> impl Iterator<Item = Box<Event>> {
+        self.events.into_iter().map(|(_, event)| event)
+    }
+
+    /// How many events there are.
+    pub(super) fn events(&self) -> usize {
+        self.events.len()
+    }
+
+    /// Gives each track and its events to `take`, tracks in the order in which they appeared.
+    pub(super) fn take_all(&mut self, mut take: impl FnMut(Track, &mut Vec<Box<Event>>)) {
+        self.indexes.clear();
+        let mut events = std::mem::take(&mut self.events);
+        events.sort_by_key(|(track, _)| *track);
+        events.reverse();
+        let mut of_track = Vec::new();
+        for (index, open) in (0..).zip(self.tracks.drain(..)) {
+            while let Some((_, event)) = events.pop_if(|(track, _)| *track == index) {
+                of_track.push(event);
+            }
+            give_back(&mut events);
+            take(open.track, &mut of_track);
+            of_track.clear();
+        }
+    }
+
+    /// Takes the tracks out that have no event from the one of number `recent` on, and in which
+    /// everything has ended that began.
+    pub(super) fn split_complete(&mut self, recent: usize) -> ByTrack {
+        let mut complete = ByTrack::default();
+        let all = std::mem::take(self);
+        let mut moved = Vec::with_capacity(all.tracks.len());
+        for open in all.tracks {
+            let is_complete = open.last < recent && open.begun == 0;
+            let to = if is_complete { &mut complete } else { &mut *self };
+            let index = to.tracks.len() as u32;
+            moved.push((is_complete, index));
+            if !is_complete {
+                to.indexes.insert(open.track.clone(), index);
+            }
+            to.tracks.push(open);
+        }
+        complete.events.reserve_exact(all.events.len());
+        for (track, event) in all.events {
+            let (is_complete, index) = moved[track as usize];
+            let to = if is_complete { &mut complete } else { &mut *self };
+            to.events.push((index, event));
+        }
+        complete
+    }
+}

@@ -1,0 +1,152 @@
+//! Reads spans as OpenTelemetry's exporter for C++ prints them, and after it those of other programs:
+//! fields in a column, and indented below them what has several values.
+//!
+//! ```text
+//! {
+//!   name          : GET /cart
+//!   trace_id      : 5b8efff798038103d269b633813fc60c
+//!   attributes    :
+//!     http.route: /cart
+//! }
+//! ```
+//!
+//! It looks like JSON and is none. An object of such lines is read as all others are that [`flat`] reads.
+//!
+//! [`flat`]: super::flat
+
+use super::builder::{Builder, Interner};
+use super::detect::Beginning;
+use super::flat::take_span;
+use super::parse::fault::Parsed;
+use super::printed_spans::{each_line, plain};
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value};
+
+/// Where the colon stands behind the name of a field.
+const COLUMN: usize = 14;
+/// The fields, each with the name that it has elsewhere.
+const FIELDS: [(&str, &str); 16] = [
+    ("name", "name"),
+    ("trace_id", "trace_id"),
+    ("span_id", "span_id"),
+    ("tracestate", "tracestate"),
+    ("parent_span_id", "parent_span_id"),
+    ("start", "start"),
+    ("timestamp", "timestamp"),
+    ("duration", "duration_ns"),
+    ("description", "status_message"),
+    ("span kind", "kind"),
+    ("status", "status"),
+    ("attributes", "attributes"),
+    ("events", "events"),
+    ("links", "links"),
+    ("resources", "resource"),
+    ("instr-lib", "scope_name"),
+];
+/// Those with values of their own below them.
+const LISTS: [&str; 4] = ["attributes", "resource", "events", "links"];
+/// A span, and an event in it.
+const MAX_DEPTH: usize = 2;
+
+/// Whether an input has a span that was printed so.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    memchr::memmem::find(it.text, b" trace_id      :").is_some()
+}
+
+/// Reads one line after another.
+#[derive(Default)]
+pub(super) struct CppSpans {
+    /// The span that is open, and an event or a link in it.
+    open: Vec<Object>,
+}
+
+#[derive(Default)]
+struct Object {
+    fields: Vec<Attribute>,
+    /// The field whose values come, if there is one.
+    list: &'static str,
+    entries: Vec<Attribute>,
+    objects: Vec<Value>,
+}
+
+impl Object {
+    fn field(&mut self, key: &str, value: Value, interner: &mut Interner) {
+        self.fields.push(Attribute { key: interner.text(key), value });
+    }
+
+    fn end_list(&mut self, interner: &mut Interner) {
+        let (entries, objects) =
+            (std::mem::take(&mut self.entries), std::mem::take(&mut self.objects));
+        match std::mem::take(&mut self.list) {
+            "" => {}
+            list @ ("events" | "links") => self.field(list, objects.into(), interner),
+            list => self.field(list, entries.into(), interner),
+        }
+    }
+}
+
+impl Reader for CppSpans {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        each_line(piece, (builder, max_spans), |line, builder| self.line(line, builder))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.line(&plain(rest.bytes), builder);
+        Ok(())
+    }
+}
+
+impl CppSpans {
+    fn line(&mut self, line: &str, builder: &mut Builder) {
+        let text = line.trim();
+        if text == "{" && self.open.len() < MAX_DEPTH {
+            self.open.push(Object::default());
+            return;
+        }
+        let Some(object) = self.open.last_mut() else { return };
+        let interner = &mut builder.interner;
+        if text == "}" {
+            object.end_list(interner);
+            let Some(object) = self.open.pop() else { return };
+            match self.open.last_mut() {
+                Some(around) => around.objects.push(object.fields.into()),
+                None => {
+                    builder.notices.no_spans += usize::from(!take_span(&object.fields, builder))
+                }
+            }
+            return;
+        }
+        let field = text.split_at_checked(COLUMN).and_then(|(name, rest)| {
+            let (_, name) = FIELDS.iter().find(|(known, _)| *known == name.trim_end())?;
+            Some((*name, rest.strip_prefix(':')?.trim()))
+        });
+        match field {
+            Some((name, value)) => {
+                object.end_list(interner);
+                if LISTS.contains(&name) {
+                    object.list = name;
+                } else if !value.is_empty() {
+                    let value = Value::Str(interner.text(value));
+                    object.field(name, value, interner);
+                }
+            }
+            None => {
+                if let Some((key, value)) = text.split_once(':') {
+                    let (key, value) = (interner.text(key), value_of(value.trim(), interner));
+                    object.entries.push(Attribute { key, value });
+                }
+            }
+        }
+    }
+}
+
+/// Numbers and texts are printed alike.
+fn value_of(text: &str, interner: &mut Interner) -> Value {
+    let number = text.parse::<i64>().ok().filter(|number| number.to_string() == text);
+    number.map_or_else(|| Value::Str(interner.text(text)), Value::Int)
+}

@@ -1,0 +1,73 @@
+//! Reads spans that a script printed with a field in each line, as `span_id = 01` or `Span ID: 01`. A span ends
+//! at a line without letters, or where one of its fields comes again.
+
+use super::builder::Builder;
+use super::detect::Beginning;
+use super::flat::take_span;
+use super::parse::fault::Parsed;
+use super::printed_spans::{each_line, plain};
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value, find};
+
+/// More fields than a span has.
+const MAX_FIELDS: usize = 256;
+
+/// Whether a span was printed so near the beginning.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    if it.is_json() {
+        return false;
+    }
+    let (mut lines, mut builder) = (FieldLines::default(), Builder::default());
+    for line in it.text.split(|byte| *byte == b'\n').take(MAX_FIELDS) {
+        lines.line(&plain(line), &mut builder);
+    }
+    lines.finish(&mut builder);
+    !builder.traces.spans.is_empty()
+}
+
+/// Reads one line after another.
+#[derive(Default)]
+pub(super) struct FieldLines {
+    fields: Vec<Attribute>,
+}
+
+impl FieldLines {
+    fn line(&mut self, line: &str, builder: &mut Builder) {
+        if !line.contains(char::is_alphanumeric) {
+            return self.finish(builder);
+        }
+        let Some((key, value)) = line.split_once(['=', ':']) else { return };
+        let (key, value) = (key.trim(), value.trim());
+        // Pieces of a broken document, or of a screen with frames, are no such fields.
+        if key.contains(['"', '\'']) || !key.is_ascii() || value.ends_with(',') {
+            return;
+        }
+        if find(&self.fields, key).is_some() || self.fields.len() == MAX_FIELDS {
+            self.finish(builder);
+        }
+        let value = Value::Str(builder.interner.text(value.trim_matches('"')));
+        self.fields.push(Attribute { key: builder.interner.text(key), value });
+    }
+}
+
+impl Reader for FieldLines {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        each_line(piece, (builder, max_spans), |line, builder| self.line(line, builder))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.line(&plain(rest.bytes), builder);
+        Ok(())
+    }
+
+    fn finish(&mut self, builder: &mut Builder) {
+        let is_missed = !self.fields.is_empty() && !take_span(&self.fields, builder);
+        builder.notices.no_spans += usize::from(is_missed);
+        self.fields.clear();
+    }
+}

@@ -1,0 +1,438 @@
+//! Reads spans that stand as objects of their own, in any wrapping and spelling: what the console
+//! exporters of OpenTelemetry's SDKs print (Go, JavaScript, Python, PHP), what Datadog, X-Ray, Elastic
+//! APM, Jaeger's Elasticsearch, ClickHouse and others have in their documents and replies, and what
+//! people make of them by hand.
+//!
+//! An object is a span if it has the ids, the name and the times of one; what is around it may give the
+//! trace's id and the service. [`record`] finds fields by their meaning, [`times`] tells units.
+
+mod callees;
+mod callers;
+mod calls;
+mod column_formats;
+mod columns;
+mod dates;
+mod dotted;
+mod durations;
+mod ends;
+mod in_parts;
+pub(super) mod inferred;
+mod key_words;
+mod names;
+mod nested_sets;
+mod own_words;
+mod pairs;
+mod parts;
+mod prompt_flow;
+mod record;
+mod repeated;
+mod request_names;
+mod segments;
+mod services;
+mod span;
+mod span_times;
+mod status;
+pub(super) mod times;
+mod undated;
+mod unread;
+mod whole_run;
+mod wrapped;
+mod zones;
+
+use super::builder::Builder;
+use super::builder::notices::Meaning;
+use super::builder::plain_durations::Unit;
+use super::otlp;
+use super::outcome::was_not_begun;
+use super::parse::fault::{Fault, Parsed};
+use super::parse::ids::foreign_trace_id;
+use super::parse::loose::Loose;
+use super::reader::{Piece, Reader};
+use callees::{has_times, holds_callees, holds_timed_events, is_of_spans};
+pub(super) use callers::is_other_id;
+pub(super) use column_formats::{ColumnFormats, Lookahead};
+pub(super) use columns::{
+    can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, without_prefix,
+};
+use ends::end_open_span;
+use names::holds_parts;
+use nested_sets::find_callers;
+pub(super) use own_words::inside;
+use own_words::{Part, part_of_span};
+use pairs::Pairs;
+use parts::entries_of_pairs;
+use raftlens_model::{Attribute, Value};
+use record::{Record, is_called};
+use repeated::is_repeated;
+pub(super) use span::bare_id;
+use span::{Around, span};
+use unread::is_named_time;
+use whole_run::take_as_root;
+use wrapped::unwrapped;
+
+/// How deep spans are looked for in an object: as deep as values nest.
+const MAX_DEPTH: usize = 128;
+
+/// Reads one object after another.
+#[derive(Default)]
+pub(super) struct FlatSpans {
+    /// Whose spans they are, where a line before them says it for all, as Elastic's agents do.
+    service: Option<String>,
+    pairs: Pairs,
+    formats: ColumnFormats,
+    lookahead: Lookahead,
+}
+
+impl Reader for FlatSpans {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        self.read(piece, false, builder, max_spans)
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let (taken, outcome) = self.read(rest, true, builder, usize::MAX);
+        match outcome {
+            Err(fault) if !fault.is_cut() || taken < rest.bytes.len() => Err(fault),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl FlatSpans {
+    /// Reads objects like [`Reader::advance`]; `is_end` says that nothing follows the piece.
+    fn read(
+        &mut self,
+        piece: Piece<'_>,
+        is_end: bool,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        while builder.traces.spans.len() < max_spans {
+            at = next_object(piece.bytes, at);
+            let mut text = Loose::new(piece.bytes, at, &mut builder.interner);
+            let mut value = match text.value() {
+                Ok(value) => value,
+                Err(fault) => return (at, Err(fault)),
+            };
+            let end = text.at;
+            if let Some(value) = &mut value
+                && self.formats.observe_json(value)
+            {
+                let limit = if is_end { 0 } else { builder.lookahead_bytes };
+                let observe = |formats: &mut ColumnFormats, bytes: &[u8]| {
+                    let mut next = Loose::new(bytes, next_object(bytes, 0), &mut builder.interner);
+                    next.value().ok()?.inspect(|value| _ = formats.observe_json(value));
+                    Some(next.at)
+                };
+                if !self.lookahead.settle(&mut self.formats, piece, end, limit, observe) {
+                    return (at, Err(Fault::cut(piece.bytes.len())));
+                }
+                self.formats.normalize_json(value, &mut builder.notices);
+            }
+            builder.notices.look_at(&piece.bytes[at..end]);
+            at = end;
+            if let Some(value) = value {
+                let service = service_of_all(&value);
+                let says_service = service.is_some();
+                self.service = service.or(self.service.take());
+                let around = Around { service: self.service.clone(), ..Around::top() };
+                let before = builder.traces.spans.len();
+                let left_out = builder.notices.times_left_out;
+                let found = take(&value, &around, (builder, 0));
+                if found == 0 {
+                    // It is counted as a whole.
+                    builder.notices.times_left_out = left_out;
+                }
+                let found = found.max(take_pair(found, &value, &mut self.pairs, builder));
+                find_callers(&mut builder.traces.spans[before..]);
+                let is_object = matches!(value, Value::Map(_) | Value::Array(_));
+                let is_missed = found == 0 && is_object && !says_service && !is_order(&value);
+                builder.notices.no_spans += usize::from(is_missed);
+            }
+        }
+        (at, Ok(()))
+    }
+}
+
+/// Takes the span that ends with an object in which none was `found`, and that began with an earlier one; how many.
+fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Builder) -> usize {
+    let (0, Value::Map(entries)) = (found, value) else { return 0 };
+    let Some((all, field)) = pairs.take(entries) else { return 0 };
+    if !take_request(&all, builder) {
+        return 0;
+    }
+    builder.notices.took(&field, Meaning::End);
+    // Its beginning was counted as no span.
+    builder.notices.no_spans = builder.notices.no_spans.saturating_sub(1);
+    1
+}
+
+/// The service in `{"metadata": {"service": {"name": "shop"}}}`.
+fn service_of_all(value: &Value) -> Option<String> {
+    let Value::Map(entries) = value else { return None };
+    let entries = entries.first().filter(|first| &*first.key == "metadata").map(|_| entries)?;
+    Record::new(entries).text(&["metadata.service.name"])
+}
+
+/// Whether an object tells Elasticsearch what to do with the next one, as in files for its bulk API.
+fn is_order(value: &Value) -> bool {
+    let Value::Map(entries) = value else { return false };
+    let is_verb = |key: &str| matches!(key, "index" | "create" | "update" | "delete");
+    matches!(&entries[..], [only] if is_verb(&only.key) && matches!(only.value, Value::Map(_)))
+}
+
+/// Where the next object begins: lists around objects say nothing here, and may be cut. A list of keys with
+/// their values is an object, and so is one of the parts of a span.
+pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
+    let is_between = |byte: &u8| {
+        matches!(byte, b'[' | b']' | b',' | b';' | 0xef | 0xbb | 0xbf) || byte.is_ascii_whitespace()
+    };
+    let rest = bytes.get(at..).unwrap_or_default();
+    let length = rest.iter().position(|byte| !is_between(byte)).unwrap_or(rest.len());
+    // Programs write `\n` between objects where they mean the end of a line.
+    if length == 0 && rest.starts_with(b"\\n") {
+        return next_object(bytes, at + 2);
+    }
+    let begins_with_pair = || {
+        let object = rest[length..].strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
+        object.get(..5).is_some_and(|key| key.eq_ignore_ascii_case(b"\"key\""))
+    };
+    let list = rest[..length].trim_ascii_end();
+    if list.ends_with(b"[") && (begins_with_pair() || in_parts::begins(&rest[length..])) {
+        return at + list.len() - 1;
+    }
+    at + length
+}
+
+/// Whether there are spans in the objects that `text` begins with.
+pub(super) fn has_spans(text: &[u8]) -> bool {
+    /// Other things may stand before the first span.
+    const MAX_OTHERS: usize = 64;
+    let mut builder = Builder::default();
+    let (mut at, mut pairs, mut formats) = (0, Pairs::default(), ColumnFormats::default());
+    for _ in 0..MAX_OTHERS {
+        at = next_object(text, at);
+        let mut next = Loose::new(text, at, &mut builder.interner);
+        let Ok(value) = next.value() else { return false };
+        at = next.at;
+        let Some(mut value) = value else { continue };
+        if formats.observe_json(&value) {
+            formats.normalize_json(&mut value, &mut builder.notices);
+        }
+        let found = take(&value, &Around::top(), (&mut builder, 0));
+        if found + take_pair(found, &value, &mut pairs, &mut builder) > 0 {
+            return true;
+        }
+    }
+    false
+}
+
+/// Takes the span that an object describes; whether it does.
+pub(super) fn take_span(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_with(entries, &Around::default(), builder)
+}
+
+/// Takes what a line of a log says of a span: all of it, or how it began or ended; whether it says anything.
+pub(super) fn take_line(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_object(entries, &Around::default(), builder, 0) > 0
+}
+
+/// The same for a request that has no id.
+pub(super) fn take_request(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_with(entries, &Around { is_part: true, ..Around::default() }, builder)
+}
+
+fn take_with(entries: &[Attribute], around: &Around, builder: &mut Builder) -> bool {
+    let found = span(entries, around, builder);
+    let is_span = found.is_some();
+    builder.traces.spans.extend(found.map(|(span, _)| span));
+    is_span
+}
+
+/// The entries of an object whose parts are texts with JSON in them, as databases give columns of objects;
+/// `None` if it has none of those.
+fn open_texts(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attribute>> {
+    let is_packed = |it: &Attribute| {
+        matches!(&it.value, Value::Str(text) if text.starts_with(['{', '[']))
+            && holds_parts(&it.key)
+    };
+    entries.iter().any(is_packed).then(|| {
+        let mut open = |it: &Attribute| {
+            let text = it.value.as_str().filter(|_| is_packed(it))?;
+            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value().ok()??;
+            Some(Attribute { key: it.key.clone(), value: inner })
+        };
+        entries.iter().map(|it| open(it).unwrap_or_else(|| it.clone())).collect()
+    })
+}
+
+/// Takes the spans that are in a value, at any depth; how many.
+fn take(value: &Value, around: &Around, (builder, depth): (&mut Builder, usize)) -> usize {
+    if depth > MAX_DEPTH {
+        return 0;
+    }
+    match value {
+        Value::Array(values) => {
+            let entries = entries_of_pairs(values).or_else(|| in_parts::put_together(values));
+            if let Some(entries) = entries {
+                return take_object(&entries, around, builder, depth + 1);
+            }
+            let (mut found, mut missed) = (0, 0);
+            let mut timed = 0;
+            for value in values.iter() {
+                let more = take(value, around, (builder, depth + 1));
+                found += more;
+                let (0, Value::Map(entries)) = (more, value) else { continue };
+                missed += usize::from(has_span_id(entries) || was_done(value));
+                timed += usize::from(around.parent_id.is_none() && is_named_time(entries));
+            }
+            // A list without any span is one of something else, such as links.
+            match found {
+                0 => builder.notices.times_left_out += timed,
+                _ => builder.notices.no_spans += missed,
+            }
+            found
+        }
+        Value::Map(entries) => take_object(entries, around, builder, depth),
+        // X-Ray has documents in texts, and so has what Docker makes of a program's output.
+        Value::Str(text) if text.trim_start().starts_with('{') => {
+            let text = text.trim();
+            if text.contains("\"resourceSpans\"") || text.contains("\"scopeSpans\"") {
+                let before = builder.traces.spans.len();
+                let _ = otlp::json_read::document(text.as_bytes(), builder);
+                return builder.traces.spans.len() - before;
+            }
+            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value();
+            match inner {
+                Ok(Some(inner @ Value::Map(_))) => take(&inner, around, (builder, depth + 1)),
+                _ => 0,
+            }
+        }
+        _ => 0,
+    }
+}
+
+fn take_object(
+    entries: &[Attribute],
+    around: &Around,
+    builder: &mut Builder,
+    depth: usize,
+) -> usize {
+    let opened = open_texts(entries, builder).or_else(|| prompt_flow::with_nodes(entries));
+    let entries = opened.as_deref().unwrap_or(entries);
+    if part_of_span(entries) == Some(Part::End) && end_open_span(entries, around, builder) {
+        return 1;
+    }
+    if let Some(found) = take_with_callees(entries, around, builder, depth) {
+        return found;
+    }
+    if end_open_span(entries, around, builder) {
+        return 1;
+    }
+    let take_unwrapped = |builder: &mut Builder| {
+        let entries = unwrapped(entries, around.key.as_ref())?;
+        take_with_callees(
+            &entries,
+            &Around { is_unwrapped: true, ..around.clone() },
+            builder,
+            depth,
+        )
+    };
+    // What has no id of a span may only be what is around one.
+    let has_id = has_span_id(entries);
+    if has_id && let Some(found) = take_unwrapped(builder) {
+        return found;
+    }
+    let inside = around.inside(entries);
+    if let Some(rows) = columns::rows(entries) {
+        return rows.iter().map(|row| take_object(row, &inside, builder, depth + 1)).sum();
+    }
+    let (mut found, first) = (0, builder.traces.spans.len());
+    for entry in entries.iter().filter(|it| !is_repeated(&it.key, entries)) {
+        // What Elastic's agents send has milliseconds there, beside a start in microseconds.
+        let is_of_elastic = matches!(&*entry.key, "span" | "transaction")
+            && matches!(&entry.value, Value::Map(inner) if inner.iter().any(|it| matches!(&*it.key, "transaction_id" | "span_count" | "type")));
+        let unit = if is_of_elastic { Some(Unit::Millis) } else { inside.unit };
+        let key = matches!(entry.value, Value::Map(_)).then(|| entry.key.clone());
+        let trace_id = inside.trace_id.clone().or_else(|| trace_in_key(entry));
+        found += take(
+            &entry.value,
+            &Around {
+                trace_id,
+                unit,
+                key,
+                is_part: holds_callees(entry) || holds_timed_events(entry),
+                ..inside.clone()
+            },
+            (builder, depth + 1),
+        );
+    }
+    if found > 0 && take_as_root(entries, &inside, builder, first) {
+        return found + 1;
+    }
+    // What has the id of their trace sums them up.
+    let is_call = || inside.trace_id == around.trace_id && is_named_time(entries);
+    builder.notices.times_left_out += usize::from(found > 0 && is_call());
+    if found == 0 && !has_id { take_unwrapped(builder).unwrap_or(0) } else { found }
+}
+
+/// The id of a trace as the key under which its spans stand.
+fn trace_in_key(entry: &Attribute) -> Option<String> {
+    const MIN_DIGITS: usize = 16;
+    let digits = entry.key.bytes().filter(u8::is_ascii_hexdigit).count();
+    let is_id = digits >= MIN_DIGITS && 4 * digits >= 3 * entry.key.len();
+    // A span may stand under its own id.
+    let holds_spans = || match &entry.value {
+        Value::Map(inner) => !has_span_id(inner) && !has_times(&entry.value),
+        value => matches!(value, Value::Array(_)),
+    };
+    (is_id && holds_spans()).then(|| entry.key.to_string())
+}
+
+/// Whether an object tells of something that took time, and was not only planned.
+fn was_done(value: &Value) -> bool {
+    has_times(value)
+        && matches!(value, Value::Map(entries) if !entries.iter().any(|it| was_not_begun(&it.value)))
+}
+
+fn has_span_id(entries: &[Attribute]) -> bool {
+    entries.iter().any(|it| is_called(&it.key, "spanid"))
+}
+
+/// Takes the span that an object is, and those in it; how many, or `None` if it is none.
+fn take_with_callees(
+    entries: &[Attribute],
+    around: &Around,
+    builder: &mut Builder,
+    depth: usize,
+) -> Option<usize> {
+    let (span, id) = span(entries, around, builder)?;
+    let trace = span.trace_id;
+    builder.traces.spans.push(span);
+    let mut parts = entries.iter().filter(|it| holds_callees(it)).peekable();
+    if parts.peek().is_none() {
+        return Some(1);
+    }
+    let inside = around.inside(entries);
+    // As it is written, unless the span took that field for something else.
+    let written = inside.trace_id.clone().filter(|it| foreign_trace_id(&bare_id(it)) == trace);
+    let trace_id = written.or_else(|| Some(trace.to_string()));
+    let first_start = around.first_start.or_else(|| span_times::start(&Record::new(entries)));
+    let inside = Around { parent_id: Some(id), trace_id, first_start, ..inside };
+    let mut found = 1;
+    for part in parts {
+        let more = take(&part.value, &inside, (builder, depth + 1));
+        if let (0, Value::Array(missed)) = (more, &part.value) {
+            let is_missed =
+                |it: &&Value| matches!(it, Value::Map(_)) && is_of_spans(&part.key) || was_done(it);
+            builder.notices.no_spans += missed.iter().filter(is_missed).count();
+        }
+        found += more;
+    }
+    Some(found)
+}

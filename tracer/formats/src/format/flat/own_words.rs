@@ -1,0 +1,347 @@
+//! Programs whose words for the parts of a span mean nothing elsewhere: their spans in the words that all
+//! others have.
+
+use super::parts::list;
+use super::record::{integer, is_called, text_of};
+use super::request_names::path_of;
+use super::times::{duration_ns, moment};
+use crate::format::builder::Interner;
+use raftlens_model::{Attribute, Value, find};
+
+/// The entries of a span in common words; `None` if they are in those already.
+pub(super) fn in_common_words(
+    entries: &[Attribute],
+    interner: &mut Interner,
+) -> Option<Vec<Attribute>> {
+    let has_all = |keys: &[&str]| keys.iter().all(|key| find(entries, key).is_some());
+    if has_all(&["t", "s", "n", "ts", "d"]) {
+        return Some(of_instana(entries, interner));
+    }
+    let is_old = || has_all(&["tracerId", "timestamp"]);
+    if has_all(&["local.app", "spanId"]) && (has_all(&["traceId", "time"]) || is_old()) {
+        return of_sofa(entries, interner);
+    }
+    if has_all(&["spanId", "traceId", "startMs", "annotations"]) {
+        return Some(of_wavefront(entries));
+    }
+    if has_all(&["info", "children"])
+        && let Some(common) = of_osprofiler(entries, interner)
+    {
+        return Some(common);
+    }
+    if has_all(&["span.duration", "trace", "id"]) {
+        return Some(of_sentry_search(entries, interner));
+    }
+    if has_all(&["time", "data"])
+        && let Some(common) = of_application_insights(entries, interner)
+    {
+        return Some(common);
+    }
+    if let Some(part) = part_of_span(entries) {
+        return Some(with_named_time(entries, part, interner));
+    }
+    // A caller from outside has no name.
+    let is_of_alibaba = has_all(&["traceid", "dm", "rt"]) && find(entries, "interface").is_some()
+        || has_all(&["traceid", "um", "dm", "rt"]);
+    is_of_alibaba.then(|| of_alibaba(entries, interner))?
+}
+
+/// Which end of a span a line of a log tells.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Part {
+    Begin,
+    End,
+}
+
+/// What a line tells that has the id of a span, one time, and an event such as `span_start`. A logger writes how
+/// long something took when it has ended; an end that says so needs no id.
+pub(super) fn part_of_span(entries: &[Attribute]) -> Option<Part> {
+    const LEVELS: &[&str] = &["level", "severity", "severitytext", "loglevel"];
+    let has =
+        |names: &[&str]| entries.iter().any(|it| names.iter().any(|name| is_called(&it.key, name)));
+    let is_duration = |it: &Attribute| {
+        let key = it.key.to_ascii_lowercase();
+        ["duration", "elapsed", "latency", "took"].iter().any(|it| key.starts_with(it))
+    };
+    let is_logged = || has(LEVELS) && has(&["msg", "message"]) && entries.iter().any(is_duration);
+    let part = entries.iter().find_map(part_of_event);
+    let is_whole = part == Some(Part::End) && entries.iter().any(is_duration);
+    let part = part.or_else(|| is_logged().then_some(Part::End))?;
+    let names_time = |it: &Attribute| {
+        let key = it.key.to_ascii_lowercase();
+        ["start", "end", "finish", "begin"].iter().any(|it| key.starts_with(it))
+    };
+    ((is_whole || has(&["spanid"])) && has(TIMES) && !entries.iter().any(names_time))
+        .then_some(part)
+}
+
+fn part_of_event(it: &Attribute) -> Option<Part> {
+    event_of(it).map(|it| it.0)
+}
+
+/// Which end an event tells, and of what: `tool_start`, `end_search`.
+pub(super) fn event_of(it: &Attribute) -> Option<(Part, &str)> {
+    const BETWEEN: [char; 6] = ['_', '-', '.', ':', '/', ' '];
+    const EVENTS: [&str; 4] = ["event", "eventtype", "type", "phase"];
+    let is_event = EVENTS.iter().any(|name| is_called(&it.key, name));
+    let words = it.value.as_str().filter(|_| is_event)?;
+    let (what, last) = words.rsplit_once(BETWEEN).unwrap_or(("", words));
+    match &*last.to_ascii_lowercase() {
+        "start" | "started" | "begin" | "begun" | "enter" => Some((Part::Begin, what)),
+        "end" | "ended" | "finish" | "finished" | "complete" | "completed" | "exit" | "close"
+        | "stop" | "succeeded" | "failed" => Some((Part::End, what)),
+        _ => match words.split_once(BETWEEN)? {
+            ("start" | "begin", what) => Some((Part::Begin, what)),
+            ("end", what) => Some((Part::End, what)),
+            _ => None,
+        },
+    }
+}
+
+/// What the one time of such a line is called.
+pub(super) const TIMES: &[&str] = &["timestamp", "time", "ts", "datetime"];
+
+fn with_named_time(entries: &[Attribute], part: Part, interner: &mut Interner) -> Vec<Attribute> {
+    let name = interner.text(if part == Part::Begin { "start_time" } else { "end_time" });
+    let named = |it: &Attribute| {
+        let is_time = TIMES.iter().any(|time| is_called(&it.key, time));
+        Attribute {
+            key: if is_time { name.clone() } else { it.key.clone() },
+            value: it.value.clone(),
+        }
+    };
+    // A bare `stop` is no name; the message beside it says what stopped, or else its service does.
+    let is_bare = |it: &Attribute| {
+        part_of_event(it).is_some()
+            && it.value.as_str().is_some_and(|word| word.chars().all(char::is_alphabetic))
+    };
+    let mut common: Vec<Attribute> = entries.iter().map(named).collect();
+    let beside = |name: &str| entries.iter().find(|it| is_called(&it.key, name));
+    let message = beside("message").or_else(|| beside("service"));
+    if let Some((event, message)) = common.iter_mut().find(|it| is_bare(it)).zip(message) {
+        *event = entry("event_type", message.value.clone(), interner);
+    }
+    common
+}
+
+/// Whether columns of these names are those of [`in_common_words`].
+pub(super) fn are_own_words<'a>(mut columns: impl Iterator<Item = &'a str>) -> bool {
+    const OF_ALIBABA: u8 = 0b1_1111;
+    let seen = columns.by_ref().fold(0, |seen, column| {
+        seen | match column.trim() {
+            "traceid" => 1,
+            "um" => 2,
+            "dm" => 4,
+            "rt" => 8,
+            "rpcid" | "rpc_id" => 16,
+            _ => 0,
+        }
+    });
+    seen == OF_ALIBABA
+}
+
+fn entry(key: &str, value: Value, interner: &mut Interner) -> Attribute {
+    Attribute { key: interner.text(key), value }
+}
+
+/// What stands under these keys, one within the other.
+pub(in crate::format) fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> Option<&'a Value> {
+    path.iter().try_fold(value?, |value, key| match value {
+        Value::Map(entries) => find(entries, key),
+        _ => None,
+    })
+}
+
+/// Instana's agents name fields by a letter or two, and call all requests of a kind alike.
+fn of_instana(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
+    let data = find(entries, "data");
+    let text = |path: &[&str]| inside(data, path).and_then(text_of).filter(|it| !it.is_empty());
+    let method = text(&["http", "method"]);
+    let place = text(&["http", "path_tpl"]).or_else(|| text(&["http", "path"]));
+    let of_request = method.zip(place).map(|(method, place)| format!("{method} {place}"));
+    let name = of_request.or_else(|| text(&["sdk", "name"]));
+    let service = text(&["service"]);
+    let in_words = |it: &Attribute| {
+        let key = match &*it.key {
+            "t" => "trace_id",
+            "s" => "span_id",
+            "p" => "parent_id",
+            "n" if name.is_none() => "name",
+            "n" => "type",
+            "ts" => "start_time",
+            "d" => "duration_ms",
+            "k" => "span.kind",
+            "ec" => "error_count",
+            key => key,
+        };
+        let value = match (key, integer(&it.value)) {
+            ("span.kind", Some(1)) => Value::Str("server".into()),
+            ("span.kind", Some(2)) => Value::Str("client".into()),
+            ("span.kind", Some(3)) => Value::Str("internal".into()),
+            _ => it.value.clone(),
+        };
+        entry(key, value, interner)
+    };
+    let mut common: Vec<Attribute> = entries.iter().map(in_words).collect();
+    for (key, text) in [("name", name), ("service.name", service)] {
+        common.extend(text.map(|text| entry(key, Value::Str(text.into()), interner)));
+    }
+    common
+}
+
+/// OpenStack's profiler calls the id of a span `trace_id`, and counts milliseconds from the first. The root has
+/// no id; those that it called name it.
+fn of_osprofiler(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+    let info = |key| inside(find(entries, "info"), &[key]);
+    let children = find(entries, "children")?;
+    let id =
+        find(entries, "trace_id").or_else(|| inside(list(children)?.first(), &["parent_id"]))?;
+    let fields = [
+        ("span_id", Some(id)),
+        ("name", Some(info("name")?)),
+        ("start_ms", Some(info("started")?)),
+        ("end_ms", Some(info("finished")?)),
+        ("service.name", info("project")),
+        ("host.name", info("host")),
+        ("exception", info("exception")),
+        ("children", Some(children)),
+    ];
+    Some(
+        fields
+            .into_iter()
+            .filter_map(|(key, value)| Some(entry(key, value?.clone(), interner)))
+            .collect(),
+    )
+}
+
+/// What the SDKs of Application Insights send, in the words of its tables.
+fn of_application_insights(
+    entries: &[Attribute],
+    interner: &mut Interner,
+) -> Option<Vec<Attribute>> {
+    let data = find(entries, "data");
+    let kind = match inside(data, &["baseType"])?.as_str()? {
+        "RequestData" => "request",
+        "RemoteDependencyData" => "dependency",
+        _ => return None,
+    };
+    let Value::Map(said) = inside(data, &["baseData"])? else { return None };
+    let tag = |key| inside(find(entries, "tags"), &[key]);
+    let fields = [
+        ("timestamp", find(entries, "time")),
+        ("operation_Id", tag("ai.operation.id").or_else(|| find(said, "id"))),
+        ("operation_ParentId", tag("ai.operation.parentId")),
+        ("cloud_RoleName", tag("ai.cloud.role")),
+        ("cloud_RoleInstance", tag("ai.cloud.roleInstance")),
+        ("itemType", Some(&Value::Str(kind.into()))),
+    ];
+    let fields =
+        fields.into_iter().filter_map(|(key, value)| Some(entry(key, value?.clone(), interner)));
+    Some(fields.chain(said.iter().cloned()).collect())
+}
+
+/// Sentry's search has the names of its query language, and milliseconds.
+fn of_sentry_search(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
+    let in_words = |it: &Attribute| {
+        let key = match &*it.key {
+            "trace" => "trace_id",
+            "id" => "span_id",
+            "span.description" => "name",
+            "span.duration" => "duration_ms",
+            "span.status" => "status",
+            "project" => "service.name",
+            key => key,
+        };
+        entry(key, it.value.clone(), interner)
+    };
+    entries.iter().map(in_words).collect()
+}
+
+/// Wavefront says in notes beside a span who called it, and what service it is of.
+fn of_wavefront(entries: &[Attribute]) -> Vec<Attribute> {
+    let (notes, said): (Vec<&Attribute>, Vec<&Attribute>) =
+        entries.iter().partition(|it| &*it.key == "annotations");
+    let notes = notes.into_iter().flat_map(|it| match &it.value {
+        Value::Array(notes) => notes.as_slice(),
+        _ => &[],
+    });
+    let notes = notes.flat_map(|it| match it {
+        Value::Map(note) => note.as_slice(),
+        _ => &[],
+    });
+    said.into_iter().chain(notes).cloned().collect()
+}
+
+/// SOFATracer writes a span when it ends, with the time of that and what it cost.
+fn of_sofa(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+    const COSTS: [&str; 2] = ["time.cost.milliseconds", "client.elapse.time"];
+    let text = |key: &str| find(entries, key).and_then(text_of).filter(|it| !it.is_empty());
+    // A call that failed before it was sent has cost nothing.
+    let cost = COSTS
+        .iter()
+        .find_map(|key| text(key))
+        .or_else(|| find(entries, "error").map(|_| "0".into()))?;
+    let cost_ns = match cost.parse::<u64>() {
+        Ok(millis) => millis.saturating_mul(1_000_000),
+        Err(_) => duration_ns(&cost)?,
+    };
+    let end_ns = moment(find(entries, "time").or_else(|| find(entries, "timestamp"))?)?.0;
+    let place = text("request.url").map(|url| path_of(&url).to_owned());
+    let place = place.or_else(|| text("service")).or_else(|| text("sql"));
+    let name = [text("method"), place].into_iter().flatten().collect::<Vec<_>>().join(" ");
+    let mut common: Vec<Attribute> = entries
+        .iter()
+        .filter(|it| !matches!(&*it.key, "time" | "timestamp" | "service" | "tracerId"))
+        .cloned()
+        .collect();
+    common.extend(find(entries, "tracerId").map(|id| entry("trace_id", id.clone(), interner)));
+    let times = [("start_time", end_ns.saturating_sub(cost_ns)), ("end_time", end_ns)];
+    common.extend(times.map(|(key, time_ns)| entry(key, Value::Int(time_ns as i64), interner)));
+    for (key, text) in [("name", Some(name)), ("service.name", text("local.app"))] {
+        common.extend(text.map(|text| entry(key, Value::Str(text.into()), interner)));
+    }
+    Some(common)
+}
+
+/// Alibaba published calls between services. Each is written down by who calls, and by who is called with its
+/// duration below zero; both have the same number. Times count from the first day.
+fn of_alibaba(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+    let text = |key: &str| {
+        let text = find(entries, key).and_then(text_of)?;
+        let is_none = matches!(&*text, "" | "(?)" | "UNKNOWN" | "UNAVAILABLE" | "NAN");
+        (!is_none).then_some(text)
+    };
+    let lasted_ms = match find(entries, "rt")? {
+        Value::Double(number) => *number,
+        value => integer(value)? as f64,
+    };
+    let kind = text("rpctype").unwrap_or_default();
+    let is_called = lasted_ms < 0.0 || text("um").is_none();
+    let (service, span_kind) = match &*kind {
+        "mq" => (text("dm"), "consumer"),
+        _ if is_called => (text("dm"), "server"),
+        _ => (text("um"), "client"),
+    };
+    let called = text("interface").or_else(|| text("dm")).unwrap_or_else(|| "call".to_owned());
+    let mut common: Vec<Attribute> = Vec::with_capacity(entries.len() + 3);
+    for it in entries {
+        let key = match &*it.key {
+            "traceid" => "trace_id",
+            "rpcid" | "rpc_id" => "span_id",
+            "timestamp" => "start_ms",
+            "service" => "request_type",
+            "rt" => "duration_ms",
+            key => key,
+        };
+        let value =
+            if key == "duration_ms" { Value::Double(lasted_ms.abs()) } else { it.value.clone() };
+        common.push(entry(key, value, interner));
+    }
+    let texts =
+        [("name", Some(format!("{kind} {called}").trim().to_owned())), ("service.name", service)];
+    for (key, text) in texts {
+        common.extend(text.map(|text| entry(key, Value::Str(text.into()), interner)));
+    }
+    common.push(entry("span.kind", Value::Str(span_kind.into()), interner));
+    Some(common)
+}

@@ -1,0 +1,29 @@
+//! What Prompt flow writes of a run: the tree of its calls, and its nodes beside that.
+
+use super::parts::list;
+use raftlens_model::{Attribute, Value, find};
+
+/// The same with the nodes in the tree, where calls were not recorded and that has the flow alone; `None` if the
+/// entries are others.
+pub(super) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
+    let nodes = list(find(entries, "node_runs")?)?;
+    let [Value::Map(run)] = &list(find(entries, "flow_runs")?)?[..] else { return None };
+    let [Value::Map(flow)] = &list(find(run, "api_calls")?)?[..] else { return None };
+    if find(flow, "children").and_then(list).is_some_and(|it| !it.is_empty()) {
+        return None;
+    }
+    let as_call = |node: &Value| {
+        let Value::Map(node) = node else { return None };
+        let name = Attribute { key: "name".into(), value: find(node, "node")?.clone() };
+        let is_kept = |it: &&Attribute| !it.key.ends_with("run_id") && &*it.key != "api_calls";
+        Some(Value::Map(Box::new(node.iter().filter(is_kept).cloned().chain([name]).collect())))
+    };
+    let flow = with(flow, "children", nodes.iter().filter_map(as_call).collect());
+    let run = with(run, "api_calls", vec![Value::Map(flow.into())]);
+    Some(with(entries, "flow_runs", vec![Value::Map(run.into())]))
+}
+
+fn with(entries: &[Attribute], key: &str, values: Vec<Value>) -> Vec<Attribute> {
+    let list = Attribute { key: key.into(), value: Value::Array(values.into()) };
+    entries.iter().filter(|it| &*it.key != key).cloned().chain([list]).collect()
+}

@@ -1,0 +1,403 @@
+//! One object becomes one span, if it has the ids and the times of one.
+
+use super::callees::{
+    holds_bare_steps, holds_callees, holds_dated, holds_spans, holds_steps, is_trace_of_langfuse,
+};
+use super::callers::{is_id, note_callers, parent_id};
+use super::calls::call_without_id;
+use super::dotted::{OF_RESOURCE, OF_SPAN, flattened, is_flattened, restore_dots};
+use super::durations::asks_model;
+use super::names::{
+    ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
+};
+use super::own_words::in_common_words;
+use super::parts::{attributes, event, is_of_tempo, list, take_links, take_tags, untyped};
+use super::record::{Record, integer, is_called};
+use super::request_names::{
+    Origin, is_nameless_span, name_by_words, name_of, of_nameless, of_step,
+};
+use super::segments::{SEGMENT, id_in_segment};
+use super::services::{reporters, resource, service};
+use super::span_times::{Lasted, Times, field_of_time, is_of_swift, may_be_end, own_times, times};
+use super::status::status;
+use super::times::moment;
+use super::undated::{Undated, undated_times};
+use super::unread::note_unread;
+use super::wrapped::unwrapped;
+use super::zones::report_zones;
+use crate::format::builder::Builder;
+use crate::format::builder::notices::Meaning;
+use crate::format::builder::plain_durations::{Plain, Unit};
+use crate::format::builder::span_parts::new_span;
+use crate::format::outcome;
+use crate::format::parse::ids::{
+    base64_bytes, foreign_span_id, foreign_trace_id, keep_foreign_ids,
+};
+use raftlens_model::{ArcStr, Attribute, Span, SpanKind, Value};
+
+/// What the objects around a span say of it.
+#[derive(Clone, Default)]
+pub(super) struct Around {
+    pub(super) trace_id: Option<String>,
+    pub(super) parent_id: Option<String>,
+    pub(super) service: Option<String>,
+    /// SkyWalking's segment, within which spans are numbered.
+    pub(super) segment: Option<String>,
+    /// Whether it stands in a list of what the object around it did: its jobs, its steps.
+    pub(super) is_part: bool,
+    /// Whether nothing but lists is around it.
+    pub(super) is_top: bool,
+    /// Whether some of its fields stood one level down.
+    pub(super) is_unwrapped: bool,
+    /// When the outermost span around it began.
+    pub(super) first_start: Option<(u64, Option<Unit>)>,
+    /// The key whose value it is.
+    pub(super) key: Option<ArcStr>,
+    /// What durations without a unit count there.
+    pub(super) unit: Option<Unit>,
+    /// The services of Lightstep's reporters, which spans name.
+    pub(super) reporters: Vec<(String, String)>,
+    /// The time that the object right around it has, as SigNoz puts it there.
+    pub(super) start: Option<(u64, Option<Unit>)>,
+}
+
+impl Around {
+    /// What is known of the outermost objects.
+    pub(super) fn top() -> Around {
+        Around { is_top: true, ..Around::default() }
+    }
+
+    /// What is known inside of an object that has these entries.
+    pub(super) fn inside(&self, entries: &[Attribute]) -> Around {
+        let record = Record::new(entries);
+        // Tracetest calls a trace's id `ID`.
+        let of_tracetest = || record.text(&["id"]).filter(|_| record.has("rootspan"));
+        let trace_id = record.text(TRACE_ID).or_else(of_tracetest);
+        let trace_id = trace_id.or_else(|| self.trace_id.clone());
+        let trace_id = trace_id.or_else(|| record.text(RUN_ID));
+        // What X-Ray calls a trace has segments.
+        let is_trace = || {
+            holds_spans(entries)
+                || record.has("segments")
+                || record.text(&["type"]).is_some_and(|it| it == "trace")
+        };
+        let reporters = reporters(&record);
+        Around {
+            trace_id: trace_id.or_else(|| record.text(&["id"]).filter(|_| is_trace())),
+            reporters: if reporters.is_empty() { self.reporters.clone() } else { reporters },
+            service: service(&record, self),
+            segment: record.text(SEGMENT).or_else(|| self.segment.clone()),
+            start: record.first(&["timestamp"], moment),
+            is_part: false,
+            is_top: false,
+            key: None,
+            is_unwrapped: false,
+            ..self.clone()
+        }
+    }
+}
+
+/// What Google's version 2 has for ids in the name of a span: `projects/P/traces/T/spans/S`.
+fn trace_in_name(record: &Record<'_>) -> Option<String> {
+    let name = record.text(&["name"])?;
+    let mut parts = name.strip_prefix("projects/")?.split('/').skip(1);
+    (parts.next() == Some("traces")).then(|| parts.next().map(str::to_owned))?
+}
+
+/// The trace of spans that name none, and only each other.
+const ONLY_TRACE: &str = "1";
+
+/// The trace of a span that names none: a tree of calls is one, told by its root, and so are all spans that
+/// only name each other.
+fn trace_of_tree(record: &Record<'_>, entries: &[Attribute]) -> Option<String> {
+    let is_root = entries.iter().any(|it| is_called(&it.key, "children") || holds_steps(it));
+    let of_root = || record.text(SPAN_ID).filter(|_| is_root && holds_spans(entries));
+    let is_job = || {
+        let says_outcome = |value: &Value| value.as_str().and_then(outcome::of_word).is_some();
+        record.sees(&["status", "state", "conclusion"], says_outcome)
+    };
+    // A root names no caller, and has what only spans have.
+    let may_call = || {
+        record.has("parentspanid")
+            || record.has("attributes") && record.has("starttime") && record.has("endtime")
+    };
+    let has_id = SPAN_ID_ALONE.iter().any(|path| record.has(path))
+        || has_own_id(record) && !holds_spans(entries) && (is_job() || may_call());
+    of_root().or_else(|| has_id.then(|| ONLY_TRACE.to_owned()))
+}
+
+/// The span that an object describes, and its id as it is written; `None` if it is none.
+pub(super) fn span(
+    entries: &[Attribute],
+    around: &Around,
+    builder: &mut Builder,
+) -> Option<(Span, String)> {
+    if is_trace_of_langfuse(entries) {
+        return None;
+    }
+    let common = in_common_words(entries, &mut builder.interner);
+    let entries = common.as_deref().unwrap_or(entries);
+    let record = Record::new(entries);
+    // Ids beside those that an SDK has printed were added later, and its callers are not named by them.
+    let has_context = record.has("context.traceid") && record.has("context.spanid");
+    let of_context = |path| has_context.then(|| record.text(&[path])).flatten();
+    let trace_id = of_context("context.traceid").or_else(|| record.text(TRACE_ID));
+    let trace_id = trace_id.or_else(|| around.trace_id.clone());
+    let trace_in_name = trace_in_name(&record);
+    let trace_id = trace_id.or_else(|| trace_in_name.clone());
+    let trace_id = trace_id.or_else(|| record.text(RUN_ID));
+    let is_told = trace_id.is_some();
+    let call = call_without_id(&record, entries, around, builder);
+    let trace_id = trace_id.or_else(|| trace_of_tree(&record, entries));
+    let trace_id = trace_id.or_else(|| call.as_ref().map(|it| it.trace_id.clone()))?;
+    let is_made = call.is_some();
+    let numbered = id_in_segment(&record, around);
+    let is_numbered = numbered.is_some();
+    let (span_id, parent_id) = match numbered {
+        Some(ids) => ids,
+        None => {
+            let span_id = of_context("context.spanid").or_else(|| record.text(SPAN_ID));
+            let span_id = span_id.or_else(|| call.map(|it| it.span_id))?;
+            let parent_id = parent_id(&record, around, &trace_id, builder.odd_root.as_ref());
+            (span_id, parent_id)
+        }
+    };
+    // A transaction of Elastic's agents may have its type alone.
+    let of_elastic = || record.text(&["type"]).filter(|_| record.has("spancount"));
+    // Tempo's search gives names only if it is asked for them.
+    let of_tempo = || Some("span".to_owned()).filter(|_| is_of_tempo(&record));
+    let of_google = || record.text(&["displayname.value"]).filter(|_| trace_in_name.is_some());
+    let name = name_of_datadog(&record).or_else(of_google).or_else(|| name_of(&record));
+    let name = name.or_else(of_elastic).or_else(of_tempo);
+    let is_nameless = name.is_none() && is_nameless_span(&record);
+    let is_step = around.is_part || around.parent_id.is_some();
+    let name = name.or_else(|| of_step(&record).filter(|_| is_made || is_step || is_nameless));
+    // An id of its own is that of the trace, which holds steps with dates together already.
+    let is_run = || (is_made || !holds_dated(entries)) && holds_bare_steps(entries);
+    let (name, origin) = match name {
+        Some(name) => (name, Origin::Usual),
+        None if is_nameless => of_nameless(&record),
+        None if is_run() => ("run".to_owned(), Origin::Usual),
+        None if is_made => name_by_words(&record).unwrap_or(("request".to_owned(), Origin::Usual)),
+        None => return None,
+    };
+    let times = times(&record, around);
+    let own =
+        own_times(&record, times.as_ref()).filter(|_| times.is_some() || is_of_trace(&record));
+    let of_own_clock = || own.map(|_| Times { start_ns: 0, lasted: Lasted::Known(0), since: None });
+    let (times, undated) = match times.or_else(of_own_clock) {
+        Some(times) => (times, None),
+        None if is_made || is_step || is_of_trace(&record) || holds_spans(entries) => {
+            undated_times(&record, entries, around).map(|(times, how)| (times, Some(how)))?
+        }
+        None => return None,
+    };
+    if matches!(times.lasted, Lasted::Open)
+        && own.is_none()
+        && let Some(ended) = ended_further_down(entries, around, builder)
+    {
+        return Some(ended);
+    }
+    let took_no_time = match times.lasted {
+        Lasted::Known(lasted_ns) => lasted_ns == 0,
+        Lasted::Until(end_ns) => end_ns <= times.start_ns,
+        Lasted::Open | Lasted::Plain { .. } => false,
+    };
+    if took_no_time && record.sees(&["status", "state", "conclusion"], outcome::was_not_begun) {
+        return None;
+    }
+    if !is_id(&span_id) {
+        builder.odd_root = Some((trace_id.clone(), span_id.clone()));
+    }
+    let mut span = new_span();
+    span.trace_id = foreign_trace_id(&bare_id(&trace_id));
+    span.span_id = foreign_span_id(&bare_id(&span_id));
+    let parent_id = parent_id.map(|id| foreign_span_id(&bare_id(&id)));
+    span.parent_span_id = parent_id.filter(|id| *id != span.span_id);
+    span.name = builder.interner.text(&name);
+    match origin {
+        Origin::Usual => {}
+        Origin::Field(field) => builder.notices.took(&field, Meaning::Name),
+        Origin::Missing => builder.notices.without_name += 1,
+    }
+    span.start_ns = times.start_ns;
+    // Whoever asks for a span adds it next.
+    let place = builder.traces.spans.len();
+    let ids = (span.trace_id, span.span_id);
+    span.end_ns = match times.lasted {
+        Lasted::Open => {
+            builder.open_spans.take(place, ids);
+            span.start_ns
+        }
+        Lasted::Until(end_ns) => end_ns,
+        Lasted::Known(lasted_ns) => span.start_ns.saturating_add(lasted_ns),
+        Lasted::Plain { number, start_unit, anchor } => {
+            let unit = builder.plain_durations.take(
+                Plain {
+                    span: place,
+                    number,
+                    time_ns: times.start_ns,
+                    anchor,
+                    asks_model: asks_model(&record),
+                },
+                start_unit,
+            );
+            span.start_ns = anchor.start_ns(times.start_ns, number, unit);
+            span.start_ns.saturating_add(unit.of(number))
+        }
+    };
+    report_zones(&record, &span, &mut builder.notices);
+    let is_in_turn = matches!(undated, Some(Undated::InTurn));
+    match &undated {
+        Some(Undated::InTurn) => builder.starts_in_turn.take(place),
+        Some(Undated::Counted(field, unit)) => builder.notices.took(field, Meaning::Start(*unit)),
+        None => {}
+    }
+    if !matches!(times.lasted, Lasted::Open) && !is_in_turn && !builder.open_spans.is_empty() {
+        builder.open_spans.replace(ids);
+    }
+    if let Some(since) = times.since {
+        builder.relative_starts.take(place, since);
+    }
+    if let Some(own) = own {
+        builder.own_clocks.take(place, own);
+    } else if undated.is_none() && may_be_end(&record, &times, around) {
+        builder.logged_times.take(place, || field_of_time(&record));
+    }
+    builder.notices.without_trace += usize::from(!is_told && trace_id == ONLY_TRACE);
+    let is_timeless = own.is_none() && undated.is_none() && (span.start_ns, span.end_ns) == (0, 0);
+    builder.notices.without_times += usize::from(is_timeless);
+    // Node.js has its own numbers, which begin with "internal".
+    let is_of_javascript = is_of_javascript(&record);
+    let kinds = if is_numbered { &["type", "spantype"] } else { KIND };
+    span.kind = record.first(kinds, |value| kind(value, is_of_javascript)).unwrap_or_default();
+    span.scope_name = shared(record.text(SCOPE), builder);
+    span.scope_version = shared(record.text(SCOPE_VERSION), builder);
+    span.events = record
+        .first(&["events", "logs", "events.events", "events.queue"], list)
+        .map_or_else(Vec::new, |events| {
+            events.iter().filter_map(|value| event(value, &mut builder.interner)).collect()
+        });
+    take_links(&record, &mut span);
+    for container in ATTRIBUTES {
+        let found = record.first(&[container], attributes);
+        span.attributes.extend(found.unwrap_or_default());
+    }
+    span.attributes.extend(flattened(entries, OF_SPAN, &mut builder.interner));
+    restore_dots(&mut span.attributes, &mut builder.interner);
+    take_tags(&mut span, &record);
+    span.status = status(&record, &span, &mut builder.interner, &mut builder.notices);
+    if is_of_swift(&record) {
+        span.attributes.iter_mut().for_each(|it| it.value = untyped(&it.value));
+    }
+    let of_resource = flattened(entries, OF_RESOURCE, &mut builder.interner);
+    span.resource = resource(&record, of_resource, (&span.attributes, around), builder);
+    // Whatever else it says is kept under the name that it has there.
+    let is_left =
+        |it: &&Attribute| !is_empty(&it.value) && !holds_callees(it) && !is_flattened(&it.key);
+    let rest = record.rest().filter(is_left);
+    span.attributes.extend(rest.cloned());
+    note_callers(&record, (&span, place), is_made, &mut builder.named_callers);
+    note_unread(entries, (&span, place), &span_id, builder);
+    keep_foreign_ids(&mut span, [&bare_id(&trace_id), &bare_id(&span_id)], &mut builder.interner);
+    Some((span, span_id))
+}
+
+/// The span of an object that has its start at the top, and its end or its duration one level down.
+fn ended_further_down(
+    entries: &[Attribute],
+    around: &Around,
+    builder: &mut Builder,
+) -> Option<(Span, String)> {
+    let all = unwrapped(entries, None).filter(|_| !around.is_unwrapped)?;
+    let around = Around { is_unwrapped: true, ..around.clone() };
+    times(&Record::new(&all), &around).filter(|it| !matches!(it.lasted, Lasted::Open))?;
+    span(&all, &around, builder)
+}
+
+/// Whether an object has an id of a span.
+pub(super) fn has_own_id(record: &Record<'_>) -> bool {
+    SPAN_ID.iter().any(|path| record.has(path))
+}
+
+/// Whether an object says that it is a part of a trace, and not of a text or a film, which have starts and ends
+/// as well.
+fn is_of_trace(record: &Record<'_>) -> bool {
+    SPAN_ID_ALONE.iter().chain(PARENT_ID).any(|path| record.has(path))
+}
+
+/// Datadog calls all requests of a kind alike (`web.request`), and says in `resource` what was asked for.
+fn name_of_datadog(record: &Record<'_>) -> Option<String> {
+    let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
+    // Steps of a framework may have neither tags nor numbers.
+    let is_step = || record.has("start") && record.has("duration") && record.has("parentid");
+    let is_it = record.has("resource")
+        && record.has("service")
+        && (has_any(&["meta", "metrics"]) || is_step());
+    let is_of_api = has_any(&["resourcename", "attributes.resourcename"])
+        && has_any(&["operationname", "attributes.operationname", "service", "attributes.service"]);
+    let paths = ["resource", "resourcename", "attributes.resourcename"];
+    record.text(&paths).filter(|_| is_it || is_of_api)
+}
+
+fn shared(text: Option<String>, builder: &mut Builder) -> ArcStr {
+    text.map(|text| builder.interner.text(&text)).unwrap_or_default()
+}
+
+fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Str(text) => text.is_empty(),
+        Value::Array(values) => values.is_empty(),
+        Value::Map(entries) => entries.is_empty(),
+        _ => false,
+    }
+}
+
+/// An id without the dashes of UUIDs, without the version that X-Ray puts before it, and out of the
+/// base64 that protobuf's JSON has.
+pub(in crate::format) fn bare_id(text: &str) -> String {
+    if matches!((text.len(), text.ends_with('=')), (12 | 24, true))
+        && let Ok(bytes) = base64_bytes(text.as_bytes())
+    {
+        return bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    }
+    // The first dash of a number is its sign.
+    if text.starts_with('-') {
+        return text.to_owned();
+    }
+    let digits = text.strip_prefix("1-").filter(|rest| rest.len() == 33).unwrap_or(text);
+    let bare: String = digits.chars().filter(|letter| *letter != '-').collect();
+    match bare.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        true => bare,
+        false => text.to_owned(),
+    }
+}
+
+/// Whether the SDK for JavaScript printed it, which calls the span's id `id`.
+pub(super) fn is_of_javascript(record: &Record<'_>) -> bool {
+    !record.has("spanid") && record.has("traceid") && record.has("id")
+}
+
+/// The kind of a span, by its name or number.
+pub(super) fn kind(value: &Value, is_of_javascript: bool) -> Option<SpanKind> {
+    let number = match (integer(value), value) {
+        (Some(number), _) => number + i64::from(is_of_javascript),
+        (None, Value::Str(text)) => match &*last_word(text) {
+            "unspecified" => 0,
+            // The second names are those of SkyWalking, the third ones those of Application Insights.
+            "internal" | "local" => 1,
+            "server" | "entry" | "request" => 2,
+            "client" | "exit" | "dependency" => 3,
+            "producer" => 4,
+            "consumer" => 5,
+            _ => return None,
+        },
+        _ => return None,
+    };
+    Some(crate::format::otlp::json_span::kind(number))
+}
+
+/// `server` in `SpanKind.SERVER` and `SPAN_KIND_SERVER`.
+fn last_word(text: &str) -> String {
+    text.trim().rsplit(['.', '_']).next().unwrap_or_default().to_ascii_lowercase()
+}

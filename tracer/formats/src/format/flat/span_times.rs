@@ -1,0 +1,330 @@
+//! When a span began and ended, by whatever its program says of that.
+
+use super::durations::{PLAIN, counted, lasted, number};
+use super::names::{END, START, names_time, unit_of_duration, unit_of_offset, unit_of_time};
+use super::record::{Field, Record};
+use super::span::{Around, bare_id, is_of_javascript};
+use super::times::moment;
+use super::zones::exact_moment;
+use crate::format::builder::own_clocks::OwnTimes;
+use crate::format::builder::plain_durations::{Anchor, Unit};
+use crate::format::parse::ids::foreign_span_id;
+use raftlens_model::{SpanId, Value};
+
+/// Whether the SDK for Swift printed it, which calls the span's name `span`.
+pub(super) fn is_of_swift(record: &Record<'_>) -> bool {
+    record.has("span") && record.has("traceflags.sampled") && !record.has("name")
+}
+
+/// Swift counts seconds from the beginning of 2001.
+fn swift_times(record: &Record<'_>) -> Option<Times> {
+    const BEGINNING_S: f64 = 978_307_200.0;
+    let start_s = record.first(&["start"], number)?;
+    let (start_ns, _) = moment(&Value::Double(start_s + BEGINNING_S))?;
+    let lasted = record.first(&["duration"], |value| counted(value, Unit::Seconds))?;
+    Some(Times { start_ns, lasted: Lasted::Known(lasted), since: None })
+}
+
+/// When a span began, and how long it took.
+pub(super) struct Times {
+    pub(super) start_ns: u64,
+    pub(super) lasted: Lasted,
+    /// What `start_ns` counts from, if that is the start of another span.
+    pub(super) since: Option<SpanId>,
+}
+
+/// How long a span took.
+pub(super) enum Lasted {
+    /// In nanoseconds.
+    Known(u64),
+    /// Until then.
+    Until(u64),
+    /// It had not ended when it was written.
+    Open,
+    /// A number that does not say what it counts, beside a start that counts this; a date counts nothing.
+    Plain { number: f64, start_unit: Option<Unit>, anchor: Anchor },
+}
+
+/// A moment, and what the number counts that says it.
+pub(super) type Moment = (u64, Option<Unit>);
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// More than between the start of a span and any other time that is told with it.
+pub(super) const FAR_NS: u64 = 30 * 86_400_000_000_000;
+
+/// Nobody recorded spans before 2010.
+pub(super) const FIRST_NS: u64 = 1_262_304_000_000_000_000;
+
+/// Nor will anybody read them in 2100.
+pub(super) const LAST_NS: u64 = 4_102_444_800_000_000_000;
+
+/// What starts and ends are called that are numbers without a unit.
+pub(super) const STARTS: &[&str] = &[
+    "start",
+    "starttime",
+    "starttimestamp",
+    "startedat",
+    "startts",
+    "tstart",
+    "t0",
+    "begin",
+    "begintime",
+    "timestamp",
+    "ts",
+    "time",
+];
+const ENDS: &[&str] = &[
+    "end",
+    "endtime",
+    "endtimestamp",
+    "endedat",
+    "endts",
+    "tend",
+    "t1",
+    "stop",
+    "finish",
+    "finishtime",
+];
+
+/// The time that a span names as its start.
+pub(super) fn start(record: &Record<'_>) -> Option<Moment> {
+    let (start_ns, unit) = named(record, START)?;
+    // Databases whose dates have whole seconds keep the rest in a column of its own.
+    let rest = |value: &Value| {
+        counted(value, Unit::Nanos).filter(|it| *it < SECOND_NS && start_ns % SECOND_NS == 0)
+    };
+    let start_ns = start_ns.saturating_add(record.first(&["nanosecond"], rest).unwrap_or(0));
+    // Highlight counts `startTime` from the beginning of the trace, and has a date besides.
+    let date = |value: &Value| moment(value).filter(|(_, unit)| unit.is_none());
+    match record.first(&["timestamp"], date).filter(|_| unit.is_some()) {
+        Some(date) if date.0.abs_diff(start_ns) > FAR_NS => Some(date),
+        // Of one moment in two units, the finer one is exact, and durations count it.
+        _ => Some(finer_start(record, unit).unwrap_or((start_ns, unit))),
+    }
+}
+
+/// The start that stands in microseconds beside one in milliseconds, as Next.js has some.
+fn finer_start(record: &Record<'_>, unit: Option<Unit>) -> Option<Moment> {
+    let is_finer = |it: &Moment| unit == Some(Unit::Millis) && it.1 == Some(Unit::Micros);
+    let has_both = record.has("starttime") && record.has("timestamp");
+    record.first(&["timestamp"], moment).filter(|it| has_both && is_finer(it))
+}
+
+/// The moment in the first field of these names, which may have a unit behind them.
+fn named(record: &Record<'_>, names: &[&str]) -> Option<Moment> {
+    let read = |value| Some((moment(value)?, value));
+    let (found, value) = record.first(names, read).or_else(|| {
+        let is_it = |path: &str| names_time(path, names).then_some(());
+        record.of_path(is_it, |value, ()| read(value))
+    })?;
+    Some(exact_moment(record, names, value).unwrap_or(found))
+}
+
+/// The times of a span that are numbers without a unit and no dates of today: they count from a beginning of
+/// their own, or were made up.
+pub(super) fn own_times(record: &Record<'_>, known: Option<&Times>) -> Option<OwnTimes> {
+    if known.is_some_and(|it| it.since.is_some() || it.start_ns == 0) {
+        return None;
+    }
+    let is_recent = known.is_some_and(|it| {
+        let is_far = matches!(it.lasted, Lasted::Until(end_ns) if end_ns.saturating_sub(it.start_ns) > FAR_NS);
+        (FIRST_NS..LAST_NS).contains(&it.start_ns) && !is_far
+    });
+    // The number must be the one that was taken for a date.
+    let is_taken = |value: &Value| match (known.filter(|it| it.start_ns >= FIRST_NS), moment(value))
+    {
+        (None, _) => true,
+        (Some(known), Some((start_ns, unit))) => {
+            let is_whole = unit == Some(Unit::Seconds) && start_ns.is_multiple_of(SECOND_NS);
+            start_ns == known.start_ns && (is_whole || !is_recent)
+        }
+        (Some(_), None) => false,
+    };
+    let start = record.first(STARTS, |it| number(it).filter(|_| is_taken(it)));
+    let start = start.filter(|it| *it >= 0.0)?;
+    let until = record.first(ENDS, number).map(|end| end - start);
+    let lasted = until.or_else(|| record.first(PLAIN, number)).filter(|it| *it >= 0.0)?;
+    let as_date = known.and_then(|_| moment(&Value::Double(start))).and_then(|(_, unit)| unit);
+    let as_date = as_date.filter(|_| known.is_some_and(|it| it.start_ns < LAST_NS));
+    Some(OwnTimes { start, lasted, as_date, is_recent })
+}
+
+/// When the span began and ended. Both must be known: a log line has ids and one time.
+pub(super) fn times(record: &Record<'_>, around: &Around) -> Option<Times> {
+    if is_of_swift(record) {
+        return swift_times(record);
+    }
+    if let Some(times) = times_in_transaction(record, around) {
+        return Some(times);
+    }
+    if let Some(times) = times_of_own_clock(record, around) {
+        return Some(times);
+    }
+    if let Some(times) = plain_offset_times(record, around) {
+        return Some(times);
+    }
+    let micros = |value: &Value| Some((counted(value, Unit::Micros)?, Some(Unit::Micros)));
+    // The parts of something do not all begin with it.
+    let of_around = around.start.filter(|_| !around.is_part && around.parent_id.is_none());
+    let start = record.first(&["timestamp.us"], micros).or_else(|| start(record)).or(of_around);
+    // Of a print that was shortened, the duration is worth something by itself.
+    let is_shortened = is_of_javascript(record) && !record.has("start") && record.has("duration");
+    let end = named(record, END);
+    let shortened = Some((0, Some(Unit::Micros))).filter(|_| is_shortened && end.is_none());
+    let Some((mut start_ns, start_unit)) = start.or(shortened) else {
+        return offset_times(record, around).or_else(|| times_before(record, around, end?));
+    };
+    if !record.has("timestamp.us") {
+        // Elastic's first servers gave spans the time of their transaction.
+        let offset = record.first(&["span.start.us"], |value| counted(value, Unit::Micros));
+        start_ns = start_ns.saturating_add(offset.unwrap_or(0));
+    }
+    let lasted = match end {
+        Some((end_ns, Some(Unit::Seconds))) if start_unit == Some(Unit::Seconds) => {
+            let (start, end_ns) = finer((start_ns, end_ns));
+            start_ns = start;
+            Lasted::Until(end_ns)
+        }
+        Some((end_ns, _)) => {
+            finer_duration(record, start_ns, end_ns).map_or(Lasted::Until(end_ns), Lasted::Known)
+        }
+        None => match lasted(record, around, (start_ns, start_unit)) {
+            Some(lasted) => lasted,
+            // A log line has ids and one time, too, but calls it no start.
+            None if begins(record) && !says_duration(record) => Lasted::Open,
+            None => return None,
+        },
+    };
+    Some(Times { start_ns, lasted, since: None })
+}
+
+/// The duration beside a start and an end that were rounded, if it agrees with them and says more.
+fn finer_duration(record: &Record<'_>, start_ns: u64, end_ns: u64) -> Option<u64> {
+    let is_grain = |grain: &u64| start_ns.is_multiple_of(*grain) && end_ns.is_multiple_of(*grain);
+    let grain_ns = [SECOND_NS, 1_000_000].into_iter().find(is_grain)?;
+    let agrees = |it: &u64| {
+        it.abs_diff(end_ns.saturating_sub(start_ns)) < grain_ns && !it.is_multiple_of(grain_ns)
+    };
+    let of_datadog = record.peek("custom.duration").and_then(|it| counted(it, Unit::Nanos));
+    of_datadog.filter(agrees).or_else(|| {
+        record.of_path(unit_of_duration, |value, unit| counted(value, unit).filter(agrees))
+    })
+}
+
+/// Whether a time is called the start of something that also has an end.
+pub(super) fn begins(record: &Record<'_>) -> bool {
+    let is_it = |path: &str| {
+        let is_beginning =
+            path.starts_with("start") || path.starts_with("begin") || path.ends_with("start");
+        (is_beginning && names_time(path, START)).then_some(())
+    };
+    record.of_path(is_it, |value, ()| moment(value)).is_some()
+}
+
+/// Whether the time of a span may as well be when its line was written: it is not called a start, and has no end
+/// beside it.
+pub(super) fn may_be_end(record: &Record<'_>, times: &Times, around: &Around) -> bool {
+    let is_of_elastic = around.unit.is_some() || record.has("timestamp.us");
+    matches!(times.lasted, Lasted::Known(_) | Lasted::Plain { anchor: Anchor::Start, .. })
+        && times.since.is_none()
+        && times.start_ns >= FIRST_NS
+        && !is_of_elastic
+        && !begins(record)
+        && named(record, END).is_none()
+}
+
+/// What the time of a span is called in its file.
+pub(super) fn field_of_time(record: &Record<'_>) -> Option<String> {
+    let is_it = |it: &&Field<'_>| names_time(&it.path, START) && moment(it.value).is_some();
+    record.fields().iter().find(is_it).map(|it| record.spelling(it))
+}
+
+/// Whether there is a duration, if only one that cannot be read.
+fn says_duration(record: &Record<'_>) -> bool {
+    let is_it =
+        |path: &str| (PLAIN.contains(&path) || unit_of_duration(path).is_some()).then_some(());
+    record.of_path(is_it, |_, ()| Some(())).is_some()
+}
+
+/// Nothing that was recorded takes a month: whole seconds that say so are nanoseconds, counted from the
+/// start of a program or made up.
+fn finer((start_ns, end_ns): (u64, u64)) -> (u64, u64) {
+    let are_whole = start_ns % SECOND_NS == 0 && end_ns % SECOND_NS == 0;
+    match are_whole && end_ns.saturating_sub(start_ns) > FAR_NS {
+        true => (start_ns / SECOND_NS, end_ns / SECOND_NS),
+        false => (start_ns, end_ns),
+    }
+}
+
+/// The times of a span that says how long after the first one of its trace it began.
+fn offset_times(record: &Record<'_>, around: &Around) -> Option<Times> {
+    let start_ns = record.of_path(unit_of_offset, counted)?;
+    let lasted = lasted(record, around, (start_ns, None))?;
+    Some(Times { start_ns, lasted, since: Some(SpanId(0)) })
+}
+
+/// The same without a unit, inside of a span that has a date: the start counts what the duration does.
+pub(super) fn plain_offset_times(record: &Record<'_>, around: &Around) -> Option<Times> {
+    let (start_ns, start_unit) = around.first_start.filter(|it| it.0 >= FIRST_NS)?;
+    if start(record).is_some_and(|it| it.0 >= FIRST_NS) {
+        return None;
+    }
+    let offset = record.first(&["start", "starttime", "offset"], number).filter(|it| *it >= 0.0)?;
+    let number = record.first(PLAIN, number).filter(|it| *it >= 0.0)?;
+    let lasted = Lasted::Plain { number, start_unit, anchor: Anchor::Earlier(offset) };
+    Some(Times { start_ns, lasted, since: None })
+}
+
+/// The times of a span that only says when it ended, and how long it took.
+fn times_before(record: &Record<'_>, around: &Around, end: Moment) -> Option<Times> {
+    let lasted = lasted(record, around, end)?;
+    let (start_ns, lasted) = match lasted {
+        Lasted::Known(lasted_ns) => (end.0.saturating_sub(lasted_ns), lasted),
+        Lasted::Plain { number, .. } => {
+            (end.0, Lasted::Plain { number, start_unit: end.1, anchor: Anchor::End })
+        }
+        _ => (end.0, lasted),
+    };
+    Some(Times { start_ns, lasted, since: None })
+}
+
+/// The times of a span that counts them from a beginning of its own, such as the start of a program, and says
+/// in what: `start_ms`.
+fn times_of_own_clock(record: &Record<'_>, around: &Around) -> Option<Times> {
+    let own = |value: &Value, unit: Unit| {
+        let is_date = moment(value).is_some_and(|(time_ns, _)| time_ns >= FIRST_NS);
+        counted(value, unit).filter(|_| !is_date)
+    };
+    let start_ns = record.of_path(|path| unit_of_time(path, START), own)?;
+    let is_end = |path: &str| names_time(path, END).then_some(());
+    let lasted = match record.of_path(is_end, |value, ()| Some(value.clone())) {
+        Some(end) => {
+            let end_ns = record.of_path(|path| unit_of_time(path, END), own)?;
+            // An end that is a date says that the start is missing.
+            own(&end, Unit::Nanos)?;
+            Lasted::Known(end_ns.checked_sub(start_ns)?)
+        }
+        None => lasted(record, around, (start_ns, None))?,
+    };
+    Some(Times { start_ns, lasted, since: Some(SpanId(0)) })
+}
+
+/// The times of a span that counts its start from that of its transaction, as Elastic's agents may: in
+/// milliseconds, and in Elasticsearch in microseconds.
+fn times_in_transaction(record: &Record<'_>, around: &Around) -> Option<Times> {
+    /// No moment since 1970 is so small, and no offset so large.
+    const MOST: f64 = 1e8;
+    if record.has("timestamp.us") || record.first(&["timestamp"], moment).is_some() {
+        return None;
+    }
+    let of_agent = || record.text(&["parentid"]).filter(|_| around.unit.is_some());
+    let transaction = record.text(&["transactionid", "transaction.id"]).or_else(of_agent)?;
+    let of = |paths: &[&str], unit: Unit| {
+        let offset = record.first(paths, number).filter(|it| (0.0..MOST).contains(it))?;
+        Some(unit.of(offset))
+    };
+    let start_ns = of(&["start"], Unit::Millis).or_else(|| of(&["span.start.us"], Unit::Micros))?;
+    let lasted = lasted(record, around, (start_ns, Some(Unit::Millis)))?;
+    Some(Times { start_ns, lasted, since: Some(foreign_span_id(&bare_id(&transaction))) })
+}

@@ -1,0 +1,157 @@
+//! How a span ended: by the fields that programs are known to have for that, and where it has none of them, by
+//! any that looks so.
+
+use super::names::STATUS_MESSAGE;
+use super::parts::is_of_tempo;
+use super::record::{Record, integer, text_of};
+use super::unread::unread_failure;
+use super::wrapped::WRAPPERS;
+use crate::format::builder::Interner;
+use crate::format::builder::notices::{Meaning, Notices};
+use crate::format::outcome::{self, Outcome};
+use raftlens_model::{Span, Status, Value, find};
+
+/// How the span ended, by whatever its program says of that.
+pub(super) fn status(
+    record: &Record<'_>,
+    span: &Span,
+    interner: &mut Interner,
+    notices: &mut Notices,
+) -> Status {
+    note_bare_number(record, notices);
+    let of_tempo = || find(&span.attributes, "status").filter(|_| is_of_tempo(record));
+    let said = of_go(record).or_else(|| record.first(outcome::STATUS, outcome::of_status));
+    let said = said.or_else(|| of_tempo().and_then(outcome::of_status));
+    let in_a_word = |value: &Value| value.as_str().and_then(outcome::of_word);
+    let said = said.or_else(|| record.first(outcome::RESULT, in_a_word));
+    // What went wrong stays, if it says more than that something did.
+    let says_so = |value: &Value| matches!(value, Value::Bool(_) | Value::Int(0 | 1));
+    let is_said = |value: &Value| (says_so(value) && outcome::is_fault(value)).then_some(());
+    let has_failed = said == Some(Outcome::Failed)
+        || record.first(outcome::FAULT, is_said).is_some()
+        || record.sees(outcome::FAULT, outcome::is_fault)
+        || record.sees(outcome::SUCCESS, outcome::is_no_success)
+        || record.sees(outcome::WORDS, outcome::is_word_for_failure);
+    let of_answer = || outcome::of_answer(&span.attributes).filter(|_| said.is_none());
+    let of_attributes = outcome::of_attributes(&span.attributes).or_else(of_answer);
+    let has_failed = has_failed || of_attributes == Some(Outcome::Failed);
+    let other = match said.or(of_attributes) {
+        _ if has_failed => None,
+        Some(Outcome::Good) => return Status::Ok,
+        Some(_) => return Status::Unset,
+        None => match failure_in_other_words(record, span, notices) {
+            None => return Status::Unset,
+            Some(value) => value.as_str().map(str::to_owned),
+        },
+    };
+    let says_why = |value: &Value| text_of(value).filter(|text| !outcome::is_no(text));
+    let message = record.first(STATUS_MESSAGE, says_why);
+    let of_attributes = ["error.message", "exception.message", "error.msg", "clickhouse.exception"]
+        .iter()
+        .find_map(|key| find(&span.attributes, key).and_then(text_of));
+    let message = message.or(of_attributes).or(other).filter(|text| !is_bare(text));
+    Status::Error(interner.text(&message.unwrap_or_default()))
+}
+
+/// The SDK for Go has numbers of its own, in which OTLP's two are exchanged.
+fn of_go(record: &Record<'_>) -> Option<Outcome> {
+    let is_it = record.has("childspancount") && record.has("status.description");
+    match record.first(&["status.code"], |code| integer(code).filter(|_| is_it))? {
+        1 => Some(Outcome::Failed),
+        2 => Some(Outcome::Good),
+        _ => None,
+    }
+}
+
+/// Programs count their states as they like: a small number that is all of a status is read as OpenTelemetry's.
+fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
+    match record.peek("status").and_then(integer) {
+        Some(number @ 2..=16) => notices.took(&format!("status: {number}"), Meaning::Failure),
+        Some(1) => notices.took("status: 1", Meaning::Success),
+        Some(number @ (..=-1 | 17..=99 | 600..)) => {
+            notices.passed_over(&format!("status: {number}"), Meaning::Failure);
+        }
+        _ => {}
+    }
+}
+
+/// Whether a text says no more than that something failed.
+fn is_bare(text: &str) -> bool {
+    ["true", "1", "yes", "t"].iter().any(|it| text.eq_ignore_ascii_case(it))
+}
+
+/// The value of a field that says a failure by its looks. That it was taken so is said, and so is a status that
+/// is neither good nor bad by any known word.
+fn failure_in_other_words<'a>(
+    record: &Record<'a>,
+    span: &Span,
+    notices: &mut Notices,
+) -> Option<&'a Value> {
+    const AROUND: [&str; 8] =
+        ["attributes", "attrs", "tags", "result", "status", "extra", "properties", "spandata"];
+    if record.sees(outcome::SUCCESS, outcome::is_fault) {
+        return None;
+    }
+    let is_around = |name: &str| AROUND.contains(&name) || WRAPPERS.contains(&name);
+    let found = record.fields().iter().find(|field| {
+        let inside = field.path.split_once('.').filter(|(around, _)| is_around(around));
+        says_failure(inside.map_or(&field.path, |(_, name)| name), field.value)
+    });
+    if let Some(field) = found {
+        notices.took(&record.spelling(field), Meaning::Failure);
+        return Some(field.value);
+    }
+    let is_exception = |event: &Value| matches!(event, Value::Map(it) if find(it, "name").and_then(Value::as_str) == Some("exception"));
+    if let Some(events @ Value::Array(all)) = record.peek("events")
+        && all.iter().any(is_exception)
+    {
+        notices.took("events: exception", Meaning::Failure);
+        return Some(events);
+    }
+    let word =
+        ["status", "status.code", "statuscode"].iter().find_map(|it| record.peek(it)?.as_str());
+    if let Some(word) = word.filter(|word| !outcome::is_harmless(word)) {
+        notices.passed_over(&format!("status: {word}"), Meaning::Failure);
+    } else if let Some(field) = unread_failure(record.entries(), span) {
+        notices.passed_over(&field, Meaning::Failure);
+    }
+    None
+}
+
+/// Whether a field of this name, with this value, says that something failed.
+pub(super) fn says_failure(name: &str, value: &Value) -> bool {
+    let is_word = || value.as_str().is_some_and(outcome::has_word_for_failure);
+    let is_of_server = || integer(value).is_some_and(|code| (500..=599).contains(&code));
+    match name {
+        "error" | "err" | "errors" | "errormsg" | "errmsg" | "errormessage" | "errortext"
+        | "errorreason" | "errordetail" | "errordetails" | "errorkind" | "errortype"
+        | "errorflag" | "errored" | "erroroccurred" | "iserror" | "haserror" | "failed"
+        | "failure" | "timedout" | "exception" | "exceptiontype" | "exceptionmessage"
+        | "exception.type" | "exception.message" | "exitcode" | "returncode" => {
+            outcome::is_fault(value)
+        }
+        // Some have the code of any answer there.
+        "errorcode" | "errcode" => {
+            outcome::is_fault(value) && integer(value).is_none_or(|it| !(200..400).contains(&it))
+        }
+        "ok" | "isok" | "success" | "succeeded" => outcome::is_no_success(value),
+        "status" => matches!(value, Value::Bool(false)) || is_word() || is_of_server(),
+        "statuscode" | "code" | "http.status" | "http.statuscode" | "httpstatuscode"
+        | "httpcode" | "resultcode" => is_word() || is_of_server(),
+        "state" | "severity" | "severitytext" | "loglevel" | "type" | "event" | "eventtype" => {
+            value.as_str().is_some_and(outcome::ends_with_failure)
+        }
+        "tags" => {
+            matches!(value, Value::Array(tags) if tags.iter().any(|it| it.as_str() == Some("error")))
+        }
+        _ if name.contains('.') => false,
+        _ if name.ends_with("status") || name.ends_with("outcome") => is_word() || is_of_server(),
+        // A number is a measure, and `on_error` says what is to be done then.
+        _ => {
+            name.ends_with("error")
+                && !name.ends_with("onerror")
+                && matches!(value, Value::Str(_) | Value::Map(_))
+                && outcome::is_fault(value)
+        }
+    }
+}

@@ -1,0 +1,194 @@
+//! Times as programs print them: numbers since 1970 in any unit, texts with a date, and durations.
+
+use super::dates::{date, date_in_parts};
+use crate::format::builder::plain_durations::Unit;
+use raftlens_model::{Attribute, Value, find};
+
+/// A moment, in nanoseconds since the Unix epoch, with the unit of the number that says it. A date
+/// has none.
+pub(crate) fn moment(value: &Value) -> Option<(u64, Option<Unit>)> {
+    let (time_ns, unit) = match value {
+        Value::Int(number) => of_integer(i128::from(*number))?,
+        Value::Double(number) => of_float(*number)?,
+        Value::Str(text) => match text.trim().parse::<i128>() {
+            Ok(number) => of_integer(number)?,
+            Err(_) => match text.trim().parse::<f64>() {
+                Ok(number) => of_float(number)?,
+                Err(_) => (date(text)?, None),
+            },
+        },
+        // `[seconds, nanoseconds]`, as Node.js has them.
+        Value::Array(parts) => match &parts[..] {
+            [Value::Int(seconds), Value::Int(nanos)] if *seconds > 100_000_000 => {
+                (i128::from(*seconds) * 1_000_000_000 + i128::from(*nanos), None)
+            }
+            [_, _, _, _, _, ..] => {
+                let numbers = parts.iter().take(10).map(|it| i64::try_from(number(it)?).ok());
+                (date_in_parts(&numbers.collect::<Option<Vec<i64>>>()?)?, None)
+            }
+            _ => return None,
+        },
+        Value::Map(entries) => return of_object(entries),
+        Value::Bool(_) | Value::Bytes(_) => return None,
+    };
+    u64::try_from(time_ns).ok().map(|time_ns| (time_ns, unit))
+}
+
+/// Seconds with nanoseconds, `{low, high}` of JavaScript's 64 bits, and `{$date}` of MongoDB.
+fn of_object(entries: &[Attribute]) -> Option<(u64, Option<Unit>)> {
+    let part = |key| find(entries, key).and_then(number);
+    if let (Some(low), Some(high)) = (part("low"), part("high")) {
+        // The lower half has a sign of its own.
+        let number = (high << 32) + (low & 0xffff_ffff);
+        return moment(&Value::Str(number.to_string().into()));
+    }
+    if let Some(inner) = find(entries, "$date").or_else(|| find(entries, "$numberLong")) {
+        return moment(inner);
+    }
+    // Protobuf, Rust as it prints and as serde writes, Java, and Firestore.
+    const NAMES: [(&str, &str); 5] = [
+        ("seconds", "nanos"),
+        ("tv_sec", "tv_nsec"),
+        ("secs_since_epoch", "nanos_since_epoch"),
+        ("epochSecond", "nano"),
+        ("_seconds", "_nanoseconds"),
+    ];
+    let time_ns = NAMES.into_iter().find_map(|(seconds, nanos)| {
+        part(seconds)?.checked_mul(1_000_000_000)?.checked_add(part(nanos).unwrap_or(0))
+    })?;
+    u64::try_from(time_ns).ok().map(|time_ns| (time_ns, None))
+}
+
+fn number(value: &Value) -> Option<i128> {
+    match value {
+        Value::Int(number) => Some(i128::from(*number)),
+        Value::Str(text) => text.parse().ok(),
+        _ => None,
+    }
+}
+
+/// Between 1973 and 5138, the size of a time tells its unit.
+fn unit_of(size: f64) -> Option<Unit> {
+    match size {
+        1e8..1e11 => Some(Unit::Seconds),
+        1e11..1e14 => Some(Unit::Millis),
+        1e14..1e17 => Some(Unit::Micros),
+        1e17..2e19 => Some(Unit::Nanos),
+        _ => None,
+    }
+}
+
+fn of_integer(number: i128) -> Option<(i128, Option<Unit>)> {
+    let unit = unit_of(number as f64)?;
+    Some((number * unit.nanoseconds(), Some(unit)))
+}
+
+fn of_float(number: f64) -> Option<(i128, Option<Unit>)> {
+    let unit = unit_of(number)?;
+    // Beyond microseconds, a double of this size says nothing.
+    let micros = (number * unit.nanoseconds() as f64 / 1000.0).round() as i128;
+    Some((micros * 1000, Some(unit)))
+}
+
+/// `HH:MM:SS.fraction`
+pub(super) fn clock_ns(text: &str) -> Option<i128> {
+    /// More than any clock counts.
+    const MAX_DIGITS: usize = 9;
+    let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
+    let mut seconds = 0;
+    for part in whole.split(':') {
+        if part.len() > MAX_DIGITS {
+            return None;
+        }
+        seconds = seconds * 60 + part.parse::<i128>().ok()?;
+    }
+    if whole.split(':').count() == 2 {
+        seconds *= 60;
+    }
+    let digits: String = fraction.chars().chain(std::iter::repeat('0')).take(9).collect();
+    Some(seconds * 1_000_000_000 + digits.parse::<i128>().ok()?)
+}
+
+/// A duration that says its unit: `5ms`, `1m2.5s`, `PT0.005S`, `00:00:00.0050000`.
+pub(crate) fn duration_ns(text: &str) -> Option<u64> {
+    let text = text.trim();
+    if text.contains(':') {
+        // .NET puts days before the hours.
+        let with_days = text.split_once('.').filter(|(days, _)| !days.contains(':'));
+        let (days, clock) = with_days.unwrap_or(("0", text));
+        let days_ns = i128::from(days.parse::<u32>().ok()?) * 86_400_000_000_000;
+        return u64::try_from(days_ns + clock_ns(clock)?).ok();
+    }
+    let mut rest = text.strip_prefix("PT").or_else(|| text.strip_prefix("pt")).unwrap_or(text);
+    let mut sum = 0.0;
+    if rest.is_empty() {
+        return None;
+    }
+    while !rest.is_empty() {
+        let end = rest.find(|letter: char| !matches!(letter, '0'..='9' | '.'))?;
+        let number: f64 = rest[..end].parse().ok()?;
+        rest = rest[end..].trim_start();
+        let end = rest
+            .find(|letter: char| letter.is_ascii_digit() || letter == ' ')
+            .unwrap_or(rest.len());
+        sum += number
+            * match &rest[..end] {
+                "ns" => 1.0,
+                "us" | "µs" | "μs" => 1e3,
+                "ms" => 1e6,
+                "s" | "S" => 1e9,
+                "m" | "M" | "min" => 60e9,
+                "h" | "H" => 3600e9,
+                _ => return None,
+            };
+        rest = rest[end..].trim_start();
+    }
+    Some(sum.round() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn moments_are_told_by_their_size_or_date() {
+        let expected = 1_790_000_000_500_000_000;
+        for value in [
+            Value::Int(1_790_000_000_500),
+            Value::Int(1_790_000_000_500_000),
+            Value::Int(1_790_000_000_500_000_000),
+            Value::Double(1_790_000_000.5),
+            Value::Str("1790000000500000000".into()),
+            Value::Str("2026-09-21T14:13:20.5Z".into()),
+            Value::Str("2026-09-21T16:13:20.500+02:00".into()),
+            Value::Str("2026-09-21 14:13:20.5 +0000 UTC".into()),
+            Value::Str("2026-09-21 14:13:20.500000000".into()),
+            vec![Value::Int(1_790_000_000), Value::Int(500_000_000)].into(),
+        ] {
+            assert_eq!(moment(&value).map(|(time_ns, _)| time_ns), Some(expected), "{value:?}");
+        }
+        for value in
+            [Value::Int(5), Value::Str("soon".into()), Value::Str("2026-13-01T00:00:00Z".into())]
+        {
+            assert_eq!(moment(&value), None, "{value:?}");
+        }
+    }
+
+    #[test]
+    fn durations_say_their_unit() {
+        for (text, expected) in [
+            ("5ms", Some(5_000_000)),
+            ("63.2µs", Some(63_200)),
+            ("1m2.5s", Some(62_500_000_000)),
+            ("PT0.005S", Some(5_000_000)),
+            ("00:00:00.0050000", Some(5_000_000)),
+            ("1.00:00:00.005", Some(86_400_005_000_000)),
+            ("0.005s", Some(5_000_000)),
+            ("5", None),
+            ("", None),
+            ("5 parsecs", None),
+        ] {
+            assert_eq!(duration_ns(text), expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,85 @@
+//! Hands out what was read as a whole in batches of the usual size: whoever takes them should not need room
+//! for all at once.
+
+use super::giving_back::give_back;
+use raftlens_model::{Resource, Span, TraceSet};
+
+/// Spans that wait to be handed out, with the resources that they are of.
+#[derive(Default)]
+pub(super) struct HandingOut {
+    /// The next one is the last.
+    spans: Vec<Span>,
+    resources: Vec<Resource>,
+    /// For each resource its place in the batch that is being made, if it has one.
+    places: Vec<Option<u32>>,
+}
+
+impl HandingOut {
+    pub(super) fn new(mut all: TraceSet) -> Self {
+        let places = vec![None; all.resources.len()];
+        all.spans.reverse();
+        HandingOut { spans: all.spans, resources: all.resources, places }
+    }
+
+    /// The next batch, with the resources of its spans; none if nothing waits.
+    pub(super) fn next(&mut self, most_spans: usize) -> Option<TraceSet> {
+        if self.spans.is_empty() {
+            return None;
+        }
+        let mut batch = TraceSet::default();
+        let mut used = Vec::new();
+        batch.spans.reserve_exact(most_spans.min(self.spans.len()));
+        let rest = self.spans.len().saturating_sub(most_spans);
+        for mut span in self.spans.drain(rest..).rev() {
+            let from = span.resource;
+            if let Some(place) = self.places.get_mut(from as usize) {
+                span.resource = *place.get_or_insert_with(|| {
+                    used.push(from);
+                    used.len() as u32 - 1
+                });
+            }
+            batch.spans.push(span);
+        }
+        give_back(&mut self.spans);
+        for from in used {
+            self.places[from as usize] = None;
+            batch.resources.push(self.resources[from as usize].clone());
+        }
+        Some(batch)
+    }
+}
+
+#[cfg(test)]
+// Helpers of tests may fail as tests do.
+#[allow(clippy::unwrap_used)]
+mod tests {
+    use super::*;
+    use raftlens_model::{Attribute, SpanId, Value};
+
+    #[test]
+    fn each_batch_has_the_resources_of_its_spans() {
+        let resource = |number: u32| Resource {
+            attributes: vec![Attribute { key: "n".into(), value: Value::Int(number.into()) }],
+        };
+        let span = |at: u32| Span {
+            span_id: SpanId(u64::from(at) + 1),
+            resource: at * 7 % 5,
+            ..Span::default()
+        };
+        let all = TraceSet {
+            resources: (0..5).map(resource).collect(),
+            spans: (0..23).map(span).collect(),
+        };
+        let mut handing_out = HandingOut::new(all);
+        let mut at = 0;
+        while let Some(batch) = handing_out.next(3) {
+            assert!(batch.spans.len() <= 3 && batch.resources.len() <= batch.spans.len());
+            for span in &batch.spans {
+                assert_eq!(span.span_id, SpanId(u64::from(at) + 1));
+                assert_eq!(batch.resources[span.resource as usize], resource(at * 7 % 5));
+                at += 1;
+            }
+        }
+        assert_eq!(at, 23);
+    }
+}

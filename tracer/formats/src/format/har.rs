@@ -1,0 +1,174 @@
+//! Reads HAR files, which browsers and proxies save: the requests of a page, each with what it waited for. A page
+//! is a trace, and so is a request that no page asked for or waited for.
+
+use super::builder::Builder;
+use super::builder::plain_durations::Unit;
+use super::builder::span_parts::new_span;
+use super::detect::Beginning;
+use super::flat::times::moment;
+use super::parse::fault::{Fault, Parsed};
+use super::parse::ids::{fnv1a_128, foreign_span_id};
+use super::parse::loose::Loose;
+use super::playwright::requests::{request, without_query};
+use super::reader::{Piece, Reader};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{Attribute, Span, SpanId, TraceId, Value, find};
+
+/// What a request does, one after the other; `ssl` is a part of `connect`.
+const PHASES: [&str; 6] = ["blocked", "dns", "connect", "send", "wait", "receive"];
+
+/// The status of HTTP with which a WebSocket is opened.
+const SWITCHING_PROTOCOLS: f64 = 101.0;
+
+/// Unless the browser says when a page had loaded, it has when it asks for nothing for so long: what follows,
+/// somebody's click or a timer asks for.
+const QUIET_NS: u64 = 2_000_000_000;
+
+/// Scripts of a page that has loaded fetch more, one thing after the other. Pauses of so long in all are those of
+/// a timer.
+const IDLE_NS: u64 = 500_000_000;
+
+/// So long a script may work between two requests, which is no pause.
+const SCRIPT_NS: u64 = 50_000_000;
+
+/// Whether an input is such a file, with a request in it.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    /// Before its time, the first request may have the whole stack of who asked for it.
+    const ENTRIES: &[u8] = b"\"entries\"";
+    let has_request = || {
+        let at = memchr::memmem::find(it.text, ENTRIES)? + ENTRIES.len();
+        let list = it.text[at..].trim_ascii_start().strip_prefix(b":")?.trim_ascii_start();
+        Some(list.strip_prefix(b"[")?.trim_ascii_start().starts_with(b"{"))
+    };
+    it.has_inside("log", &["entries", "creator", "version"]) && has_request() == Some(true)
+}
+
+/// Reads the file as a whole.
+pub(super) struct HarFile;
+
+impl Reader for HarFile {
+    fn advance(&mut self, piece: Piece<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
+        (0, Err(Fault::cut(piece.bytes.len())))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let file = Loose::new(rest.bytes, 0, &mut builder.interner).value()?;
+        let Some(Value::Map(file)) = file else { return Ok(()) };
+        let log = map(find(&file, "log"));
+        let client = ["browser", "creator"].iter().find_map(|it| find(map(find(log, it)), "name"));
+        let service = client.cloned().into_iter();
+        let service =
+            service.map(|value| Attribute { key: builder.interner.text(SERVICE_NAME), value });
+        let service = service.collect();
+        let resource = builder.resource(service);
+        let mut pages: Vec<Page> =
+            list(find(log, "pages")).iter().filter_map(|it| page(map(Some(it)), builder)).collect();
+        let mut requests: Vec<Span> = Vec::new();
+        let mut entries: Vec<&[Attribute]> =
+            list(find(log, "entries")).iter().map(|it| map(Some(it))).collect();
+        entries.order_by_key(|it| find(it, "startedDateTime").and_then(moment).map(|it| it.0));
+        for entry in entries {
+            let Some(mut span) = request(entry, None, &mut builder.interner) else {
+                builder.notices.no_spans += 1;
+                continue;
+            };
+            // The same request may be sent twice at one time.
+            let at = requests.len();
+            span.span_id = foreign_span_id(&format!("{} {} {at}", span.name, span.start_ns));
+            span.trace_id = TraceId(fnv1a_128(&format!("{at} {}", span.start_ns)));
+            let id = find(entry, "pageref").and_then(Value::as_str).unwrap_or_default();
+            // The time of a WebSocket is how long it stayed open, and no page waits for that.
+            let status = number(find(map(find(entry, "response")), "status"));
+            let is_socket = status == Some(SWITCHING_PROTOCOLS);
+            let idle_ns = |it: &Page| span.start_ns.saturating_sub(it.span.end_ns);
+            let is_loading = |it: &&mut Page| idle_ns(it) < it.patience_ns;
+            let page = pages.iter_mut().find(|it| it.id == id && !is_socket);
+            if let Some(page) = page.filter(is_loading) {
+                if page.has_loaded && idle_ns(page) > SCRIPT_NS {
+                    page.patience_ns -= idle_ns(page);
+                }
+                page.span.end_ns = page.span.end_ns.max(span.end_ns);
+                page.span.start_ns = page.span.start_ns.min(span.start_ns);
+                (span.trace_id, span.parent_span_id) =
+                    (page.span.trace_id, Some(page.span.span_id));
+                page.has_requests = true;
+            }
+            phases(entry, &span, builder, &mut requests);
+            requests.push(span);
+        }
+        let spans =
+            pages.into_iter().filter(|it| it.has_requests).map(|it| it.span).chain(requests);
+        builder.traces.spans.extend(spans.map(|span| Span { resource, ..span }));
+        Ok(())
+    }
+}
+
+/// A page that was loaded.
+struct Page {
+    id: String,
+    span: Span,
+    /// Whether the span lasts at least until the browser says that it has loaded.
+    has_loaded: bool,
+    /// For how long it may ask for nothing before its next request.
+    patience_ns: u64,
+    has_requests: bool,
+}
+
+fn page(page: &[Attribute], builder: &mut Builder) -> Option<Page> {
+    let id = find(page, "id").and_then(Value::as_str)?.to_owned();
+    let title = find(page, "title").and_then(Value::as_str).filter(|it| !it.is_empty());
+    let mut span = new_span();
+    span.start_ns = find(page, "startedDateTime").and_then(moment)?.0;
+    let loaded_ms = number(find(map(find(page, "pageTimings")), "onLoad")).unwrap_or(0.0);
+    span.end_ns = span.start_ns.saturating_add(Unit::Millis.of(loaded_ms.max(0.0)));
+    // Chrome's title is the address.
+    let title = title.map(|it| if it.contains("://") { without_query(it) } else { it });
+    span.name = builder.interner.text(title.unwrap_or(&id));
+    span.trace_id = TraceId(fnv1a_128(&format!("{id} {}", span.start_ns)));
+    span.span_id = foreign_span_id(&format!("{id} {}", span.start_ns));
+    let has_loaded = loaded_ms > 0.0;
+    let patience_ns = if has_loaded { IDLE_NS } else { QUIET_NS };
+    Some(Page { id, span, has_loaded, patience_ns, has_requests: false })
+}
+
+/// Adds what the request spent its time with.
+fn phases(entry: &[Attribute], request: &Span, builder: &mut Builder, spans: &mut Vec<Span>) {
+    let timings = map(find(entry, "timings"));
+    let mut start_ns = request.start_ns;
+    for phase in PHASES {
+        // What did not happen says -1.
+        let Some(lasted_ms) = number(find(timings, phase)).filter(|it| *it > 0.0) else { continue };
+        let end_ns = start_ns.saturating_add(Unit::Millis.of(lasted_ms)).min(request.end_ns);
+        spans.push(Span {
+            trace_id: request.trace_id,
+            span_id: part_id(request.span_id, phase),
+            parent_span_id: Some(request.span_id),
+            name: builder.interner.text(phase),
+            start_ns,
+            end_ns,
+            ..new_span()
+        });
+        start_ns = end_ns;
+    }
+}
+
+fn part_id(request: SpanId, phase: &str) -> SpanId {
+    foreign_span_id(&format!("{request} {phase}"))
+}
+
+fn map(value: Option<&Value>) -> &[Attribute] {
+    if let Some(Value::Map(entries)) = value { entries } else { &[] }
+}
+
+fn list(value: Option<&Value>) -> &[Value] {
+    if let Some(Value::Array(values)) = value { values } else { &[] }
+}
+
+fn number(value: Option<&Value>) -> Option<f64> {
+    match value? {
+        Value::Int(number) => Some(*number as f64),
+        Value::Double(number) => Some(*number),
+        _ => None,
+    }
+}

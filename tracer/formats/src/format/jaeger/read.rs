@@ -1,0 +1,302 @@
+//! Reads Jaeger JSON: `{"data":[trace]}`, `{"data":trace}`, a bare trace, or a list of traces; several
+//! of them may follow one another.
+//!
+//! Spans are read one by one, so that a trace may have any size. They get their processes, which may
+//! stand before or behind them, when the trace has ended.
+
+use std::collections::HashMap;
+
+use memchr::{memmem, memrchr};
+
+use super::span::{RawSpan, Tag, attributes_of, into_span, tags};
+use super::tags::UNKNOWN_SERVICE;
+use crate::format::builder::Builder;
+use crate::format::foreign_documents::Keys;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::json::{Cursor, serde_value};
+use crate::format::parse::plain::Text;
+use crate::format::reader::{Piece, Reader};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{ArcStr, Attribute, Value};
+
+/// More documents in one another than any program writes.
+const MAX_LEVELS: usize = 16;
+/// Room for the id of a trace, which stands before its spans, and for white space.
+const BEFORE_SPANS_BYTES: usize = 256;
+
+/// Where in the document the reader is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Level {
+    /// A list of traces.
+    Traces,
+    /// A trace, or the object whose `data` has some.
+    Trace,
+    /// The spans of a trace.
+    Spans,
+}
+
+impl Level {
+    fn expected(self) -> &'static str {
+        match self {
+            Level::Traces => "a list of Jaeger traces",
+            Level::Trace => "a Jaeger trace with spans and processes",
+            Level::Spans => "a list of Jaeger spans",
+        }
+    }
+
+    fn is_list(self) -> bool {
+        self != Level::Trace
+    }
+}
+
+/// Where a span says what its process is.
+#[derive(Clone, Copy)]
+enum ProcessOf {
+    /// By its place among the names of this trace.
+    Named(u32),
+    Inline(u32),
+}
+
+/// Reads one trace after another.
+#[derive(Default)]
+pub(crate) struct JaegerJson {
+    /// The levels that are open, each with whether nothing in it was read yet.
+    open: Vec<(Level, bool)>,
+    /// The index of each span of this trace, with the process that it names.
+    users: Vec<(usize, ProcessOf)>,
+    /// What the spans of this trace call their processes.
+    names: Vec<String>,
+    /// The processes of this trace, as indexes of resources.
+    processes: HashMap<String, u32>,
+    /// Of the innermost trace, or the object around the traces.
+    keys: Keys,
+}
+
+impl Reader for JaegerJson {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut cursor = Cursor::new(piece.bytes);
+        while builder.traces.spans.len() < max_spans || !self.may_pause() {
+            let before = cursor.at;
+            if let Err(fault) = self.step(&mut cursor, builder) {
+                return (before, Err(fault));
+            }
+        }
+        (cursor.at, Ok(()))
+    }
+
+    fn is_inside(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    fn finish(&mut self, builder: &mut Builder) {
+        self.assign_processes(builder);
+    }
+
+    fn is_between_items(&self) -> bool {
+        self.open.last() == Some(&(Level::Traces, false))
+    }
+
+    /// Before the comma of a trace that has no object before its spans, as Jaeger writes them.
+    fn item_end(&self, bytes: &[u8]) -> Option<usize> {
+        memmem::find_iter(bytes, b"\"spans\":").find_map(|key| {
+            let near = key.saturating_sub(BEFORE_SPANS_BYTES);
+            let brace = near + memrchr(b'{', &bytes[near..key])?;
+            bytes[..brace].trim_ascii_end().strip_suffix(b",").map(<[u8]>::len)
+        })
+    }
+
+    /// A trace is never split.
+    fn may_pause(&self) -> bool {
+        self.users.is_empty()
+    }
+}
+
+impl JaegerJson {
+    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
+    /// bytes.
+    fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
+        let Some((level, is_first)) = self.open.last().copied() else {
+            return match cursor.next_document()? {
+                b'[' => self.open_value(cursor, Level::Traces),
+                b'{' => self.open_value(cursor, Level::Trace),
+                _ => Err(cursor.unexpected("a Jaeger trace, or a list of them")),
+            };
+        };
+        if level.is_list() {
+            return match cursor.next_element(is_first)? {
+                true if level == Level::Spans => self.span(cursor, builder),
+                true => self.open_value(cursor, Level::Trace),
+                false => self.close(level, builder),
+            };
+        }
+        let Some(key) = cursor.next_key(is_first)? else { return self.close(level, builder) };
+        match &*key {
+            b"data" => {
+                let is_list = cursor.peek()? == b'[';
+                return self.open_value(cursor, if is_list { Level::Traces } else { Level::Trace });
+            }
+            b"spans" => return self.open_value(cursor, Level::Spans),
+            b"processes" => self.take_processes(cursor, builder)?,
+            b"errors" => {
+                let errors = serde_value::<serde_json::Value>(cursor)?;
+                builder.notices.reply_error = reply_error(&errors);
+            }
+            _ => {
+                cursor.skip()?;
+                self.keys.skip();
+            }
+        }
+        self.went_on();
+        Ok(())
+    }
+
+    /// Opens the object or list that comes next, or passes over a `null`.
+    fn open_value(&mut self, cursor: &mut Cursor<'_>, level: Level) -> Parsed<()> {
+        let bracket = if level.is_list() { b'[' } else { b'{' };
+        if cursor.peek()? != bracket {
+            return match cursor.null()? {
+                true => {
+                    self.keys = Keys::Accounted;
+                    self.went_on();
+                    Ok(())
+                }
+                false => Err(cursor.wrong_type(level.expected())),
+            };
+        }
+        if self.open.len() == MAX_LEVELS {
+            return Err(Fault::syntax(cursor.at, "recursion limit: traces in traces"));
+        }
+        cursor.at += 1;
+        self.went_on();
+        self.open.push((level, true));
+        self.keys = if level == Level::Trace { Keys::None } else { Keys::Accounted };
+        Ok(())
+    }
+
+    fn close(&mut self, level: Level, builder: &mut Builder) -> Parsed<()> {
+        self.open.pop();
+        if level == Level::Trace {
+            self.assign_processes(builder);
+            self.keys.close(builder);
+        }
+        Ok(())
+    }
+
+    /// The innermost level has had something.
+    fn went_on(&mut self) {
+        if let Some((_, is_first)) = self.open.last_mut() {
+            *is_first = false;
+        }
+    }
+
+    fn span(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
+        if cursor.null()? {
+            self.went_on();
+            return Ok(());
+        }
+        let mut raw = RawSpan::read(cursor)?;
+        self.went_on();
+        let process = match raw.process.take() {
+            Some(process) => ProcessOf::Inline(resource(builder, process)),
+            None => ProcessOf::Named(self.name(&raw.process_id.0)),
+        };
+        match into_span(raw, builder) {
+            Some(span) => {
+                self.users.push((builder.traces.spans.len(), process));
+                builder.traces.spans.push(span);
+            }
+            None => builder.notices.without_id += 1,
+        }
+        Ok(())
+    }
+
+    /// The place of a process among the names of this trace, of which there are few.
+    fn name(&mut self, name: &str) -> u32 {
+        let known = self.names.iter().rposition(|it| it == name);
+        let place = known.unwrap_or_else(|| {
+            self.names.push(name.to_owned());
+            self.names.len() - 1
+        });
+        place as u32
+    }
+
+    fn take_processes(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
+        let mut processes = Vec::new();
+        cursor.named("an object of processes", |cursor, name| {
+            processes.push((name, RawProcess::read(cursor)?));
+            Ok(())
+        })?;
+        for (name, process) in processes {
+            let index = resource(builder, process);
+            self.processes.insert(name.0.into_owned(), index);
+        }
+        Ok(())
+    }
+
+    fn assign_processes(&mut self, builder: &mut Builder) {
+        let of_name = |name: String| match self.processes.get(&name) {
+            Some(resource) => *resource,
+            None => builder.resource(Vec::new()),
+        };
+        let named: Vec<u32> = self.names.drain(..).map(of_name).collect();
+        for (index, process) in self.users.drain(..) {
+            builder.traces.spans[index].resource = match process {
+                ProcessOf::Inline(resource) => resource,
+                ProcessOf::Named(place) => named[place as usize],
+            };
+        }
+        self.processes.clear();
+    }
+}
+
+/// What Jaeger's answer says went wrong: `{"code":404,"msg":"trace not found"}`.
+fn reply_error(errors: &serde_json::Value) -> Option<String> {
+    let first = errors.as_array().and_then(|list| list.first()).unwrap_or(errors);
+    let said = first.get("msg").unwrap_or(first);
+    let text = said.as_str().map_or_else(|| said.to_string(), str::to_owned);
+    match (said.is_null(), first.get("code").and_then(serde_json::Value::as_i64)) {
+        (true, _) => None,
+        (false, Some(code)) => Some(format!("{text} ({code})")),
+        (false, None) => Some(text),
+    }
+}
+
+/// A process as the file has it.
+#[derive(Default)]
+pub(super) struct RawProcess<'a> {
+    service_name: Text<'a>,
+    tags: Vec<Tag<'a>>,
+}
+
+impl<'a> RawProcess<'a> {
+    pub(super) fn read(cursor: &mut Cursor<'a>) -> Parsed<Self> {
+        let mut process = RawProcess::default();
+        cursor.object("a process with serviceName", |cursor, key| {
+            match key {
+                b"serviceName" => process.service_name = cursor.label()?,
+                b"tags" => process.tags = tags(cursor)?,
+                _ => cursor.skip()?,
+            }
+            Ok(())
+        })?;
+        Ok(process)
+    }
+}
+
+/// The index of the resource that `process` describes.
+fn resource(builder: &mut Builder, process: RawProcess<'_>) -> u32 {
+    let name = &*process.service_name.0;
+    let mut attributes = Vec::new();
+    if !name.is_empty() && name != UNKNOWN_SERVICE {
+        let value = Value::Str(builder.interner.text(name));
+        attributes.push(Attribute { key: ArcStr::from(SERVICE_NAME), value });
+    }
+    let rest = attributes_of(process.tags, &mut builder.interner);
+    attributes.extend(rest);
+    builder.resource(attributes)
+}

@@ -1,0 +1,108 @@
+//! Reads logs that have a span a line as keys with their values: `trace_id=0a span_id=01 duration=5ms`, as programs
+//! in Go write them. Other lines may stand between them.
+
+use super::builder::{Builder, Interner};
+use super::detect::Beginning;
+use super::flat::{names_id, take_line};
+use super::parse::fault::{Fault, Parsed};
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value};
+
+/// Whether a line near the beginning is a span.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    /// Programs say other things before their first span.
+    const MAX_LINES: usize = 256;
+    let mut builder = Builder::default();
+    let lines = it.text.split(|byte| *byte == b'\n').take(MAX_LINES);
+    !it.is_json() && lines.into_iter().any(|line| take(line, &mut builder))
+}
+
+/// Reads one line after another.
+#[derive(Default)]
+pub(super) struct Logfmt;
+
+impl Reader for Logfmt {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        while builder.traces.spans.len() < max_spans {
+            let Some(length) = memchr::memchr(b'\n', &piece.bytes[at..]) else {
+                return (at, Err(Fault::cut(piece.bytes.len())));
+            };
+            let line = &piece.bytes[at..at + length];
+            builder.notices.look_at(line);
+            take(line, builder);
+            at += length + 1;
+        }
+        (at, Ok(()))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        take(rest.bytes, builder);
+        Ok(())
+    }
+}
+
+/// Takes the span that a line says; whether it says one.
+fn take(line: &[u8], builder: &mut Builder) -> bool {
+    let names_span = || {
+        let marks = [&b"span"[..], b"Span"];
+        marks.iter().any(|mark| memchr::memmem::find(line, mark).is_some())
+    };
+    if !names_span() {
+        return false;
+    }
+    let line = String::from_utf8_lossy(line);
+    let entries = entries(&line, &mut builder.interner);
+    entries.len() > 2 && take_line(&entries, builder)
+}
+
+/// The keys of a line with their values; words that are neither say nothing.
+fn entries(line: &str, interner: &mut Interner) -> Vec<Attribute> {
+    let mut entries = Vec::new();
+    let mut rest = line.trim();
+    while !rest.is_empty() {
+        let end = rest.find([' ', '\t', '=']).unwrap_or(rest.len());
+        let (key, behind) = rest.split_at(end);
+        let Some(behind) = behind.strip_prefix('=') else {
+            rest = behind.trim_start();
+            continue;
+        };
+        let (value, behind) = value(behind);
+        rest = behind.trim_start();
+        let is_key =
+            |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | '-' | '.' | '@');
+        if !key.is_empty() && key.chars().all(is_key) && !value.is_empty() {
+            let number = value.parse().ok().filter(|_| !names_id(key));
+            let value = number.map_or_else(|| Value::Str(interner.text(&value)), Value::Int);
+            entries.push(Attribute { key: interner.text(key), value });
+        }
+    }
+    entries
+}
+
+/// The value that a text begins with, and what is behind it.
+fn value(text: &str) -> (String, &str) {
+    let Some(quoted) = text.strip_prefix('"') else {
+        let end = text.find([' ', '\t']).unwrap_or(text.len());
+        return (text[..end].trim_end_matches(',').to_owned(), &text[end..]);
+    };
+    let mut value = String::new();
+    let mut letters = quoted.char_indices();
+    while let Some((at, letter)) = letters.next() {
+        match letter {
+            '"' => return (value, &quoted[at + 1..]),
+            '\\' => value.extend(letters.next().map(|(_, letter)| match letter {
+                'n' => '\n',
+                't' => '\t',
+                letter => letter,
+            })),
+            letter => value.push(letter),
+        }
+    }
+    (value, "")
+}

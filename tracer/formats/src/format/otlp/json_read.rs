@@ -1,0 +1,312 @@
+//! Reads OTLP JSON: `resourceSpans` > `scopeSpans` > `spans`, in one document or in several that
+//! follow one another, as JSON lines do.
+//!
+//! The outer levels are walked step by step with a stack of their own, so that a window which holds
+//! a few spans is enough for a document of any size; spans, resources and scopes are parsed as a
+//! whole. Other programs wrap the same groups differently, which costs a few names here: Jaeger's
+//! api_v3 has them in `result`, Tempo in `trace` or calls them `batches`, some write a list of
+//! requests, and files from before 2022 have `instrumentationLibrarySpans`.
+
+use super::groups::Groups;
+use super::json_span::{attributes, has_ids, links, resource, scope, span};
+use crate::format::builder::{Builder, Interner, Values};
+use crate::format::foreign_documents::Keys;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::json::Cursor;
+use crate::format::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Link, TraceSet};
+
+/// More requests in one another than any program writes; `result` in `result` is read, too.
+const MAX_LEVELS: usize = 16;
+
+/// Where in the outer levels the reader is.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Level {
+    /// A list of requests.
+    Requests,
+    /// `ExportTraceServiceRequest`, or what wraps one.
+    Request,
+    /// `resourceSpans`.
+    Groups,
+    /// One of its elements: `resource` and `scopeSpans`.
+    Group,
+    /// `scopeSpans`.
+    Scopes,
+    /// One of its elements: `scope` and `spans`.
+    Scope,
+    /// `spans`.
+    Spans,
+}
+
+impl Level {
+    fn expected(self) -> &'static str {
+        match self {
+            Level::Requests => "a list of requests",
+            Level::Request => "an object with resourceSpans",
+            Level::Groups => "a list of resourceSpans",
+            Level::Group => "an object with resource and scopeSpans",
+            Level::Scopes => "a list of scopeSpans",
+            Level::Scope => "an object with scope and spans",
+            Level::Spans => "a list of spans",
+        }
+    }
+
+    fn is_list(self) -> bool {
+        matches!(self, Level::Requests | Level::Groups | Level::Scopes | Level::Spans)
+    }
+}
+
+/// Reads requests out of pieces of a text.
+#[derive(Default)]
+pub(crate) struct OtlpJson {
+    /// The levels that are open, each with whether nothing in it was read yet.
+    open: Vec<(Level, bool)>,
+    groups: Groups,
+    /// Of the innermost request.
+    keys: Keys,
+}
+
+impl Reader for OtlpJson {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut cursor = Cursor::new(piece.bytes);
+        while builder.traces.spans.len() < max_spans {
+            let before = cursor.at;
+            if let Err(fault) = self.step(&mut cursor, builder) {
+                return (before, Err(fault));
+            }
+        }
+        (cursor.at, Ok(()))
+    }
+
+    fn is_inside(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    fn is_between_items(&self) -> bool {
+        self.open.is_empty()
+    }
+
+    /// With its line.
+    fn item_end(&self, bytes: &[u8]) -> Option<usize> {
+        memchr::memchr(b'\n', bytes)
+    }
+
+    /// The last spans get their resource.
+    fn finish(&mut self, builder: &mut Builder) {
+        self.groups.end_resource(builder);
+    }
+
+    fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
+        self.groups.take_batch(builder)
+    }
+}
+
+impl OtlpJson {
+    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
+    /// bytes.
+    #[inline]
+    fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
+        let Some((level, is_first)) = self.open.last().copied() else {
+            return match cursor.next_document()? {
+                b'[' => self.open_value(cursor, builder, Level::Requests),
+                b'{' => self.open_value(cursor, builder, Level::Request),
+                _ => Err(cursor.unexpected("a request, which begins with `{`")),
+            };
+        };
+        if level.is_list() {
+            match cursor.next_element(is_first)? {
+                true => self.element(cursor, builder, level)?,
+                false => return self.close(builder, level),
+            }
+        } else {
+            match cursor.next_key(is_first)? {
+                Some(key) => self.field(cursor, builder, level, &key)?,
+                None => return self.close(builder, level),
+            }
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn element(
+        &mut self,
+        cursor: &mut Cursor<'_>,
+        builder: &mut Builder,
+        level: Level,
+    ) -> Parsed<()> {
+        match level {
+            Level::Spans => {
+                if cursor.peek()? == b'n' {
+                    cursor.null()?;
+                } else {
+                    let span = span(cursor, &mut builder.values(), self.groups.blank())?;
+                    match has_ids(&span) {
+                        true => self.groups.push(builder, span),
+                        // Nothing can refer to it.
+                        false => builder.notices.without_id += 1,
+                    }
+                }
+                self.went_on();
+                Ok(())
+            }
+            Level::Groups => self.open_value(cursor, builder, Level::Group),
+            Level::Scopes => self.open_value(cursor, builder, Level::Scope),
+            _ => self.open_value(cursor, builder, Level::Request),
+        }
+    }
+
+    fn field(
+        &mut self,
+        cursor: &mut Cursor<'_>,
+        builder: &mut Builder,
+        level: Level,
+        key: &[u8],
+    ) -> Parsed<()> {
+        match (level, key) {
+            (Level::Request, b"resourceSpans" | b"batches" | b"resource_spans") => {
+                return self.open_value(cursor, builder, Level::Groups);
+            }
+            (Level::Request, b"result" | b"trace") => {
+                let is_list = cursor.peek()? == b'[';
+                let inner = if is_list { Level::Requests } else { Level::Request };
+                return self.open_value(cursor, builder, inner);
+            }
+            (
+                Level::Group,
+                b"scopeSpans"
+                | b"scope_spans"
+                | b"instrumentationLibrarySpans"
+                | b"instrumentation_library_spans",
+            ) => return self.open_value(cursor, builder, Level::Scopes),
+            // What the exporter of OpenTelemetry for Java writes into a log: a group by itself.
+            (
+                Level::Request,
+                b"resource" | b"scopeSpans" | b"scope_spans" | b"instrumentationLibrarySpans",
+            ) if self.open.len() == 1 || self.open[self.open.len() - 2].0 == Level::Requests => {
+                if let Some((level, _)) = self.open.last_mut() {
+                    *level = Level::Group;
+                }
+                self.groups.begin_resource(builder);
+                return self.field(cursor, builder, Level::Group, key);
+            }
+            (Level::Scope, b"spans") => return self.open_value(cursor, builder, Level::Spans),
+            (Level::Group, b"resource") => {
+                let attributes = resource(cursor, &mut builder.values())?;
+                self.groups
+                    .set_resource(builder, attributes)
+                    .map_err(|reason| Fault::invalid(cursor.at, reason))?;
+            }
+            (Level::Scope, b"scope" | b"instrumentationLibrary" | b"instrumentation_library") => {
+                let scope = scope(cursor, &mut builder.values())?;
+                builder.lost_scope_attributes += scope.attributes;
+                self.groups
+                    .set_scope(builder, scope.name, scope.version)
+                    .map_err(|reason| Fault::invalid(cursor.at, reason))?;
+            }
+            (Level::Request | Level::Group, key) => {
+                cursor.skip()?;
+                self.keys.skip();
+                if is_other_signal(key) {
+                    builder.notices.other_signals += 1;
+                    self.keys = Keys::Accounted;
+                }
+            }
+            _ => cursor.skip()?,
+        }
+        self.went_on();
+        Ok(())
+    }
+
+    /// Opens the object or list that comes next, or passes over a `null`.
+    fn open_value(
+        &mut self,
+        cursor: &mut Cursor<'_>,
+        builder: &Builder,
+        level: Level,
+    ) -> Parsed<()> {
+        let bracket = if level.is_list() { b'[' } else { b'{' };
+        if cursor.peek()? != bracket {
+            return match cursor.null()? {
+                true => {
+                    self.keys = Keys::Accounted;
+                    self.went_on();
+                    Ok(())
+                }
+                false => Err(cursor.wrong_type(level.expected())),
+            };
+        }
+        if self.open.len() == MAX_LEVELS {
+            return Err(Fault::syntax(cursor.at, "recursion limit: requests in requests"));
+        }
+        cursor.at += 1;
+        self.went_on();
+        self.open.push((level, true));
+        self.keys = if level == Level::Request { Keys::None } else { Keys::Accounted };
+        match level {
+            Level::Group => self.groups.begin_resource(builder),
+            Level::Scope => self.groups.begin_scope(builder),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    fn close(&mut self, builder: &mut Builder, level: Level) -> Parsed<()> {
+        self.open.pop();
+        match level {
+            Level::Group => self.groups.end_resource(builder),
+            Level::Request => self.keys.close(builder),
+            _ => {}
+        }
+        Ok(())
+    }
+
+    /// The innermost level has had something.
+    fn went_on(&mut self) {
+        if let Some((_, is_first)) = self.open.last_mut() {
+            *is_first = false;
+        }
+    }
+}
+
+/// Whether a key is one of log records, metrics or profiles, which a collector may write into the same
+/// file.
+fn is_other_signal(key: &[u8]) -> bool {
+    let rest = key.strip_prefix(b"resource").or_else(|| key.strip_prefix(b"scope"));
+    let signal = rest.map(|rest| rest.strip_prefix(b"_").unwrap_or(rest).to_ascii_lowercase());
+    signal.is_some_and(|signal| matches!(&*signal, b"logs" | b"metrics" | b"profiles"))
+}
+
+/// Reads requests that fill the whole of `bytes`.
+pub(crate) fn document(bytes: &[u8], builder: &mut Builder) -> Parsed<()> {
+    let mut reader = OtlpJson::default();
+    let (at, outcome) = reader.advance(Piece { bytes, before: 0 }, builder, usize::MAX);
+    let outcome = match outcome {
+        Err(fault) if fault.is_cut() => reader
+            .end(Piece { bytes: &bytes[at..], before: at }, builder)
+            .map_err(|_| Fault::cut(bytes.len())),
+        outcome => outcome,
+    };
+    reader.finish(builder);
+    outcome
+}
+
+/// Reads a list of links from text that stands on its own, as in a Jaeger tag.
+pub(crate) fn links_from_text(text: &str, interner: &mut Interner) -> Option<Vec<Link>> {
+    let mut cursor = Cursor::new(text.as_bytes());
+    let mut values = Values { interner, scratch: &mut Vec::new() };
+    let links = links(&mut cursor, &mut values).ok()?;
+    cursor.end().ok().map(|()| links)
+}
+
+/// Reads a list of attributes from text that stands on its own, as in a Jaeger tag.
+pub(crate) fn attributes_from_text(text: &str, interner: &mut Interner) -> Option<Vec<Attribute>> {
+    let mut cursor = Cursor::new(text.as_bytes());
+    let mut values = Values { interner, scratch: &mut Vec::new() };
+    let attributes = attributes(&mut cursor, &mut values).ok()?;
+    cursor.end().ok().map(|()| attributes)
+}

@@ -1,0 +1,14 @@
+//! OTLP, as JSON and as protobuf.
+
+pub(super) mod groups;
+pub(super) mod json_any_value;
+pub(super) mod json_lines;
+pub(super) mod json_read;
+pub(super) mod json_scalars;
+pub(super) mod json_span;
+pub(super) mod json_write;
+pub(super) mod proto_count;
+pub(super) mod proto_read;
+mod proto_span;
+pub(super) mod proto_write;
+pub(super) mod text_read;

@@ -1,0 +1,181 @@
+//! Reads OTLP in protobuf's text format, as programs print a request: `resource_spans { resource { … } }`.
+//!
+//! It becomes JSON, with the same names, and is read as that.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+
+use super::json_read::document;
+use crate::format::builder::Builder;
+use crate::format::detect::Beginning;
+use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::reader::{Piece, Reader};
+
+/// The fields that may come more than once, which JSON has as lists.
+const REPEATED: [&str; 8] = [
+    "resource_spans",
+    "scope_spans",
+    "instrumentation_library_spans",
+    "spans",
+    "attributes",
+    "events",
+    "links",
+    "values",
+];
+
+/// Whether an input is such a text.
+pub(crate) fn is_it(it: &Beginning<'_>) -> bool {
+    let mut text = Text { bytes: it.text, at: 0 };
+    text.word() == REPEATED[0] && {
+        text.take(b":");
+        text.take(b"{<")
+    }
+}
+
+/// Reads the text as a whole.
+pub(crate) struct OtlpText;
+
+impl Reader for OtlpText {
+    fn advance(&mut self, piece: Piece<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
+        (0, Err(Fault::cut(piece.bytes.len())))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let mut json = String::from("{");
+        let converted = Text { bytes: rest.bytes, at: 0 }.write_json(&mut json);
+        // What was whole before a fault is read. A place in the JSON says nothing to whoever has the text.
+        let read = document(json.as_bytes(), builder);
+        converted.and(read.map_err(|fault| Box::new(Fault { at: 0, ..*fault })))
+    }
+}
+
+struct Text<'a> {
+    bytes: &'a [u8],
+    at: usize,
+}
+
+impl<'a> Text<'a> {
+    /// Writes all fields into an object that was begun, and ends it.
+    fn write_json(&mut self, json: &mut String) -> Parsed<()> {
+        // Of the message at hand and of those around it, the last field.
+        let (mut last, mut around) = ("", Vec::new());
+        loop {
+            let is_closed = self.take(b"}>");
+            if is_closed || self.at == self.bytes.len() {
+                if is_closed == around.is_empty() {
+                    return Err(self.unexpected("the name of a field"));
+                }
+                json.push_str(if REPEATED.contains(&last) { "]}" } else { "}" });
+                let Some(outer) = around.pop() else { return Ok(()) };
+                last = outer;
+                continue;
+            }
+            let name = self.word();
+            if name.is_empty() {
+                return Err(self.unexpected("the name of a field"));
+            }
+            write_name(json, std::mem::replace(&mut last, name), name);
+            self.take(b":");
+            if self.take(b"{<") {
+                json.push('{');
+                around.push(std::mem::take(&mut last));
+            } else {
+                json.push_str(&self.value(name)?);
+            }
+        }
+    }
+
+    /// The value of a field as JSON, in which numbers and the names of enums may be texts.
+    fn value(&mut self, name: &str) -> Parsed<String> {
+        if !self.take(b"\"") {
+            return match self.word() {
+                "" => Err(self.unexpected("a value")),
+                truth @ ("true" | "false") => Ok(truth.to_owned()),
+                word => Ok(format!("\"{word}\"")),
+            };
+        }
+        let bytes = self.quoted().ok_or_else(|| Fault::cut(self.bytes.len()))?;
+        let text: String = match name {
+            "trace_id" | "span_id" | "parent_span_id" | "bytes_value" => STANDARD.encode(bytes),
+            _ => String::from_utf8_lossy(&bytes).into_owned(),
+        };
+        Ok(serde_json::Value::from(text).to_string())
+    }
+
+    /// What is left of a text in quotes, with its escapes as C has them; none if it does not end.
+    fn quoted(&mut self) -> Option<Vec<u8>> {
+        let mut bytes = Vec::new();
+        loop {
+            let byte = match self.next()? {
+                b'"' => return Some(bytes),
+                b'\\' => match self.next()? {
+                    b'n' => b'\n',
+                    b'r' => b'\r',
+                    b't' => b'\t',
+                    b'x' => self.byte(0, 16),
+                    first @ b'0'..=b'7' => self.byte(first - b'0', 8),
+                    other => other,
+                },
+                byte => byte,
+            };
+            bytes.push(byte);
+        }
+    }
+
+    /// The byte that up to two more digits make.
+    fn byte(&mut self, mut byte: u8, base: u8) -> u8 {
+        for _ in 0..2 {
+            let digit =
+                self.bytes.get(self.at).and_then(|it| char::from(*it).to_digit(base.into()));
+            let Some(digit) = digit else { break };
+            byte = byte.wrapping_mul(base).wrapping_add(digit as u8);
+            self.at += 1;
+        }
+        byte
+    }
+
+    fn next(&mut self) -> Option<u8> {
+        self.bytes.get(self.at).copied().inspect(|_| self.at += 1)
+    }
+
+    fn pass(&mut self, is_passed: fn(&u8) -> bool) -> &'a [u8] {
+        let rest = &self.bytes[self.at..];
+        let passed = &rest[..rest.iter().take_while(|it| is_passed(it)).count()];
+        self.at += passed.len();
+        passed
+    }
+
+    /// Takes one of these bytes, if it comes next.
+    fn take(&mut self, any: &[u8]) -> bool {
+        self.pass(u8::is_ascii_whitespace);
+        self.bytes.get(self.at).is_some_and(|it| any.contains(it)) && self.next().is_some()
+    }
+
+    /// A name or a number; empty if none comes next.
+    fn word(&mut self) -> &'a str {
+        self.pass(u8::is_ascii_whitespace);
+        let word = self.pass(|it| it.is_ascii_alphanumeric() || b"_.+-".contains(it));
+        str::from_utf8(word).unwrap_or_default()
+    }
+
+    fn unexpected(&self, expected: &str) -> Box<Fault> {
+        match self.at < self.bytes.len() {
+            true => Fault::syntax(self.at, format!("expected {expected}")),
+            false => Fault::cut(self.at),
+        }
+    }
+}
+
+/// Writes what stands between the value of the `last` field and that of the next one.
+fn write_name(json: &mut String, last: &str, name: &str) {
+    let is_list = REPEATED.contains(&name);
+    if is_list && name == last {
+        return json.push(',');
+    }
+    json.push_str(match last {
+        "" => "",
+        _ if REPEATED.contains(&last) => "],",
+        _ => ",",
+    });
+    json.push_str(&format!("\"{name}\":{}", if is_list { "[" } else { "" }));
+}

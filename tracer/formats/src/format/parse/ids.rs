@@ -1,0 +1,255 @@
+//! Trace and span ids as text: hexadecimal in OTLP, anything at all in old Jaeger files.
+
+use std::borrow::Cow;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD};
+
+use crate::format::builder::Interner;
+use raftlens_model::{Attribute, Span, SpanId, TraceId, Value};
+
+/// Attributes: the ids of a span as its file has them, where they are no OpenTelemetry ids.
+pub(crate) const ORIGINAL_TRACE_ID: &str = "original.trace_id";
+pub(crate) const ORIGINAL_SPAN_ID: &str = "original.span_id";
+
+/// The number behind an OTLP id of `BYTES` bytes; zero when it is empty, `None` when it is no id.
+/// Hexadecimal as OTLP has it, or base64 as plain protobuf JSON (Tempo's dialect) has it; the length
+/// tells them apart.
+#[inline]
+pub(crate) fn otlp_id<const BYTES: usize>(text: &[u8]) -> Option<u128> {
+    if text.len() == BYTES * 2
+        && let Some(number) = all_hexadecimal(text)
+    {
+        return Some(number);
+    }
+    other_id(text, BYTES)
+}
+
+fn other_id(text: &[u8], bytes: usize) -> Option<u128> {
+    if text.is_empty() {
+        return Some(0);
+    }
+    // Trace ids of 64 bits are as old as Zipkin; some programs never filled them up.
+    let base64 = base64_bytes(text).ok();
+    let base64 =
+        base64.filter(|id| text.len() != bytes * 2 && (id.len() == bytes || id.len() == 8));
+    if let Some(id) = base64 {
+        return Some(id.iter().fold(0, |number, byte| number << 8 | u128::from(*byte)));
+    }
+    // Others print ids as numbers, and lose the zeros in front.
+    let digits: Vec<u8> = text.iter().copied().filter(|byte| *byte != b'-').collect();
+    let digits = digits.strip_prefix(b"0x").unwrap_or(&digits);
+    if digits.len() <= bytes * 2 { all_hexadecimal(digits) } else { None }
+}
+
+/// Base64 of either alphabet, padded or not, as proto3's JSON allows.
+pub(crate) fn base64_bytes(text: &[u8]) -> Result<Vec<u8>, base64::DecodeError> {
+    STANDARD
+        .decode(text)
+        .or_else(|_| STANDARD_NO_PAD.decode(text))
+        .or_else(|_| URL_SAFE.decode(text))
+        .or_else(|_| URL_SAFE_NO_PAD.decode(text))
+}
+
+/// The number behind up to 32 hexadecimal digits, eight at a time: half of the bytes of a small span are
+/// ids.
+#[inline]
+pub(crate) fn all_hexadecimal(text: &[u8]) -> Option<u128> {
+    let (words, rest) = text.as_chunks();
+    let mut number = 0_u128;
+    for word in words {
+        number = number << 32 | u128::from(eight_hexadecimal(u64::from_be_bytes(*word))?);
+    }
+    for byte in rest {
+        number = number << 4 | u128::from(char::from(*byte).to_digit(16)?);
+    }
+    Some(number)
+}
+
+/// The number behind eight digits, the first in the highest byte.
+#[inline]
+fn eight_hexadecimal(word: u64) -> Option<u32> {
+    const ONES: u64 = u64::MAX / 255;
+    const HIGH: u64 = ONES << 7;
+    // Of bytes below 128, the highest bit of each says whether it lies between two.
+    let between = |word: u64, least: u8, most: u8| {
+        word.wrapping_add(ONES * u64::from(128 - least))
+            & !word.wrapping_add(ONES * u64::from(127 - most))
+            & HIGH
+    };
+    let letters = between(word | (ONES * 0x20), b'a', b'f');
+    if word & HIGH != 0 || between(word, b'0', b'9') | letters != HIGH {
+        return None;
+    }
+    let digits = (word & (ONES * 0xf)) + (letters >> 7) * 9;
+    let pairs = (digits | digits >> 4) & 0x00ff_00ff_00ff_00ff;
+    let fours = (pairs | pairs >> 8) & 0x0000_ffff_0000_ffff;
+    Some((fours | fours >> 16) as u32)
+}
+
+/// The number behind at most `most` hexadecimal digits, of either case; none for zero, which means "none".
+pub(crate) fn hexadecimal(text: &[u8], most: usize) -> Option<u128> {
+    if text.len() > most { None } else { all_hexadecimal(text).filter(|number| *number != 0) }
+}
+
+/// An id as its file has it.
+#[derive(Clone, Debug)]
+pub(crate) enum ForeignId<'a> {
+    /// Hexadecimal digits, which the number shows.
+    Number(u128),
+    Text(Cow<'a, str>),
+}
+
+impl Default for ForeignId<'_> {
+    fn default() -> Self {
+        ForeignId::Text(Cow::default())
+    }
+}
+
+impl ForeignId<'_> {
+    /// Whether there is none.
+    pub(crate) fn is_empty(&self) -> bool {
+        matches!(self, ForeignId::Text(text) if text.is_empty())
+    }
+
+    /// Whether it names something, and is not a row of zeros.
+    pub(crate) fn is_id(&self) -> bool {
+        match self {
+            ForeignId::Number(_) => true,
+            ForeignId::Text(text) => text.bytes().any(|byte| byte != b'0'),
+        }
+    }
+
+    pub(crate) fn trace_id(&self) -> TraceId {
+        match self {
+            ForeignId::Number(number) => TraceId(*number),
+            ForeignId::Text(text) => foreign_trace_id(text),
+        }
+    }
+
+    pub(crate) fn span_id(&self) -> SpanId {
+        match self {
+            ForeignId::Number(number) => SpanId(*number as u64),
+            ForeignId::Text(text) => foreign_span_id(text),
+        }
+    }
+
+    fn as_written(&self) -> Cow<'_, str> {
+        match self {
+            ForeignId::Number(number) => format!("{number:x}").into(),
+            ForeignId::Text(text) => Cow::Borrowed(text),
+        }
+    }
+}
+
+/// Keeps the ids of a span as attributes where they are no hexadecimal numbers.
+#[inline]
+pub(crate) fn keep_odd_ids(span: &mut Span, ids: [&ForeignId<'_>; 2], interner: &mut Interner) {
+    if ids.iter().any(|id| matches!(id, ForeignId::Text(_))) {
+        let [of_trace, of_span] = ids.map(ForeignId::as_written);
+        keep_foreign_ids(span, [&of_trace, &of_span], interner);
+    }
+}
+
+/// An id that may be in any form, as a number: the same id in the same and in other files becomes the
+/// same number.
+///
+/// Hexadecimal digits are what they say. So are the digits of decimal ids, as CockroachDB has them, as
+/// long as they fit: the id is then shown as it is written. What remains becomes a hash of its text,
+/// and so does zero, which means "none" in OpenTelemetry.
+pub fn foreign_trace_id(text: &str) -> TraceId {
+    TraceId(hexadecimal(bare(text).as_bytes(), 32).unwrap_or_else(|| fnv1a_128(text)))
+}
+
+/// As [`foreign_trace_id`], for a span.
+pub(crate) fn foreign_span_id(text: &str) -> SpanId {
+    if let Some(number) = hexadecimal(bare(text).as_bytes(), 16) {
+        return SpanId(number as u64);
+    }
+    let hash = fnv1a_128(text);
+    // Both halves take part; a zero would mean "no span".
+    SpanId(((hash >> 64) as u64 ^ hash as u64).max(1))
+}
+
+/// Without what some programs put before hexadecimal digits.
+fn bare(text: &str) -> &str {
+    text.strip_prefix("0x").unwrap_or(text)
+}
+
+/// Keeps the ids of a span as attributes where its numbers do not show them as they were written.
+pub(crate) fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut Interner) {
+    let is_shown = |text: &str, shown: String| {
+        let digits = bare(text).trim_start_matches('0');
+        digits.eq_ignore_ascii_case(shown.trim_start_matches('0'))
+    };
+    let shown = [span.trace_id.to_string(), span.span_id.to_string()];
+    for ((text, shown), key) in
+        ids.into_iter().zip(shown).zip([ORIGINAL_TRACE_ID, ORIGINAL_SPAN_ID])
+    {
+        if !is_shown(text, shown) && span.attribute(key).is_none() {
+            let value = Value::Str(interner.text(text));
+            span.attributes.push(Attribute { key: interner.text(key), value });
+        }
+    }
+}
+
+/// FNV-1a with 128 bits: tiny, fixed for all time, and long enough that two ids of one file do not
+/// meet by chance.
+pub(crate) fn fnv1a_128(text: &str) -> u128 {
+    const OFFSET: u128 = 0x6c62272e07bb014262b821756295c58d;
+    fnv1a_128_after(OFFSET, text)
+}
+
+/// The same of a text that goes on behind one whose hash is known.
+pub(crate) fn fnv1a_128_after(hash: u128, text: &str) -> u128 {
+    const PRIME: u128 = 0x0000000001000000000000000000013b;
+    text.bytes().fold(hash, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)).max(1)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn foreign_ids_keep_their_digits_or_get_a_stable_number() {
+        assert_eq!(foreign_trace_id("1f"), TraceId(0x1f));
+        assert_eq!(foreign_trace_id("0x1F"), TraceId(0x1f));
+        assert_eq!(foreign_trace_id("3820025369359072449").to_string().len(), 32);
+        assert!(
+            foreign_trace_id("3820025369359072449").to_string().ends_with("03820025369359072449")
+        );
+        assert_eq!(foreign_trace_id("Gate-7"), foreign_trace_id("Gate-7"));
+        assert_ne!(foreign_trace_id("Gate-7"), foreign_trace_id("Gate-8"));
+        assert_ne!(foreign_span_id("0"), SpanId(0), "zero is no span, so it cannot stay");
+        assert_ne!(foreign_span_id("2798587787161586016"), foreign_span_id("2798587787161586017"));
+    }
+
+    #[test]
+    fn any_byte_in_any_place_is_a_digit_if_rust_says_so() {
+        for (at, byte) in (0..19).flat_map(|at| (0..=255).map(move |byte| (at, byte))) {
+            let mut text = *b"0123456789aBcDeF9fA";
+            text[at] = byte;
+            let digits = str::from_utf8(&text).ok().filter(|_| byte.is_ascii_hexdigit());
+            let expected = digits.and_then(|it| u128::from_str_radix(it, 16).ok());
+            assert_eq!(all_hexadecimal(&text), expected, "{text:?}");
+        }
+    }
+
+    #[test]
+    fn ids_are_told_by_their_length() {
+        assert_eq!(otlp_id::<16>(b"000000000000000000000000000000fF"), Some(0xff));
+        assert_eq!(otlp_id::<16>(b"AAAAAAAAAAAAAAAAAAAAAQ=="), Some(1));
+        assert_eq!(otlp_id::<16>(b"_____________________w"), Some(u128::MAX));
+        assert_eq!(otlp_id::<8>(b"AAAAAAAAAQI="), Some(0x102));
+        assert_eq!(otlp_id::<16>(b"AAAAAAAAAQI="), Some(0x102), "a trace id of 64 bits");
+        assert_eq!(otlp_id::<8>(b""), Some(0));
+        assert_eq!(otlp_id::<8>(b"12345"), Some(0x12345), "the zeros in front are lost");
+        assert_eq!(
+            otlp_id::<16>(b"4bf92f35-77b3-4da6-a3ce-929d0e0e4736").map(|id| id >> 120),
+            Some(0x4b)
+        );
+        for wrong in ["000000000000000g", "AAAAAAAAAAAAAAAAAAAAAQ==", "x"] {
+            assert_eq!(otlp_id::<8>(wrong.as_bytes()), None);
+        }
+    }
+}

@@ -1,0 +1,225 @@
+//! Reads spans that were printed for people, a field a line: by the collector's `debug` exporter, by the
+//! console exporter of OpenTelemetry for .NET, and by `opentelemetry-stdout` for Rust.
+//!
+//! ```text
+//! Span #0
+//!     Trace ID       : 5b8efff798038103d269b633813fc60c
+//!     Parent ID      :
+//!     ID             : eee19b7ec3c1b174
+//!     Name           : GET /cart
+//!     Start time     : 2026-09-21 14:13:20 +0000 UTC
+//! Attributes:
+//!      -> http.status: Int(200)
+//! ```
+//!
+//! Lines become the fields of an object, which is then read as all others are that [`flat`] reads.
+//!
+//! [`flat`]: super::flat
+
+use std::borrow::Cow;
+
+use super::builder::Builder;
+use super::detect::Beginning;
+use super::flat::take_span;
+use super::parse::fault::{Fault, Parsed};
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value};
+
+/// Whether an input has a span that was printed so.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    let has = |text: &str| memchr::memmem::find(it.text, text.as_bytes()).is_some();
+    !it.is_json()
+        && (has("Activity.TraceId:")
+            || has("Span #")
+                && (has("Trace ID ") || has("TraceId "))
+                && (has("Start time") || has("StartTime")))
+}
+
+/// Has every whole line read, until there are `max_spans` spans; how far that came.
+pub(super) fn each_line(
+    piece: Piece<'_>,
+    (builder, max_spans): (&mut Builder, usize),
+    mut read: impl FnMut(&str, &mut Builder),
+) -> (usize, Parsed<()>) {
+    let mut at = 0;
+    while builder.traces.spans.len() < max_spans {
+        // A single `\r` ends a line, too; the last byte may be one half of `\r\n`.
+        let rest = &piece.bytes[at..];
+        let end = memchr::memchr2(b'\n', b'\r', rest).filter(|end| !rest[*end..].eq(b"\r"));
+        let Some(end) = end else { return (at, Err(Fault::cut(piece.bytes.len()))) };
+        let next = end + if rest[end..].starts_with(b"\r\n") { 2 } else { 1 };
+        builder.notices.look_at(&rest[..end]);
+        read(&plain(&rest[..end]), builder);
+        at += next;
+    }
+    (at, Ok(()))
+}
+
+/// The text of a line as its program printed it.
+pub(super) fn plain(line: &[u8]) -> String {
+    // What is copied from a web page may have spaces that do not break.
+    let line = String::from_utf8_lossy(line).replace('\u{a0}', " ");
+    behind_name(&without_colours(&line)).to_owned()
+}
+
+/// A line without what a terminal takes for colours: `\x1b[32mSpan #0\x1b[0m`.
+fn without_colours(line: &str) -> Cow<'_, str> {
+    let Some((first, rest)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
+    let mut plain = first.to_owned();
+    for part in rest.split("\x1b[") {
+        let code = part.find(|letter: char| letter.is_ascii_alphabetic());
+        plain.push_str(code.map_or("", |end| &part[end + 1..]));
+    }
+    Cow::Owned(plain)
+}
+
+/// A line without the name of its container, as `docker compose logs` puts it: `shop-1  | Span #0`.
+fn behind_name(line: &str) -> &str {
+    match line.split_once('|') {
+        Some((name, rest)) if name.ends_with(' ') && !name.trim_end().contains([' ', '\t']) => {
+            rest.strip_prefix(' ').unwrap_or(rest)
+        }
+        _ => line,
+    }
+}
+
+/// What the lines that come belong to.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+enum Part {
+    #[default]
+    Span,
+    Attributes,
+    Resource,
+    /// Events and links, which have no fixed layout.
+    Other,
+}
+
+/// Reads one line after another.
+#[derive(Default)]
+pub(super) struct PrintedSpans {
+    part: Part,
+    /// Whether a span has begun.
+    is_in_span: bool,
+    fields: Vec<Attribute>,
+    attributes: Vec<Attribute>,
+    /// Stated before the spans, or behind them by .NET.
+    resource: Vec<Attribute>,
+}
+
+impl Reader for PrintedSpans {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        each_line(piece, (builder, max_spans), |line, builder| self.line(line, builder))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.line(&plain(rest.bytes), builder);
+        Ok(())
+    }
+
+    fn finish(&mut self, builder: &mut Builder) {
+        self.end_span(builder);
+    }
+}
+
+impl PrintedSpans {
+    fn line(&mut self, line: &str, builder: &mut Builder) {
+        let text = line.trim();
+        if text.is_empty() && self.part == Part::Other {
+            self.part = Part::Span;
+        }
+        // The collector's logger ends each print with an object of its own.
+        // What else it logs begins with a date.
+        if text.is_empty()
+            || text.starts_with('{')
+            || line.starts_with(|it: char| it.is_ascii_digit())
+        {
+            return;
+        }
+        if text.starts_with("Span #") || text.starts_with("Activity.TraceId") {
+            self.end_span(builder);
+            (self.part, self.is_in_span) = (Part::Span, true);
+        }
+        let (key, value) = text.split_once(':').unwrap_or((text, ""));
+        let (key, value) = (key.trim(), value.trim());
+        let is_detail = text.starts_with("->") || text.starts_with("=>");
+        // .NET prints attributes without an arrow, only further to the right.
+        let is_indented =
+            self.part != Part::Span && line.starts_with("    ") && !text.contains(" : ");
+        match key {
+            _ if is_detail => self.detail(text[2..].trim(), builder),
+            "Resource attributes"
+            | "Resource labels"
+            | "Resource"
+            | "Resource associated with Activity" => {
+                // The collector prints it before its spans, and .NET behind each.
+                if key != "Resource associated with Activity" {
+                    self.end_span(builder);
+                }
+                self.part = Part::Resource;
+                self.resource.clear();
+            }
+            "Attributes" | "Activity.Tags" => self.part = Part::Attributes,
+            "Events" | "Links" | "Activity.Events" | "Activity.Links" => self.part = Part::Other,
+            _ if key.starts_with("Instrumentation") => self.part = Part::Other,
+            _ if is_indented => self.detail(text, builder),
+            _ if self.part == Part::Other
+                && !key.starts_with("Activity")
+                && !key.starts_with("Status") => {}
+            _ => {
+                self.part = Part::Span;
+                let key = key.trim_start_matches("Activity.");
+                let key = if key == "ID" { "Span ID" } else { key };
+                if self.is_in_span && self.fields.iter().all(|it| &*it.key != key) {
+                    let value = Value::Str(builder.interner.text(value.trim_matches('"')));
+                    self.fields.push(Attribute { key: builder.interner.text(key), value });
+                }
+            }
+        }
+    }
+
+    /// An attribute: `http.status: Int(200)`, `service.name=String(Static("shop"))`, `key: value`.
+    fn detail(&mut self, text: &str, builder: &mut Builder) {
+        let Some(at) = text.find([':', '=']) else { return };
+        let (key, value) = (text[..at].trim(), text[at + 1..].trim());
+        let attribute =
+            Attribute { key: builder.interner.text(key), value: value_of(value, builder) };
+        match self.part {
+            Part::Resource => self.resource.push(attribute),
+            Part::Attributes => self.attributes.push(attribute),
+            Part::Span | Part::Other => {}
+        }
+    }
+
+    fn end_span(&mut self, builder: &mut Builder) {
+        let mut fields = std::mem::take(&mut self.fields);
+        let attributes = std::mem::take(&mut self.attributes);
+        if !std::mem::take(&mut self.is_in_span) {
+            return;
+        }
+        for (key, list) in [("attributes", attributes), ("resource", self.resource.clone())] {
+            fields.push(Attribute { key: builder.interner.text(key), value: list.into() });
+        }
+        builder.notices.no_spans += usize::from(!take_span(&fields, builder));
+    }
+}
+
+/// The value in `Str(a)`, `Int(5)`, `String(Static("a"))`, or the text itself.
+fn value_of(text: &str, builder: &mut Builder) -> Value {
+    let typed = text.split_once('(').and_then(|(kind, rest)| Some((kind, rest.strip_suffix(')')?)));
+    match typed {
+        Some(("Str" | "String" | "STRING" | "Static" | "Owned", inner)) => value_of(inner, builder),
+        Some(("Int" | "INT" | "I64", inner)) => {
+            inner.parse().map_or_else(|_| Value::Str(inner.into()), Value::Int)
+        }
+        Some(("Double" | "DOUBLE" | "F64", inner)) => {
+            inner.parse().map_or_else(|_| Value::Str(inner.into()), Value::Double)
+        }
+        Some(("Bool" | "BOOL", inner)) => Value::Bool(inner == "true"),
+        _ => Value::Str(builder.interner.text(text.trim_matches('"'))),
+    }
+}

@@ -1,0 +1,108 @@
+//! Reads what the console exporter of OpenTelemetry for Ruby prints: a struct as `inspect` shows it, with
+//! the bytes of ids.
+//!
+//! ```text
+//! #<struct OpenTelemetry::SDK::Trace::SpanData
+//!  name="GET /cart",
+//!  kind=:server,
+//!  parent_span_id="\x00\x00\x00\x00\x00\x00\x00\x00",
+//!  start_timestamp=1790000000000000000,
+//! ```
+
+use memchr::memmem;
+
+use super::builder::Builder;
+use super::detect::Beginning;
+use super::flat::take_span;
+use super::parse::fault::{Fault, Parsed};
+use super::parse::loose::Loose;
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value};
+
+/// What each span begins with.
+const SPAN: &[u8] = b"#<struct OpenTelemetry::SDK::Trace::SpanData";
+
+/// Whether an input has a span that was printed so.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    memmem::find(it.text, SPAN).is_some()
+}
+
+/// Reads one span after another; other lines may stand between them.
+#[derive(Default)]
+pub(super) struct RubySpans;
+
+impl Reader for RubySpans {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        while builder.traces.spans.len() < max_spans {
+            let Some(next) = memmem::find(&piece.bytes[at..], SPAN) else {
+                // The beginning of one may stand at the end.
+                let rest = piece.bytes.len().saturating_sub(SPAN.len()).max(at);
+                return (rest, Err(Fault::cut(piece.bytes.len())));
+            };
+            at += next;
+            let mut text = Loose::new(piece.bytes, at, &mut builder.interner);
+            match text.value() {
+                Ok(value) => {
+                    let end = text.at;
+                    builder.notices.look_at(&piece.bytes[at..end]);
+                    at = end;
+                    let Some(Value::Map(entries)) = value else { continue };
+                    let mut entries = entries.to_vec();
+                    entries.iter_mut().for_each(in_the_words_of_others);
+                    builder.notices.no_spans += usize::from(!take_span(&entries, builder));
+                }
+                Err(fault) => return (at, Err(fault)),
+            }
+        }
+        (at, Ok(()))
+    }
+
+    fn end(&mut self, rest: Piece<'_>, _: &mut Builder) -> Parsed<()> {
+        match memmem::find(rest.bytes, SPAN) {
+            Some(_) => Err(Fault::cut(rest.bytes.len())),
+            None => Ok(()),
+        }
+    }
+}
+
+/// Ids as digits, and a status that counts as OpenTelemetry does; Ruby's begins with "ok".
+fn in_the_words_of_others(entry: &mut Attribute) {
+    match (&*entry.key, &entry.value) {
+        ("trace_id" | "span_id" | "parent_span_id", Value::Str(bytes)) => {
+            let digits: String = bytes.chars().map(|byte| format!("{:02x}", byte as u32)).collect();
+            entry.value = Value::Str(digits.into());
+        }
+        ("links", Value::Array(links)) => {
+            let mut links = links.to_vec();
+            for link in &mut links {
+                if let Value::Map(parts) = link {
+                    parts.iter_mut().for_each(in_the_words_of_others);
+                }
+            }
+            entry.value = links.into();
+        }
+        ("span_context", Value::Map(context)) => {
+            let mut context = context.to_vec();
+            context.iter_mut().for_each(in_the_words_of_others);
+            entry.value = context.into();
+        }
+        ("status", Value::Map(status)) => {
+            let mut status = status.to_vec();
+            for part in status.iter_mut().filter(|it| &*it.key == "code") {
+                part.value = match part.value {
+                    Value::Int(0) => Value::Int(1),
+                    Value::Int(1) => Value::Int(0),
+                    _ => continue,
+                };
+            }
+            entry.value = status.into();
+        }
+        _ => {}
+    }
+}

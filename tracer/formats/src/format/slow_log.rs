@@ -1,0 +1,38 @@
+//! The slow log of TiDB: [`tidb`](crate::logs::tidb) makes spans of its statements.
+
+use super::builder::Builder;
+use super::parse::fault::{Fault, Parsed};
+use super::reader::{Piece, Reader};
+use crate::logs::tidb::ReadStatements;
+use raftlens_model::TraceSet;
+
+/// Reads a slow log, or rows with what it says.
+pub(super) struct SlowLog<R>(pub(super) R);
+
+impl<R: ReadStatements> Reader for SlowLog<R> {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let progress = self.0.advance(piece.bytes, &mut builder.traces, max_spans);
+        builder.notices.add_unread(self.0.take_unread());
+        match progress {
+            (taken, true) => (taken, Err(Fault::cut(taken))),
+            (taken, false) => (taken, Ok(())),
+        }
+    }
+
+    /// Nothing follows the last statement.
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.0.finish(rest.bytes, &mut builder.traces);
+        builder.notices.add_unread(self.0.take_unread());
+        Ok(())
+    }
+
+    fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
+        self.0.batch_is_taken();
+        builder.take_batch()
+    }
+}

@@ -1,0 +1,47 @@
+//! The log of a store, such as etcd: [`logs`](crate::logs) makes spans of its lines.
+
+use std::time::SystemTime;
+
+use super::builder::Builder;
+use super::parse::fault::{Fault, Parsed};
+use super::reader::{Piece, Reader};
+use crate::logs::LogReader;
+use raftlens_model::TraceSet;
+
+/// Reads a log.
+pub(super) struct StoreLog(LogReader);
+
+impl StoreLog {
+    /// A reader of an input that begins with `prefix`.
+    pub(super) fn new(prefix: &[u8]) -> Self {
+        StoreLog(LogReader::new(prefix, SystemTime::now()))
+    }
+}
+
+impl Reader for StoreLog {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let progress = self.0.advance(piece.bytes, &mut builder.traces, max_spans);
+        builder.notices.add_unread(self.0.take_unread());
+        match progress {
+            (taken, true) => (taken, Err(Fault::cut(taken))),
+            (taken, false) => (taken, Ok(())),
+        }
+    }
+
+    /// What nothing ends is the last line.
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.0.finish(rest.bytes, &mut builder.traces);
+        builder.notices.add_unread(self.0.take_unread());
+        Ok(())
+    }
+
+    fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
+        self.0.batch_is_taken();
+        builder.take_batch()
+    }
+}

@@ -1,0 +1,194 @@
+//! Reads the members of a ZIP archive like the files of a directory: each in its own format.
+
+use std::io::{self, Cursor};
+use std::{mem, vec};
+
+use super::{ReadOptions, SpanStream};
+use crate::format::builder::Builder;
+use crate::format::detect::{self, Beginning, Kind};
+use crate::format::input::archive::{self, Member, ZIP};
+use crate::format::together::complete;
+use crate::format::{Format, FormatError, Notice, playwright};
+use crate::logs::{Deduplicator, IN_ARCHIVE, name_file};
+use raftlens_model::TraceSet;
+
+/// The members that are still to be read.
+pub(super) struct Members {
+    pending: vec::IntoIter<Member>,
+    current: Option<Current>,
+    /// The format of all members, if the caller names one.
+    format: Option<Format>,
+    options: ReadOptions,
+    /// Rotated logs in one archive may overlap.
+    deduplicator: Option<Deduplicator>,
+    /// The first error in a member, which is the archive's error if no member is intact.
+    error: Option<FormatError>,
+    has_intact_member: bool,
+    /// Decompressed bytes of the members that have ended.
+    bytes_read: usize,
+}
+
+/// The member that is being read.
+struct Current {
+    name: String,
+    stream: SpanStream<Cursor<Vec<u8>>>,
+    error: Option<FormatError>,
+}
+
+impl Members {
+    /// Opens the first member that is a trace or a log, and returns its kind. Notices of all
+    /// members are added to `outer`.
+    pub(super) fn open(
+        archive: &[u8],
+        format: Option<Format>,
+        options: ReadOptions,
+        outer: &mut Builder,
+    ) -> Result<(Members, &'static Kind), FormatError> {
+        let extracted = join_playwright_files(archive::extract(archive, &mut outer.notices));
+        let mut members = Members {
+            deduplicator: (extracted.len() > 1).then(Deduplicator::default),
+            pending: extracted.into_iter(),
+            current: None,
+            format,
+            options,
+            error: None,
+            has_intact_member: false,
+            bytes_read: 0,
+        };
+        members.open_next(outer);
+        if let Some(kind) = members.current.as_ref().map(|current| current.stream.kind) {
+            return Ok((members, kind));
+        }
+        Err(match outer.notices.first_archive_fault() {
+            Some(notice) => FormatError::Io(io::Error::new(io::ErrorKind::InvalidData, notice)),
+            None => detect::known_kind(&ZIP).err().unwrap_or(FormatError::Empty),
+        })
+    }
+
+    /// Returns the number of decompressed bytes read so far.
+    pub(super) fn bytes_read(&self) -> usize {
+        self.bytes_read + self.current.as_ref().map_or(0, |current| current.stream.bytes_read())
+    }
+
+    /// Returns the next batch of any member.
+    pub(super) fn next(&mut self, outer: &mut Builder) -> Option<Result<TraceSet, FormatError>> {
+        while let Some(current) = &mut self.current {
+            // All members count into the same notices.
+            mem::swap(&mut outer.notices, &mut current.stream.builder.notices);
+            let next = current.stream.next();
+            mem::swap(&mut outer.notices, &mut current.stream.builder.notices);
+            match next {
+                Some(Ok(mut batch)) => {
+                    self.attribute(&mut batch);
+                    if !batch.spans.is_empty() {
+                        return Some(Ok(batch));
+                    }
+                }
+                Some(Err(error)) => current.error = Some(error),
+                None => self.open_next(outer),
+            }
+        }
+        let rest = self.finish(outer);
+        match rest.spans.is_empty() {
+            true => self.take_error().map(Err),
+            false => Some(Ok(rest)),
+        }
+    }
+
+    /// Reads all members into `outer`.
+    pub(super) fn read_whole(&mut self, outer: &mut Builder) -> Result<(), FormatError> {
+        while let Some(Current { stream, error, .. }) = &mut self.current {
+            mem::swap(&mut outer.notices, &mut stream.builder.notices);
+            *error = stream.fill_whole().err();
+            stream.builder.settle();
+            let mut traces = mem::take(&mut stream.builder.traces);
+            mem::swap(&mut outer.notices, &mut stream.builder.notices);
+            let is_zipkin = stream.format == Format::ZipkinJson;
+            outer.notices.without_start += complete(&mut traces, is_zipkin);
+            self.attribute(&mut traces);
+            outer.append(traces);
+            self.open_next(outer);
+        }
+        let rest = self.finish(outer);
+        outer.append(rest);
+        self.take_error().map_or(Ok(()), Err)
+    }
+
+    /// Names the current member in spans of a log, and drops those that another member had.
+    fn attribute(&mut self, batch: &mut TraceSet) {
+        let Some(current) = &self.current else { return };
+        name_file(batch, &format!("{IN_ARCHIVE}{}", current.name));
+        if let Some(deduplicator) = &mut self.deduplicator {
+            deduplicator.filter(self.pending.len(), batch);
+        }
+    }
+
+    /// Closes the current member and opens the next one that is a trace or a log.
+    fn open_next(&mut self, outer: &mut Builder) {
+        if let Some(Current { name, stream, error }) = self.current.take() {
+            self.bytes_read += stream.bytes_read();
+            outer.add_reports_of(&stream.builder);
+            match error {
+                Some(error) => {
+                    outer.notices.skip_member(&name, &error.to_string());
+                    self.error.get_or_insert(error);
+                }
+                None => self.has_intact_member = true,
+            }
+        }
+        for Member { name, content } in self.pending.by_ref() {
+            if content.starts_with(&ZIP) {
+                outer.notices.skip_member(&name, "it is a nested archive; extract it first");
+                continue;
+            }
+            if self.format.is_some() && detect::known_kind(&content).is_err() {
+                outer.notices.other_member(&name);
+                continue;
+            }
+            let stream = SpanStream::open(Cursor::new(content), self.format, self.options);
+            match stream.map(|mut stream| (stream.has_known_kind(), stream)) {
+                Ok((true, stream)) => {
+                    self.current = Some(Current { name, stream, error: None });
+                    return;
+                }
+                Ok((false, _)) | Err(FormatError::Unknown { .. } | FormatError::Empty) => {
+                    outer.notices.other_member(&name);
+                }
+                Err(error) => outer.notices.skip_member(&name, &error.to_string()),
+            }
+        }
+    }
+
+    /// Returns the spans that the deduplicator held back.
+    fn finish(&mut self, outer: &mut Builder) -> TraceSet {
+        let Some(mut deduplicator) = self.deduplicator.take() else { return TraceSet::default() };
+        let rest = deduplicator.finish();
+        for overlap in deduplicator.overlaps() {
+            outer.notices.add(Notice::OverlappingLogs(overlap));
+        }
+        rest
+    }
+
+    fn take_error(&mut self) -> Option<FormatError> {
+        self.error.take().filter(|_| !self.has_intact_member)
+    }
+}
+
+/// Joins the files of a Playwright trace, which describe one test, and drops its `resources/`: the
+/// bodies of responses and screenshots.
+fn join_playwright_files(members: Vec<Member>) -> Vec<Member> {
+    let is_resource = |member: &Member| member.name.starts_with("resources/");
+    let (parts, mut others): (Vec<_>, Vec<_>) = members.into_iter().partition(|member| {
+        !is_resource(member) && playwright::is_it(&Beginning::new(&member.content))
+    });
+    let joined = parts.into_iter().reduce(|mut joined, mut part| {
+        joined.content.push(b'\n');
+        joined.content.append(&mut part.content);
+        joined
+    });
+    if let Some(joined) = joined {
+        others.retain(|member| !is_resource(member));
+        others.insert(0, joined);
+    }
+    others
+}

@@ -1,0 +1,475 @@
+//! Reads tables with a span in each row, as databases and spreadsheets save them: CSV, also with
+//! semicolons or tabs, with other lines above the names of the columns and their types below; tables that
+//! consoles draw; and rows that are lists of JSON.
+//!
+//! A row becomes the fields of an object, which is then read as all others are that [`flat`] reads.
+//!
+//! [`flat`]: super::flat
+
+use super::below_names::{are_types, with_units};
+use super::builder::notices::Meaning;
+use super::builder::{Builder, Interner};
+use super::detect::Beginning;
+use super::flat::{
+    ColumnFormats, Lookahead, can_be_requests, can_be_spans, can_hold_spans, must_be_exact,
+    names_id, take_line, take_request, take_span, without_prefix,
+};
+use super::parse::fault::{Fault, Parsed};
+use super::parse::loose::Loose;
+use super::reader::{Piece, Reader};
+use raftlens_model::{Attribute, Value};
+
+/// What may stand between two cells.
+pub(super) const SEPARATORS: [u8; 4] = *b",;\t|";
+/// How many lines may stand above the names of the columns.
+const MAX_LINES_ABOVE: usize = 10;
+/// How many bytes of rows without a span may come before the first one: exports have log records, too.
+const MAX_BROKEN_BYTES: usize = 16 << 20;
+/// So many letters of a row are shown.
+const MAX_SHOWN: usize = 200;
+
+/// Whether an input has a line that names the columns of spans.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    header(it.text).is_some()
+}
+
+/// Whether an input has rows of spans, and no line that names their columns.
+pub(super) fn lacks_names(it: &Beginning<'_>) -> bool {
+    /// The fewest that describe a span: ids, a name and two times.
+    const COLUMNS: usize = 5;
+    let is_trace_id = |cell: &String| {
+        let digits: String = cell.trim().chars().filter(|it| *it != '-').collect();
+        digits.len() == 32 && digits.bytes().all(|it| it.is_ascii_hexdigit())
+    };
+    let has_id = |cells: &Vec<String>| cells.len() >= COLUMNS && cells.iter().any(is_trace_id);
+    let line = it.text.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let line = [line, b"\n"].concat();
+    !it.is_json()
+        && SEPARATORS.iter().any(|it| row(&line, *it).is_some_and(|(cells, _)| has_id(&cells)))
+}
+
+/// The names of the columns and what is between them, with where the first row begins.
+fn header(text: &[u8]) -> Option<(Table, usize)> {
+    if text.first() == Some(&b'[') {
+        let (cells, length) = list(text, &mut Interner::default())?;
+        let name = |cell: Option<Value>| cell.as_ref().and_then(Value::as_str).map(str::to_owned);
+        let columns: Vec<String> = cells.into_iter().map(name).collect::<Option<_>>()?;
+        let is_it = can_be_spans(columns.iter().map(|it| &**it));
+        return is_it.then_some((
+            Table { form: Form::Lists, columns, take: take_span, prefix: None },
+            length,
+        ));
+    }
+    if text.first() == Some(&b'{') {
+        return None;
+    }
+    let mut at = 0;
+    for _ in 0..MAX_LINES_ABOVE {
+        for separator in SEPARATORS {
+            let Some((columns, length)) = row(&text[at..], separator) else { continue };
+            let can_be = |columns: &[String]| how_to_take(columns).is_some();
+            let renamed = (!can_be(&columns)).then(|| without_prefix(&columns, can_be)).flatten();
+            let (prefix, columns) = renamed.map_or((None, columns), |it| (Some(it.0), it.1));
+            if let Some(take) = how_to_take(&columns) {
+                let form = Form::Cells { separator };
+                let begin = at + length;
+                let below = row(&text[begin..], separator);
+                let units = below
+                    .and_then(|(cells, more)| Some((with_units(&columns, &cells)?, begin + more)));
+                let (columns, begin) = units.unwrap_or((columns, begin));
+                return Some((Table { form, columns, take, prefix }, begin));
+            }
+        }
+        at += row(&text[at..], b'\n')?.1;
+    }
+    None
+}
+
+/// Takes the spans of a row; whether it has any.
+type Take = fn(&[Attribute], &mut Builder) -> bool;
+
+/// What rows below these names are: spans, what holds spans, or requests without ids.
+fn how_to_take(columns: &[String]) -> Option<Take> {
+    let names = || columns.iter().map(|it| &**it);
+    if can_be_spans(names()) {
+        Some(take_span)
+    } else if can_hold_spans(names()) {
+        Some(|row, builder| take_line(row, builder) || take_request(row, builder))
+    } else {
+        can_be_requests(names()).then_some(take_request)
+    }
+}
+
+/// How rows are written.
+#[derive(Clone, Copy)]
+enum Form {
+    Cells {
+        separator: u8,
+    },
+    /// A list of JSON in each line.
+    Lists,
+}
+
+struct Table {
+    form: Form,
+    columns: Vec<String>,
+    take: Take,
+    /// The word that was taken off the names of columns.
+    prefix: Option<String>,
+}
+
+/// Reads one row after another.
+#[derive(Default)]
+pub(super) struct TableOfSpans {
+    table: Option<Table>,
+    formats: ColumnFormats,
+    lookahead: Lookahead,
+}
+
+impl TableOfSpans {
+    /// Returns the fields of the row at `at` and its length; `None` if the row does not end in
+    /// `piece`, or if later rows, up to `limit` bytes ahead, must first show the format of a column.
+    fn row(
+        &mut self,
+        piece: Piece<'_>,
+        at: usize,
+        limit: usize,
+        builder: &mut Builder,
+    ) -> Option<(Result<Vec<Attribute>, String>, usize)> {
+        let (table, text) = (self.table.as_ref()?, piece.bytes.get(at..)?);
+        let Form::Cells { separator } = table.form else {
+            let (mut object, length) = table.object(text, &mut builder.interner)?;
+            if self.formats.observe_json(&object) {
+                let observe = |formats: &mut ColumnFormats, text: &[u8]| {
+                    let (object, length) = table.object(text, &mut builder.interner)?;
+                    formats.observe_json(&object);
+                    Some(length)
+                };
+                self.lookahead
+                    .settle(&mut self.formats, piece, at + length, limit, observe)
+                    .then_some(())?;
+                self.formats.normalize_json(&mut object, &mut builder.notices);
+            }
+            let Value::Map(entries) = object else { return None };
+            return Some((Ok(*entries), length));
+        };
+        let (mut cells, length) = row(text, separator)?;
+        if self.formats.observe_row(&cells) {
+            let observe = |formats: &mut ColumnFormats, text: &[u8]| {
+                let (cells, length) = row(text, separator)?;
+                formats.observe_row(&cells);
+                Some(length)
+            };
+            self.lookahead
+                .settle(&mut self.formats, piece, at + length, limit, observe)
+                .then_some(())?;
+            self.formats.normalize_row(&mut cells, &mut builder.notices);
+        }
+        Some((fields(&table.columns, &cells, separator, &mut builder.interner), length))
+    }
+
+    fn take(&self, entries: &[Attribute], builder: &mut Builder) -> Result<bool, String> {
+        self.table.as_ref().map_or(Ok(false), |table| table.take(entries, builder))
+    }
+}
+
+impl Reader for TableOfSpans {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        if self.table.is_none() {
+            let Some((table, begin)) = header(piece.bytes) else {
+                return (0, Err(Fault::cut(piece.bytes.len())));
+            };
+            if let Form::Cells { separator } = table.form {
+                self.formats = ColumnFormats::for_table(separator, &table.columns);
+            }
+            self.table = Some(table);
+            at = begin;
+        }
+        // The last byte may be one half of `\r\n`.
+        let rows = Piece { bytes: piece.bytes.strip_suffix(b"\r").unwrap_or(piece.bytes), ..piece };
+        // Rows before the first span are kept: if none comes, the first of them says what is wrong.
+        let (mut broken, mut count) = (None::<Broken>, 0);
+        while builder.traces.spans.len() < max_spans {
+            let Some((entries, length)) = self.row(rows, at, builder.lookahead_bytes, builder)
+            else {
+                let taken = broken.map_or(at, |it| it.at);
+                return (taken, Err(Fault::cut(piece.bytes.len())));
+            };
+            builder.notices.look_at(&rows.bytes[at..at + length]);
+            match entries.and_then(|entries| self.take(&entries, builder)) {
+                Ok(true) => {
+                    builder.notices.no_spans += std::mem::take(&mut count);
+                    broken = None;
+                }
+                Ok(false) => {}
+                Err(_) if builder.whole_spans() > 0 => builder.notices.no_spans += 1,
+                Err(reason) => {
+                    broken.get_or_insert(Broken { at, reason });
+                    count += 1;
+                }
+            }
+            if let Some(Broken { at, reason }) = broken.take_if(|it| at - it.at > MAX_BROKEN_BYTES)
+            {
+                return (at, Err(Fault::invalid(at, reason)));
+            }
+            at += length;
+        }
+        (at, Ok(()))
+    }
+
+    /// The last row may lack its line end.
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        if self.table.is_none() {
+            return Ok(());
+        }
+        let text = [rest.bytes, b"\n"].concat();
+        let (mut at, mut broken) = (0, Vec::new());
+        while at < text.len() {
+            let Some((entries, length)) = self.row(Piece { bytes: &text, ..rest }, at, 0, builder)
+            else {
+                return Err(Fault::cut(rest.bytes.len()));
+            };
+            builder.notices.look_at(&text[at..at + length]);
+            if let Err(reason) = entries.and_then(|entries| self.take(&entries, builder)) {
+                broken.push(Broken { at, reason });
+            }
+            at += length;
+        }
+        match (builder.whole_spans(), broken.is_empty()) {
+            (0, false) => {
+                let Broken { at, reason } = broken.swap_remove(0);
+                Err(Fault::invalid(at, reason))
+            }
+            _ => {
+                builder.notices.no_spans += broken.len();
+                Ok(())
+            }
+        }
+    }
+}
+
+/// A row that is none of a span.
+struct Broken {
+    at: usize,
+    reason: String,
+}
+
+impl Table {
+    /// Returns the JSON list in the first line as an object, and the length of that line.
+    fn object(&self, text: &[u8], interner: &mut Interner) -> Option<(Value, usize)> {
+        let (cells, length) = list(text, interner)?;
+        let field = |(column, cell): (&String, Option<Value>)| {
+            Some(Attribute { key: interner.text(column), value: cell? })
+        };
+        let entries: Vec<Attribute> = self.columns.iter().zip(cells).filter_map(field).collect();
+        Some((entries.into(), length))
+    }
+
+    /// Takes the span in a row; `false` for a row that only divides others.
+    fn take(&self, entries: &[Attribute], builder: &mut Builder) -> Result<bool, String> {
+        if entries.is_empty() {
+            return Ok(false);
+        }
+        if (self.take)(entries, builder) {
+            if let Some(prefix) = &self.prefix {
+                builder.notices.took(&format!("{prefix}..."), Meaning::Span);
+            }
+            return Ok(true);
+        }
+        let cells: Vec<String> = entries.iter().map(|it| format!("{:?}", it.value)).collect();
+        let said = entries.iter().filter_map(|it| it.value.as_str());
+        let shown = if said.clone().count() > 0 { said.collect::<Vec<_>>() } else { Vec::new() };
+        let shown = if shown.is_empty() { cells.join(" ") } else { shown.join(" ") };
+        let shown: String = shown.chars().take(MAX_SHOWN).collect();
+        Err(format!(
+            "the row {shown:?} has the columns of a span, and lacks a name, a start, or an end or \
+             duration that is understood; dates are read as 2026-12-31T23:59:59Z"
+        ))
+    }
+}
+
+/// The fields that the cells of a row are; none in a row that only divides others.
+pub(super) fn fields(
+    columns: &[String],
+    cells: &[String],
+    separator: u8,
+    interner: &mut Interner,
+) -> Result<Vec<Attribute>, String> {
+    // Consoles of databases, and Markdown, draw a line below the names: `+-----+`, `|:---|`.
+    let is_drawn = |letter| matches!(letter, ' ' | '+' | '-' | '=' | ':');
+    let is_line = cells.iter().all(|cell| cell.chars().all(is_drawn));
+    if is_line || are_types(cells) {
+        return Ok(Vec::new());
+    }
+    let mut entries = Vec::with_capacity(cells.len());
+    for (column, cell) in columns.iter().zip(cells) {
+        if is_rounded(cell) && must_be_exact(column) {
+            return Err(format!(
+                "{column} is {cell:?}, of which a spreadsheet has cut digits; give the column \
+                     the format of a text before the file is opened and saved there"
+            ));
+        }
+        let cell = cell.trim();
+        // Of ids, pandas writes `5.0` for 5, and other fractions are numbers in a tree.
+        let is_text = cell.contains('.') && !cell.ends_with(".0") && names_id(column);
+        let value = if is_text {
+            Some(Value::Str(interner.text(cell)))
+        } else {
+            value(cell, separator, interner)
+        };
+        if let Some(value) = value {
+            entries.push(Attribute { key: interner.text(column.trim()), value });
+        }
+    }
+    Ok(entries)
+}
+
+/// The values of the list that a line is, and how long it is with its line end.
+fn list(text: &[u8], interner: &mut Interner) -> Option<(Vec<Option<Value>>, usize)> {
+    let end = memchr::memchr(b'\n', text)?;
+    let line = text[..end].trim_ascii();
+    if line.is_empty() {
+        return Some((Vec::new(), end + 1));
+    }
+    let inner = line.strip_prefix(b"[").map(|_| Loose::new(line, 0, interner).value());
+    let cells = match inner {
+        Some(Ok(Some(Value::Array(values)))) => {
+            // What is missing is an empty text there.
+            let is_there = |value: &Value| value.as_str() != Some("");
+            values.iter().map(|value| Some(value.clone()).filter(is_there)).collect()
+        }
+        _ => Vec::new(),
+    };
+    Some((cells, end + 1))
+}
+
+/// The cells of the first row, and how long it is with its line end; `None` if that is missing.
+pub(crate) fn row(text: &[u8], separator: u8) -> Option<(Vec<String>, usize)> {
+    let mut cells = Vec::new();
+    let mut cell = Vec::new();
+    let mut at = 0;
+    let mut is_quoted = false;
+    loop {
+        let byte = *text.get(at)?;
+        at += 1;
+        let drawn = if separator == b'|' && byte == 0xe2 { drawn(&text[at - 1..]) } else { None };
+        match byte {
+            b'"' if is_quoted && text.get(at) == Some(&b'"') => {
+                cell.push(b'"');
+                at += 1;
+            }
+            b'"' if is_quoted => is_quoted = false,
+            b'"' if cell.is_empty() => is_quoted = true,
+            byte if is_quoted => cell.push(byte),
+            b'\n' | b'\r' => {
+                cells.push(String::from_utf8_lossy(&cell).into_owned());
+                at += usize::from(byte == b'\r' && text.get(at) == Some(&b'\n'));
+                return Some((cells, at));
+            }
+            byte if byte == separator || drawn == Some(Drawn::Between) => {
+                cells.push(String::from_utf8_lossy(&cell).into_owned());
+                cell.clear();
+                at += if drawn.is_some() { Drawn::BYTES - 1 } else { 0 };
+            }
+            _ if drawn.is_some() => at += Drawn::BYTES - 1,
+            byte => cell.push(byte),
+        }
+    }
+}
+
+/// A part of a table that a console draws with lines: `\u{2502}` between cells, `\u{2500}` along them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Drawn {
+    Between,
+    Along,
+}
+
+impl Drawn {
+    /// How long each such letter is in UTF-8.
+    const BYTES: usize = 3;
+}
+
+/// The line that `text` begins with, if it does.
+fn drawn(text: &[u8]) -> Option<Drawn> {
+    let letter = str::from_utf8(text.get(..Drawn::BYTES)?).ok()?.chars().next()?;
+    match letter {
+        '\u{2500}' | '\u{2501}' | '\u{2550}' => Some(Drawn::Along),
+        '\u{2502}'..='\u{257f}' => Some(Drawn::Between),
+        _ => None,
+    }
+}
+
+/// Whether a cell is what spreadsheets make of long numbers: `1.79E+18`.
+fn is_rounded(cell: &str) -> bool {
+    /// Fewer than any id or time has.
+    const DIGITS: usize = 10;
+    cell.trim().split_once("E+").is_some_and(|(digits, exponent)| {
+        let is_number = |text: &str| text.bytes().all(|it| matches!(it, b'0'..=b'9' | b'.' | b','));
+        digits.len() < DIGITS && is_number(digits) && is_number(exponent)
+    })
+}
+
+/// What a cell says; `None` if it is empty.
+fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
+    if cell.is_empty() || matches!(cell, "NULL" | "null" | "None" | "\\N" | "-" | " - ") {
+        return None;
+    }
+    // Names may stand in brackets: `[CUDA memcpy HtoD]`.
+    let is_list = || {
+        let inside = cell.strip_prefix('[').map(str::trim_start);
+        inside.is_some_and(|it| {
+            it.starts_with(['{', '[', ']', '"', '\'', '-'])
+                || it.starts_with(|it: char| it.is_ascii_digit())
+        })
+    };
+    if cell.starts_with('{') || is_list() {
+        let mut text = Loose::new(cell.as_bytes(), 0, interner);
+        if let Ok(value) = text.value()
+            && text.at == cell.len()
+        {
+            return value;
+        }
+    }
+    // Digits with a zero in front, or with an `e` among them, are ids.
+    if let Ok(number) = cell.parse::<i64>()
+        && number.to_string() == cell
+    {
+        return Some(Value::Int(number));
+    }
+    if let Some(number) = grouped(cell, separator) {
+        return Some(number);
+    }
+    let is_fraction = |text: &str| text.bytes().all(|it| it.is_ascii_digit() || it == b'.');
+    // Where a semicolon separates cells, a comma separates fractions.
+    let fraction = if separator == b';' { cell.replace(',', ".") } else { cell.to_owned() };
+    match fraction.parse() {
+        Ok(number) if is_fraction(&fraction) && fraction.contains('.') => {
+            Some(Value::Double(number))
+        }
+        _ => Some(Value::Str(interner.text(cell))),
+    }
+}
+
+/// A number with commas or spaces between its thousands, as dashboards save them: `1,790,000`.
+fn grouped(cell: &str, separator: u8) -> Option<Value> {
+    let is_between = |it: char| it == ',' && separator != b';' || it.is_whitespace();
+    let mut groups = cell.split(is_between);
+    let first = groups.next()?;
+    let is_group = |group: &str| {
+        let whole = group.split('.').next().unwrap_or(group);
+        whole.len() == 3 && group.bytes().all(|it| it.is_ascii_digit() || it == b'.')
+    };
+    let is_it = cell.contains(is_between)
+        && (1..=3).contains(&first.len())
+        && first.bytes().all(|it| it.is_ascii_digit())
+        && groups.all(is_group);
+    let digits = is_it.then(|| cell.replace(is_between, ""))?;
+    let whole = digits.parse().map(Value::Int);
+    whole.or_else(|_| digits.parse().map(Value::Double)).ok()
+}

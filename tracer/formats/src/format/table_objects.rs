@@ -1,0 +1,56 @@
+//! The rows of a table as objects, whatever its columns are called.
+
+use super::builder::Builder;
+use super::flat::ColumnFormats;
+use super::parse::fault::{Fault, Parsed};
+use super::table::{SEPARATORS, fields, row};
+use raftlens_model::Value;
+
+/// A table whose first line names its columns.
+#[derive(Default)]
+pub(super) struct AnyTable {
+    /// What stands between cells, and those names.
+    header: Option<(u8, Vec<String>)>,
+    formats: ColumnFormats,
+}
+
+impl AnyTable {
+    /// Adds the rows that are whole in `text`; how long they are, and what stands in the way.
+    pub(super) fn objects(
+        &mut self,
+        text: &[u8],
+        values: &mut Vec<Value>,
+        builder: &mut Builder,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        if self.header.is_none() {
+            let headers = SEPARATORS.into_iter().filter_map(|it| Some((it, row(text, it)?)));
+            if let Some((separator, (columns, length))) = headers.max_by_key(|it| it.1.0.len()) {
+                self.formats = ColumnFormats::for_table(separator, &columns);
+                (self.header, at) = (Some((separator, columns)), length);
+            }
+        }
+        let Some((separator, columns)) = &self.header else {
+            return (0, Err(Fault::cut(text.len())));
+        };
+        let mut ahead = at;
+        while let Some((cells, length)) = row(&text[ahead..], *separator) {
+            self.formats.observe_row(&cells);
+            ahead += length;
+        }
+        while at < text.len() {
+            let Some((mut cells, length)) = row(&text[at..], *separator) else {
+                return (at, Err(Fault::cut(text.len())));
+            };
+            self.formats.normalize_row(&mut cells, &mut builder.notices);
+            match fields(columns, &cells, *separator, &mut builder.interner) {
+                Ok(entries) => {
+                    values.extend((!entries.is_empty()).then(|| Value::Map(entries.into())))
+                }
+                Err(reason) => return (at, Err(Fault::invalid(at, reason))),
+            }
+            at += length;
+        }
+        (at, Ok(()))
+    }
+}

@@ -1,0 +1,131 @@
+//! Reads what TiDB answers to `TRACE format='row'`: a table with a row for each span, which says by lines
+//! before its name which span called it.
+//!
+//! ```text
+//! | operation               | startTS         | duration  |
+//! | trace                   | 17:03:31.938237 | 886.086µs |
+//! |   ├─session.ExecuteStmt | 17:03:31.938247 | 507.812µs |
+//! ```
+//!
+//! A row has the time of a day and no date: it is taken to be of today.
+
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use super::builder::Builder;
+use super::builder::span_parts::new_span;
+use super::detect::Beginning;
+use super::flat::times::{duration_ns, moment};
+use super::parse::fault::Parsed;
+use super::parse::ids::{fnv1a_128, foreign_span_id};
+use super::printed_spans::each_line;
+use super::reader::{Piece, Reader};
+use super::tidb_trace::{SERVICE, name_of};
+use raftlens_model::conventions::SERVICE_NAME;
+use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};
+
+/// The names of the columns, in small letters.
+const COLUMNS: [&str; 3] = ["operation", "startts", "duration"];
+const DAY_NS: u64 = 86_400_000_000_000;
+
+/// Whether an input has the names of the columns, and rows.
+pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+    let has = |text: &str| memchr::memmem::find(it.text, text.as_bytes()).is_some();
+    !it.is_json() && has("operation") && has("startTS") && has("duration")
+}
+
+/// A span that may have called others.
+struct Caller {
+    indent: usize,
+    id: SpanId,
+}
+
+/// Reads one row after another.
+pub(super) struct TidbTraceRows {
+    /// When the day began, in nanoseconds since the Unix epoch.
+    day_ns: u64,
+    trace_id: TraceId,
+    callers: Vec<Caller>,
+    /// What the lines of a row said so far that stand below each other.
+    row: [String; 3],
+    rows: usize,
+}
+
+impl TidbTraceRows {
+    /// A reader of what was answered on the day of `now`.
+    pub(super) fn new(now: SystemTime) -> Self {
+        let now = now.duration_since(UNIX_EPOCH).unwrap_or_default();
+        let days = now.as_secs() / 86_400;
+        TidbTraceRows {
+            day_ns: days.saturating_mul(DAY_NS),
+            trace_id: TraceId(0),
+            callers: Vec::new(),
+            row: <[String; 3]>::default(),
+            rows: 0,
+        }
+    }
+
+    fn take_line(&mut self, line: &str, builder: &mut Builder) {
+        let inner = line.trim_end().strip_prefix("| ").and_then(|it| it.strip_suffix('|'));
+        let separator = if inner.is_some() { '|' } else { '\t' };
+        let cells: Vec<&str> = inner.unwrap_or(line).split(separator).collect();
+        if let [operation, start, duration] = cells[..] {
+            return self.take([operation, start.trim(), duration.trim()], builder);
+        }
+        // With `\G`, each column has a line of its own.
+        let Some((name, value)) = line.split_once(": ") else { return };
+        let name = name.trim().to_ascii_lowercase();
+        let Some(column) = COLUMNS.iter().position(|it| *it == name) else { return };
+        value.clone_into(&mut self.row[column]);
+        if column + 1 == COLUMNS.len() {
+            let row = std::mem::take(&mut self.row);
+            self.take([&row[0], &row[1], &row[2]], builder);
+        }
+    }
+
+    fn take(&mut self, [operation, start, duration]: [&str; 3], builder: &mut Builder) {
+        let is_line = |it: char| matches!(it, ' ' | '│' | '├' | '└' | '─');
+        let name = operation.trim_start_matches(is_line).trim_end();
+        let indent = operation.chars().take_while(|it| is_line(*it)).count();
+        let of_day = moment(&Value::Str(format!("1970-01-01T{start}Z").into()));
+        let (Some((of_day, _)), Some(took_ns)) = (of_day, duration_ns(duration)) else { return };
+        self.rows += 1;
+        self.callers.retain(|caller| caller.indent < indent);
+        if self.callers.is_empty() {
+            self.trace_id = TraceId(fnv1a_128(&format!("{} {name} {start}", self.rows)));
+        }
+        let mut span = new_span();
+        let (name, attributes) = name_of(name);
+        span.name = builder.interner.text(name);
+        for (key, value) in attributes {
+            let key = builder.interner.text(key);
+            span.attributes.push(Attribute { key, value });
+        }
+        span.trace_id = self.trace_id;
+        span.span_id = SpanId(foreign_span_id(&format!("{} {name} {start}", self.rows)).0);
+        span.parent_span_id = self.callers.last().map(|caller| caller.id);
+        span.kind = SpanKind::Internal;
+        span.start_ns = self.day_ns.saturating_add(of_day);
+        span.end_ns = span.start_ns.saturating_add(took_ns);
+        let service = Attribute { key: SERVICE_NAME.into(), value: Value::Str(SERVICE.into()) };
+        span.resource = builder.resource(vec![service]);
+        self.callers.push(Caller { indent, id: span.span_id });
+        builder.traces.spans.push(span);
+    }
+}
+
+impl Reader for TidbTraceRows {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        each_line(piece, (builder, max_spans), |line, builder| self.take_line(line, builder))
+    }
+
+    /// The last row may lack its line end.
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.take_line(&String::from_utf8_lossy(rest.bytes), builder);
+        Ok(())
+    }
+}

@@ -1,0 +1,126 @@
+//! Logs as they are after a terminal, an editor or a web page had them: with other line ends, with colours, and
+//! with spaces that do not break. Their readers get them as the store wrote them.
+
+use std::borrow::Cow;
+
+use memchr::{memchr_iter, memchr3_iter};
+
+use super::builder::Builder;
+use super::parse::fault::Parsed;
+use super::reader::{Piece, Reader};
+use crate::logs::{count_truncated, truncation_width};
+use raftlens_model::TraceSet;
+
+/// Gives another reader the tidied text.
+pub(super) struct Tidied {
+    inner: Box<dyn Reader>,
+    returns_end_lines: bool,
+    /// The width in characters at which the lines were cut, if they were.
+    truncation_width: Option<usize>,
+}
+
+impl Tidied {
+    /// Around the reader that `inner` makes for an input that begins with `prefix`.
+    pub(super) fn around(prefix: &[u8], inner: fn(&[u8]) -> Box<dyn Reader>) -> Box<dyn Reader> {
+        let returns_end_lines = returns_end_lines(prefix);
+        let prefix = tidied(prefix);
+        let truncation_width = truncation_width(&prefix);
+        Box::new(Tidied { inner: inner(&prefix), returns_end_lines, truncation_width })
+    }
+
+    fn count_truncated(&self, lines: &[u8], builder: &mut Builder) {
+        if let Some(width) = self.truncation_width {
+            builder.notices.full_width_lines += count_truncated(lines, width);
+        }
+    }
+}
+
+impl Reader for Tidied {
+    fn advance(
+        &mut self,
+        piece: Piece<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        // The last byte may be one half of `\r\n`.
+        let bytes = piece.bytes.strip_suffix(b"\r").unwrap_or(piece.bytes);
+        let text = Text::of(bytes, self.returns_end_lines);
+        let (taken, outcome) =
+            self.inner.advance(Piece { bytes: &text.bytes, ..piece }, builder, max_spans);
+        self.count_truncated(text.bytes.get(..taken).unwrap_or_default(), builder);
+        (text.place_before(taken), outcome)
+    }
+
+    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+        let text = Text::of(rest.bytes, self.returns_end_lines);
+        self.count_truncated(&text.bytes, builder);
+        let (taken, _) =
+            self.inner.advance(Piece { bytes: &text.bytes, ..rest }, builder, usize::MAX);
+        let bytes = text.bytes.get(taken..).unwrap_or_default();
+        self.inner.end(Piece { bytes, ..rest }, builder)
+    }
+
+    fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
+        self.inner.take_batch(builder)
+    }
+}
+
+/// The beginning of an input, tidied.
+pub(super) fn tidied(prefix: &[u8]) -> Cow<'_, [u8]> {
+    Text::of(prefix, returns_end_lines(prefix)).bytes
+}
+
+/// Whether `\r` alone ends the lines. Elsewhere it may stand inside of one, in a statement.
+fn returns_end_lines(prefix: &[u8]) -> bool {
+    let alone = memchr_iter(b'\r', prefix).filter(|at| prefix.get(at + 1) != Some(&b'\n'));
+    alone.count() > memchr_iter(b'\n', prefix).count()
+}
+
+struct Text<'a> {
+    bytes: Cow<'a, [u8]>,
+    /// Behind each change: the place here, and that in the input.
+    places: Vec<(usize, usize)>,
+}
+
+impl<'a> Text<'a> {
+    fn of(input: &'a [u8], returns_end_lines: bool) -> Self {
+        let (mut bytes, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
+        // `memchr` takes three bytes at most, and the fourth is rare.
+        let mut starts: Vec<usize> = memchr3_iter(b'\r', 0xc2, 0x1b, input).collect();
+        starts.extend(memchr_iter(0xe2, input));
+        starts.sort_unstable();
+        for at in starts {
+            let (length, instead): (usize, &[u8]) = match &input[at..] {
+                [b'\r', b'\n', ..] => (2, b"\n"),
+                [b'\r', ..] if returns_end_lines => (1, b"\n"),
+                [0xc2, 0xa0, ..] => (2, b" "),
+                // The figure space and the narrow no-break space.
+                [0xe2, 0x80, 0x87 | 0xaf, ..] => (3, b" "),
+                [0x1b, b'[', code @ ..] => {
+                    let digits = code.iter().take_while(|it| matches!(it, b'0'..=b'9' | b';'));
+                    let digits = digits.count();
+                    if !matches!(code.get(digits), Some(b'm' | b'K')) {
+                        continue;
+                    }
+                    (digits + 3, b"")
+                }
+                _ => continue,
+            };
+            bytes.extend_from_slice(&input[copied..at]);
+            bytes.extend_from_slice(instead);
+            copied = at + length;
+            places.push((bytes.len(), copied));
+        }
+        if places.is_empty() {
+            return Text { bytes: Cow::Borrowed(input), places };
+        }
+        bytes.extend_from_slice(&input[copied..]);
+        Text { bytes: Cow::Owned(bytes), places }
+    }
+
+    /// Where a place of this text was in the input.
+    fn place_before(&self, place: usize) -> usize {
+        let changes = &self.places[..self.places.partition_point(|it| it.0 <= place)];
+        changes.last().map_or(place, |(here, before)| before + (place - here))
+    }
+}

@@ -1,0 +1,207 @@
+//! What a span does not say of itself, and the spans around it do: who called it, where both halves of a
+//! call have one id or its caller stands among its links, and when it began.
+
+use std::collections::HashMap;
+
+use foldhash::fast::RandomState;
+
+use super::parse::ids::foreign_span_id;
+use raftlens_model::shared_ids::{Call, calls};
+use raftlens_model::{Attribute, Link, Span, SpanId, Status, TraceId, TraceSet, find};
+
+/// What a link says that leads to a caller: `opentracing.ref_type` does so where it was a reference of
+/// Jaeger's, and others have names of their own for that.
+const CHILD_OF: &str = "child_of";
+/// The beginning of 1973. Whoever counts from a beginning of his own has smaller times.
+const SINCE_1970_NS: u64 = 100_000_000_000_000_000;
+
+/// No span has more attributes, unless it was made to take time without end.
+const MAX_COMPARED: usize = 256;
+
+/// Gives each span what it lacks, as far as the others have it; how many said no start. `zero_is_none`
+/// says that no span of the input can begin at zero.
+pub(super) fn complete(traces: &mut TraceSet, zero_is_none: bool) -> usize {
+    let spans = &mut traces.spans;
+    let (mut lacks_start, mut has_real_time) = (false, zero_is_none);
+    for span in &mut *spans {
+        if span.parent_span_id.is_none() && !span.links.is_empty() {
+            take_parent_of_links(span);
+        }
+        lacks_start |= span.start_ns == 0;
+        has_real_time |= span.start_ns >= SINCE_1970_NS;
+    }
+    if !lacks_start || !has_real_time {
+        return 0;
+    }
+    join_fragments(spans);
+    let count = find_starts(spans);
+    spans.retain(|span| span.start_ns != 0);
+    // Where zero is no start, the reader has counted them.
+    if zero_is_none { 0 } else { count }
+}
+
+/// What a service says of a span after it has sent it comes with the same ids and without times: it is a part of
+/// that span, and none of its own.
+fn join_fragments(spans: &mut Vec<Span>) {
+    let key = |span: &Span| (span.trace_id, span.span_id, span.resource);
+    let mut timed: HashMap<_, usize, RandomState> = HashMap::default();
+    for (at, span) in spans.iter().enumerate().filter(|(_, it)| it.start_ns != 0) {
+        timed.entry(key(span)).or_insert(at);
+    }
+    let whole_of = |span: &Span| {
+        timed.get(&key(span)).copied().filter(|_| (span.start_ns, span.end_ns) == (0, 0))
+    };
+    for at in 0..spans.len() {
+        let Some(whole) = whole_of(&spans[at]) else { continue };
+        let (fragment, whole) = (spans[at].clone(), &mut spans[whole]);
+        if whole.name.is_empty() {
+            whole.name = fragment.name;
+        }
+        if whole.status == Status::Unset {
+            whole.status = fragment.status;
+        }
+        let known = whole.attributes.len();
+        for attribute in fragment.attributes {
+            if find(&whole.attributes[..known.min(MAX_COMPARED)], &attribute.key).is_none() {
+                whole.attributes.push(attribute);
+            }
+        }
+        whole.events.extend(fragment.events);
+    }
+    spans.retain(|span| whole_of(span).is_none());
+}
+
+/// A link that says that it leads to the caller, is the caller.
+fn take_parent_of_links(span: &mut Span) {
+    let is_caller = |link: &Link| {
+        let says_so = |it: &Attribute| {
+            it.value.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case(CHILD_OF))
+        };
+        link.attributes.iter().any(says_so)
+            && link.trace_id == span.trace_id
+            && link.span_id != span.span_id
+    };
+    if let Some(at) = span.links.iter().position(is_caller) {
+        span.parent_span_id = Some(span.links.remove(at).span_id);
+    }
+}
+
+/// The time in which what a span called ran.
+#[derive(Clone, Copy)]
+struct Inside {
+    start_ns: u64,
+    end_ns: u64,
+}
+
+/// Lets spans without a start begin with their caller, or with the first that they called; how many there
+/// were. Those that have neither begin when they end, or with the first of all.
+fn find_starts(spans: &mut [Span]) -> usize {
+    /// So deep may they call each other.
+    const MAX_STEPS: usize = 16;
+    let lacking: Vec<usize> = (0..spans.len()).filter(|at| spans[*at].start_ns == 0).collect();
+    for _ in 0..MAX_STEPS {
+        let mut starts: HashMap<(TraceId, SpanId), u64> = HashMap::new();
+        let mut inside: HashMap<(TraceId, SpanId), Inside> = HashMap::new();
+        for span in spans.iter().filter(|it| it.start_ns != 0) {
+            starts.entry((span.trace_id, span.span_id)).or_insert(span.start_ns);
+            let Some(parent) = span.parent_span_id else { continue };
+            let this = Inside { start_ns: span.start_ns, end_ns: span.end_ns };
+            let all = inside.entry((span.trace_id, parent)).or_insert(this);
+            all.start_ns = all.start_ns.min(span.start_ns);
+            all.end_ns = all.end_ns.max(span.end_ns);
+        }
+        let mut has_found = false;
+        for at in &lacking {
+            let span = &mut spans[*at];
+            if span.start_ns != 0 {
+                continue;
+            }
+            let of_caller = span.parent_span_id.and_then(|id| starts.get(&(span.trace_id, id)));
+            let called = inside.get(&(span.trace_id, span.span_id));
+            has_found |= begin(span, of_caller.copied(), called.copied());
+        }
+        if !has_found {
+            break;
+        }
+    }
+    let first_ns = spans.iter().map(|it| it.start_ns).filter(|it| *it != 0).min();
+    for at in &lacking {
+        let span = &mut spans[*at];
+        match (span.start_ns, span.end_ns) {
+            (0, SINCE_1970_NS..) => span.start_ns = span.end_ns,
+            // How long it took is worth something by itself.
+            (0, 1..) => {
+                span.start_ns = first_ns.unwrap_or(0);
+                span.end_ns = span.end_ns.saturating_add(span.start_ns);
+            }
+            _ => {}
+        }
+    }
+    lacking.len()
+}
+
+/// Gives a span its start; whether there was one.
+fn begin(span: &mut Span, of_caller: Option<u64>, called: Option<Inside>) -> bool {
+    // The end of a span with a duration and no start is that duration.
+    let has_end = span.end_ns >= SINCE_1970_NS;
+    let (lasted_ns, end_ns) = if has_end { (0, Some(span.end_ns)) } else { (span.end_ns, None) };
+    let Some(start_ns) = (match (called, of_caller) {
+        (Some(inside), None) => Some(inside.start_ns),
+        (Some(inside), Some(start_ns)) if lasted_ns == 0 && !has_end => {
+            Some(start_ns.max(inside.start_ns))
+        }
+        (_, start_ns) => start_ns,
+    }) else {
+        return false;
+    };
+    let of_called = called.filter(|_| lasted_ns == 0).map(|it| it.end_ns);
+    span.start_ns = end_ns.map_or(start_ns, |end_ns| start_ns.min(end_ns));
+    let end_ns = end_ns.or(of_called).unwrap_or(start_ns.saturating_add(lasted_ns));
+    span.end_ns = end_ns.max(span.start_ns);
+    true
+}
+
+/// Gives servers that share the id of their client one of their own, always the same, and says how many
+/// there were. Spans of several files are to be parted when they are in one set.
+///
+/// Readers do so for each file; [`Assembly`](raftlens_model::assemble::Assembly) sees the halves apart even
+/// without it.
+pub fn part_shared_ids(traces: &mut TraceSet) -> usize {
+    let mut first: HashMap<(TraceId, SpanId), u32, RandomState> =
+        HashMap::with_capacity_and_hasher(traces.spans.len(), RandomState::default());
+    let mut again = Vec::new();
+    for (at, span) in (0..u32::MAX).zip(&traces.spans) {
+        let earlier = *first.entry((span.trace_id, span.span_id)).or_insert(at);
+        if earlier != at {
+            again.push((at, earlier));
+        }
+    }
+    drop(first);
+    if again.is_empty() {
+        return 0;
+    }
+    let calls = calls(traces, &again);
+    // The new ids first, for those that the servers call.
+    let (mut own, mut counts) = (HashMap::new(), HashMap::new());
+    for Call { caller, span } in &calls {
+        let [of_caller, ids] =
+            [*caller, *span].map(|at| (traces.spans[at].trace_id, traces.spans[at].span_id));
+        if of_caller == ids {
+            let count = counts.entry(ids).or_insert(0);
+            own.insert(*span, server_id(ids, *count));
+            *count += 1;
+        }
+    }
+    for Call { caller, span } in calls {
+        let id = own.get(&caller).copied().unwrap_or(traces.spans[caller].span_id);
+        traces.spans[span].parent_span_id = Some(id);
+    }
+    for (span, id) in &own {
+        traces.spans[*span].span_id = *id;
+    }
+    own.len()
+}
+
+fn server_id((trace_id, span_id): (TraceId, SpanId), number: usize) -> SpanId {
+    foreign_span_id(&format!("server {number} of {trace_id} {span_id}"))
+}

@@ -1,0 +1,26 @@
+//! The waits that a log tells as functions of the documented read path, for charts of that.
+
+use super::attributes::{is_of_log, text};
+use raftlens_model::conventions::FUNCTION;
+use raftlens_model::{Span, StoreStep, TraceSet};
+
+/// Of what logs tell, the steps that are functions of the documented read path, each as a span of that
+/// function alone; empty if nothing is told of them.
+pub fn as_functions(traces: &TraceSet) -> TraceSet {
+    let is_logged = |span: &&Span| {
+        traces.resources.get(span.resource as usize).is_some_and(is_of_log)
+            && span.attribute("wait.state").is_some()
+    };
+    let function = |span: &Span| {
+        let function = StoreStep::of(&span.name)?.function()?;
+        let name = function.rsplit("::").next().unwrap_or(function);
+        Some(Span {
+            name: name.into(),
+            parent_span_id: None,
+            attributes: vec![text(FUNCTION, function)],
+            ..span.clone()
+        })
+    };
+    let spans = traces.spans.iter().filter(is_logged).filter_map(function).collect();
+    TraceSet { resources: traces.resources.clone(), spans }
+}

@@ -1,0 +1,114 @@
+//! Requests that left both a line in a log and a span by OpenTelemetry: what the log says of them is hung
+//! below the span, so that the trace of whoever asked says what the store waited for.
+
+use std::collections::{HashMap, HashSet};
+
+use foldhash::fast::RandomState;
+
+use super::attributes::{INSTANCE, is_of_log};
+use super::tables::is_request_of_store;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
+
+/// A log tells the moment of a request to the millisecond, and a server's span begins shortly before it.
+const NEAR_NS: u64 = 5_000_000;
+
+/// The span of a request at the store's door.
+struct Door<'a> {
+    node: Option<&'a str>,
+    start_ns: u64,
+    end_ns: u64,
+    id: (TraceId, SpanId),
+}
+
+fn node(resource: &Resource) -> Option<&str> {
+    find(&resource.attributes, INSTANCE).and_then(Value::as_str)
+}
+
+/// Hangs requests of logs below the spans of the same requests; gives for each trace that a log made the
+/// one that it has become a part of.
+pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
+    let resource = |span: &Span| traces.resources.get(span.resource as usize);
+    let is_logged = |span: &Span| resource(span).is_some_and(is_of_log);
+    let is_door = |span: &&Span| {
+        span.kind == SpanKind::Server && is_request_of_store(&span.name) && !is_logged(span)
+    };
+    let nodes: HashSet<&str, RandomState> =
+        traces.resources.iter().filter(|it| is_of_log(it)).filter_map(node).collect();
+    let mut doors: Vec<Door<'_>> = traces
+        .spans
+        .iter()
+        .filter(is_door)
+        .map(|span| Door {
+            // Who gave its spans another name than its log is found by time alone.
+            node: resource(span).and_then(node).filter(|node| nodes.contains(node)),
+            start_ns: span.start_ns,
+            end_ns: span.end_ns,
+            id: (span.trace_id, span.span_id),
+        })
+        .collect();
+    doors.order_by_key(|door| door.start_ns);
+    let mut below: HashMap<TraceId, (TraceId, SpanId), RandomState> = HashMap::default();
+    let mut taken: HashSet<(TraceId, SpanId), RandomState> = HashSet::default();
+    let is_request =
+        |span: &&Span| span.parent_span_id.is_none() && span.attribute("log.request").is_some();
+    for request in traces.spans.iter().filter(is_request).filter(|span| is_logged(span)) {
+        let of = resource(request).and_then(node);
+        let from_ns = request.start_ns.saturating_sub(NEAR_NS);
+        let first = doors.partition_point(|door| door.start_ns < from_ns);
+        let near = doors.iter().skip(first);
+        let near =
+            near.take_while(|door| door.start_ns <= request.start_ns.saturating_add(NEAR_NS));
+        let found = near
+            .filter(|door| door.node.is_none() || door.node == of)
+            .filter(|door| door.end_ns.saturating_add(NEAR_NS) >= request.end_ns)
+            .filter(|door| !taken.contains(&door.id))
+            .min_by_key(|door| door.end_ns.abs_diff(request.end_ns));
+        if let Some(door) = found {
+            taken.insert(door.id);
+            below.insert(request.trace_id, door.id);
+        }
+    }
+    for span in &mut traces.spans {
+        if let Some((trace_id, door)) = below.get(&span.trace_id) {
+            span.trace_id = *trace_id;
+            span.parent_span_id = span.parent_span_id.or(Some(*door));
+        }
+    }
+    below.into_iter().map(|(logged, (trace_id, _))| (logged, trace_id)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::format;
+
+    const LOG: &str = r#"{"level":"info","ts":"2026-12-22T09:16:01.000Z","msg":"published local member to cluster through raft","local-member-id":"a1","local-member-attributes":"{Name:n2 ClientURLs:[]}"}
+{"level":"info","ts":"2026-12-22T09:16:03.872Z","msg":"trace[7] range","detail":"{range_begin:k; range_end:; response_count:1; }","duration":"2.406s","start":"2026-12-22T09:16:01.466Z","end":"2026-12-22T09:16:03.872Z","steps":["trace[7] 'agreement among raft nodes before linearized reading'  (duration: 2.4s)"]}
+"#;
+
+    #[test]
+    fn a_logged_read_hangs_below_the_span_of_the_same_read() {
+        let mut traces = format::read(LOG.as_bytes()).unwrap().traces;
+        let read = traces.spans.iter().find(|span| span.attribute("log.request").is_some());
+        let read = read.unwrap().clone();
+        let door = |number: u64, later_ns: u64| Span {
+            trace_id: TraceId(number.into()),
+            span_id: SpanId(number),
+            name: "etcdserverpb.KV/Range".into(),
+            kind: SpanKind::Server,
+            start_ns: read.start_ns + later_ns,
+            end_ns: read.end_ns + later_ns,
+            resource: traces.resources.len() as u32,
+            ..Span::default()
+        };
+        let doors = [door(1, 900_000_000), door(2, 400_000), door(3, 2_000_000)];
+        traces.resources.push(Resource::default());
+        traces.spans.extend(doors);
+        let joined = join(&mut traces);
+        assert_eq!(joined, HashMap::from([(read.trace_id, TraceId(2))]));
+        let root = traces.spans.iter().find(|span| span.span_id == read.span_id).unwrap();
+        assert_eq!((root.trace_id, root.parent_span_id), (TraceId(2), Some(SpanId(2))));
+        assert!(traces.spans.iter().all(|span| span.trace_id != read.trace_id));
+    }
+}

@@ -1,0 +1,307 @@
+//! Requests that the API server of Kubernetes tells step by step in its log, each on several lines:
+//!
+//! ```text
+//! I0312 09:14:04.690746  1 trace.go:205] Trace[7]: "List" url:/api/v1/pods (12-Mar-2021 09:13:57.882) (total time: 6911ms):
+//! Trace[7]: ---"Listing from storage done" 5412ms (09:14:03.190)
+//! Trace[7]: ---"Writing http response done" count:41220 1499ms (09:14:04.690)
+//! Trace[7]: [6.911402018s] [6.911402018s] END
+//! ```
+
+use std::collections::BTreeMap;
+
+use super::attributes::{number, resource, text};
+use super::kube::NAME;
+use super::line::Line;
+use super::spans::id_of;
+use super::time::{parse_duration, parse_moment, year_of};
+use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitState};
+
+/// What ends within this time ended together.
+const SAME_NS: u64 = 5_000_000;
+/// More requests than this are not open at once.
+const OPEN_MAX: usize = 1_024;
+/// What the API server waited for in a step, by words of it; the first that fits counts. Most steps are named after
+/// what had been done when they ended.
+const STEPS: [(&str, WaitState); 16] = [
+    // It asks whoever has to admit a change before it writes that.
+    ("webhook", WaitState::Admission),
+    ("About to store object in database", WaitState::Admission),
+    ("About to Encode", WaitState::Admission),
+    ("Transaction prepared", WaitState::Admission),
+    ("Writing http response", WaitState::Client),
+    ("Write call", WaitState::Client),
+    ("storage", WaitState::Agreement),
+    ("etcd", WaitState::Agreement),
+    ("Transaction committed", WaitState::Agreement),
+    ("Txn call", WaitState::Agreement),
+    ("database", WaitState::Agreement),
+    ("initial value restored", WaitState::Agreement),
+    ("About to write a response", WaitState::Agreement),
+    ("Extracted", WaitState::Agreement),
+    // k3s had its database behind the same interface.
+    ("SQL", WaitState::Agreement),
+    ("", WaitState::Unattributed),
+];
+
+/// A request whose lines have not all come.
+#[derive(Debug, Default)]
+struct Open {
+    name: String,
+    detail: String,
+    source: Option<String>,
+    start_ns: u64,
+    took_ns: u64,
+    line: u64,
+    steps: Vec<(String, u64)>,
+    /// What the steps that come next are inside of, and how much of its time they leave.
+    around: Option<(String, u64)>,
+    /// The last of these that has ended: its place among the steps, and its end in the time of the day.
+    ended: Option<(usize, u64)>,
+    keys: Option<u64>,
+    bytes: Option<u64>,
+}
+
+/// Requests on their way through the log.
+#[derive(Debug, Default)]
+pub(super) struct Traces {
+    open: BTreeMap<String, Open>,
+    /// The year of the last request: other lines do not state theirs.
+    pub(super) year: Option<u64>,
+    /// When the request ended whose first line was read, in UTC if that line states a zone.
+    pub(super) ended_ns: Option<u64>,
+    /// When the last answer of which a size is told had left, and that size.
+    answer: (u64, u64),
+    /// The place of the resource of each API server in the batch that is being made.
+    resources: BTreeMap<Option<String>, u32>,
+}
+
+impl Open {
+    /// Takes a step. From 1.26 on steps stand inside of others, whose brackets go over several lines.
+    fn step(&mut self, text: &str, name: &str) {
+        if text.starts_with("[\"") {
+            self.leave();
+            let (took_ns, start_ns) = (took(text), began(text));
+            // What it lies in was told before, and has only the rest.
+            if let Some((at, end_ns)) = self.ended
+                && start_ns < end_ns
+                && let Some((_, left_ns)) = self.steps.get_mut(at)
+            {
+                *left_ns = left_ns.saturating_sub(took_ns);
+            }
+            self.ended = Some((self.steps.len(), start_ns.saturating_add(took_ns)));
+            self.around = Some((name.to_owned(), took_ns));
+        } else if text.contains("---\"") {
+            let took_ns = took(text);
+            let name = match &mut self.around {
+                Some((around, left_ns)) => {
+                    *left_ns = left_ns.saturating_sub(took_ns);
+                    format!("{around}: {name}")
+                }
+                None => name.to_owned(),
+            };
+            self.steps.push((name, took_ns));
+            self.keys = self.keys.or(counted(text, "count:"));
+            self.bytes = self.bytes.max(counted(text, "size:"));
+        }
+        if text.ends_with(")]") {
+            self.leave();
+        }
+    }
+
+    /// What the last steps were inside of has ended, with the time that they left of it.
+    fn leave(&mut self) {
+        if let Some(around) = self.around.take() {
+            self.ended = self.ended.map(|(_, end_ns)| (self.steps.len(), end_ns));
+            self.steps.push(around);
+        }
+    }
+}
+
+/// `[5.73s] [2.1s] Listing from storage done`: when a step had ended, how long it took, and its name.
+fn old_step(text: &str) -> Option<(u64, &str)> {
+    let (_, behind) = text.strip_prefix('[')?.split_once("] [")?;
+    let (took, name) = behind.split_once("] ")?;
+    Some((parse_duration(took)?, name))
+}
+
+/// Returns whether `line` is the first line of a request and lacks the total time at its end.
+pub(super) fn is_cut_header(line: &str) -> bool {
+    let total = || line.split_once("(total time: ").is_some_and(|(_, rest)| rest.contains(')'));
+    is_header(line) && !total()
+}
+
+/// Returns whether `line` is the first line of a request.
+pub(super) fn is_header(line: &str) -> bool {
+    line.contains(" trace.go:") && line.contains("]: \"")
+}
+
+/// What a step waited for.
+fn state_of(step: &str) -> WaitState {
+    STEPS.iter().find(|(words, _)| step.contains(words)).map_or(WaitState::Unattributed, |it| it.1)
+}
+
+/// How long a step took: `---"Listing from storage done" count:3 5412ms (09:14:03.190)`.
+fn took(step: &str) -> u64 {
+    let before = step.rsplit_once(" (").map_or(step, |(before, _)| before);
+    before.rsplit(' ').next().and_then(parse_duration).unwrap_or(0)
+}
+
+/// When a step that has others inside began, in the time of the day: `(09:41:35.165)`.
+fn began(step: &str) -> u64 {
+    let time = step.rsplit_once(" (").map_or("", |(_, time)| time);
+    let parts = time.trim_end_matches([')', ']']).split([':', '.']);
+    let numbers = parts.filter_map(|it| it.parse::<u64>().ok());
+    // Hours, minutes, seconds, and three digits behind the point.
+    numbers.zip([3_600_000, 60_000, 1_000, 1]).map(|(it, ms)| it.saturating_mul(ms)).sum::<u64>()
+        * 1_000_000
+}
+
+/// The number behind a name.
+fn counted(step: &str, name: &str) -> Option<u64> {
+    let behind = step.split_once(name)?.1;
+    behind.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// What stands between two texts.
+fn between<'a>(text: &'a str, from: &str, to: &str) -> Option<&'a str> {
+    text.split_once(from)?.1.split(to).next()
+}
+
+/// `12-Mar-2021 09:13:57.883`, or `started: 2018-02-09 15:09:29.078 +0000 UTC`.
+fn start_of(text: &str, year: u64) -> Option<u64> {
+    if let Some(moment) = between(text, "(started: ", ")") {
+        return parse_moment(moment.as_bytes(), year).map(|it| it.ns);
+    }
+    let (_, behind) =
+        text.rsplit_once(") (total time: ").map(|(before, _)| before.rsplit_once('('))??;
+    let (date, time) = behind.split_once(' ')?;
+    let mut parts = date.split('-');
+    let (day, month, year_of) = (parts.next()?, parts.next()?, parts.next()?);
+    parse_moment(format!("{month} {day} {time}").as_bytes(), year_of.parse().ok()?).map(|it| it.ns)
+}
+
+impl Traces {
+    /// Takes a line; the request is told with its last one.
+    pub(super) fn line(
+        &mut self,
+        line: &Line<'_>,
+        body: &str,
+        at: (u64, u64),
+        traces: &mut TraceSet,
+    ) {
+        let (number_of, year) = at;
+        let Some((id, rest)) = body.split_once("Trace[").and_then(|(_, it)| it.split_once("]:"))
+        else {
+            return;
+        };
+        let rest = rest.trim();
+        let quoted = between(rest, "\"", "\"").unwrap_or_default();
+        if let Some(total) = between(rest, "(total time: ", ")") {
+            let Some(took_ns) = parse_duration(total) else { return };
+            let Some(start_ns) = start_of(rest, year) else { return };
+            self.year = year_of(start_ns);
+            self.ended_ns = Some(start_ns.saturating_add(took_ns));
+            if self.open.len() >= OPEN_MAX {
+                self.open.pop_first();
+            }
+            let detail = rest.split(" (").next().unwrap_or(rest);
+            let open = Open {
+                name: quoted.to_owned(),
+                detail: detail.chars().take(400).collect(),
+                source: line.source.as_deref().map(str::to_owned),
+                start_ns,
+                took_ns,
+                line: number_of,
+                ..Open::default()
+            };
+            self.open.insert(id.to_owned(), open);
+        } else if rest.ends_with("END") {
+            let Some(open) = self.open.remove(id) else { return };
+            self.tell(open, traces);
+        } else if let Some(open) = self.open.get_mut(id)
+            && let Some((took_ns, name)) = old_step(rest)
+        {
+            open.steps.push((name.to_owned(), took_ns));
+        } else if let Some(open) = self.open.get_mut(id) {
+            open.step(rest, quoted);
+        }
+    }
+
+    fn tell(&mut self, open: Open, traces: &mut TraceSet) {
+        let place = *self.resources.entry(open.source.clone()).or_insert_with(|| {
+            let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
+            traces.resources.push(resource(NAME, open.source.as_deref(), None, None));
+            place
+        });
+        let mut open = open;
+        open.leave();
+        // The size of an answer is told where it was written down as text, which ends in the same moment.
+        let end_ns = open.start_ns.saturating_add(open.took_ns);
+        match open.bytes {
+            Some(bytes) => self.answer = (end_ns, bytes),
+            None if self.answer.0.abs_diff(end_ns) <= SAME_NS => open.bytes = Some(self.answer.1),
+            None => {}
+        }
+        let is_read = ["List", "Get", "Watch"].iter().any(|it| open.name.starts_with(it))
+            || ["method:GET", "verb:GET", "verb:LIST"].iter().any(|it| open.detail.contains(it));
+        let line = open.line.to_le_bytes();
+        let id = id_of(&[open.detail.as_bytes(), &open.start_ns.to_le_bytes(), &line]);
+        let root = Span {
+            trace_id: TraceId(id),
+            span_id: SpanId((id as u64).max(1)),
+            name: ArcStr::from(&*open.name),
+            kind: SpanKind::Server,
+            start_ns: open.start_ns,
+            end_ns: open.start_ns.saturating_add(open.took_ns),
+            resource: place,
+            scope_name: "raftlens.log".into(),
+            ..Span::default()
+        };
+        let mut now = root.start_ns;
+        let mut spans = Vec::with_capacity(open.steps.len());
+        // `List etcd3` is all storage, and has no steps.
+        let whole = [(open.name.clone(), open.took_ns)];
+        let steps = if open.steps.is_empty() { &whole[..] } else { &open.steps };
+        for (at, (name, took_ns)) in steps.iter().enumerate() {
+            let end_ns = now.saturating_add(*took_ns).min(root.end_ns);
+            let state = state_of(name);
+            let child = id_of(&[&id.to_le_bytes(), &at.to_le_bytes()]);
+            spans.push(Span {
+                trace_id: root.trace_id,
+                span_id: SpanId((child as u64).max(1)),
+                parent_span_id: Some(root.span_id),
+                name: ArcStr::from(&**name),
+                kind: SpanKind::Internal,
+                start_ns: now,
+                end_ns,
+                resource: place,
+                scope_name: root.scope_name.clone(),
+                attributes: vec![text("wait.state", state.as_str())],
+                ..Span::default()
+            });
+            now = end_ns;
+        }
+        let mut root = root;
+        root.attributes = vec![
+            text("log.request", if is_read { "read" } else { "write" }),
+            number("log.line", open.line),
+            text("request", open.detail),
+        ];
+        root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
+        root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
+        traces.spans.push(root);
+        traces.spans.append(&mut spans);
+    }
+
+    /// Tells what has no end in this log.
+    pub(super) fn finish(&mut self, traces: &mut TraceSet) {
+        for (_, open) in std::mem::take(&mut self.open) {
+            self.tell(open, traces);
+        }
+    }
+
+    /// The next batch has resources of its own.
+    pub(super) fn forget_resources(&mut self) {
+        self.resources.clear();
+    }
+}

@@ -1,0 +1,276 @@
+//! Statements that TiDB calls slow, as traces: from its slow log, versions 3 to 8, and from the tables that
+//! it makes of that (`rows.rs`).
+//!
+//! In the log, a statement begins with `# Time: ` and has a line or more of fields (`record.rs`, by the table in
+//! `fields.rs`), some with details in braces (`details.rs`); its text follows. What the fields say of its
+//! time becomes parts (`statement.rs`), and those become spans (`spans.rs`). Where the fields leave it open, the
+//! plan that the log carries is asked (`plan/`), which is also read by itself.
+
+mod details;
+pub(super) mod fields;
+pub(super) mod plan;
+pub(super) mod record;
+mod rows;
+mod spans;
+pub(super) mod statement;
+mod store_request;
+
+use memchr::memchr_iter;
+
+use super::Unread;
+use super::brackets::Pair;
+use super::identity::Identity;
+use super::node::Happened;
+use super::time::parse_moment;
+use fields::Field;
+pub(crate) use plan::{PlanReader, is_plan};
+use raftlens_model::{Happening, TraceSet};
+use record::{Record, goes_on, next_statement, take_fields};
+pub(crate) use rows::{RowsReader, are_rows};
+use spans::{Known, Slowest, Stores};
+
+/// What TiDB is called in a trace.
+const SERVICE: &str = "TiDB";
+/// A statement with a longer text is taken as it is, and the rest passed over.
+const STATEMENT_BYTES_MAX: usize = 4 << 20;
+/// More servers than this in one input are taken for one.
+const SERVERS_MAX: usize = 1_000;
+/// Milliseconds since 1970 are in the upper bits of a timestamp of the oracle.
+const TIMESTAMP_SHIFT: u32 = 18;
+
+/// Whether `prefix` has statements of TiDB's slow log.
+pub(crate) fn is_slow_log(prefix: &[u8]) -> bool {
+    /// What MySQL's slow log does not have.
+    const OWN: [&str; 5] =
+        ["# Txn_start_ts: ", "# Parse_time: ", "# Digest: ", "# Num_cop_tasks: ", "# Cop_"];
+    next_statement(prefix).is_some()
+        && OWN.iter().any(|own| memchr::memmem::find(prefix, own.as_bytes()).is_some())
+}
+
+/// A server whose statements are read.
+struct Server {
+    instance: String,
+    identity: Identity,
+    /// When its first statement ended and in which line it stands, and when its last one did.
+    first: (u64, u64),
+    last_ns: u64,
+}
+
+/// Makes traces of statements, whatever they were read from.
+#[derive(Default)]
+pub(crate) struct Statements {
+    servers: Vec<Server>,
+    stores: Stores,
+    slowest: Slowest,
+    unread: Unread,
+}
+
+impl Statements {
+    /// Adds the trace of a statement; one without a time or a duration is counted as skipped.
+    pub(super) fn add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) {
+        // Borders and footers of a table have no digits in these columns.
+        let has_digits = |field| record.text(field).contains(|char: char| char.is_ascii_digit());
+        let is_statement = [Field::Took, Field::StartTs, Field::Digest].into_iter().any(has_digits)
+            || record.text(Field::Time).contains(':');
+        let is_added = self.try_add(record, sql, traces).is_some();
+        self.unread.skipped += usize::from(is_statement && !is_added);
+        self.unread.truncated += usize::from(is_added && record.has_cut_plan());
+    }
+
+    /// Returns the counts of unusable statements since the last call.
+    pub(super) fn take_unread(&mut self) -> Unread {
+        std::mem::take(&mut self.unread)
+    }
+
+    fn try_add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) -> Option<()> {
+        let took_ns = record.ns(Field::Took);
+        let logged = parse_moment(record.text(Field::Time).as_bytes(), 1970).map(|it| it.ns);
+        let logged = record.ended_ns.or(logged);
+        // Who copied a part of the log may have left its first line behind.
+        let began = || (record.number(Field::StartTs) >> TIMESTAMP_SHIFT).checked_mul(1_000_000);
+        let end_ns = logged.or_else(|| began().filter(|it| *it > 0)?.checked_add(took_ns))?;
+        if took_ns == 0 || took_ns > end_ns {
+            return None;
+        }
+        let instance = record.text(Field::Instance);
+        let known = self.servers.iter().position(|it| it.instance == instance);
+        let at = known.unwrap_or_else(|| {
+            if self.servers.len() < SERVERS_MAX {
+                self.servers.push(Server {
+                    instance: instance.to_owned(),
+                    identity: Identity::new(SERVICE, Some(instance).filter(|it| !it.is_empty())),
+                    first: (end_ns, record.first_line),
+                    last_ns: end_ns,
+                });
+            }
+            self.servers.len() - 1
+        });
+        let server = self.servers.get_mut(at)?;
+        server.last_ns = server.last_ns.max(end_ns);
+        let known = Known {
+            identity: &mut server.identity,
+            stores: &mut self.stores,
+            slowest: &mut self.slowest,
+        };
+        spans::statement(record, sql, (end_ns - took_ns, end_ns), known, traces);
+        Some(())
+    }
+
+    /// Adds a statement that the server's log tells in fields of the same names, at a moment and in a line.
+    pub(super) fn add_fields(
+        &mut self,
+        fields: &[Pair<'_>],
+        at_ns: u64,
+        line: u64,
+        traces: &mut TraceSet,
+    ) {
+        let took = store_request::took(fields);
+        let mut record = Record::new(line);
+        for (name, value) in fields {
+            if let Some(field) = Field::of(name) {
+                record.set(field, value, 0);
+            }
+        }
+        if let Some(took) = &took {
+            store_request::complete(&mut record, took);
+        }
+        record.ended_ns = Some(at_ns).filter(|at_ns| *at_ns > 0);
+        self.add(&record, record.text(Field::Query), traces);
+    }
+
+    /// Says from when to when each server's log goes.
+    pub(super) fn finish(&mut self, traces: &mut TraceSet) {
+        for server in &mut self.servers {
+            let (start_ns, line) = server.first;
+            let log = Happened {
+                what: Happening::Log,
+                start_ns: start_ns.min(server.last_ns),
+                end_ns: server.last_ns,
+                line,
+                count: 1,
+                took_ns: None,
+                peer: None,
+                term: None,
+                region: None,
+            };
+            super::spans::happened(&mut server.identity, &log, traces);
+        }
+        self.servers.clear();
+    }
+
+    /// What was read is handed out: the resources go with it.
+    pub(super) fn batch_is_taken(&mut self) {
+        self.servers.iter_mut().for_each(|it| it.identity.forget_resource());
+        self.stores.forget();
+    }
+}
+
+/// Reads statements piece by piece.
+pub(crate) trait ReadStatements: Send {
+    /// Reads whole statements of `bytes`, until there are `spans_max` spans; gives how many bytes were
+    /// read, and whether more are needed.
+    fn advance(&mut self, bytes: &[u8], traces: &mut TraceSet, spans_max: usize) -> (usize, bool);
+
+    /// Reads the last statement, which nothing follows.
+    fn finish(&mut self, rest: &[u8], traces: &mut TraceSet);
+
+    /// What was read is handed out: the resources go with it.
+    fn batch_is_taken(&mut self);
+
+    /// Returns the counts of unusable statements since the last call.
+    fn take_unread(&mut self) -> Unread;
+}
+
+/// Reads the slow log piece by piece.
+#[derive(Default)]
+pub(crate) struct SlowLogReader {
+    statements: Statements,
+    /// Lines before what comes next.
+    lines: u64,
+    /// How many spans a batch has had: the next one gets room for as many at once.
+    batch_spans: usize,
+}
+
+impl ReadStatements for SlowLogReader {
+    fn advance(&mut self, bytes: &[u8], traces: &mut TraceSet, spans_max: usize) -> (usize, bool) {
+        self.batch_spans = self.batch_spans.max(traces.spans.len());
+        if traces.spans.is_empty() {
+            traces.spans.reserve(self.batch_spans);
+        }
+        let mut at = 0;
+        while traces.spans.len() < spans_max {
+            let rest = bytes.get(at..).unwrap_or_default();
+            match self.read_statement(rest, rest.len() > STATEMENT_BYTES_MAX, traces) {
+                Some(taken) if taken > 0 => at += taken,
+                _ => return (at, true),
+            }
+        }
+        self.batch_spans = traces.spans.len();
+        (at, false)
+    }
+
+    fn finish(&mut self, rest: &[u8], traces: &mut TraceSet) {
+        let mut rest = rest;
+        while let Some(taken) = self.read_statement(rest, true, traces).filter(|taken| *taken > 0) {
+            rest = rest.get(taken..).unwrap_or_default();
+        }
+        self.statements.finish(traces);
+    }
+
+    fn batch_is_taken(&mut self) {
+        self.statements.batch_is_taken();
+    }
+
+    fn take_unread(&mut self) -> Unread {
+        self.statements.take_unread()
+    }
+}
+
+impl SlowLogReader {
+    /// Reads what `bytes` begin with, up to the next statement; gives how many bytes that is, or nothing if
+    /// it may go on behind them.
+    fn read_statement(
+        &mut self,
+        bytes: &[u8],
+        is_end: bool,
+        traces: &mut TraceSet,
+    ) -> Option<usize> {
+        let mut record = Record::new(self.lines + 1);
+        let (mut fields_bytes, mut fields_lines) = take_fields(bytes, &mut record);
+        let mut behind = bytes.get(fields_bytes..).unwrap_or_default();
+        let mut next = next_statement(behind);
+        let mut is_rejoined = false;
+        let unbroken;
+        if fields_lines > 0
+            && let Some(at) = next
+            && goes_on(behind.get(at..).unwrap_or_default())
+        {
+            is_rejoined = true;
+            unbroken = record::unbroken(bytes, fields_bytes);
+            record = Record::new(self.lines + 1);
+            take_fields(&unbroken.text, &mut record);
+            (fields_bytes, fields_lines) = unbroken.taken;
+            behind = bytes.get(fields_bytes..).unwrap_or_default();
+            next = next_statement(behind);
+        }
+        let text_bytes = next.or(is_end.then_some(behind.len()))?;
+        let text = behind.get(..text_bytes).unwrap_or_default();
+        self.lines += fields_lines + memchr_iter(b'\n', text).count() as u64;
+        self.statements.unread.rejoined += usize::from(is_rejoined);
+        if fields_lines > 0 {
+            let text = text.get(..text.len().min(STATEMENT_BYTES_MAX)).unwrap_or_default();
+            let shown = text.get(..text.len().min(4_096)).unwrap_or_default();
+            let sql = String::from_utf8_lossy(shown);
+            self.statements.add(&record, without_use(&sql), traces);
+        }
+        Some(fields_bytes + text_bytes)
+    }
+}
+
+/// The statement behind `use shop;`, which stands before it where the database was changed.
+fn without_use(sql: &str) -> &str {
+    let sql = sql.trim();
+    let is_use = sql.get(..4).is_some_and(|it| it.eq_ignore_ascii_case("use "));
+    let behind = sql.split_once(";\n").map(|(_, behind)| behind.trim());
+    behind.filter(|it| is_use && !it.is_empty()).unwrap_or(sql)
+}

@@ -1,0 +1,267 @@
+//! One statement of the slow log, as its fields: those that a line has, also several in a line.
+
+use memchr::memchr;
+
+use super::details::enclosed_bytes;
+use super::fields::Field;
+use crate::logs::time::parse_duration;
+
+/// What every line of fields begins with.
+const LINE: &str = "# ";
+
+/// What stands in a field.
+#[derive(Clone, Copy, Debug, Default)]
+struct Value<'a> {
+    text: &'a str,
+    /// The number of its line, the first one of the statement being 0.
+    line: u64,
+}
+
+/// Why requests to the coprocessor were asked again.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(super) struct Backoff<'a> {
+    pub(super) kind: &'a str,
+    pub(super) ns: u64,
+}
+
+/// A statement.
+#[derive(Debug)]
+pub(in crate::logs) struct Record<'a> {
+    values: [Value<'a>; Field::COUNT],
+    pub(super) backoffs: Vec<Backoff<'a>>,
+    /// Where it begins: the number of its first line; the first one of the log is 1.
+    pub(super) first_line: u64,
+    /// When it ended, if no field says so, in nanoseconds since the Unix epoch.
+    pub(super) ended_ns: Option<u64>,
+}
+
+impl<'a> Record<'a> {
+    pub(in crate::logs) fn new(first_line: u64) -> Record<'a> {
+        Record {
+            values: [Value::default(); Field::COUNT],
+            backoffs: Vec::new(),
+            first_line,
+            ended_ns: None,
+        }
+    }
+
+    pub(in crate::logs) fn set(&mut self, field: Field, text: &'a str, line: u64) {
+        if let Some(value) = self.values.get_mut(field as usize)
+            && !text.is_empty()
+        {
+            *value = Value { text, line };
+        }
+    }
+
+    /// What a field says; empty if it is not there.
+    pub(super) fn text(&self, field: Field) -> &'a str {
+        self.values.get(field as usize).map_or("", |value| value.text)
+    }
+
+    /// The number of the line that a field stands in.
+    pub(super) fn line(&self, field: Field) -> u64 {
+        self.first_line + self.values.get(field as usize).map_or(0, |value| value.line)
+    }
+
+    /// How long a field says that something took, in nanoseconds.
+    pub(super) fn ns(&self, field: Field) -> u64 {
+        match self.text(field) {
+            "" | "0" => 0,
+            text => parse_duration(text).unwrap_or(0),
+        }
+    }
+
+    /// The number in a field.
+    pub(super) fn number(&self, field: Field) -> u64 {
+        self.text(field).parse().unwrap_or(0)
+    }
+
+    /// Returns whether a plan lacks the end of the call that TiDB writes around it.
+    pub(super) fn has_cut_plan(&self) -> bool {
+        let plans = [Field::Plan, Field::BinaryPlan].map(|field| self.text(field).trim_end());
+        plans.iter().any(|plan| plan.starts_with("tidb_decode") && !plan.ends_with(')'))
+    }
+
+    /// Takes the fields of a line without its mark: `Process_time: 0.02 Wait_time: 7.9`.
+    fn take_line(&mut self, text: &'a str, line: u64) {
+        let (mut rest, mut around) = (text, "");
+        while let Some(colon) = rest.bytes().position(|it| it == b':') {
+            let name = rest.get(..colon).unwrap_or_default().trim_start();
+            let behind = rest.get(colon + 1..).unwrap_or_default().trim_start();
+            let field = match around {
+                "" => Field::of(name),
+                _ => Field::of(&format!("{around}:{name}")),
+            };
+            let end = match behind.as_bytes().first() {
+                _ if field.is_some_and(Field::is_text) => behind.len(),
+                Some(b'{' | b'[') => enclosed_bytes(behind),
+                _ => memchr(b' ', behind.as_bytes()).unwrap_or(behind.len()),
+            };
+            let (value, next) = behind.split_at_checked(end).unwrap_or((behind, ""));
+            // 3.0 writes `Cop_wait: Avg_time: 10ms P90_time: 20ms`.
+            if value.ends_with(':') && around.is_empty() {
+                (around, rest) = (name, behind);
+                continue;
+            }
+            match field {
+                Some(field) => self.set(field, value, line),
+                None => self.take_backoff(name, value),
+            }
+            rest = next;
+        }
+    }
+
+    /// `Cop_backoff_regionMiss_total_time`; the first versions did without `Cop_`.
+    fn take_backoff(&mut self, name: &'a str, value: &str) {
+        let name = name.strip_prefix("Cop_").unwrap_or(name);
+        let name = name.strip_prefix("backoff_").or_else(|| name.strip_prefix("Backoff_"));
+        if let Some(kind) = name.and_then(|name| name.strip_suffix("_total_time")) {
+            self.take_backoff_of(kind, value);
+        }
+    }
+
+    /// Takes how long it waited for one reason before it asked again.
+    pub(super) fn take_backoff_of(&mut self, kind: &'a str, value: &str) {
+        self.backoffs.extend(parse_duration(value).map(|ns| Backoff { kind, ns }));
+    }
+}
+
+/// The first field of a line, if it has a known one.
+fn first_field(line: &[u8]) -> Option<Field> {
+    let line = line.strip_prefix(LINE.as_bytes())?;
+    let name = line.get(..memchr(b':', line.get(..64).unwrap_or(line))?)?;
+    Field::of(std::str::from_utf8(name).ok()?)
+}
+
+/// Where the next statement begins in `bytes`, which begin with a line.
+pub(super) fn next_statement(bytes: &[u8]) -> Option<usize> {
+    if first_field(bytes).is_some() {
+        return Some(0);
+    }
+    let mut marks = memchr::memmem::find_iter(bytes, "\n# ");
+    marks.find(|at| first_field(bytes.get(at + 1..).unwrap_or_default()).is_some()).map(|at| at + 1)
+}
+
+/// Reads the statement that `bytes` begin with into `record`; gives how many bytes and lines its fields
+/// take.
+pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usize, u64) {
+    let (mut at, mut lines) = (0, 0);
+    while let Some(line) = bytes.get(at..)
+        && line.starts_with(LINE.as_bytes())
+    {
+        let end = memchr(b'\n', line).unwrap_or(line.len());
+        let text = line.get(LINE.len()..end).unwrap_or_default();
+        // Plans are long, and are read where they are needed (`plan/`).
+        let plan = [(&b"Plan: "[..], Field::Plan), (b"Binary_plan: ", Field::BinaryPlan)]
+            .into_iter()
+            .find_map(|(name, field)| Some((text.strip_prefix(name)?, field)));
+        // A second time is that of another statement, of which this one lacks the text.
+        if lines > 0 && text.starts_with(b"Time: ") {
+            break;
+        }
+        match plan {
+            Some((plan, field)) => {
+                record.set(field, std::str::from_utf8(plan).unwrap_or_default(), lines);
+            }
+            None => {
+                if let Ok(text) = std::str::from_utf8(text) {
+                    record.take_line(text.trim_end(), lines);
+                }
+            }
+        }
+        at += (end + 1).min(line.len());
+        lines += 1;
+    }
+    (at, lines)
+}
+
+/// The fields of a statement whose long lines were broken where somebody copied them.
+pub(super) struct Unbroken {
+    /// The fields, each line as it was.
+    pub(super) text: Vec<u8>,
+    /// How many bytes and lines they have in the log.
+    pub(super) taken: (usize, u64),
+}
+
+/// Whether fields that seem to begin a statement are those of the one before: no other one begins so.
+pub(super) fn goes_on(fields: &[u8]) -> bool {
+    let begins = |field| matches!(field, Field::Time | Field::StartTs | Field::User);
+    first_field(fields).is_some_and(|field| !begins(field))
+}
+
+/// Puts the lines together that were broken. `behind_bytes` is where the fields seemed to end.
+pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
+    let mut end = behind_bytes;
+    while let Some(behind) = bytes.get(end..)
+        && let Some(next) = next_statement(behind).filter(|next| *next > 0)
+        && goes_on(behind.get(next..).unwrap_or_default())
+    {
+        end += next;
+        while let Some(line) = bytes.get(end..).filter(|line| line.starts_with(LINE.as_bytes())) {
+            end += memchr(b'\n', line).map_or(line.len(), |length| length + 1);
+        }
+    }
+    let mut text = Vec::with_capacity(end);
+    let mut lines = 0;
+    for line in bytes.get(..end).unwrap_or_default().split_inclusive(|byte| *byte == b'\n') {
+        if !line.starts_with(LINE.as_bytes()) && text.last() == Some(&b'\n') {
+            text.pop();
+            if lost_space(&text, line) {
+                text.push(b' ');
+            }
+        }
+        text.extend_from_slice(line);
+        lines += 1;
+    }
+    Unbroken { text, taken: (end, lines) }
+}
+
+/// Returns whether word wrapping dropped a space between `before` and `line`: behind the name of a
+/// field, or between a value and the next name. Names begin with a capital letter.
+fn lost_space(before: &[u8], line: &[u8]) -> bool {
+    let last_word = before.rsplit(|byte| matches!(byte, b' ' | b'\n')).next().unwrap_or_default();
+    let first_word = line.split(u8::is_ascii_whitespace).next().unwrap_or_default();
+    let is_name = |word: &[u8]| word.ends_with(b":") && word[0].is_ascii_uppercase();
+    let is_value = last_word.first().is_some_and(|first| !first.is_ascii_uppercase());
+    is_name(last_word) || last_word.ends_with(b",") || is_value && is_name(first_word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn read(text: &str) -> Record<'_> {
+        let mut record = Record::new(1);
+        take_fields(text.as_bytes(), &mut record);
+        record
+    }
+
+    #[test]
+    fn several_fields_stand_in_a_line() {
+        let record = read(
+            "# Time: 2020-01-02T03:04:05.6+08:00\n\
+             # User@Host: a[a] @ h [::1]\n\
+             # Process_time: 0.02 Wait_time: 7.9 Total_keys: 4\n\
+             # Prewrite_time: 2 Slowest_prewrite_rpc_detail: {total:2s, apply: {total: 1s}} Write_keys: 5\n\
+             # Cop_wait: Avg_time: 10ms Max_time: 30ms Max_Addr: 10.0.0.1:20160\n\
+             # Cop_backoff_regionMiss_total_times: 2 Cop_backoff_regionMiss_total_time: 0.5\n\
+             select 1;\n",
+        );
+        assert_eq!(record.text(Field::Time), "2020-01-02T03:04:05.6+08:00");
+        assert_eq!(record.text(Field::User), "a[a] @ h [::1]");
+        assert_eq!((record.ns(Field::Wait), record.line(Field::Wait)), (7_900_000_000, 3));
+        assert_eq!((record.number(Field::TotalKeys), record.number(Field::WriteKeys)), (4, 5));
+        assert_eq!(record.text(Field::PrewriteRpc), "{total:2s, apply: {total: 1s}}");
+        assert_eq!(record.ns(Field::WaitMax), 30_000_000);
+        assert_eq!(record.text(Field::WaitAddress), "10.0.0.1:20160");
+        assert_eq!(record.backoffs, [Backoff { kind: "regionMiss", ns: 500_000_000 }]);
+    }
+
+    #[test]
+    fn a_statement_may_have_lines_like_fields() {
+        let text = b"select 1\n# a remark\n# Remark: x\nfrom t;\n# Time: 2020-01-02T03:04:05Z\n";
+        assert_eq!(next_statement(text), Some(40));
+        assert_eq!(next_statement(&text[40..]), Some(0));
+        assert_eq!(next_statement(b"select 1;\n# "), None);
+    }
+}

@@ -1,0 +1,184 @@
+//! Rows of `information_schema.slow_query` and `cluster_slow_query`: as CSV, as the console of MySQL draws
+//! them, and with a line for each column (`\G`).
+
+use memchr::memchr;
+
+use super::fields::Field;
+use super::record::Record;
+use super::{ReadStatements, Statements};
+use crate::format::table::row;
+use crate::logs::Unread;
+use raftlens_model::TraceSet;
+
+/// What may stand between two cells.
+const SEPARATORS: [u8; 4] = *b",\t;|";
+/// How many lines may stand above the names of the columns.
+const LINES_ABOVE_MAX: usize = 10;
+/// What the console writes before each row that has a line for each column.
+const ROW_MARK: &str = "*** ";
+
+/// How the rows are written.
+#[derive(Clone, Debug, PartialEq)]
+enum Form {
+    /// Cells with something in between, for these columns.
+    Cells { separator: u8, columns: Vec<Option<Field>> },
+    /// A line for each column.
+    Lines,
+}
+
+/// The form of the rows in `text`, with where the first one begins.
+fn form(text: &[u8]) -> Option<(Form, usize)> {
+    let mut at = 0;
+    for _ in 0..LINES_ABOVE_MAX {
+        let rest = text.get(at..)?;
+        let length = memchr(b'\n', rest).map_or(rest.len(), |end| end + 1);
+        let line = rest.get(..length)?;
+        if line.starts_with(b"***") && memchr::memmem::find(line, b". row ***").is_some() {
+            let has = |name: &[u8]| memchr::memmem::find(rest, name).is_some();
+            let is_it = has(b"Query_time: ") || has(b"query_time: ");
+            return (is_it && (has(b"ime: ") || has(b"start_ts: "))).then_some((Form::Lines, at));
+        }
+        for separator in SEPARATORS {
+            let Some((cells, length)) = row(rest, separator) else { continue };
+            let columns: Vec<_> = cells.iter().map(|cell| Field::of(cell.trim())).collect();
+            let has = |field| columns.contains(&Some(field));
+            if has(Field::Took) && (has(Field::Time) || has(Field::StartTs)) {
+                return Some((Form::Cells { separator, columns }, at + length));
+            }
+        }
+        at += length;
+    }
+    None
+}
+
+/// Whether `prefix` has rows of slow statements.
+pub(crate) fn are_rows(prefix: &[u8]) -> bool {
+    form(prefix).is_some()
+}
+
+/// Reads the rows piece by piece.
+#[derive(Default)]
+pub(crate) struct RowsReader {
+    form: Option<Form>,
+    statements: Statements,
+    /// Lines before what comes next.
+    lines: u64,
+}
+
+impl ReadStatements for RowsReader {
+    fn advance(&mut self, bytes: &[u8], traces: &mut TraceSet, spans_max: usize) -> (usize, bool) {
+        let mut at = 0;
+        if self.form.is_none() {
+            let Some((form, begin)) = form(bytes) else { return (0, true) };
+            self.form = Some(form);
+            self.pass(bytes.get(..begin).unwrap_or_default());
+            at = begin;
+        }
+        while traces.spans.len() < spans_max {
+            let rest = bytes.get(at..).unwrap_or_default();
+            match self.row(rest, false, traces) {
+                Some(taken) if taken > 0 => at += taken,
+                _ => return (at, true),
+            }
+        }
+        (at, false)
+    }
+
+    fn finish(&mut self, rest: &[u8], traces: &mut TraceSet) {
+        let mut whole = rest.to_vec();
+        whole.push(b'\n');
+        let mut rest = &whole[..];
+        while let Some(taken) = self.row(rest, true, traces).filter(|taken| *taken > 0) {
+            rest = rest.get(taken..).unwrap_or_default();
+        }
+        self.statements.finish(traces);
+    }
+
+    fn batch_is_taken(&mut self) {
+        self.statements.batch_is_taken();
+    }
+
+    fn take_unread(&mut self) -> Unread {
+        self.statements.take_unread()
+    }
+}
+
+impl RowsReader {
+    fn pass(&mut self, bytes: &[u8]) {
+        self.lines += memchr::memchr_iter(b'\n', bytes).count() as u64;
+    }
+
+    /// Takes the row that `bytes` begin with; gives how many bytes it has, or nothing if it may go on behind
+    /// them.
+    fn row(&mut self, bytes: &[u8], is_end: bool, traces: &mut TraceSet) -> Option<usize> {
+        let form = self.form.take()?;
+        let taken = match &form {
+            Form::Cells { separator, columns } => self.cells(bytes, *separator, columns, traces),
+            Form::Lines => self.lines(bytes, is_end, traces),
+        };
+        self.form = Some(form);
+        self.pass(bytes.get(..taken?).unwrap_or_default());
+        taken
+    }
+
+    fn cells(
+        &mut self,
+        bytes: &[u8],
+        separator: u8,
+        columns: &[Option<Field>],
+        traces: &mut TraceSet,
+    ) -> Option<usize> {
+        let (mut cells, mut length) = row(bytes, separator)?;
+        // The console does not mark lines of a text that go on in the next one.
+        while separator == b'|' && bytes.starts_with(b"|") && cells.len() < columns.len() {
+            let (more, more_length) = row(bytes.get(length..)?, separator)?;
+            length += more_length;
+            let mut more = more.into_iter();
+            if let (Some(last), Some(first)) = (cells.last_mut(), more.next()) {
+                last.push('\n');
+                last.push_str(&first);
+            }
+            cells.extend(more);
+        }
+        let mut record = Record::new(self.lines + 1);
+        for (field, cell) in columns.iter().zip(&cells) {
+            let cell = cell.trim();
+            if let Some(field) = field.filter(|_| cell != "NULL") {
+                record.set(field, cell, 0);
+            }
+        }
+        let sql = record.text(Field::Query);
+        self.statements.add(&record, sql, traces);
+        Some(length)
+    }
+
+    fn lines(&mut self, bytes: &[u8], is_end: bool, traces: &mut TraceSet) -> Option<usize> {
+        let mark = ROW_MARK.as_bytes();
+        let first = memchr(b'\n', bytes)? + 1;
+        let behind = bytes.get(first..)?;
+        let mut marks = memchr::memmem::find_iter(behind, b"\n***");
+        let is_mark = |at: &usize| {
+            let line = behind.get(at + 1..).unwrap_or_default();
+            let end = memchr(b'\n', line).unwrap_or(line.len());
+            memchr::memmem::find(line.get(..end).unwrap_or_default(), mark).is_some()
+        };
+        let next = marks.find(is_mark).map(|at| at + 1);
+        let length = first + next.or(is_end.then_some(behind.len()))?;
+        let text = String::from_utf8_lossy(bytes.get(first..length)?);
+        let mut record = Record::new(self.lines + 1);
+        let (mut query_from, mut at) = (None, 0);
+        for (number, line) in (1..).zip(text.split_inclusive('\n')) {
+            if let Some((name, value)) = line.split_once(": ")
+                && let Some(field) = Field::of(name.trim())
+            {
+                record.set(field, value.trim(), number);
+                query_from = (field == Field::Query).then_some(at + name.len() + 2);
+            }
+            at += line.len();
+        }
+        // The text of a statement is the last column, and may have several lines.
+        let sql = query_from.and_then(|from| text.get(from..)).unwrap_or(record.text(Field::Query));
+        self.statements.add(&record, sql, traces);
+        Some(length)
+    }
+}

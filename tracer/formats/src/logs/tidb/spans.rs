@@ -1,0 +1,272 @@
+//! A statement as a trace: a span for it, one for each part of its time, and below those what the stores
+//! did, each store as a service of its own.
+
+use super::fields::Field;
+use super::plan::Plan;
+use super::record::Record;
+use super::statement::{PARTS_MAX, Part, Says, parts};
+use crate::logs::STORE_REQUEST;
+use crate::logs::attributes::{number, resource, shared, text};
+use crate::logs::identity::Identity;
+use crate::logs::request::shortened;
+use crate::logs::spans::{id_of, root};
+use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
+
+/// What stores are called that a statement names.
+const STORE: &str = "TiKV";
+/// So much of a statement is looked through for its table.
+const LOOKED_AT_BYTES: usize = 2_000;
+
+/// The stores that statements named, with their resources in the batch that is being made.
+#[derive(Debug, Default)]
+pub(super) struct Stores(Vec<(String, u32)>);
+
+impl Stores {
+    fn resource(&mut self, address: &str, traces: &mut TraceSet) -> u32 {
+        if let Some((_, place)) = self.0.iter().find(|(known, _)| known == address) {
+            return *place;
+        }
+        let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
+        traces.resources.push(resource(STORE, Some(address), None, None));
+        self.0.push((address.to_owned(), place));
+        place
+    }
+
+    /// The next batch has resources of its own.
+    pub(super) fn forget(&mut self) {
+        self.0.clear();
+    }
+}
+
+/// The longest statements so far, by what took most of their time: unpacking the plans of all of them would take
+/// longer than reading the log.
+#[derive(Debug, Default)]
+pub(super) struct Slowest(Vec<(StoreStep, u64)>);
+
+impl Slowest {
+    /// Whether a statement takes longer than all before that waited for the same.
+    fn is_it(&mut self, step: StoreStep, took_ns: u64) -> bool {
+        match self.0.iter_mut().find(|(known, _)| *known == step) {
+            Some((_, longest_ns)) if *longest_ns >= took_ns => return false,
+            Some((_, longest_ns)) => *longest_ns = took_ns,
+            None => self.0.push((step, took_ns)),
+        }
+        true
+    }
+}
+
+/// What is known of the parts of a statement's time.
+struct Told<'a> {
+    parts: Vec<Part<'a>>,
+    /// Its plan, if that was asked.
+    plan: Option<&'a Plan>,
+    /// What that says beside the parts.
+    words: Option<String>,
+}
+
+/// The parts of a statement's time by its fields, and by its plan where the fields leave most of it open.
+fn told<'a>(
+    record: &Record<'a>,
+    took_ns: u64,
+    plan: &'a mut Option<Plan>,
+    slowest: &mut Slowest,
+) -> Told<'a> {
+    let mut parts = parts(record, took_ns);
+    let named_ns: u64 = parts.iter().filter(|it| !it.is_inside).map(|it| it.ns).sum();
+    let open_ns = took_ns.saturating_sub(named_ns);
+    let longest = longest(&parts).filter(|it| it.ns > open_ns);
+    let step = longest.map_or(StoreStep::Operator, |it| it.step);
+    // Only where the fields leave most of its time open are the parts those of the plan.
+    if !slowest.is_it(step, took_ns) && step != StoreStep::Operator {
+        return Told { parts, plan: None, words: None };
+    }
+    // The second one says the same, and is there where the first was too long.
+    let found = [Field::Plan, Field::BinaryPlan]
+        .into_iter()
+        .find_map(|field| Some((field, Plan::of_field(record.text(field))?)));
+    let Some((field, found)) = found else { return Told { parts, plan: None, words: None } };
+    let plan = plan.insert(found);
+    let least_ns = took_ns / PARTS_MAX;
+    let waited = record.ns(Field::WaitMax) > record.ns(Field::ProcessMax);
+    let store = if waited { Field::WaitAddress } else { Field::ProcessAddress };
+    let mut words = plan.longest(record.text(store));
+    if step == StoreStep::Operator && plan.took_ns() > open_ns / 2 {
+        parts = plan.parts(plan.took_ns().min(took_ns), least_ns.max(1));
+        let first_line = record.line(field);
+        parts.iter_mut().for_each(|it| it.line += first_line);
+        // The parts say it.
+        words = None;
+    } else if step == StoreStep::Operator && plan.only_gets() {
+        // Up to 4.0 nothing is counted of reads of single rows.
+        parts.push(Part::of_requests(open_ns, record.first_line));
+    }
+    let words: Vec<String> = [words, plan.surprise()].into_iter().flatten().collect();
+    Told { parts, plan: Some(plan), words: Some(words.join("; ")).filter(|it| !it.is_empty()) }
+}
+
+/// The longest part that is not divided further.
+fn longest<'a, 'b>(parts: &'b [Part<'a>]) -> Option<&'b Part<'a>> {
+    parts.iter().filter(|it| it.is_inside || !has_inside(parts, it)).max_by_key(|it| it.ns)
+}
+
+/// What the statements before this one have left for it.
+pub(super) struct Known<'a> {
+    pub(super) identity: &'a mut Identity,
+    pub(super) stores: &'a mut Stores,
+    pub(super) slowest: &'a mut Slowest,
+}
+
+/// Adds the trace of the statement in `record`, whose text is `sql`.
+pub(super) fn statement(
+    record: &Record<'_>,
+    sql: &str,
+    (start_ns, end_ns): (u64, u64),
+    Known { identity, stores, slowest }: Known<'_>,
+    traces: &mut TraceSet,
+) {
+    let mut span = root(identity, (start_ns, end_ns), (record.first_line, ""), traces);
+    let is_part = !record.text(Field::Store).is_empty();
+    span.name = if is_part { shared(STORE_REQUEST) } else { name(sql).into() };
+    span.kind = SpanKind::Server;
+    if record.text(Field::Succeeded).eq_ignore_ascii_case("false")
+        || record.text(Field::Succeeded) == "0"
+    {
+        let words = "the statement failed; TiDB's own log says why";
+        span.attributes.push(text("error", words));
+        span.status = Status::Error(words.into());
+    }
+    let mut plan = None;
+    let Told { parts, plan, words } = told(record, end_ns - start_ns, &mut plan, slowest);
+    span.attributes.extend(attributes(record, sql, plan));
+    span.attributes.extend(words.map(|words| text("log.plan", words)));
+    // What a line says is worth its room where most of the time went.
+    let longest_ns = longest(&parts).map_or(0, |it| it.ns);
+    let (trace_id, root_id, home) = (span.trace_id, span.span_id, span.resource);
+    let scope_name = span.scope_name.clone();
+    traces.spans.push(span);
+    let (mut now, mut phase, mut inside_now) = (start_ns, root_id, start_ns);
+    for (at, part) in parts.iter().enumerate() {
+        let id = id_of(&[&trace_id.0.to_le_bytes(), &at.to_le_bytes()]);
+        let span_id = SpanId((id as u64).max(1));
+        let from_ns = if part.is_inside { inside_now } else { now };
+        let to_ns = from_ns.saturating_add(part.ns).min(end_ns);
+        let parent = if part.is_inside { phase } else { root_id };
+        if part.is_inside {
+            inside_now = to_ns;
+        } else {
+            (phase, now, inside_now) = (span_id, to_ns, from_ns);
+        }
+        let is_on_store = !part.store.is_empty();
+        let place = if is_on_store { stores.resource(part.store, traces) } else { home };
+        let mut attributes = Vec::with_capacity(4);
+        attributes.push(text("wait.state", shared(part.step.state().as_str())));
+        attributes.push(number("log.line", part.line));
+        if part.region > 0 {
+            attributes.push(number("raft.region_id", part.region));
+        }
+        if part.ns == longest_ns {
+            attributes.push(text("log.says", said(record, part)));
+        }
+        traces.spans.push(Span {
+            trace_id,
+            span_id,
+            parent_span_id: Some(parent),
+            name: match part.reason.as_str() {
+                "" => shared(part.step.as_str()),
+                reason => format!("{}: {reason}", part.step.as_str()).into(),
+            },
+            kind: if is_on_store { SpanKind::Server } else { SpanKind::Internal },
+            start_ns: from_ns,
+            end_ns: to_ns,
+            resource: place,
+            scope_name: scope_name.clone(),
+            attributes,
+            ..Span::default()
+        });
+    }
+}
+
+/// Whether something is told of what is inside of a part.
+fn has_inside(parts: &[Part<'_>], part: &Part<'_>) -> bool {
+    let next = parts.iter().skip_while(|it| !std::ptr::eq(*it, part)).nth(1);
+    next.is_some_and(|it| it.is_inside)
+}
+
+fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attribute> {
+    // A statement that writes reads before, and people look for it among the slow queries.
+    let mut attributes = Vec::with_capacity(16);
+    let is_part = !record.text(Field::Store).is_empty();
+    let kind = if is_part { STORE_REQUEST } else { "statement" };
+    attributes.push(text("log.request", shared(kind)));
+    attributes.push(number("log.line", record.first_line));
+    attributes.push(text("request", shortened(sql)));
+    attributes.push(text("log.says", format!("Query_time: {}", record.text(Field::Took))));
+    for (key, field) in [("db.namespace", Field::Database), ("tidb.digest", Field::Digest)] {
+        if !record.text(field).is_empty() {
+            attributes.push(text(key, record.text(field)));
+        }
+    }
+    for (key, field) in [
+        ("engine.keys", Field::ProcessedKeys),
+        ("engine.versions", Field::TotalKeys),
+        ("engine.tombstones", Field::DeletedKeys),
+        ("engine.block_reads", Field::BlocksRead),
+        ("write.keys", Field::WriteKeys),
+        ("txn.start_ts", Field::StartTs),
+    ] {
+        let of_plan = || plan.map_or(0, |plan| plan.count(field));
+        let value = Some(record.number(field)).filter(|it| *it > 0).unwrap_or_else(of_plan);
+        if value > 0 {
+            attributes.push(number(key, value));
+        }
+    }
+    attributes
+}
+
+/// What the log says of a part, in its own words.
+fn said(record: &Record<'_>, part: &Part<'_>) -> String {
+    match part.says {
+        Says::Fields(fields) => {
+            let mut said = String::with_capacity(120);
+            for (name, field) in fields {
+                let value = record.text(*field);
+                if !value.is_empty() {
+                    let between = if said.is_empty() { "" } else { ", " };
+                    for part in [between, name, ": ", value] {
+                        said.push_str(part);
+                    }
+                }
+            }
+            said
+        }
+        Says::Detail(field, key, value) => format!("{key}: {value} in {field}"),
+        Says::Operator(operator) => operator.says(),
+    }
+}
+
+/// What a statement is called: what it does, and to which table first.
+fn name(sql: &str) -> String {
+    let mut end = sql.len().min(LOOKED_AT_BYTES);
+    while !sql.is_char_boundary(end) {
+        end -= 1;
+    }
+    let is_between = |it: char| it.is_whitespace() || matches!(it, '(' | ')' | ',' | ';');
+    let mut words =
+        sql.get(..end).unwrap_or_default().split(is_between).filter(|it| !it.is_empty());
+    let Some(verb) = words.next() else { return "statement".to_owned() };
+    let verb: String = verb.chars().take(20).collect::<String>().to_uppercase();
+    let leads_to_table = |word: &str| {
+        ["from", "into", "update", "table"].iter().any(|it| word.eq_ignore_ascii_case(it))
+    };
+    let mut words = std::iter::once(verb.as_str()).chain(words);
+    let is_table = |word: &&str| {
+        !word.eq_ignore_ascii_case("ignore") && !word.eq_ignore_ascii_case("low_priority")
+    };
+    match words.find(|word| leads_to_table(word)).and_then(|_| words.find(is_table)) {
+        Some(table) => {
+            let table: String = table.chars().filter(|it| *it != '`').take(80).collect();
+            format!("{verb} {table}")
+        }
+        None => verb,
+    }
+}

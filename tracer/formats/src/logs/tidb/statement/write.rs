@@ -1,0 +1,151 @@
+//! The time of a statement that wrote: its prewrite and commit, and what their slowest requests waited for.
+
+use super::{Parts, Says, reasons};
+use crate::logs::tidb::details;
+use crate::logs::tidb::fields::Field;
+use crate::logs::time::parse_duration;
+use raftlens_model::StoreStep;
+
+impl<'a> Parts<'a, '_> {
+    pub(super) fn write(&mut self) {
+        let record = self.record;
+        self.add(
+            StoreStep::Latch,
+            record.ns(Field::Latch),
+            &[("Local_latch_wait_time", Field::Latch)],
+        );
+        let (prewrite_ns, binlog_ns) = (record.ns(Field::Prewrite), record.ns(Field::Binlog));
+        let backoff_ns = record.ns(Field::CommitBackoff);
+        const PREWRITE: &[(&str, Field)] = &[
+            ("Prewrite_time", Field::Prewrite),
+            ("Write_keys", Field::WriteKeys),
+            ("Write_size", Field::WriteSize),
+            ("Txn_retry", Field::TransactionRetries),
+        ];
+        let ns = self.add(StoreStep::Prewrite, prewrite_ns, PREWRITE);
+        let prewrite_rpc = record.text(Field::PrewriteRpc);
+        let mut left_ns = ns;
+        if ns > 0 {
+            let types = [Field::PrewriteBackoffTypes, Field::BackoffTypes];
+            let has_failed = types.iter().any(|field| !record.text(*field).is_empty());
+            // Requests that failed are in no detail: those that are there were answered.
+            let failed_ns = ns.saturating_sub(total_ns(prewrite_rpc).unwrap_or(ns));
+            let backoff_ns = if has_failed { backoff_ns.max(failed_ns) } else { backoff_ns };
+            self.backoff_inside(backoff_ns, types, &mut left_ns);
+            let field = ("Slowest_prewrite_rpc_detail", Field::PrewriteRpc);
+            self.request_inside(prewrite_rpc, field, &mut left_ns);
+            let resolved_ns = record.ns(Field::ResolvedLocks);
+            let resolved = self.of_field(
+                StoreStep::ResolveLocks,
+                resolved_ns,
+                &[("Resolve_lock_time", Field::ResolvedLocks)],
+            );
+            self.add_inside(resolved, &mut left_ns);
+            let binlog = self.of_field(
+                StoreStep::Binlog,
+                if binlog_ns > ns / 2 { binlog_ns } else { 0 },
+                &[("Binlog_prewrite_time", Field::Binlog)],
+            );
+            self.add_inside(binlog, &mut left_ns);
+        }
+        self.add(
+            StoreStep::CommitTimestamp,
+            record.ns(Field::CommitTimestamp),
+            &[("Get_commit_ts_time", Field::CommitTimestamp)],
+        );
+        const COMMIT: &[(&str, Field)] =
+            &[("Commit_time", Field::Commit), ("Write_keys", Field::WriteKeys)];
+        let ns = self.add(StoreStep::Commit, record.ns(Field::Commit), COMMIT);
+        if ns > 0 {
+            let mut left_ns = ns;
+            let types = [Field::CommitBackoffTypes, Field::CommitBackoffTypes];
+            self.backoff_inside(backoff_ns.saturating_sub(prewrite_ns), types, &mut left_ns);
+            // Some versions repeat the details of the prewrite here, which then took as long by chance at most.
+            let commit_rpc = record.text(Field::CommitRpc);
+            let is_as_long = |total_ns: u64| total_ns <= ns && total_ns > ns / 10 * 9;
+            if commit_rpc != prewrite_rpc || total_ns(commit_rpc).is_some_and(is_as_long) {
+                let field = ("Commit_primary_rpc_detail", Field::CommitRpc);
+                self.request_inside(commit_rpc, field, &mut left_ns);
+            }
+        }
+        self.add(
+            StoreStep::Answer,
+            record.ns(Field::Answer),
+            &[("Write_sql_response_total", Field::Answer), ("Result_rows", Field::Rows)],
+        );
+    }
+
+    fn backoff_inside(&mut self, ns: u64, types: [Field; 2], left_ns: &mut u64) {
+        let says = &[
+            ("Commit_backoff_time", Field::CommitBackoff),
+            ("Prewrite_Backoff_types", Field::PrewriteBackoffTypes),
+            ("Backoff_types", Field::BackoffTypes),
+        ];
+        let types = types.map(|field| self.record.text(field));
+        let mut part = self.of_field(StoreStep::Backoff, ns, says);
+        part.reason = reasons(types.into_iter().find(|it| !it.is_empty()).unwrap_or_default());
+        self.add_inside(part, left_ns);
+    }
+
+    /// What the slowest request of a phase waited for on its store.
+    fn request_inside(
+        &mut self,
+        details: &'a str,
+        (name, field): (&'static str, Field),
+        left_ns: &mut u64,
+    ) {
+        let (mut store, mut region, mut total_ns, mut wall_ns) = ("", 0, 0, 0);
+        let mut persist_ns = 0;
+        let mut found: Vec<(StoreStep, u64, &'a str, &'a str)> = Vec::new();
+        details::each(details, |around, key, value| {
+            let step = match (around, key) {
+                ("", "total") => return total_ns = parse_duration(value).unwrap_or(0),
+                ("", "region_id") => return region = value.parse().unwrap_or(0),
+                ("", "store") => return store = value,
+                (_, "tikv_wall_time") => return wall_ns = parse_duration(value).unwrap_or(0),
+                (_, "latch_wait") => StoreStep::Latch,
+                (_, "pessimistic_lock_wait") => StoreStep::LockWait,
+                (_, "throttle") => StoreStep::FlowControl,
+                (_, "get_snapshot_time") => StoreStep::Snapshot,
+                ("block", "read_time") => StoreStep::Blocks,
+                (_, "store_batch_wait" | "propose_send_wait") => StoreStep::RaftQueue,
+                ("persist_log", "total") => StoreStep::RaftLog,
+                (_, "commit_log") => StoreStep::Replicate,
+                (_, "apply_batch_wait") => StoreStep::ApplyQueue,
+                ("apply", "total") => StoreStep::Apply,
+                _ => return,
+            };
+            let ns = parse_duration(value).unwrap_or(0);
+            if step == StoreStep::RaftLog {
+                persist_ns = ns;
+            }
+            found.push((step, ns, key, value));
+        });
+        // They come in the order of the text, and that is nearly the order of time.
+        found.sort_by_key(|(step, ..)| *step as u8);
+        // It slept behind a request that took this long, so what it waited for is less than all.
+        *left_ns = (*left_ns).min(total_ns.max(wall_ns));
+        let on_store_ns = found.iter().map(|(_, ns, ..)| *ns).sum::<u64>();
+        for (step, ns, key, value) in found {
+            // The entry is written to the leader's disk while the others get it.
+            let ns = if step == StoreStep::Replicate { ns.saturating_sub(persist_ns) } else { ns };
+            let mut part = self.of_field(step, ns, &[]);
+            (part.store, part.region) = (store, region);
+            (part.line, part.says) = (self.record.line(field), Says::Detail(name, key, value));
+            self.add_inside(part, left_ns);
+        }
+        let outside_ns =
+            if wall_ns > 0 { total_ns.saturating_sub(wall_ns.max(on_store_ns)) } else { 0 };
+        let mut part = self.of_field(StoreStep::OnTheWay, outside_ns, &[]);
+        (part.store, part.region) = (store, region);
+        (part.line, part.says) =
+            (self.record.line(field), Says::Detail(name, "total", "more than tikv_wall_time"));
+        self.add_inside(part, left_ns);
+    }
+}
+
+/// How long the request took whose details these are.
+fn total_ns(details: &str) -> Option<u64> {
+    let total = details.strip_prefix("{total:")?.split(',').next()?;
+    parse_duration(total)
+}

@@ -1,0 +1,30 @@
+//! Single requests to a store, which TiDB logs beside the statements that they belong to:
+//! `[TIME_COP_PROCESS] resp_time:2.4s txnStartTS:4 region_id:9 store_addr:10.0.0.1:20160 kv_process_ms:2426`.
+
+use super::fields::Field;
+use super::record::Record;
+use crate::logs::brackets::Pair;
+use crate::logs::time::parse_duration;
+
+/// How long a request took with the waits before it, if these are the fields of one. What is told is how long the last
+/// answer took; TiDB may have waited before it asked again, and that is told as a sum.
+pub(super) fn took(fields: &[Pair<'_>]) -> Option<String> {
+    let ns = |name: &str| {
+        let value = fields.iter().find(|(known, _)| known == name);
+        value.and_then(|(_, value)| parse_duration(value))
+    };
+    let answer_ns = ns("resp_time")?;
+    let waits = ["kv_process_ms", "kv_wait_ms", "backoff_ms"].into_iter().filter_map(ns);
+    Some(format!("{}ns", answer_ns.max(waits.fold(0, u64::saturating_add))))
+}
+
+/// Says of a record that it is such a request: one store did all of it.
+pub(super) fn complete<'a>(record: &mut Record<'a>, took: &'a str) {
+    let store = record.text(Field::Store);
+    for field in [Field::WaitAddress, Field::ProcessAddress] {
+        record.set(field, store, 0);
+    }
+    for field in [Field::Took, Field::CopTime] {
+        record.set(field, took, 0);
+    }
+}

@@ -1,0 +1,45 @@
+//! The span model, and what needs nothing else: trace assembly, views of spans, and redaction.
+//!
+//! Every reader fills a [`TraceSet`]; every writer, analysis and chart takes one. [`assemble`] links its
+//! spans into trees. [`view`] abstracts over full spans and the compact records of a stream. [`WaitState`]
+//! and [`Happening`] name what delays a request or a node.
+//!
+//! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
+//! may change in any release.
+
+pub mod assemble;
+#[doc(hidden)]
+pub mod buckets;
+#[doc(hidden)]
+pub mod called_names;
+pub mod conventions;
+pub mod duration;
+mod happening;
+#[doc(hidden)]
+pub mod joined_sets;
+pub mod normalize;
+pub mod operation_names;
+#[doc(hidden)]
+pub mod parents;
+pub mod redact;
+#[doc(hidden)]
+pub mod remembered;
+#[doc(hidden)]
+pub mod resource_numbers;
+#[doc(hidden)]
+pub mod shared_ids;
+#[doc(hidden)]
+pub mod sorting;
+mod spans;
+#[doc(hidden)]
+pub mod static_texts;
+mod store_step;
+pub mod threads;
+pub mod view;
+pub mod wait_state;
+
+pub use happening::Happening;
+pub use spans::*;
+#[doc(hidden)]
+pub use store_step::StoreStep;
+pub use wait_state::WaitState;

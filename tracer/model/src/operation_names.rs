@@ -1,0 +1,256 @@
+//! Names of operations that carry ids: `GET /product/8123` and `GET /product/77` are one operation,
+//! `GET /product/*`.
+//!
+//! What looks like an id is a number in a path, a number of four digits or more elsewhere, a hex
+//! number, a UUID, or a long mix of letters and digits. Only what differs between names is replaced:
+//! in `GET /3/movie/550` and `GET /3/movie/551` the `3` stays. Names without such parts stay apart.
+
+use std::collections::HashSet;
+use std::hash::BuildHasher as _;
+use std::ops::Range;
+
+use foldhash::fast::RandomState;
+
+use crate::ArcStr;
+
+/// What stands in place of an id.
+pub const ID: &str = "*";
+/// Different names of an operation are counted up to so many.
+pub const NAMES_MAX: usize = 10_000;
+/// Longer names are no names: they are taken as they are.
+const MAX_LENGTH: usize = 1_000;
+
+/// One operation, under all names that differ in ids alone.
+#[derive(Clone, Debug)]
+pub struct OperationName {
+    first: ArcStr,
+    shown: ArcStr,
+    /// Of the ids of the name, in their order, which ones differ.
+    differs: Vec<bool>,
+    /// Hashes of the names that were seen; empty while there is one.
+    seen: HashSet<u64, RandomState>,
+    hasher: RandomState,
+}
+
+impl OperationName {
+    /// An operation that has one name so far.
+    pub fn new(name: ArcStr) -> Self {
+        OperationName {
+            shown: name.clone(),
+            first: name,
+            differs: Vec::new(),
+            seen: HashSet::default(),
+            hasher: RandomState::default(),
+        }
+    }
+
+    /// Takes another name of the same [`shape`]. Returns whether the operation is now called
+    /// something else.
+    pub fn add(&mut self, name: &str) -> bool {
+        if *self.first == *name {
+            return false;
+        }
+        if self.seen.is_empty() {
+            self.seen.insert(self.hasher.hash_one(&*self.first));
+        }
+        if self.seen.len() < NAMES_MAX {
+            self.seen.insert(self.hasher.hash_one(name));
+        }
+        let (own, others) = (ids(&self.first), ids(name));
+        self.differs.resize(own.len(), false);
+        let mut is_new = false;
+        for ((own, other), differs) in own.iter().zip(&others).zip(&mut self.differs) {
+            if !*differs && self.first.get(own.clone()) != name.get(other.clone()) {
+                (*differs, is_new) = (true, true);
+            }
+        }
+        if is_new {
+            let differing = own.into_iter().zip(&self.differs).filter(|(_, differs)| **differs);
+            self.shown = replaced(&self.first, differing.map(|(id, _)| id)).into();
+        }
+        is_new
+    }
+
+    /// What it is called.
+    pub fn as_str(&self) -> &ArcStr {
+        &self.shown
+    }
+
+    /// How many names it has, up to [`NAMES_MAX`].
+    pub fn names(&self) -> usize {
+        self.seen.len().max(1)
+    }
+}
+
+/// The name with all its ids replaced, which names of one operation have in common; `None` if there
+/// is no id in it.
+pub fn shape(name: &str) -> Option<String> {
+    let ids = ids(name);
+    (!ids.is_empty()).then(|| replaced(name, ids.into_iter()))
+}
+
+/// Whether `name` is one of those that `shown` stands for, as [`OperationName::as_str`] gives it.
+pub fn is_name_of(shown: &str, name: &str) -> bool {
+    if shown == name {
+        return true;
+    }
+    let mut pieces = shown.split(ID);
+    let Some(mut rest) = pieces.next().and_then(|first| name.strip_prefix(first)) else {
+        return false;
+    };
+    let pieces: Vec<&str> = pieces.collect();
+    let Some((last, middle)) = pieces.split_last() else { return false };
+    for piece in middle {
+        let Some(at) = rest.find(piece) else { return false };
+        rest = &rest[at + piece.len()..];
+    }
+    rest.ends_with(last) && shape(name).is_some()
+}
+
+fn replaced(name: &str, ids: impl Iterator<Item = Range<usize>>) -> String {
+    let mut text = String::with_capacity(name.len());
+    let mut done = 0;
+    for id in ids {
+        text.push_str(name.get(done..id.start).unwrap_or_default());
+        text.push_str(ID);
+        done = id.end;
+    }
+    text.push_str(name.get(done..).unwrap_or_default());
+    text
+}
+
+/// Where the ids of a name are.
+fn ids(name: &str) -> Vec<Range<usize>> {
+    let mut found = Vec::new();
+    // Every id has a digit, and most names have none.
+    if name.len() > MAX_LENGTH || !name.bytes().any(|byte| byte.is_ascii_digit()) {
+        return found;
+    }
+    let is_part = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'-' || byte == b'_';
+    let bytes = name.as_bytes();
+    let mut start = 0;
+    while start < bytes.len() {
+        let length = bytes[start..].iter().take_while(|byte| is_part(**byte)).count();
+        if length == 0 {
+            start += 1;
+            continue;
+        }
+        let word = &bytes[start..start + length];
+        let in_path =
+            start.checked_sub(1).is_some_and(|at| matches!(bytes[at], b'/' | b'=' | b'#'));
+        if let Some(id) = id_of(word, in_path) {
+            found.push(start + id.start..start + id.end);
+        }
+        start += length;
+    }
+    found
+}
+
+/// The part of a word that is an id.
+fn id_of(word: &[u8], in_path: bool) -> Option<Range<usize>> {
+    let digits = word.iter().filter(|byte| byte.is_ascii_digit()).count();
+    let letters = word.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
+    if digits == 0 {
+        return None;
+    }
+    let is_hex = word.iter().all(|byte| byte.is_ascii_hexdigit() || *byte == b'-');
+    let is_whole = match letters {
+        0 => in_path || digits >= 4,
+        _ => is_hex && word.len() >= 8 || word.len() >= 16 && digits >= 4 && !is_of_words(word),
+    };
+    if is_whole {
+        return Some(0..word.len());
+    }
+    // `order-12345` is `order-*`.
+    let tail = word.iter().rev().take_while(|byte| byte.is_ascii_digit()).count();
+    let start = word.len() - tail;
+    (tail >= 4).then_some(start..word.len())
+}
+
+/// Whether somebody put it together from words, as `volta_sgemm_128x64_relu_nn_v1`.
+fn is_of_words(word: &[u8]) -> bool {
+    let parts = word.split(|byte| matches!(byte, b'_' | b'-'));
+    let is_word = |part: &&[u8]| part.len() >= 3 && part.iter().all(u8::is_ascii_lowercase);
+    parts.filter(is_word).count() >= 2
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn together(names: &[&str]) -> String {
+        let mut operation = OperationName::new(names[0].into());
+        for name in names {
+            assert_eq!(shape(name), shape(names[0]), "{name}");
+            operation.add(name);
+        }
+        for name in names {
+            assert!(is_name_of(operation.as_str(), name), "{} {name}", operation.as_str());
+        }
+        operation.as_str().to_string()
+    }
+
+    #[test]
+    fn names_made_of_words_are_no_ids() {
+        for name in ["volta_sgemm_128x64_relu_nn_v1", "ampere_fp16_s16816gemm_relu_f2f_stages_32x5"]
+        {
+            assert_eq!(shape(name), None, "{name}");
+        }
+        assert_eq!(shape("job-7f3k9x2m4q8w1z5t").as_deref(), Some("*"));
+    }
+
+    #[test]
+    fn names_that_differ_in_ids_are_one() {
+        let table: [(&[&str], &str); 8] = [
+            (&["GET /product/8123", "GET /product/7"], "GET /product/*"),
+            (&["GET /product/8123"], "GET /product/8123"),
+            (&["GET /3/movie/550", "GET /3/movie/551"], "GET /3/movie/*"),
+            (&["GET /u/1/cart/9/x", "GET /u/2/cart/8/x"], "GET /u/*/cart/*/x"),
+            (&["order-12345", "order-99999"], "order-*"),
+            (
+                &[
+                    "job 0c9f2d1e-11ab-4c1d-9a52-4af0b7d2a001",
+                    "job 1c9f2d1e-11ab-4c1d-9a52-4af0b7d2a0ff",
+                ],
+                "job *",
+            ),
+            (&["GET /b/5f3a99cd01", "GET /b/aa3a99cd01"], "GET /b/*"),
+            (&["GET /a?id=1&page=2", "GET /a?id=1&page=3"], "GET /a?id=1&page=*"),
+        ];
+        for (names, shown) in table {
+            assert_eq!(together(names), shown);
+        }
+    }
+
+    #[test]
+    fn what_is_no_id_stays_apart() {
+        for name in
+            ["GET /v1/users", "step 2", "utf8", "HTTP 500", "sha256", "Peer::inspect", "", "s3 put"]
+        {
+            assert_eq!(shape(name), None, "{name}");
+        }
+        assert!(!is_name_of("GET /product/*", "GET /cart/8"));
+        assert!(!is_name_of("GET /product/*", "GET /product/list"));
+        assert!(!is_name_of("GET /cart", "GET /cart/8"));
+    }
+
+    #[test]
+    fn names_are_counted() {
+        let mut operation = OperationName::new("GET /a/1".into());
+        assert_eq!(operation.names(), 1);
+        (1..=20).for_each(|id| {
+            operation.add(&format!("GET /a/{id}"));
+        });
+        assert_eq!(operation.names(), 20);
+    }
+
+    #[test]
+    fn any_text_is_taken() {
+        for name in ["/é/1/ü", "\u{202e}/12", "/1", "1/", "///", "-", "/-1", "名/5/前"] {
+            let mut operation = OperationName::new(name.into());
+            operation.add("/2");
+            let _ = is_name_of(name, "x");
+            assert!(shape(name).is_none_or(|it| it.contains(ID)), "{name}");
+        }
+    }
+}

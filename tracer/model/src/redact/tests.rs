@@ -1,0 +1,205 @@
+//! What is redacted, what is kept, and that no text makes redaction panic.
+
+use proptest::prelude::*;
+use proptest::test_runner::RngSeed;
+
+use super::*;
+use crate::{Resource, SpanEvent};
+
+const SECRET: &str = "s3cr3tS3CR3Ts3cr3t";
+
+fn attribute(key: &str, value: Value) -> Attribute {
+    Attribute { key: key.into(), value }
+}
+
+fn text(value: &str) -> Value {
+    Value::Str(value.into())
+}
+
+fn redacted(redaction: Redaction, key: &str, value: Value) -> Value {
+    let span = Span { attributes: vec![attribute(key, value)], ..Span::default() };
+    let mut traces = TraceSet { resources: Vec::new(), spans: vec![span] };
+    redaction.apply(&mut traces);
+    traces.spans.remove(0).attributes.remove(0).value
+}
+
+#[test]
+fn secrets_in_text_are_replaced_and_their_context_stays() {
+    for (template, context) in [
+        ("https://app:%@example.org/cart", "@example.org/cart"),
+        ("https://%@example.org/cart", "@example.org/cart"),
+        ("redis://:%@cache:6379", "@cache:6379"),
+        ("amqp://app:%/%@broker/vhost", "@broker/vhost"),
+        ("amqp://app:%@%@broker/vhost", "@broker/vhost"),
+        ("app:%@tcp(db:3306)/shop", "@tcp(db:3306)/shop"),
+        ("/cart?page=2&access_token=%&sort=asc", "&sort=asc"),
+        ("/maps?key=%", "/maps?key="),
+        ("/blob?sv=1&sig=%", "?sv=1&sig="),
+        ("/o?X-Amz-Signature=%&X-Amz-Credential=%", "X-Amz-Credential="),
+        ("/cart;jsessionid=%?page=2", "/cart;"),
+        ("/callback#id_token=%", "/callback#"),
+        ("Server=db;Uid=app;Pwd=% %;Pooling=true", ";Pooling=true"),
+        ("host=db password=% dbname=shop", " dbname=shop"),
+        ("401 for Authorization: Bearer %\nHost: shop", "\nHost: shop"),
+        ("Cookie: theme=dark; id=%", "Cookie: "),
+        ("x-api-key: % was rejected", " was rejected"),
+        ("rejected Bearer %, retrying", ", retrying"),
+        (r#"{"user":"app","password":"a\"%","ttl":5}"#, r#"","ttl":5}"#),
+        (r#"{"Cookie": ["id=%"], "Host": "shop"}"#, r#""Host": "shop""#),
+        (r#"body {\"apiKey\":\"%\",\"ttl\":5}"#, r#"\"ttl\":5"#),
+        ("{'client_secret': '%'}", "client_secret"),
+        ("server --db-password % --port 80", " --port 80"),
+        ("java -Dspring.datasource.password=% -jar a.jar", " -jar a.jar"),
+        ("CREATE USER app IDENTIFIED BY '%'", "CREATE USER app"),
+        ("UPDATE users SET token = '%' WHERE id = 7", " WHERE id = 7"),
+        ("AUTH app %", "AUTH "),
+        ("expired: eyJhbGciOiJIUzI1NiJ9.e30.%.", "expired: "),
+    ] {
+        let original = template.replace('%', SECRET);
+        let once = Redaction::SECRETS.text(&original);
+        assert!(!once.contains(SECRET) && once.contains(context), "{template}: {once}");
+        assert_eq!(Redaction::SECRETS.text(&once), once, "{template}");
+        assert_eq!(Redaction::NONE.text(&original), original);
+    }
+    assert_eq!(Redaction::SECRETS.text("sent Basic YXBwOnB3"), "sent Basic REDACTED");
+}
+
+#[test]
+fn ordinary_text_stays() {
+    for ordinary in [
+        "https://example.org:8443/users/@app?code=US&key=name",
+        "http://[::1]:80/inbox/a@example.org",
+        "ssh://git@example.org/repo",
+        "registry/app:1.2@sha256:0a1b",
+        "invalid token: expired",
+        "Bearer token is missing",
+        "basic block 7",
+        "Token::parse",
+        "auth.Service/Password",
+        "POST /password/reset?token={token}",
+        "SELECT 1 FROM a JOIN b ON a.token = b.token WHERE password = $1 AND secret=?",
+        r#"key:"/registry/secrets/default/db" "#,
+        "max_tokens=100 status_code=500",
+    ] {
+        assert_eq!(Redaction::SECRETS.text(ordinary), ordinary);
+    }
+}
+
+#[test]
+fn attributes_are_redacted_by_their_key() {
+    let is_redacted = |key: &str, value: Value| {
+        !format!("{:?}", redacted(Redaction::SECRETS, key, value)).contains(SECRET)
+    };
+    for key in [
+        "http.request.header.authorization",
+        "http.response.header.set_cookie",
+        "http.request.cookie.session",
+        "http.request.header.x_hub_signature_256",
+        "rpc.grpc.request.metadata.x-api-key",
+        "db.password",
+        "PGPASSWORD",
+        "aws.secretAccessKey",
+        "refreshToken",
+    ] {
+        assert!(is_redacted(key, text(SECRET)), "{key}");
+        assert!(is_redacted(key, vec![text(SECRET)].into()), "{key} as a list");
+        assert!(is_redacted("headers", vec![attribute(key, text(SECRET))].into()), "nested {key}");
+    }
+    assert!(is_redacted("url.query", text(&format!("key={SECRET}"))));
+    assert!(is_redacted("process.command_args", vec![text("--token"), text(SECRET)].into()));
+    for key in ["session.id", "cache.key", "code.signature", "k8s.secret.name", "compiler.pass"] {
+        assert!(!is_redacted(key, text(SECRET)), "{key}");
+    }
+    assert_eq!(redacted(Redaction::SECRETS, "time_to_first_token", Value::Int(7)), Value::Int(7));
+}
+
+#[test]
+fn tokens_stay_distinguishable_and_passwords_do_not() {
+    let of = |key, value| redacted(Redaction::SECRETS, key, text(value));
+    assert_eq!(of("api_key", "one"), of("api_key", "one"));
+    assert_ne!(of("api_key", "one"), of("api_key", "two"));
+    assert_eq!(of("password", "one"), text("REDACTED"));
+    assert_eq!(of("authorization", "Basic YXBwOnB3"), text("REDACTED"));
+}
+
+#[test]
+fn every_part_of_a_trace_is_redacted() {
+    let url = format!("https://example.org/?token={SECRET}");
+    let attributes = vec![attribute("url", text(&url))];
+    let name = ArcStr::from(url);
+    let event = SpanEvent {
+        time_ns: 1,
+        name: name.clone(),
+        attributes: attributes.clone(),
+        dropped_attributes: 0,
+    };
+    let span = Span {
+        status: Status::Error(name.clone()),
+        name,
+        events: vec![event],
+        attributes: attributes.clone(),
+        ..Span::default()
+    };
+    let mut traces = TraceSet { resources: vec![Resource { attributes }], spans: vec![span] };
+    Redaction::SECRETS.apply(&mut traces);
+    assert_eq!(format!("{traces:?}").matches("token=REDACTED-").count(), 6);
+}
+
+#[test]
+fn sql_literals_are_masked_on_request() {
+    let masking = Redaction::NONE.with_sql_literals();
+    for (statement, expected) in [
+        (
+            "SELECT a1 FROM t2 WHERE n = 'it''s' AND x > 1.5e3",
+            "SELECT a1 FROM t2 WHERE n = ? AND x > ?",
+        ),
+        (
+            r#"INSERT INTO "t" VALUES ("a", 0xff), ("b", 2)"#,
+            r#"INSERT INTO "t" VALUES (?, ?), (?, ?)"#,
+        ),
+        (
+            r#"SELECT "a" FROM t WHERE "t"."a" = "u"."b""#,
+            r#"SELECT "a" FROM t WHERE "t"."a" = "u"."b""#,
+        ),
+        ("UPDATE t SET a = $x$é's$x$ WHERE b = $1", "UPDATE t SET a = ? WHERE b = $1"),
+        (
+            "DELETE /* it's */ FROM `t 1` WHERE a = 'cut of",
+            "DELETE /* it's */ FROM `t 1` WHERE a = ?",
+        ),
+        ("error 1062 in: insert into t values (7)", "error 1062 in: insert into t values (?)"),
+        ("select 3 of 4 items", "select 3 of 4 items"),
+    ] {
+        assert_eq!(masking.text(statement), expected);
+        assert_eq!(Redaction::SECRETS.text(statement), statement);
+    }
+    assert_eq!(redacted(masking, "db.statement", text("CALL pay(7)")), text("CALL pay(?)"));
+    assert_eq!(redacted(masking, "db.query.parameter.0", Value::Int(7)), text("?"));
+}
+
+proptest! {
+    #![proptest_config(ProptestConfig {
+        cases: 4_000,
+        rng_seed: RngSeed::Fixed(1),
+        failure_persistence: None,
+        ..ProptestConfig::default()
+    })]
+
+    #[test]
+    fn no_sequence_of_fragments_panics(fragments in prop::collection::vec(prop::sample::select(vec![
+        "http", "://", ":", "@", "@tcp(", "/", "?", "&", ";", "=", "=>", " ", "\n", "\"", "'", "\\", "[",
+        "é", "线", ".", "--", "token", "key", "password", "Cookie", "Bearer", "Basic", "AUTH", "eyJhbGciOi",
+        "identified", "by", "select", "from", "$", "`", "/*", "7",
+    ]), 0..14)) {
+        let original = fragments.concat();
+        let redacted = Redaction::SECRETS.with_sql_literals().text(&original);
+        prop_assert!(redacted == original || redacted.contains(['?', 'R']));
+        prop_assert!(endpoint(&original).len() <= original.len() * "REDACTED-000000".len() + 8);
+    }
+}
+
+#[test]
+fn header_values_that_a_server_repeats_are_masked() {
+    let mut response = b"tenant 1: unknown key abc123def".to_vec();
+    mask_echoes(&mut response, [&b"Bearer abc123def"[..], b"1"].into_iter());
+    assert_eq!(response, b"tenant 1: unknown key *********");
+}

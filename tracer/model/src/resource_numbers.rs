@@ -1,0 +1,76 @@
+//! A number for all that a resource says, by which its process is known again.
+
+use std::hash::{BuildHasher, Hash as _, Hasher};
+use std::mem::discriminant;
+
+use foldhash::quality::RandomState;
+
+use crate::{Attribute, Resource, Value};
+
+/// Numbers resources: equal ones alike for as long as this lives, others differently.
+#[derive(Clone, Debug, Default)]
+pub struct ResourceNumbers(RandomState);
+
+impl ResourceNumbers {
+    pub fn of(&self, resource: &Resource) -> u64 {
+        self.of_attributes(&resource.attributes)
+    }
+
+    /// The same for a resource that is not made yet.
+    pub fn of_attributes(&self, attributes: &[Attribute]) -> u64 {
+        let mut hasher = self.0.build_hasher();
+        hash_attributes(attributes, &mut hasher);
+        hasher.finish()
+    }
+}
+
+fn hash_attributes(attributes: &[Attribute], hasher: &mut impl Hasher) {
+    hasher.write_usize(attributes.len());
+    for attribute in attributes {
+        attribute.key.hash(hasher);
+        hash_value(&attribute.value, hasher);
+    }
+}
+
+fn hash_value(value: &Value, hasher: &mut impl Hasher) {
+    discriminant(value).hash(hasher);
+    match value {
+        Value::Str(text) => text.hash(hasher),
+        Value::Bool(is_so) => is_so.hash(hasher),
+        Value::Int(number) => number.hash(hasher),
+        Value::Double(number) => number.to_bits().hash(hasher),
+        Value::Bytes(bytes) => bytes.hash(hasher),
+        Value::Array(values) => {
+            hasher.write_usize(values.len());
+            values.iter().for_each(|value| hash_value(value, hasher));
+        }
+        Value::Map(attributes) => hash_attributes(attributes, hasher),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn equal_resources_have_one_number_and_others_another() {
+        let resource =
+            |value: Value| Resource { attributes: vec![Attribute { key: "pod".into(), value }] };
+        let numbers = ResourceNumbers::default();
+        let text = |text: &str| Value::Str(text.into());
+        let of = |value: Value| numbers.of(&resource(value));
+        assert_eq!(of(text("a")), of(text("a")));
+        assert_eq!(of(Value::Double(f64::NAN)), of(Value::Double(f64::NAN)));
+        let all = [
+            text("a"),
+            text("1"),
+            Value::Int(1),
+            Value::Bool(true),
+            Value::Array(Box::new(vec![text("a"), text("1")])),
+            Value::Array(Box::new(vec![text("a1")])),
+            Value::Map(Box::default()),
+        ];
+        let numbers: std::collections::BTreeSet<u64> = all.iter().cloned().map(of).collect();
+        assert_eq!(numbers.len(), all.len());
+    }
+}

@@ -1,0 +1,205 @@
+//! Messages inside a span: the longest time between two of them names what the span waited for.
+
+use crate::conventions::{EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE};
+use crate::operation_names::ID;
+use crate::{ArcStr, Span, SpanEvent, Value, find};
+
+/// Longer messages are cut: what they say stands at their beginning.
+const MAX_LENGTH: usize = 300;
+/// Events with one of these names say what happened in an attribute of one of [`TEXTS`].
+const UNNAMED: [&str; 4] = ["log", "event", "message", ""];
+/// Events that SDKs add to each span of a kind: how it failed, and when Zipkin's messages were sent and
+/// received. Nobody waited between them.
+const NO_MESSAGES: [&str; 11] =
+    ["exception", "cs", "cr", "sr", "ss", "ms", "mr", "ws", "wr", "profiler", "profile"];
+const TEXTS: [&str; 3] = ["message", "event", "log.message"];
+
+/// The longest time in a span between two messages, or between one and the span's start or end.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Gap {
+    /// When it begins, in nanoseconds since the Unix epoch.
+    pub from_ns: u64,
+    /// When it ends.
+    pub to_ns: u64,
+    /// The message before it; empty if the span began with it.
+    pub before: ArcStr,
+    /// The message behind it; empty if the span ended with it.
+    pub after: ArcStr,
+}
+
+impl Gap {
+    /// How long it took, in nanoseconds.
+    pub fn duration_ns(&self) -> u64 {
+        self.to_ns.saturating_sub(self.from_ns)
+    }
+
+    /// The same gap, with its times changed.
+    #[doc(hidden)]
+    pub fn moved(&self, time: impl Fn(u64) -> u64) -> Gap {
+        Gap { from_ns: time(self.from_ns), to_ns: time(self.to_ns), ..self.clone() }
+    }
+
+    /// Who held what was waited for, if a message says so.
+    pub fn holder(&self) -> Option<&str> {
+        let held = self.before.split_once("held by ").map(|(_, holder)| holder.trim());
+        held.filter(|holder| !holder.is_empty())
+    }
+
+    /// What was waited for, in words.
+    pub fn words(&self) -> String {
+        match (self.before.is_empty(), self.after.is_empty()) {
+            (true, _) => format!("before \"{}\"", self.after),
+            (false, true) => format!("after \"{}\"", self.before),
+            (false, false) => format!("between \"{}\" and \"{}\"", self.before, self.after),
+        }
+    }
+
+    /// The same for all waits that differ in keys, numbers and times alone.
+    pub fn kind(&self) -> String {
+        let gap = Gap {
+            before: without_numbers(&self.before).into(),
+            after: without_numbers(&self.after).into(),
+            ..self.clone()
+        };
+        gap.words()
+    }
+}
+
+/// The text with `*` for every word that has a digit.
+pub(super) fn without_numbers(text: &str) -> String {
+    let mut plain = String::with_capacity(text.len());
+    let is_part = |letter: char| letter.is_alphanumeric();
+    let mut rest = text;
+    while let Some(first) = rest.chars().next() {
+        let length = match is_part(first) {
+            true => rest.find(|letter| !is_part(letter)).unwrap_or(rest.len()),
+            false => first.len_utf8(),
+        };
+        let (word, others) = rest.split_at(length);
+        let is_number = word.bytes().any(|byte| byte.is_ascii_digit());
+        plain.push_str(if is_number { ID } else { word });
+        rest = others;
+    }
+    plain
+}
+
+/// The longest gap of a span that has messages.
+#[doc(hidden)]
+pub fn longest_gap(span: &Span) -> Option<Gap> {
+    let is_message = |event: &&SpanEvent| {
+        ![EVENT_CASE, EVENT_VARIABLE, EVENT_STRUCT].contains(&&*event.name)
+            && !NO_MESSAGES.contains(&&*event.name)
+    };
+    // Most spans have none.
+    span.events.iter().find(is_message)?;
+    let mut messages: Vec<&SpanEvent> = span.events.iter().filter(is_message).collect();
+    messages.sort_by_key(|event| event.time_ns);
+    let end_ns = span.end_ns.max(span.start_ns);
+    let time = |event: Option<&&SpanEvent>, else_ns: u64| {
+        event.map_or(else_ns, |event| event.time_ns.clamp(span.start_ns, end_ns))
+    };
+    let between = |at: usize| {
+        let before = at.checked_sub(1).and_then(|at| messages.get(at));
+        (time(before, span.start_ns), time(messages.get(at), end_ns))
+    };
+    let length = |at: &usize| {
+        let (from, to) = between(*at);
+        (to.saturating_sub(from), std::cmp::Reverse(*at))
+    };
+    let at = (0..=messages.len()).max_by_key(length)?;
+    let (from_ns, to_ns) = between(at);
+    let text = |event: Option<&&SpanEvent>| event.map_or_else(ArcStr::new, |event| text_of(event));
+    let before = at.checked_sub(1).and_then(|at| messages.get(at));
+    Some(Gap { from_ns, to_ns, before: text(before), after: text(messages.get(at)) })
+}
+
+/// What a message says, without the place in the code and the tags that loggers put before it.
+fn text_of(event: &SpanEvent) -> ArcStr {
+    let mut text: &str = &event.name;
+    if UNNAMED.contains(&text) {
+        let said =
+            TEXTS.iter().find_map(|key| find(&event.attributes, key)).and_then(Value::as_str);
+        text = said.unwrap_or(text);
+    }
+    let mut said = text.trim();
+    // `kv/kvserver/replica_read.go:298 [n3,s3] executing read-only batch`
+    if let Some((place, rest)) = said.split_once(' ')
+        && let Some((file, line)) = place.rsplit_once(':')
+        && file.contains('.')
+        && !line.is_empty()
+        && line.bytes().all(|it| it.is_ascii_digit())
+    {
+        said = rest.trim_start();
+        if let Some((_, rest)) = said.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
+            said = rest.trim_start();
+        }
+    }
+    if said.len() == event.name.len() && said.len() <= MAX_LENGTH {
+        return event.name.clone();
+    }
+    match said.char_indices().nth(MAX_LENGTH) {
+        Some((at, _)) => format!("{}...", &said[..at]).into(),
+        None => said.into(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn span(messages: &[(u64, &str)]) -> Span {
+        let event = |(time_ns, name): &(u64, &str)| SpanEvent {
+            time_ns: *time_ns,
+            name: (*name).into(),
+            attributes: Vec::new(),
+            dropped_attributes: 0,
+        };
+        Span {
+            start_ns: 100,
+            end_ns: 1_000,
+            events: messages.iter().map(event).collect(),
+            ..Span::default()
+        }
+    }
+
+    fn words(messages: &[(u64, &str)]) -> Option<(u64, String)> {
+        longest_gap(&span(messages)).map(|gap| (gap.duration_ns(), gap.words()))
+    }
+
+    #[test]
+    fn the_longest_gap_is_between_two_messages_or_at_an_end() {
+        type Messages<'a> = &'a [(u64, &'a str)];
+        let table: [(Messages<'_>, Option<(u64, &str)>); 6] = [
+            (&[], None),
+            (&[(200, "case")], None),
+            (&[(150, "ask"), (900, "answer")], Some((750, "between \"ask\" and \"answer\""))),
+            (&[(900, "answer"), (150, "ask")], Some((750, "between \"ask\" and \"answer\""))),
+            (&[(800, "begin"), (900, "end")], Some((700, "before \"begin\""))),
+            (&[(0, "begin"), (9_000, "end")], Some((900, "between \"begin\" and \"end\""))),
+        ];
+        for (messages, expected) in table {
+            let expected = expected.map(|(ns, words)| (ns, words.to_owned()));
+            assert_eq!(words(messages), expected, "{messages:?}");
+        }
+    }
+
+    #[test]
+    fn places_in_the_code_are_left_out_and_holders_named() {
+        let gap = longest_gap(&span(&[
+            (
+                110,
+                "kv/latch.go:566 [n3,r7/2:/T/{4-9}] waiting for /T/5, held by write latch /T/5@17",
+            ),
+            (900, "kv/read.go:29 reading"),
+        ]));
+        let gap = gap.unwrap();
+        assert_eq!(
+            gap.words(),
+            "between \"waiting for /T/5, held by write latch /T/5@17\" and \"reading\""
+        );
+        assert_eq!(gap.holder(), Some("write latch /T/5@17"));
+        let other =
+            Gap { before: "waiting for /T/6, held by write latch /T/6@99".into(), ..gap.clone() };
+        assert_eq!(gap.kind(), other.kind());
+    }
+}

@@ -1,0 +1,72 @@
+//! Looks among all slow requests for values of attributes that others do not have: one customer of fifty
+//! thousand is in no sample.
+
+use serde::Deserialize;
+
+use super::conditions::is_slow;
+use crate::database::limits::{SlowFrom, slow};
+use crate::database::marks::{Counted, Key};
+use crate::database::tell::{SLOW_MIN, is_mostly_slow};
+use crate::live::clickhouse::ClickHouseError;
+use crate::live::clickhouse::question::{Question, rows};
+use crate::live::clickhouse::source::Source;
+use crate::live::clickhouse::sql;
+use crate::live::clickhouse::survey::Survey;
+use raftlens_model::Value;
+
+/// So many requests are compared, from so many parts of the period.
+const REQUESTS_MAX: u64 = 500_000;
+const PARTS: u64 = 16;
+/// Values that so many slow requests have are compared, the most frequent ones.
+const VALUES_MAX: u32 = 2_000;
+/// So many values are counted over all requests.
+const TOLD_MAX: usize = 8;
+
+#[derive(Deserialize)]
+struct Row {
+    key: String,
+    value: String,
+    #[serde(deserialize_with = "crate::live::clickhouse::number")]
+    slow_with: i64,
+    #[serde(deserialize_with = "crate::live::clickhouse::number")]
+    others_with: i64,
+    is_of_resource: u8,
+}
+
+/// Values whose requests are mostly slow, the most frequent first.
+pub(super) fn contrast(
+    source: &Source<'_>,
+    survey: &Survey,
+    limits: &[SlowFrom],
+) -> Result<Vec<Counted>, ClickHouseError> {
+    let Some([of_span, of_resource]) = source.table.pairs() else { return Ok(Vec::new()) };
+    let is_slow = is_slow(limits);
+    let windows = sql::begins_in_one(&survey.windows(REQUESTS_MAX, PARTS));
+    let pairs = |more: &str| {
+        format!(
+            "SELECT {is_slow} AS is_slow, arrayJoin(arrayConcat(\n\
+             arrayMap(it -> (it.1, it.2, 0), {of_span}), arrayMap(it -> (it.1, it.2, 1), {of_resource}))) AS pair\n\
+             FROM {} WHERE {windows} AND {}{more}",
+            source.table.name,
+            source.requests()
+        )
+    };
+    let sql = format!(
+        "SELECT pair.1, pair.2, countIf(is_slow) AS slow_with, countIf(NOT is_slow) AS others_with, pair.3\n\
+         FROM ({})\nWHERE pair GLOBAL IN (SELECT pair FROM ({})\n\
+         GROUP BY pair HAVING count() >= {SLOW_MIN} ORDER BY count() DESC LIMIT {VALUES_MAX})\n\
+         GROUP BY pair HAVING slow_with >= others_with ORDER BY slow_with DESC LIMIT 200",
+        pairs(""),
+        pairs(" AND is_slow")
+    );
+    let example = "[\"customer.id\", \"c-4711\", 400, 3, 0]";
+    let question = Question::new("which values slow requests have and others do not", sql, example);
+    let part = slow(limits) as f64 / survey.requests().max(1) as f64;
+    let is_told = |row: &Row| is_mostly_slow(row.slow_with as f64, row.others_with as f64, part);
+    let found: Vec<Row> = rows(source.database, &question)?;
+    let counted = |row: Row| {
+        let key = Key { name: row.key, is_of_resource: row.is_of_resource == 1 };
+        Counted::of_value(key, Value::Str(row.value.into()))
+    };
+    Ok(found.into_iter().filter(is_told).filter_map(counted).take(TOLD_MAX).collect())
+}

@@ -1,0 +1,128 @@
+//! Counts, over all requests of the period, how many have what a reason says, and when these began.
+
+use std::ops::Range;
+
+use serde::Deserialize;
+
+use super::conditions::{is_slow, meets};
+use crate::database::limits::{SlowFrom, recount};
+use crate::database::marks::{Counted, Mark};
+use crate::database::since::since;
+use crate::database::tell::Found;
+use crate::live::clickhouse::ClickHouseError;
+use crate::live::clickhouse::question::{Question, rows};
+use crate::live::clickhouse::source::Source;
+use crate::live::clickhouse::sql;
+use crate::live::clickhouse::survey::{FAILED, ROWS_MAX};
+use crate::live::clickhouse::table::START;
+use raftlens_analysis::explain::Counts;
+
+/// A trace may go on for so long behind the period in which its request began.
+const AFTER_NS: u64 = 60_000_000_000;
+
+/// Into so many parts the period is divided to tell since when.
+const SLOTS: u64 = 256;
+
+/// Which marks a group of requests has: a bit for each.
+#[derive(Deserialize)]
+struct Row {
+    is_slow: u8,
+    has_failed: u8,
+    marks: u32,
+    slot: u16,
+    #[serde(deserialize_with = "crate::live::clickhouse::number")]
+    requests: i64,
+}
+
+/// Counts the slow requests of each operation, for limits that lie within a step of the survey.
+pub(super) fn count_slow(
+    source: &Source<'_>,
+    limits: &mut [SlowFrom],
+) -> Result<(), ClickHouseError> {
+    let sql = format!(
+        "SELECT ServiceName, SpanName, toFloat64(count()) AS slow\nFROM {}\nWHERE {} AND {}\n\
+         GROUP BY ServiceName, SpanName ORDER BY slow DESC LIMIT {ROWS_MAX}",
+        source.table.name,
+        source.requests(),
+        is_slow(limits)
+    );
+    let question =
+        Question::new("how many requests are slow", sql, r#"["SERVICE", "OPERATION", 10000]"#);
+    let found: Vec<(String, String, f64)> = rows(source.database, &question)?;
+    recount(limits, found.into_iter().map(|(service, name, slow)| (service, name, slow as u64)));
+    Ok(())
+}
+
+/// Counts all marks in one pass; there are no more than 32.
+pub(super) fn count(
+    source: &Source<'_>,
+    limits: &[SlowFrom],
+    marks: &[&Counted],
+) -> Result<Vec<Found>, ClickHouseError> {
+    let mut period = source.period_ns.clone();
+    period.end = period.end.saturating_add(AFTER_NS);
+    let bit = |(place, counted): (usize, &&Counted)| {
+        let condition = match &counted.mark {
+            Mark::OfFirst(condition) => meets(&source.table, condition),
+            // A number stands for the id of a trace: a third of the memory.
+            Mark::OfAny(all) => format!(
+                "cityHash64(TraceId) GLOBAL IN (SELECT cityHash64(TraceId) FROM {} WHERE {} AND {})",
+                source.table.name,
+                sql::begins_in(&period),
+                all.iter().map(|it| meets(&source.table, it)).collect::<Vec<_>>().join(" AND ")
+            ),
+        };
+        format!("if({condition}, {}, 0)", 1_u32 << place)
+    };
+    let Range { start, end } = source.period_ns;
+    let slot_ns = ((end - start) / SLOTS).max(1);
+    let bits: Vec<String> = marks.iter().enumerate().map(bit).collect();
+    let bits = if bits.is_empty() { "0".to_owned() } else { bits.join("\n + ") };
+    let sql = format!(
+        "SELECT {} AS is_slow, {FAILED} AS has_failed,\n{bits} AS marks,\n\
+         toUInt16(intDiv({START} - {start}, {slot_ns})) AS slot, count()\nFROM {}\nWHERE {}\n\
+         GROUP BY is_slow, has_failed, marks, slot",
+        is_slow(limits),
+        source.table.name,
+        source.requests()
+    );
+    let question =
+        Question::new("how many requests each reason is about", sql, "[1, 0, 1, 0, 10000]");
+    let all: Vec<Row> = rows(source.database, &question)?;
+    let which = marks.iter().enumerate().filter(|(_, it)| !it.is_place);
+    let which: u32 = which.map(|(place, _)| 1 << place).sum();
+    let mut of_all = vec![0; SLOTS as usize + 1];
+    for row in &all {
+        of_all[usize::from(row.slot).min(SLOTS as usize)] +=
+            u64::try_from(row.requests).unwrap_or(0);
+    }
+    let of_mark = |place: usize| {
+        let none = Counts { slow_with: 0, slow: 0, others_with: 0, others: 0 };
+        let mut found = Found { of_slow: none, of_failed: none, slow_alone: 0, began_ns: None };
+        let mut slots = vec![0; SLOTS as usize + 1];
+        let before = which & ((1 << place) - 1);
+        for row in &all {
+            let requests = u64::try_from(row.requests).unwrap_or(0);
+            let has = row.marks >> place & 1 == 1;
+            if row.is_slow == 1 && has {
+                found.slow_alone += if row.marks & before == 0 { requests } else { 0 };
+                slots[usize::from(row.slot).min(SLOTS as usize)] += requests;
+            }
+            for (counts, is_it) in
+                [(&mut found.of_slow, row.is_slow), (&mut found.of_failed, row.has_failed)]
+            {
+                let (with, of) = match is_it {
+                    0 => (&mut counts.others_with, &mut counts.others),
+                    _ => (&mut counts.slow_with, &mut counts.slow),
+                };
+                *of += requests;
+                *with += if has { requests } else { 0 };
+            }
+        }
+        found.began_ns = since(&slots, &of_all).map(|it| {
+            start + it.start as u64 * slot_ns..(start + it.end as u64 * slot_ns).min(end)
+        });
+        found
+    };
+    Ok((0..marks.len()).map(of_mark).collect())
+}

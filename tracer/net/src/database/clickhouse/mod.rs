@@ -1,0 +1,110 @@
+//! ClickHouse as the database that counts.
+
+pub(super) mod conditions;
+mod contrast;
+mod count;
+
+use std::collections::HashSet;
+use std::ops::Range;
+
+use super::answer::{Counter, answer, explain_traces};
+use super::limits::{SlowFrom, limits, slow};
+use super::marks::Counted;
+use super::tell::Found;
+use super::{Asked, Cell, FirstLook};
+use crate::live::clickhouse::durations::Durations;
+use crate::live::clickhouse::now_ns;
+use crate::live::clickhouse::question::Database;
+use crate::live::clickhouse::source::{Fetched, Source};
+use crate::live::clickhouse::survey::Survey;
+use crate::live::{ClickHouseError, ClickHouseQuery};
+use raftlens_analysis::explain::Settings;
+use raftlens_model::{TraceId, TraceSet};
+
+/// So many operations have limits of their own.
+const OPERATIONS_MAX: usize = 500;
+/// So many slow requests are fetched where a sample has few.
+const SLOW_FETCHED: usize = 300;
+
+/// They come from so many parts of the period, in which there are so many times as many.
+const SLOW_PARTS: u64 = 12;
+const SLOW_SPARE: usize = 2;
+
+pub(super) fn ask(
+    database: &dyn Database,
+    query: &ClickHouseQuery,
+    settings: &Settings,
+    tell: &mut dyn FnMut(FirstLook<'_>),
+) -> Result<Asked, ClickHouseError> {
+    let source = Source::open(database, query, now_ns())?;
+    let Fetched { traces, of } = source.fetch()?;
+    let mut explained = explain_traces(settings, traces, &[]);
+    // Reads of a Raft store are judged by rules of their own.
+    let Some(survey) = of.filter(|_| explained.reads.count() == 0) else {
+        explained.explain_few();
+        return Ok(Asked::of_fetched(explained));
+    };
+    let mut limits = limits(&survey.operations, OPERATIONS_MAX, settings.threshold_ns);
+    if settings.threshold_ns.is_some() {
+        count::count_slow(&source, &mut limits)?;
+    }
+    let cells = cells(&survey);
+    let asked = answer(&ClickHouse { source, survey, limits }, explained, settings, tell)?;
+    Ok(Asked { cells, ..asked })
+}
+
+fn cells(survey: &Survey) -> Vec<Cell> {
+    let slot_ns = Survey::slot_ns(&survey.period_ns);
+    let of_slot = |(slot, durations): (u64, &Durations)| {
+        let start_ns = survey.period_ns.start + slot * slot_ns;
+        let cell = |(took_ns, requests)| Cell { start_ns, took_ns, requests };
+        durations.each().map(cell).collect::<Vec<_>>()
+    };
+    (0..).zip(&survey.slots).flat_map(of_slot).collect()
+}
+
+struct ClickHouse<'a> {
+    source: Source<'a>,
+    survey: Survey,
+    limits: Vec<SlowFrom>,
+}
+
+impl Counter for ClickHouse<'_> {
+    type Error = ClickHouseError;
+
+    fn requests(&self) -> u64 {
+        self.survey.requests()
+    }
+
+    fn period_ns(&self) -> Range<u64> {
+        self.survey.period_ns.clone()
+    }
+
+    fn limits(&self) -> &[SlowFrom] {
+        &self.limits
+    }
+
+    fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, ClickHouseError> {
+        let ClickHouse { source, survey, limits } = self;
+        let (is_slow, all_slow) = (conditions::is_slow(limits), slow(limits));
+        // Some parts of the period have enough of them, unless all came at once.
+        let wanted =
+            survey.requests() as f64 / all_slow as f64 * (SLOW_FETCHED * SLOW_SPARE) as f64;
+        let parts = survey.windows(wanted as u64, SLOW_PARTS);
+        let mut more = source.requests_in(&parts, Some(&is_slow), SLOW_FETCHED)?;
+        if more.len() < SLOW_FETCHED / SLOW_SPARE && parts != [source.period_ns.clone()] {
+            let whole = [source.period_ns.clone()];
+            more = source.requests_in(&whole, Some(&is_slow), SLOW_FETCHED)?;
+        }
+        more.retain(|it| it.id().is_none_or(|id| !known.contains(&id)));
+        source.traces_of(&more)
+    }
+
+    fn contrast(&self) -> Result<Vec<Counted>, ClickHouseError> {
+        contrast::contrast(&self.source, &self.survey, &self.limits)
+    }
+
+    fn count(&self, marks: &[&Counted]) -> Result<Vec<Found>, ClickHouseError> {
+        count::count(&self.source, &self.limits, marks)
+    }
+}

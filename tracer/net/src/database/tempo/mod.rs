@@ -1,0 +1,216 @@
+//! Tempo as the database that counts, by TraceQL metrics.
+
+mod contrast;
+mod survey;
+mod trace_ql;
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::ops::Range;
+
+use super::answer::{Counter, answer, explain_traces};
+use super::limits::{SlowFrom, limits, recount, slow};
+use super::marks::{Counted, Mark};
+use super::since::since;
+use super::tell::Found;
+use super::{Asked, FirstLook};
+use crate::live::tempo::metrics::{Metrics, Series};
+use crate::live::{TempoMetricsError, TempoQuery};
+use raftlens_analysis::explain::{Counts, Settings};
+use raftlens_model::{TraceId, TraceSet};
+use trace_ql::{FAILED, Requests, SERVICE, is_slow, only};
+
+/// So many operations have limits of their own: all limits stand in the address of a query.
+const OPERATIONS_MAX: usize = 100;
+/// Traces come from so many parts of the period.
+const PARTS: u64 = 12;
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// Says why requests are slow with the counts of a Tempo, and tells what a sample says as soon as that is known.
+/// `minDuration` is the threshold where the settings have none.
+///
+/// `None` where [`TempoQuery::fetch`] says as much: the address has `q`, `traceID` or `maxDuration`, there are no
+/// more requests than its `limit`, or they are reads of a Raft store.
+///
+/// # Errors
+///
+/// [`TempoMetricsError`]; [`TempoQuery::fetch`] may work all the same.
+pub fn explain_tempo(
+    query: &TempoQuery,
+    settings: &Settings,
+    tell: &mut dyn FnMut(FirstLook<'_>),
+) -> Result<Option<Asked>, TempoMetricsError> {
+    let Some(metrics) = Metrics::open(query)? else { return Ok(None) };
+    let least_ns = query.min_duration.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
+    let settings =
+        &Settings { threshold_ns: settings.threshold_ns.or(least_ns), ..settings.clone() };
+    let which = Requests { service: query.service.as_deref() };
+    let (all, limit) = (which.all(), query.limit());
+    let buckets =
+        metrics.series(&format!("{all} | histogram_over_time(duration) by ({SERVICE}, name)"))?;
+    let requests: u64 = buckets.iter().map(Series::count).sum();
+    if requests == 0 && !metrics.connection.search(&all, metrics.period_s.clone(), 1)?.is_empty() {
+        return Err(TempoMetricsError::Mismatch);
+    }
+    if requests <= limit as u64 {
+        return Ok(None);
+    }
+    let by_step = metrics.by_step(&all)?;
+    let sample = fetch(&metrics, &all, &by_step, limit, &HashSet::new())?;
+    let operations = survey::operations(&buckets, &sample);
+    if sample.spans.is_empty() || operations.is_empty() {
+        return Err(TempoMetricsError::Mismatch);
+    }
+    let explained = explain_traces(settings, sample, &[]);
+    if explained.reads.count() > 0 {
+        return Ok(None);
+    }
+    let mut limits = limits(&operations, OPERATIONS_MAX, settings.threshold_ns);
+    let is_slow = is_slow(&limits);
+    let slow = only(&all, &is_slow);
+    let slow = metrics.series(&format!("{slow} | count_over_time() by ({SERVICE}, name)"))?;
+    recount(&mut limits, slow.iter().map(|it| (it.text(SERVICE), it.text("name"), it.count())));
+    let tempo = Tempo { metrics, which, requests, by_step, limits, is_slow, limit };
+    let asked = answer(&tempo, explained, settings, tell)?;
+    Ok(Some(Asked { received_bytes: tempo.metrics.connection.received_bytes.get(), ..asked }))
+}
+
+/// About so many traces with such spans, spread over the period as these are: one search would give those that
+/// Tempo finds first.
+fn fetch(
+    metrics: &Metrics<'_>,
+    spans: &str,
+    by_step: &[u64],
+    limit: usize,
+    known: &HashSet<TraceId>,
+) -> Result<TraceSet, TempoMetricsError> {
+    let mut ids = BTreeSet::new();
+    for (steps, parts) in parts(by_step, limit as u64) {
+        let most = limit.div_ceil(PARTS as usize).saturating_mul(parts);
+        ids.extend(metrics.connection.search(spans, metrics.time_s(steps), most)?);
+    }
+    ids.retain(|id| u128::from_str_radix(id, 16).is_ok_and(|id| !known.contains(&TraceId(id))));
+    let (report, _) = metrics.connection.traces(&Vec::from_iter(ids))?;
+    Ok(report.map(|it| it.traces).unwrap_or_default())
+}
+
+/// The steps that hold the middle of each twelfth of all, `wanted` together, and for how many twelfths they do.
+fn parts(by_step: &[u64], wanted: u64) -> impl Iterator<Item = (Range<usize>, usize)> {
+    let mut all = 0;
+    let mut until = Vec::new();
+    for count in by_step {
+        all += count;
+        until.push(all);
+    }
+    let wanted = wanted.min(all);
+    let mut found = BTreeMap::new();
+    for part in 0..PARTS {
+        let from = (all * part + (all - wanted) / 2) / PARTS;
+        let first = until.partition_point(|it| *it <= from);
+        let last = until.partition_point(|it| *it < from + wanted.div_ceil(PARTS));
+        *found.entry((first, last + 1)).or_default() += 1;
+    }
+    found.into_iter().map(|((first, end), parts)| (first..end, parts))
+}
+
+struct Tempo<'a> {
+    metrics: Metrics<'a>,
+    which: Requests<'a>,
+    requests: u64,
+    /// All requests by when they began.
+    by_step: Vec<u64>,
+    limits: Vec<SlowFrom>,
+    is_slow: String,
+    /// So many traces are fetched at once.
+    limit: usize,
+}
+
+impl Tempo<'_> {
+    /// How many slow requests have any of these marks.
+    fn slow_with(&self, marks: &[&Mark]) -> Result<u64, TempoMetricsError> {
+        match marks {
+            [] => Ok(0),
+            _ => self.metrics.count(&only(&self.which.with(marks), &self.is_slow)),
+        }
+    }
+
+    /// The counts of a mark; the marks `before` it say already which requests are slow.
+    fn found(&self, mark: &Mark, before: &[&Mark]) -> Result<Found, TempoMetricsError> {
+        let Tempo { metrics, which, .. } = self;
+        let marked = which.with(&[mark]);
+        let with = metrics.count(&marked)?;
+        if with == 0 {
+            // It was seen, and must not be left out as one that does not hold.
+            return Err(TempoMetricsError::Mismatch);
+        }
+        // Spans may arrive between two queries.
+        let counts = |slow_with: u64, slow: u64| {
+            let others = self.requests.saturating_sub(slow);
+            let others_with = with.saturating_sub(slow_with).min(others);
+            Counts { slow_with: slow_with.min(slow), slow, others_with, others }
+        };
+        let failed = metrics.count(&only(&which.all(), FAILED))?;
+        let failed_with = if failed > 0 { metrics.count(&only(&marked, FAILED))? } else { 0 };
+        let with_any = self.slow_with(&[before, &[mark]].concat())?;
+        let by_step = metrics.by_step(&only(&marked, &self.is_slow))?;
+        Ok(Found {
+            of_slow: counts(self.slow_with(&[mark])?, slow(&self.limits)),
+            of_failed: counts(failed_with, failed),
+            slow_alone: with_any.saturating_sub(self.slow_with(before)?),
+            began_ns: since(&by_step, &self.by_step).map(|it| in_ns(&metrics.time_s(it))),
+        })
+    }
+}
+
+fn in_ns(period_s: &Range<u64>) -> Range<u64> {
+    period_s.start * SECOND_NS..period_s.end * SECOND_NS
+}
+
+impl Counter for Tempo<'_> {
+    type Error = TempoMetricsError;
+
+    fn requests(&self) -> u64 {
+        self.requests
+    }
+
+    fn period_ns(&self) -> Range<u64> {
+        in_ns(&self.metrics.period_s)
+    }
+
+    fn limits(&self) -> &[SlowFrom] {
+        &self.limits
+    }
+
+    fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, TempoMetricsError> {
+        let slow = only(&self.which.all(), &self.is_slow);
+        fetch(&self.metrics, &slow, &self.metrics.by_step(&slow)?, self.limit.div_ceil(2), known)
+    }
+
+    fn contrast(&self) -> Result<Vec<Counted>, TempoMetricsError> {
+        let (all, is_slow) = (self.which.all(), &self.is_slow);
+        let query = format!("{all} | compare({{ {is_slow} }}, {})", contrast::VALUES);
+        let part = slow(&self.limits) as f64 / self.requests as f64;
+        Ok(contrast::values(&self.metrics.some_series(&query)?, part))
+    }
+
+    fn count(&self, marks: &[&Counted]) -> Result<Vec<Found>, TempoMetricsError> {
+        let (mut all, mut before) = (Vec::new(), Vec::new());
+        for counted in marks {
+            all.push(self.found(&counted.mark, &before)?);
+            before.extend((!counted.is_place).then_some(&counted.mark));
+        }
+        Ok(all)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn searches_are_where_the_requests_are() {
+        let found: Vec<_> = parts(&[0, 3_000, 0, 0, 9_000], 120).collect();
+        assert_eq!(found, [(1..2, 3), (4..5, 9)]);
+        let of_few = parts(&[1; 24], 100).flat_map(|(steps, _)| steps);
+        assert!(of_few.eq(0..24));
+    }
+}

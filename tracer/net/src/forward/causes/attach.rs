@@ -1,0 +1,67 @@
+//! Writes causes into the spans that requests begin with, and leaves all else as it came.
+
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use opentelemetry_proto::tonic::common::v1::any_value::Value;
+use opentelemetry_proto::tonic::common::v1::{AnyValue, ArrayValue, KeyValue};
+use opentelemetry_proto::tonic::trace::v1::Span;
+use prost14::Message as _;
+
+use super::judge::Found;
+use super::{Cause, Sampler};
+use crate::receiver::onward::{Request, span_count};
+use raftlens_model::SpanId;
+
+/// Spans that may be the first of their request: by their ids, those without a parent in sight.
+pub(super) type Roots = Vec<SpanId>;
+
+/// Writes the causes of its spans into a request, and takes out what is let go; the bytes stay the same if
+/// nothing changes.
+pub(super) fn finish(
+    taken: &mut Request,
+    roots: &Roots,
+    found: &Found,
+    sampler: Option<&mut Sampler>,
+    mut told: impl FnMut(&Cause),
+) {
+    let has_causes = roots.iter().any(|it| found.causes.contains_key(it));
+    if !has_causes && sampler.is_none() {
+        return;
+    }
+    let Ok(mut request) = ExportTraceServiceRequest::decode(taken.body.clone()) else { return };
+    if let Some(sampler) = sampler {
+        sampler.thin_out(&mut request, found);
+        taken.spans = u32::try_from(span_count(&request)).unwrap_or(u32::MAX);
+    }
+    let scopes = request.resource_spans.iter_mut().flat_map(|it| &mut it.scope_spans);
+    for span in scopes.flat_map(|it| &mut it.spans) {
+        let id = span.span_id.as_slice().try_into().map(u64::from_be_bytes).unwrap_or_default();
+        if let Some(cause) = found.causes.get(&SpanId(id)) {
+            attach(span, cause);
+            told(cause);
+        }
+    }
+    taken.body = request.encode_to_vec().into();
+}
+
+fn attach(span: &mut Span, cause: &Cause) {
+    let text = |value: &str| AnyValue { value: Some(Value::StringValue(value.to_owned())) };
+    let mut add = |key: &str, value: AnyValue| {
+        span.attributes.push(KeyValue {
+            key: key.to_owned(),
+            value: Some(value),
+            ..KeyValue::default()
+        });
+    };
+    add("raftlens.verdict", text(cause.verdict));
+    add("raftlens.cause", text(&cause.what));
+    add("raftlens.cause.kind", text(cause.kind));
+    add("raftlens.cause.sentence", text(&cause.sentence));
+    if !cause.service.is_empty() {
+        add("raftlens.cause.service", text(&cause.service));
+    }
+    if !cause.evidence.is_empty() {
+        let values = cause.evidence.iter().map(|it| text(it)).collect();
+        let value = Some(Value::ArrayValue(ArrayValue { values }));
+        add("raftlens.cause.evidence", AnyValue { value });
+    }
+}

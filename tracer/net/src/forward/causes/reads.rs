@@ -1,0 +1,212 @@
+//! Reads of Raft stores: each slow or failed one gets the cause that `raftlens slow` gives it.
+
+use std::collections::{BTreeMap, HashSet};
+use std::sync::Arc;
+
+use super::judge::{Cause, Found, Judged, OVER_AFTER_NS, Verdict, operation_of, service_of};
+use crate::forward::Ongoing;
+use raftlens_analysis::explain::logged::Logs;
+use raftlens_analysis::explain::verdict::Usual;
+use raftlens_analysis::explain::{
+    Attribution, attribute, clocks, is_read, is_store_span, judge, reads, slow_from_ns,
+};
+use raftlens_model::assemble::Assembly;
+use raftlens_model::sorting::Order as _;
+use raftlens_model::{Resource, Span, Status, TraceId, TraceSet};
+
+/// A cause is one of the moment if so many reads have it.
+const ENOUGH: usize = 3;
+
+/// The spans that stores recorded of their own work, and all others.
+#[derive(Debug, Default)]
+pub(super) struct Divided {
+    pub(super) stores: TraceSet,
+    pub(super) others: Vec<TraceSet>,
+}
+
+impl Divided {
+    pub(super) fn of(mut batches: Vec<TraceSet>) -> Divided {
+        let mut serving: Vec<Resource> = Vec::new();
+        for batch in &batches {
+            for span in batch.spans.iter().filter(|it| is_read(*it)) {
+                let resource = batch.resources.get(span.resource as usize);
+                serving.extend(resource.filter(|it| !serving.contains(it)).cloned());
+            }
+        }
+        // A process with an embedded store serves ordinary requests too.
+        let all_spans =
+            batches.iter().filter(|_| !serving.is_empty()).flat_map(|batch| &batch.spans);
+        let store_traces: HashSet<TraceId> =
+            all_spans.filter(|span| is_store_span(*span)).map(|span| span.trace_id).collect();
+        let mut spans = Vec::new();
+        for batch in batches.iter_mut().filter(|_| !serving.is_empty()) {
+            let place = |it: &Resource| serving.iter().position(|known| known == it);
+            let places: Vec<Option<usize>> = batch.resources.iter().map(place).collect();
+            let place = |it: &Span| places.get(it.resource as usize).copied().flatten();
+            let of_stores = batch
+                .spans
+                .extract_if(.., |it| place(it).is_some() && store_traces.contains(&it.trace_id));
+            spans.extend(of_stores.map(|it| {
+                let resource = place(&it).unwrap_or_default() as u32;
+                Span { resource, ..it }
+            }));
+        }
+        Divided { stores: TraceSet { resources: serving, spans }, others: batches }
+    }
+}
+
+/// Judges what stores did, and adds it to what was found of others.
+pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
+    if stores.spans.is_empty() {
+        return;
+    }
+    clocks::correct(&mut stores);
+    let assembly = Assembly::new(&stores);
+    let all: Vec<Attribution> =
+        reads(&assembly).into_iter().filter_map(|it| attribute(&assembly, it)).collect();
+    let usual = Usual::of(&all).with_logs(Logs::of(&stores));
+    let limits_ns = slow_from_ns(&all);
+    let mut common = Common::default();
+    for read in &all {
+        let Some(span) = stores.spans.get(read.root) else { continue };
+        let limit_ns = limits_ns.get(&read.facts.asked).copied().unwrap_or(u64::MAX);
+        let verdict = if read.facts.error.is_some() {
+            Verdict::Failed
+        } else if read.duration_ns >= limit_ns {
+            Verdict::Slow
+        } else {
+            Verdict::Usual
+        };
+        let service = service_of(&stores, span);
+        let operation = format!("{service} {} read", read.facts.asked.as_str());
+        let operation = operation.trim_start();
+        let judged = found.requests.entry(span.trace_id);
+        let judged = judged.or_insert_with(|| Judged { verdict, operation: operation.into() });
+        judged.verdict = judged.verdict.max(verdict);
+        common.last_ns = common.last_ns.max(read.start_ns);
+        if verdict == Verdict::Usual {
+            continue;
+        }
+        let told = judge(read, &usual);
+        let cause = Cause {
+            verdict: verdict.as_str(),
+            operation: operation.to_owned(),
+            what: told.cause.as_str().to_owned(),
+            kind: "read",
+            sentence: told.sentence,
+            evidence: told.evidence,
+            service: service.to_owned(),
+        };
+        common.add(&cause, read.start_ns);
+        found.causes.insert(span.span_id, Arc::new(cause));
+    }
+    // Writes, and what raft threads do by themselves.
+    for span in assembly.roots().filter_map(|it| stores.spans.get(it)) {
+        let has_failed = matches!(span.status, Status::Error(_));
+        let verdict = if has_failed { Verdict::Failed } else { Verdict::Usual };
+        let judged = || Judged { verdict, operation: operation_of(&stores, span).into() };
+        found.requests.entry(span.trace_id).or_insert_with(judged);
+    }
+    found.ongoing.extend(common.ongoing());
+}
+
+/// Slow and failed reads by their cause.
+#[derive(Default)]
+struct Common {
+    causes: BTreeMap<String, Group>,
+    reads: usize,
+    /// When the last read began.
+    last_ns: u64,
+}
+
+struct Group {
+    reads: usize,
+    since_ns: u64,
+    until_ns: u64,
+    sentence: String,
+}
+
+impl Common {
+    fn add(&mut self, cause: &Cause, start_ns: u64) {
+        self.reads += 1;
+        let group = self.causes.entry(cause.what.clone()).or_insert_with(|| Group {
+            reads: 0,
+            since_ns: start_ns,
+            until_ns: start_ns,
+            sentence: cause.sentence.clone(),
+        });
+        group.reads += 1;
+        group.since_ns = group.since_ns.min(start_ns);
+        group.until_ns = group.until_ns.max(start_ns);
+    }
+
+    /// The causes that slow reads still have, that of most reads first.
+    fn ongoing(self) -> impl Iterator<Item = Ongoing> {
+        let Common { causes, reads, last_ns } = self;
+        let mut causes: Vec<(String, Group)> = causes.into_iter().collect();
+        causes.order_by_key(|(_, it)| std::cmp::Reverse(it.reads));
+        let is_there = move |it: &Group| {
+            it.reads >= ENOUGH && last_ns.saturating_sub(it.until_ns) <= OVER_AFTER_NS
+        };
+        causes.into_iter().filter(move |(_, it)| is_there(it)).map(move |(cause, it)| Ongoing {
+            sentence: format!("{} of {reads} slow reads: {}", it.reads, it.sentence),
+            cause,
+            since_ns: it.since_ns,
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftlens_model::SpanId;
+
+    const MS: u64 = 1_000_000;
+
+    /// Reads of a store, each tenth of which takes 40 ms, and a request of a shop.
+    fn batch() -> TraceSet {
+        let span = |name: &str, id: u64, resource: u32| Span {
+            trace_id: TraceId(id.into()),
+            span_id: SpanId(id),
+            name: name.into(),
+            start_ns: id * 100 * MS,
+            end_ns: id * 100 * MS + if id.is_multiple_of(10) { 40 * MS } else { MS / 10 },
+            resource,
+            ..Span::default()
+        };
+        let reads = (1..=60).map(|id| span("async_snapshot", id, 1));
+        let name = |name: &str| raftlens_model::Attribute {
+            key: "service.name".into(),
+            value: raftlens_model::Value::Str(name.into()),
+        };
+        let resources = ["shop", "store"].map(|it| Resource { attributes: vec![name(it)] });
+        TraceSet {
+            resources: resources.into(),
+            spans: reads.chain([span("GET /", 61, 0)]).collect(),
+        }
+    }
+
+    #[test]
+    fn an_ordinary_request_in_the_process_of_a_store_stays_with_the_others() {
+        let mut batch = batch();
+        batch.spans.iter_mut().for_each(|span| span.resource = 1);
+        let Divided { stores, others } = Divided::of(vec![batch]);
+        assert_eq!((stores.spans.len(), others[0].spans.len()), (60, 1));
+    }
+
+    #[test]
+    fn slow_reads_have_causes_and_other_requests_stay_apart() {
+        let Divided { stores, others } = Divided::of(vec![batch(), batch()]);
+        assert_eq!((stores.spans.len(), others[0].spans.len()), (120, 1));
+        let stores = Divided::of(vec![batch()]).stores;
+        let mut found = Found::default();
+        explain(stores, &mut found);
+        let mut slow: Vec<u64> = found.causes.keys().map(|it| it.0).collect();
+        slow.sort_unstable();
+        assert_eq!(slow, [10, 20, 30, 40, 50, 60]);
+        let cause = &found.causes[&SpanId(10)];
+        assert_eq!((cause.verdict, cause.kind, &*cause.service), ("slow", "read", "store"));
+        assert_eq!(cause.operation, "store leader read");
+        assert_eq!((found.requests.len(), found.ongoing.len()), (60, 1));
+    }
+}

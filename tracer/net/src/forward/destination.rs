@@ -1,0 +1,345 @@
+//! Where requests go on to and how: an address that was given, and the standard variables of
+//! OpenTelemetry's exporters for all that it leaves open.
+
+use std::env;
+use std::time::Duration;
+
+use super::{ForwardError, Forwarding};
+use crate::receiver::Signal;
+use crate::tls::{Certificates, TlsError};
+use hyper::Uri;
+use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use hyper::http::uri::{Authority, PathAndQuery, Scheme};
+use raftlens_model::redact;
+
+/// What the specification says without a variable.
+const TIMEOUT: Duration = Duration::from_secs(10);
+/// The port at which gRPC is expected everywhere.
+const GRPC_PORT: u16 = 4317;
+
+/// Looks a variable up; an empty one counts as unset.
+pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+
+/// An address, or a variable beside it, that cannot work.
+#[derive(Debug, thiserror::Error)]
+#[error("{text:?}: {reason}")]
+pub struct DestinationError {
+    /// What was given, without credentials.
+    pub text: String,
+    /// What is wrong with it, and what would not be.
+    pub reason: String,
+}
+
+impl From<TlsError> for DestinationError {
+    fn from(TlsError { text, reason }: TlsError) -> Self {
+        DestinationError { text, reason }
+    }
+}
+
+/// What the names of the variables begin with that hold for all signals.
+pub(super) const VARIABLES: &str = "OTEL_EXPORTER_OTLP_";
+
+/// How requests travel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Protocol {
+    Http,
+    Grpc,
+}
+
+/// Where the requests of one signal go.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) struct Destination {
+    pub(super) uri: Uri,
+    pub(super) protocol: Protocol,
+    pub(super) headers: HeaderMap,
+    pub(super) timeout: Duration,
+    /// Whether bodies are sent in gzip.
+    pub(super) is_packed: bool,
+    /// Of an encrypted connection.
+    pub(super) certificates: Option<Certificates>,
+}
+
+impl Destination {
+    /// The destination of a signal: `given`, or what the variables say; none if neither says anything.
+    pub(super) fn of(
+        signal: Signal,
+        given: Option<&str>,
+        variables: Variables<'_>,
+    ) -> Result<Option<Destination>, DestinationError> {
+        let own =
+            |name: &str| variables(&format!("OTEL_EXPORTER_OTLP_{}_{name}", signal.variable()));
+        let shared = |name: &str| variables(&format!("OTEL_EXPORTER_OTLP_{name}"));
+        let said = |name: &str| own(name).or_else(|| shared(name));
+        let own_endpoint = own("ENDPOINT").filter(|_| given.is_none());
+        let is_exact = own_endpoint.is_some();
+        let endpoint =
+            own_endpoint.or_else(|| given.map(str::to_owned)).or_else(|| shared("ENDPOINT"));
+        let Some(endpoint) = endpoint else { return Ok(None) };
+        let fault = |reason: String| DestinationError { text: redact::endpoint(&endpoint), reason };
+        // Where an address does not say it, this variable may; TLS is what it is about.
+        let is_plain = !said("INSECURE").is_some_and(|it| it.eq_ignore_ascii_case("false"));
+        let address = Address::parse(&endpoint, is_plain).map_err(fault)?;
+        let protocol = match said("PROTOCOL").as_deref() {
+            _ if address.is_grpc => Protocol::Grpc,
+            Some("grpc") => Protocol::Grpc,
+            // JSON is a second form of the same requests; whoever takes it takes protobuf as well.
+            Some("http/protobuf" | "http/json") => Protocol::Http,
+            Some(other) => {
+                let reason = "expected grpc or http/protobuf in OTEL_EXPORTER_OTLP_PROTOCOL";
+                return Err(DestinationError { text: other.to_owned(), reason: reason.to_owned() });
+            }
+            None if address.authority.port_u16() == Some(GRPC_PORT) => Protocol::Grpc,
+            None => Protocol::Http,
+        };
+        let path = match protocol {
+            Protocol::Grpc => signal.grpc_path().to_owned(),
+            Protocol::Http if is_exact => address.path.clone(),
+            Protocol::Http => address.path_for(signal),
+        };
+        let uri = address.uri(&path).map_err(fault)?;
+        let timeout = match said("TIMEOUT") {
+            None => TIMEOUT,
+            Some(text) => match text.parse() {
+                Ok(ms) => Duration::from_millis(ms),
+                Err(_) => {
+                    let reason = "expected milliseconds in OTEL_EXPORTER_OTLP_TIMEOUT".to_owned();
+                    return Err(DestinationError { text, reason });
+                }
+            },
+        };
+        let is_packed = said("COMPRESSION").is_some_and(|it| it.eq_ignore_ascii_case("gzip"));
+        let headers = said("HEADERS").map(|it| headers(&it)).transpose()?.unwrap_or_default();
+        let is_encrypted = uri.scheme() == Some(&Scheme::HTTPS);
+        let certificates = is_encrypted.then(|| Certificates::of(VARIABLES, said)).transpose()?;
+        Ok(Some(Destination { uri, protocol, headers, timeout, is_packed, certificates }))
+    }
+
+    /// The host and port, for people.
+    pub(super) fn place(&self) -> String {
+        self.uri.authority().map(Authority::to_string).unwrap_or_default()
+    }
+
+    pub(super) fn port(&self) -> u16 {
+        let usual = if self.uri.scheme() == Some(&Scheme::HTTPS) { 443 } else { 80 };
+        self.uri.port_u16().unwrap_or(usual)
+    }
+}
+
+/// Where each signal goes; traces at least.
+#[derive(Clone, Debug)]
+pub(super) struct Destinations(pub(super) Vec<(Signal, Destination)>);
+
+impl Destinations {
+    pub(super) fn of(forwarding: &Forwarding) -> Result<Destinations, ForwardError> {
+        let variables = |name: &str| {
+            let value = env::var(name).ok()?;
+            let value = value.trim();
+            (!value.is_empty()).then(|| value.to_owned())
+        };
+        let mut found = Vec::new();
+        for signal in Signal::ALL {
+            let destination = Destination::of(signal, forwarding.to.as_deref(), &variables)?;
+            found.extend(destination.map(|it| (signal, it)));
+        }
+        match found.first() {
+            Some((Signal::Traces, _)) => Ok(Destinations(found)),
+            _ => Err(ForwardError::Nowhere),
+        }
+    }
+
+    /// The host and port of the backend for traces.
+    pub(super) fn place(&self) -> String {
+        self.0.first().map(|(_, it)| it.place()).unwrap_or_default()
+    }
+
+    pub(super) fn in_words(&self) -> String {
+        let protocol = self.0.first().map(|(_, it)| it.protocol);
+        let protocol = if protocol == Some(Protocol::Grpc) { "gRPC" } else { "HTTP" };
+        format!("{} by {protocol}", self.place())
+    }
+
+    /// The address of the backend for traces, as it can be looked up.
+    pub(super) fn host_and_port(&self) -> Option<(String, u16)> {
+        let (_, destination) = self.0.first()?;
+        let host = destination.uri.host()?.trim_matches(['[', ']']).to_owned();
+        Some((host, destination.port()))
+    }
+}
+
+/// An address in its parts.
+struct Address {
+    scheme: Scheme,
+    authority: Authority,
+    path: String,
+    /// Whether the address itself says so, as `grpc://`.
+    is_grpc: bool,
+}
+
+impl Address {
+    /// Reads an address; `is_plain` is for one that does not say whether it is encrypted.
+    fn parse(text: &str, is_plain: bool) -> Result<Address, String> {
+        let example = "like http://127.0.0.1:4318, or http://127.0.0.1:4317 for gRPC";
+        // `grpcs` is to `https` what `grpc` is to `http`.
+        let of_grpc = text.strip_prefix("grpc");
+        let of_grpc = of_grpc.filter(|it| it.starts_with("://") || it.starts_with("s://"));
+        let whole = match of_grpc {
+            Some(rest) => format!("http{rest}"),
+            None if text.contains("://") => text.to_owned(),
+            None if is_plain => format!("http://{text}"),
+            None => format!("https://{text}"),
+        };
+        let uri: Uri =
+            whole.parse().map_err(|error| format!("{error}; expected an address {example}"))?;
+        let parts = uri.into_parts();
+        let (Some(scheme), Some(authority)) = (parts.scheme, parts.authority) else {
+            return Err(format!("expected an address {example}"));
+        };
+        if scheme != Scheme::HTTP && scheme != Scheme::HTTPS {
+            return Err(format!(
+                "{scheme} is no way that spans travel; expected an address {example}"
+            ));
+        }
+        if authority.as_str().contains('@') {
+            return Err("a password does not go into an address: say it in \
+                        OTEL_EXPORTER_OTLP_HEADERS, as authorization=..."
+                .to_owned());
+        }
+        let path = parts.path_and_query.map(|it| it.as_str().to_owned()).unwrap_or_default();
+        let path = if path == "/" { String::new() } else { path };
+        Ok(Address { scheme, authority, path, is_grpc: of_grpc.is_some() })
+    }
+
+    /// The path of a signal below this one, which may be that of a signal already.
+    fn path_for(&self, signal: Signal) -> String {
+        let path = self.path.trim_end_matches('/');
+        let base = Signal::ALL.iter().find_map(|it| path.strip_suffix(it.http_path()));
+        format!("{}{}", base.unwrap_or(path), signal.http_path())
+    }
+
+    fn uri(&self, path: &str) -> Result<Uri, String> {
+        let path = if path.is_empty() { "/" } else { path };
+        let path: PathAndQuery = path.parse().map_err(|error| format!("the path: {error}"))?;
+        let parts = Uri::builder().scheme(self.scheme.clone()).authority(self.authority.clone());
+        parts.path_and_query(path).build().map_err(|error| error.to_string())
+    }
+}
+
+/// `key=value,key=value`, with values as in addresses.
+fn headers(text: &str) -> Result<HeaderMap, DestinationError> {
+    let mut headers = HeaderMap::new();
+    for (number, pair) in (1..).zip(text.split(',').map(str::trim).filter(|it| !it.is_empty())) {
+        let name = pair.split('=').next().unwrap_or_default().trim();
+        // Any part of a malformed entry may be a secret, so only its position is reported.
+        let fault = |reason: &str| DestinationError {
+            text: format!("header {number}"),
+            reason: format!(
+                "{reason} in OTEL_EXPORTER_OTLP_HEADERS; expected name=value,name=value"
+            ),
+        };
+        let (_, value) = pair.split_once('=').ok_or_else(|| fault("there is no value"))?;
+        let key = HeaderName::try_from(name).map_err(|_| fault("this is no name of a header"))?;
+        let value = HeaderValue::from_bytes(&unescaped(value.trim()));
+        let mut value = value.map_err(|_| fault("the value cannot be one of a header"))?;
+        value.set_sensitive(true);
+        headers.insert(key, value);
+    }
+    Ok(headers)
+}
+
+/// `%20` and the like as the bytes that they stand for.
+fn unescaped(text: &str) -> Vec<u8> {
+    let mut bytes = Vec::with_capacity(text.len());
+    let mut rest = text.as_bytes();
+    while let [first, others @ ..] = rest {
+        let escaped = others.get(..2).filter(|_| *first == b'%');
+        let escaped = escaped.and_then(|it| std::str::from_utf8(it).ok());
+        let escaped = escaped.and_then(|it| u8::from_str_radix(it, 16).ok());
+        bytes.push(escaped.unwrap_or(*first));
+        rest = if escaped.is_some() { &others[2..] } else { others };
+    }
+    bytes
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn destination(
+        signal: Signal,
+        given: Option<&str>,
+        variables: &[(&str, &str)],
+    ) -> Result<Option<Destination>, DestinationError> {
+        Destination::of(signal, given, &|name| {
+            let name = name.strip_prefix("OTEL_EXPORTER_OTLP_").unwrap();
+            let found = variables.iter().find(|(key, _)| *key == name);
+            found.map(|(_, value)| (*value).to_owned())
+        })
+    }
+
+    #[track_caller]
+    fn goes_to(signal: Signal, given: Option<&str>, variables: &[(&str, &str)], uri: &str) {
+        let found = destination(signal, given, variables).unwrap().unwrap();
+        assert_eq!(found.uri.to_string(), uri, "{given:?} {variables:?}");
+    }
+
+    #[test]
+    fn an_address_is_completed_as_exporters_do_it() {
+        let traces = Signal::Traces;
+        let grpc = format!("http://tempo:4317{}", traces.grpc_path());
+        goes_to(traces, Some("http://jaeger:4318"), &[], "http://jaeger:4318/v1/traces");
+        goes_to(traces, Some("jaeger:4318/"), &[], "http://jaeger:4318/v1/traces");
+        goes_to(Signal::Logs, Some("http://a/b/v1/traces"), &[], "http://a/b/v1/logs");
+        goes_to(traces, Some("tempo:4317"), &[], &grpc);
+        goes_to(traces, Some("grpcs://a:1"), &[], &format!("https://a:1{}", traces.grpc_path()));
+        goes_to(traces, Some("grpc://tempo:4317"), &[("PROTOCOL", "http/protobuf")], &grpc);
+        goes_to(
+            traces,
+            Some("tempo:4317"),
+            &[("PROTOCOL", "http/protobuf")],
+            "http://tempo:4317/v1/traces",
+        );
+        goes_to(traces, None, &[("ENDPOINT", "http://a:1")], "http://a:1/v1/traces");
+        let exact = [("TRACES_ENDPOINT", "http://a:1/here"), ("ENDPOINT", "http://b:2")];
+        goes_to(traces, None, &exact, "http://a:1/here");
+        goes_to(Signal::Metrics, None, &exact, "http://b:2/v1/metrics");
+        goes_to(traces, Some("http://c:3"), &exact, "http://c:3/v1/traces");
+        assert_eq!(destination(traces, None, &[]).unwrap(), None);
+    }
+
+    #[test]
+    fn what_cannot_work_is_said_without_secrets() {
+        for (given, variables, words) in [
+            ("ftp://a", &[][..], "ftp"),
+            ("http://", &[], "expected"),
+            ("http://me:secret@a", &[], "HEADERS"),
+            ("http://a", &[("PROTOCOL", "udp")], "udp"),
+            ("http://a", &[("TIMEOUT", "soon")], "milliseconds"),
+            ("http://a", &[("HEADERS", "authorization")], "no value"),
+            ("http://a", &[("HEADERS", "a b=secret")], "no name"),
+            ("http://a", &[("HEADERS", "a=b,authorization: Bearer secret")], "header 2"),
+            ("http://a", &[("HEADERS", "Basic secret==")], "no name"),
+            ("me:secret@a:4317", &[], "HEADERS"),
+            ("http://me:a/secret @a", &[], "expected"),
+            ("ftp://a/?token=secret", &[], "ftp"),
+        ] {
+            let error = destination(Signal::Traces, Some(given), variables).unwrap_err();
+            let told = error.to_string();
+            assert!(told.contains(words), "{given}: {told}");
+            assert!(!told.contains("secret"), "{told}");
+        }
+    }
+
+    #[test]
+    fn headers_are_unescaped_and_own_ones_come_first() {
+        let variables =
+            [("HEADERS", "authorization=Basic%20YQ==, x-org = 7"), ("LOGS_HEADERS", "x-org=8")];
+        let found = destination(Signal::Traces, Some("a:1"), &variables).unwrap().unwrap();
+        assert_eq!(found.headers["authorization"], "Basic YQ==");
+        assert_eq!(found.headers["x-org"], "7");
+        let logs = destination(Signal::Logs, Some("a:1"), &variables).unwrap().unwrap();
+        assert_eq!(
+            (logs.headers.len(), &logs.headers["x-org"]),
+            (1, &HeaderValue::from_static("8"))
+        );
+    }
+}

@@ -1,0 +1,72 @@
+//! What was done for requests to one service, cut out of the traces that they are in.
+
+use std::collections::{HashMap, HashSet};
+
+use raftlens_model::{SpanId, TraceId, TraceSet};
+
+type Id = (TraceId, SpanId);
+
+/// The spans that begin requests, what they called, and what was handed over from there.
+pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
+    let mut caused: HashMap<Id, Vec<usize>> = HashMap::new();
+    let mut open = Vec::new();
+    for (at, span) in traces.spans.iter().enumerate() {
+        let caller = span.parent_span_id.map(|id| (span.trace_id, id));
+        let followed = span.links.iter().map(|link| (link.trace_id, link.span_id));
+        for cause in caller.into_iter().chain(followed) {
+            caused.entry(cause).or_default().push(at);
+        }
+        if begins.contains(&(span.trace_id, span.span_id)) {
+            open.push(at);
+        }
+    }
+    let mut is_kept = vec![false; traces.spans.len()];
+    while let Some(at) = open.pop() {
+        if !std::mem::replace(&mut is_kept[at], true) {
+            let span = &traces.spans[at];
+            open.extend(caused.get(&(span.trace_id, span.span_id)).into_iter().flatten());
+        }
+    }
+    let mut is_kept = is_kept.into_iter();
+    traces.spans.retain(|_| is_kept.next().unwrap_or(false));
+    let kept: HashSet<Id> = traces.spans.iter().map(|it| (it.trace_id, it.span_id)).collect();
+    for span in &mut traces.spans {
+        // Its caller is left out on purpose, and not missing.
+        let is_outside = |id: &SpanId| !kept.contains(&(span.trace_id, *id));
+        if begins.contains(&(span.trace_id, span.span_id))
+            && span.parent_span_id.as_ref().is_some_and(is_outside)
+        {
+            span.parent_span_id = None;
+        }
+    }
+    traces
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use raftlens_model::Span;
+
+    #[test]
+    fn only_what_a_service_was_called_for_is_left() {
+        let span = |id: u64, parent: Option<u64>| Span {
+            trace_id: TraceId(7),
+            span_id: SpanId(id),
+            parent_span_id: parent.map(SpanId),
+            ..Span::default()
+        };
+        // The service has the spans 2 and 4, of which the second is below the first.
+        let spans = vec![
+            span(1, None),
+            span(2, Some(1)),
+            span(3, Some(2)),
+            span(4, Some(3)),
+            span(5, Some(1)),
+        ];
+        let traces = TraceSet { spans, ..TraceSet::default() };
+        let begins = [2, 4].map(|id| (TraceId(7), SpanId(id))).into();
+        let left = below(traces, &begins).spans;
+        let left: Vec<_> = left.iter().map(|it| (it.span_id.0, it.parent_span_id)).collect();
+        assert_eq!(left, [(2, None), (3, Some(SpanId(2))), (4, Some(SpanId(3)))]);
+    }
+}

@@ -1,0 +1,106 @@
+//! The address of a running Tempo, with what is wanted from it.
+
+use std::str::FromStr;
+use std::time::Duration;
+
+use reqwest::Url;
+use serde_json::Value;
+
+use super::{TEMPO_SCHEME, TempoError};
+use raftlens_model::TraceId;
+
+/// An address of a running Tempo with what is wanted from it; made by [`FromStr`].
+#[derive(Clone, Debug, PartialEq)]
+pub struct TempoQuery {
+    pub(super) base: Url,
+    pub(crate) service: Option<String>,
+    pub(crate) min_duration: Option<Duration>,
+    pub(super) max_duration: Option<Duration>,
+    pub(super) query: Option<String>,
+    pub(super) lookback: Duration,
+    pub(super) limit: usize,
+    pub(super) trace_ids: Vec<TraceId>,
+    pub(super) timeout: Duration,
+}
+
+impl FromStr for TempoQuery {
+    type Err = TempoError;
+
+    fn from_str(text: &str) -> Result<Self, TempoError> {
+        let address = text.strip_prefix(TEMPO_SCHEME).unwrap_or(text);
+        let mut base = Url::parse(address)
+            .ok()
+            .filter(|url| url.scheme() == "http")
+            .ok_or_else(|| TempoError::Address("not an address with http://".to_owned()))?;
+        let pairs: Vec<(String, String)> = base.query_pairs().into_owned().collect();
+        base.set_query(None);
+        base.set_fragment(None);
+        let mut query = TempoQuery {
+            base,
+            service: None,
+            min_duration: None,
+            max_duration: None,
+            query: None,
+            lookback: Duration::from_secs(3_600),
+            limit: 200,
+            trace_ids: Vec::new(),
+            timeout: Duration::from_secs(60),
+        };
+        for (name, value) in pairs {
+            let bad = || TempoError::Address(format!("{name}={value} makes no sense"));
+            let duration = || raftlens_model::duration::parse_duration(&value).ok_or_else(bad);
+            match name.as_str() {
+                "service" => query.service = Some(value),
+                "q" => query.query = Some(value),
+                "minDuration" => query.min_duration = Some(duration()?),
+                "maxDuration" => query.max_duration = Some(duration()?),
+                "lookback" => query.lookback = duration()?,
+                "timeout" => query.timeout = duration()?,
+                "limit" => query.limit = value.parse().map_err(|_| bad())?,
+                "traceID" => {
+                    let id = u128::from_str_radix(&value, 16).map_err(|_| bad())?;
+                    query.trace_ids.push(TraceId(id));
+                }
+                _ => return Err(TempoError::Address(format!("there is no parameter {name}"))),
+            }
+        }
+        Ok(query)
+    }
+}
+
+impl TempoQuery {
+    /// What is asked for, in TraceQL.
+    pub(super) fn trace_ql(&self) -> String {
+        if let Some(query) = &self.query {
+            return query.clone();
+        }
+        // A text of TraceQL escapes as one of JSON does.
+        let service = self
+            .service
+            .as_ref()
+            .map(|name| format!("resource.service.name = {}", Value::from(name.as_str())));
+        let limit = |sign: &str, duration: Option<Duration>| {
+            duration.map(|duration| format!("traceDuration {sign} {}ns", duration.as_nanos()))
+        };
+        let all = [service, limit(">=", self.min_duration), limit("<=", self.max_duration)];
+        format!("{{ {} }}", all.into_iter().flatten().collect::<Vec<_>>().join(" && "))
+    }
+
+    /// The same question about what this one leaves out for being fast; `None` if it leaves out nothing for
+    /// that.
+    pub fn faster(&self) -> Option<TempoQuery> {
+        let is_search = self.trace_ids.is_empty() && self.query.is_none();
+        let min = self.min_duration.filter(|_| is_search)?;
+        Some(TempoQuery { min_duration: None, max_duration: Some(min), ..self.clone() })
+    }
+
+    /// The question about one trace, to the same Tempo.
+    pub fn of_trace(&self, id: TraceId) -> TempoQuery {
+        TempoQuery { trace_ids: vec![id], ..self.clone() }
+    }
+
+    /// How many traces are asked for at most.
+    pub fn limit(&self) -> usize {
+        self.limit
+    }
+}

@@ -1,0 +1,108 @@
+//! Searches and traces, against answers as Tempo documents them.
+
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpListener;
+use std::thread;
+
+use super::*;
+use crate::live::headers::headers;
+use raftlens_model::TraceId;
+
+const FOUND: &str =
+    r#"{"traces":[{"traceID":"a1","rootServiceName":"shop","durationMs":557}],"metrics":{}}"#;
+const TRACE: &str = r#"{"batches":[{"resource":{"attributes":[{"key":"service.name","value":{"stringValue":"shop"}}]},
+    "scopeSpans":[{"spans":[{"traceId":"AAAAAAAAAAAAAAAAAAAAoQ==","spanId":"AAAAAAAAAAE=","name":"GET /cart",
+    "startTimeUnixNano":"1790000000000000000","endTimeUnixNano":"1790000000557000000"}]}]}]}"#;
+
+/// Answers one request after the other, each with a status and a body; gives what was asked for.
+fn serve(answers: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<String>>) {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let address = listener.local_addr().unwrap().to_string();
+    let server = thread::spawn(move || {
+        let mut asked = Vec::new();
+        for (status, answer) in answers {
+            let mut stream = BufReader::new(listener.accept().unwrap().0);
+            let mut first = String::new();
+            stream.read_line(&mut first).unwrap();
+            let mut line = String::new();
+            while stream.read_line(&mut line).unwrap() > 2 {
+                line.clear();
+            }
+            let length = answer.len();
+            let head = format!(
+                "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n"
+            );
+            stream.get_mut().write_all(format!("{head}{answer}").as_bytes()).unwrap();
+            asked.push(first);
+        }
+        asked
+    });
+    (address, server)
+}
+
+#[test]
+fn what_tempo_selects_is_fetched() {
+    let (address, server) = serve(vec![(200, FOUND), (200, TRACE)]);
+    let query: TempoQuery =
+        format!("tempo:http://{address}?service=shop&minDuration=500ms").parse().unwrap();
+    assert_eq!(
+        query.trace_ql(),
+        r#"{ resource.service.name = "shop" && traceDuration >= 500000000ns }"#
+    );
+    let report = query.fetch().unwrap();
+    assert_eq!(report.traces.spans[0].trace_id, TraceId(0xa1));
+    let asked = server.join().unwrap();
+    assert!(
+        asked[0].starts_with("GET /api/search?q=") && asked[1].starts_with("GET /api/traces/a1 ")
+    );
+    assert!(query.faster().unwrap().trace_ql().ends_with("traceDuration <= 500000000ns }"));
+}
+
+#[test]
+fn a_trace_that_is_gone_costs_no_other() {
+    let two = r#"{"traces":[{"traceID":"a2"},{"traceID":"a1"}]}"#;
+    let (address, server) = serve(vec![(200, two), (404, "trace not found"), (200, TRACE)]);
+    let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
+    let fetched = query.fetch_told().unwrap();
+    assert_eq!(fetched.missing, ["a2"]);
+    assert_eq!(fetched.report.traces.spans.len(), 1);
+    server.join().unwrap();
+}
+
+#[test]
+fn tempo_is_asked_for_no_longer_time_than_it_allows() {
+    let refusal = "range specified by start and end exceeds 24h0m0s. received start=1 end=2";
+    let (address, server) =
+        serve(vec![(400, refusal), (200, "{}"), (200, "{}"), (200, FOUND), (200, TRACE)]);
+    let query: TempoQuery = format!("tempo:http://{address}?lookback=3d&limit=1").parse().unwrap();
+    assert_eq!(query.fetch().unwrap().traces.spans.len(), 1);
+    let asked = server.join().unwrap();
+    let time = |line: &str, name: &str| -> u64 {
+        let (_, rest) = line.split_once(&format!("&{name}=")).unwrap();
+        rest.split(['&', ' ']).next().unwrap().parse().unwrap()
+    };
+    for line in &asked[1..4] {
+        assert_eq!(time(line, "end") - time(line, "start"), 86_400, "{line}");
+    }
+    assert_eq!(time(&asked[2], "end"), time(&asked[1], "start"));
+}
+
+#[test]
+fn a_page_that_asks_for_a_login_is_no_answer() {
+    let (address, server) = serve(vec![(200, "<!doctype html><title>Log in</title>")]);
+    let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
+    let error = query.fetch().unwrap_err().to_string();
+    assert!(error.contains("login"), "{error}");
+    server.join().unwrap();
+}
+
+#[test]
+fn headers_are_kept_secret_and_mistakes_are_named() {
+    let headers = headers(Some("X-Scope-OrgID=a, Authorization=Bearer%20x=y, X-Part=5%")).unwrap();
+    assert_eq!(headers["authorization"], "Bearer x=y");
+    assert_eq!(headers["x-part"], "5%");
+    assert!(!format!("{headers:?}").contains("Bearer"));
+    for (text, expected) in [("tempo:h", "http://"), ("tempo:http://h?a=b", "no parameter a")] {
+        assert!(text.parse::<TempoQuery>().unwrap_err().to_string().contains(expected));
+    }
+}

@@ -1,0 +1,348 @@
+//! The thread that writes: it takes requests from the queue, turns them into lines, hands them on to be
+//! forwarded, and answers each when its line is in the file and its bytes wait on disk. Requests that
+//! come together are written together.
+
+use std::io;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
+use std::sync::{Arc, Mutex, PoisonError};
+use std::thread::{self, JoinHandle};
+use std::time::{SystemTime, UNIX_EPOCH};
+
+use hyper::body::Bytes;
+use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
+use prost14::Message as _;
+use tokio::sync::{oneshot, watch};
+
+use super::budget::Share;
+use super::counts::Counts;
+use super::files::{Appended, Files};
+use super::onward::{Encoding, Onward, OnwardError, Request, span_count};
+use super::refusal::{Reason, Refusal};
+use super::{ReceiverError, Signal, decode};
+use raftlens_formats::format::{self, Format, Interner, Notice};
+use raftlens_model::TraceSet;
+
+/// How many bytes are written at once at most, but for a single request that is larger.
+const BATCH_BYTES: usize = 1 << 20;
+
+/// A request as it came.
+#[derive(Debug)]
+pub(super) enum Payload {
+    /// A decoded request, with the bytes that it came in, if they are at hand.
+    Message(Box<ExportTraceServiceRequest>, Option<Bytes>),
+    Protobuf(Bytes),
+    Json(Bytes),
+    /// A request for another signal, which is only forwarded.
+    Other(Signal, Encoding, Bytes),
+}
+
+/// What was accepted of a request.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Accepted {
+    pub(super) rejected_spans: u64,
+}
+
+type Answer = Result<Accepted, Refusal>;
+
+/// A request that waits to be written.
+#[derive(Debug)]
+struct Job {
+    payload: Payload,
+    /// Held until the request is written.
+    _share: Share,
+    answer: oneshot::Sender<Answer>,
+}
+
+/// The way to the thread.
+#[derive(Clone, Debug)]
+pub(super) struct Queue(Sender<Job>);
+
+impl Queue {
+    /// Has a request written, and waits for it.
+    pub(super) async fn write(&self, payload: Payload, share: Share) -> Answer {
+        let (answer, written) = oneshot::channel();
+        let ended = || Refusal::new(Reason::NotWritten, "the recorder is ending");
+        self.0.send(Job { payload, _share: share, answer }).map_err(|_| ended())?;
+        written.await.map_err(|_| ended())?
+    }
+}
+
+/// The thread, and what it has done.
+#[derive(Debug)]
+pub(super) struct Writer {
+    thread: JoinHandle<Result<(), ReceiverError>>,
+    counts: Arc<Mutex<Counts>>,
+    fails: Arc<AtomicBool>,
+    /// How many spans were written; ends when the thread does.
+    pub(super) spans: watch::Receiver<u64>,
+}
+
+impl Writer {
+    /// Writes into files, hands on to be forwarded, or both.
+    pub(super) fn start(
+        files: Option<Files>,
+        onward: Option<Box<dyn Onward>>,
+    ) -> io::Result<(Queue, Writer)> {
+        let (queue, jobs) = channel();
+        let counts = Arc::new(Mutex::new(Counts::default()));
+        let (told, spans) = watch::channel(0);
+        let fails = Arc::new(AtomicBool::new(false));
+        let (theirs, its) = (Arc::clone(&counts), Arc::clone(&fails));
+        let thread =
+            thread::Builder::new().name("raftlens-record".to_owned()).spawn(move || {
+                let (interner, lines) = (Interner::default(), Vec::new());
+                Work { files, onward, counts: theirs, fails: its, interner, lines }
+                    .run(&jobs, &told)
+            })?;
+        Ok((Queue(queue), Writer { thread, counts, fails, spans }))
+    }
+
+    /// A way to the counts from other threads, and to whether the last request could not be written.
+    pub(super) fn watch(&self) -> (Arc<Mutex<Counts>>, Arc<AtomicBool>) {
+        (Arc::clone(&self.counts), Arc::clone(&self.fails))
+    }
+
+    pub(super) fn counts(&self) -> Counts {
+        self.counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Waits for the thread, which ends when all ways to it are gone; the last file is complete
+    /// then.
+    pub(super) fn join(self) -> Result<Counts, ReceiverError> {
+        let Writer { thread, counts, .. } = self;
+        thread.join().map_err(|_| ReceiverError::WriterEnded)??;
+        Ok(counts.lock().unwrap_or_else(PoisonError::into_inner).clone())
+    }
+}
+
+struct Work {
+    /// None if requests are only forwarded.
+    files: Option<Files>,
+    onward: Option<Box<dyn Onward>>,
+    counts: Arc<Mutex<Counts>>,
+    /// Whether the last request could not be written.
+    fails: Arc<AtomicBool>,
+    interner: Interner,
+    /// Lines that are not written yet.
+    lines: Vec<u8>,
+}
+
+/// Requests whose lines are not written yet.
+type Unanswered = Vec<(oneshot::Sender<Answer>, Accepted, u64)>;
+
+impl Work {
+    fn run(mut self, jobs: &Receiver<Job>, told: &watch::Sender<u64>) -> Result<(), ReceiverError> {
+        loop {
+            let next = match self.files.as_ref().and_then(Files::due_in) {
+                Some(left) => jobs.recv_timeout(left),
+                None => jobs.recv().map_err(|_| RecvTimeoutError::Disconnected),
+            };
+            match next {
+                Ok(job) => {
+                    let spans = self.write(job, jobs);
+                    told.send_modify(|total| *total += spans);
+                }
+                Err(RecvTimeoutError::Timeout) => {}
+                Err(RecvTimeoutError::Disconnected) => break,
+            }
+            let rotated = self.files.as_mut().map_or(Ok(()), Files::rotate_if_due);
+            self.note(rotated);
+        }
+        let finished = self.files.as_mut().map_or(Ok(()), Files::finish);
+        self.note(Ok(()));
+        finished
+    }
+
+    /// Writes a request, with those that wait behind it; yields how many spans.
+    fn write(&mut self, first: Job, jobs: &Receiver<Job>) -> u64 {
+        let mut unanswered = Unanswered::new();
+        // The shares are held until all is written, since the lines take memory as well.
+        let mut shares = Vec::new();
+        let mut next = Some(first);
+        while let Some(Job { payload, _share: share, answer }) = next {
+            match self.take(payload) {
+                Ok((accepted, spans)) => {
+                    unanswered.push((answer, accepted, spans));
+                    shares.push(share);
+                }
+                // Whoever asked may be gone.
+                Err(refusal) => drop(answer.send(Err(refusal))),
+            }
+            let handed = self.onward.as_ref().map_or(0, |it| it.bytes());
+            let is_full = self.lines.len().max(handed) >= BATCH_BYTES;
+            let ends_file = self.files.as_ref().is_some_and(|it| it.is_full_with(self.lines.len()));
+            next = if is_full || ends_file { None } else { jobs.try_recv().ok() };
+        }
+        let outcome = self.put_down();
+        let bytes = self.lines.len() as u64;
+        self.lines.clear();
+        self.lines.shrink_to(2 * BATCH_BYTES);
+        self.answer(unanswered, outcome, bytes)
+    }
+
+    /// Writes the lines, and then has the same requests wait for being forwarded: a request that did not
+    /// get that far is sent again, and a backend is not to have it twice.
+    fn put_down(&mut self) -> Result<(), Refusal> {
+        if let Some(onward) = &mut self.onward
+            && !onward.has_room()
+        {
+            onward.clear();
+            return Err(no_room());
+        }
+        let written = match &mut self.files {
+            Some(files) if !self.lines.is_empty() => files.append(&self.lines),
+            _ => Ok(Appended::ToFile),
+        };
+        let not_written = |what: &str, error: io::Error| {
+            Refusal::new(Reason::NotWritten, format!("{what} could not be written: {error}"))
+        };
+        match written {
+            Ok(Appended::ToFile) => {}
+            Ok(Appended::ToNewFile) => {
+                let words = "the file was moved or removed while it was written, and begun anew";
+                let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+                counts.last_fault = Some(words.to_owned());
+            }
+            Err(error) => {
+                self.onward.iter_mut().for_each(|it| it.clear());
+                return Err(not_written("the file", error));
+            }
+        }
+        match self.onward.as_mut().map_or(Ok(()), |it| it.take()) {
+            Ok(()) => Ok(()),
+            Err(OnwardError::Full) => Err(no_room()),
+            Err(OnwardError::Disk(error)) => Err(not_written("the queue", error)),
+        }
+    }
+
+    fn answer(&mut self, unanswered: Unanswered, outcome: Result<(), Refusal>, bytes: u64) -> u64 {
+        self.fails.store(outcome.is_err(), Ordering::Relaxed);
+        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        if let Err(Refusal { reason, message }) = outcome {
+            counts.last_fault = Some(message.clone());
+            for (answer, ..) in unanswered {
+                let _ = answer.send(Err(Refusal::new(reason, message.clone())));
+            }
+            return 0;
+        }
+        let spans = unanswered.iter().map(|(.., spans)| spans).sum();
+        counts.requests += unanswered.len() as u64;
+        counts.spans += spans;
+        counts.rejected_spans +=
+            unanswered.iter().map(|(_, accepted, _)| accepted.rejected_spans).sum::<u64>();
+        counts.bytes += bytes;
+        drop(counts);
+        for (answer, accepted, _) in unanswered {
+            let _ = answer.send(Ok(accepted));
+        }
+        spans
+    }
+
+    /// Takes a request into the lines, and into what is to be forwarded; yields what of it is accepted,
+    /// and how many spans there are.
+    fn take(&mut self, payload: Payload) -> Result<(Accepted, u64), Refusal> {
+        let (request, body) = match payload {
+            Payload::Message(request, body) => (*request, body),
+            Payload::Protobuf(body) if self.files.is_none() => {
+                // Nothing here has to look into it.
+                let spans = format::count_spans(&body).map_err(|offset| {
+                    let message = format!("it is no request for traces from byte {offset} on");
+                    Refusal::new(Reason::Malformed, message)
+                })?;
+                self.hand_on(Signal::Traces, Encoding::Protobuf, body, spans);
+                return Ok((Accepted { rejected_spans: 0 }, spans));
+            }
+            Payload::Protobuf(body) => {
+                let request = ExportTraceServiceRequest::decode(body.clone())
+                    .map_err(|error| Refusal::new(Reason::Malformed, error.to_string()))?;
+                (request, Some(body))
+            }
+            Payload::Json(body) => return self.take_json(&body),
+            Payload::Other(signal, encoding, body) => {
+                self.hand_on(signal, encoding, body, 0);
+                return Ok((Accepted { rejected_spans: 0 }, 0));
+            }
+        };
+        let forwards = self.onward.is_some();
+        let body = forwards.then(|| body.unwrap_or_else(|| request.encode_to_vec().into()));
+        let count = span_count(&request);
+        let accepted = match self.files.is_some() {
+            true => {
+                let (traces, rejected_spans) = decode::traces(request, &mut self.interner);
+                self.add_line(&traces)?;
+                (Accepted { rejected_spans }, traces.spans.len() as u64)
+            }
+            false => (Accepted { rejected_spans: 0 }, count),
+        };
+        if let Some(body) = body {
+            self.hand_on(Signal::Traces, Encoding::Protobuf, body, count);
+        }
+        Ok(accepted)
+    }
+
+    fn take_json(&mut self, bytes: &Bytes) -> Result<(Accepted, u64), Refusal> {
+        // A file may be a list of requests; a request is one object.
+        if bytes.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
+            let message = "the body is a JSON list, and a request is an object";
+            return Err(Refusal::new(Reason::Malformed, message.to_owned()));
+        }
+        let (report, notices) = format::read_as_with_notices(&bytes[..], Format::OtlpJson);
+        let rejected = notices.iter().map(|notice| match notice {
+            Notice::WithoutId(count) => *count as u64,
+            _ => 0,
+        });
+        let rejected_spans = rejected.sum();
+        if let Some(error) = report.error {
+            return Err(Refusal::new(Reason::Malformed, error.to_string()));
+        }
+        let spans = report.traces.spans.len() as u64;
+        if self.files.is_some() {
+            self.add_line(&report.traces)?;
+        }
+        if self.onward.is_some() && spans > 0 {
+            // Not every backend takes JSON, and gRPC has no place for it.
+            let mut body = Vec::new();
+            format::write(&report.traces, &mut body, Format::OtlpProtobuf)
+                .map_err(|error| Refusal::new(Reason::Malformed, error.to_string()))?;
+            self.hand_on(Signal::Traces, Encoding::Protobuf, body.into(), spans);
+        }
+        Ok((Accepted { rejected_spans }, spans))
+    }
+
+    /// Adds the line of a request; one without spans has none.
+    fn add_line(&mut self, traces: &TraceSet) -> Result<(), Refusal> {
+        let before = self.lines.len();
+        if traces.spans.is_empty() {
+            return Ok(());
+        }
+        format::write(traces, &mut self.lines, Format::OtlpJson).map_err(|error| {
+            self.lines.truncate(before);
+            Refusal::new(Reason::Malformed, error.to_string())
+        })
+    }
+
+    fn hand_on(&mut self, signal: Signal, encoding: Encoding, body: Bytes, spans: u64) {
+        let arrived = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
+        let arrived_ms = u64::try_from(arrived.as_millis()).unwrap_or(u64::MAX);
+        let spans = u32::try_from(spans).unwrap_or(u32::MAX);
+        if let Some(onward) = &mut self.onward {
+            onward.put(signal, Request { arrived_ms, spans, encoding, body });
+        }
+    }
+
+    /// Notes what became of the files.
+    fn note(&mut self, outcome: io::Result<()>) {
+        let Some(files) = &self.files else { return };
+        let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
+        counts.files.clone_from(&files.completed);
+        if let Err(error) = outcome {
+            counts.last_fault = Some(format!("the file could not be completed: {error}"));
+        }
+    }
+}
+
+fn no_room() -> Refusal {
+    let message = "the backend takes nothing, and there is no more room for what waits for it";
+    Refusal::new(Reason::Overloaded, message)
+}

@@ -1,0 +1,266 @@
+//! OTLP: where spans are sent and how, by argument or by the standard environment variables.
+//!
+//! Over HTTP it is protobuf bodies and a blocking client: an asynchronous one would need a runtime
+//! on the thread that exports, and without it dies unheard. Over gRPC, `otlp_grpc.rs` brings one.
+
+use std::sync::Arc;
+
+use opentelemetry_otlp::{
+    Protocol as Encoding, SpanExporter, WithExportConfig as _, WithHttpConfig as _,
+};
+use opentelemetry_sdk::Resource;
+use opentelemetry_sdk::trace::SpanExporter as _;
+
+use super::environment::{self, Exporter, Queueing, Variables, warn};
+use super::error::InitError;
+use super::mending::Mending;
+use super::pipeline::Sink;
+use super::queue::ExportQueue;
+use super::receipts::Receipts;
+use raftlens_model::redact;
+
+const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
+const TRACES_ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
+const PROTOCOL: &str = "OTEL_EXPORTER_OTLP_PROTOCOL";
+const TRACES_PROTOCOL: &str = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL";
+const INSECURE: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_INSECURE", "OTEL_EXPORTER_OTLP_INSECURE"];
+const PATH: &str = "/v1/traces";
+const DEFAULT_HTTP: &str = "http://localhost:4318";
+const DEFAULT_GRPC: &str = "http://localhost:4317";
+
+/// How spans travel.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Protocol {
+    /// POST requests with protobuf bodies.
+    Http,
+    /// Calls of the trace service.
+    Grpc,
+}
+
+/// Whether the environment wants nothing to be sent, so that a program without another destination
+/// is to run unrecorded.
+pub(super) fn is_off(argument: Option<&(Protocol, String)>) -> bool {
+    let variables: Variables<'_> = &environment::of_process;
+    environment::is_disabled(variables)
+        || argument.is_none() && environment::exporter(variables) == Exporter::None
+}
+
+/// The destination that the argument or the environment names, if any does.
+pub(super) fn sink(
+    argument: Option<&(Protocol, String)>,
+    resource: &Resource,
+) -> Result<Option<Arc<dyn Sink>>, InitError> {
+    let variables: Variables<'_> = &environment::of_process;
+    let Some((protocol, endpoint)) = destination(argument, variables) else { return Ok(None) };
+    let queueing = Queueing::of(variables);
+    let timeout = environment::export_timeout(variables);
+    let shown = redact::endpoint(&endpoint);
+    let fault = |reason: String| InitError::Otlp {
+        endpoint: shown.clone(),
+        reason: reason.replace(&endpoint, &shown),
+    };
+    check(&endpoint, protocol).map_err(fault)?;
+    let resource = resource.clone();
+    let target = endpoint.clone();
+    // Headers, timeout and compression are read from the environment by the exporters themselves.
+    let own = shown.clone();
+    let queue = match protocol {
+        Protocol::Http => ExportQueue::start(own, queueing, move || {
+            let exporter = SpanExporter::builder()
+                .with_http()
+                .with_http_client(Receipts::new(timeout)?)
+                .with_protocol(Encoding::HttpBinary)
+                .with_endpoint(target);
+            let exporter = match timeout {
+                Some(timeout) => exporter.with_timeout(timeout),
+                None => exporter,
+            };
+            let mut exporter = exporter.build().map_err(|error| error.to_string())?;
+            // There is no batch processor that would do this; without it the service has no name.
+            exporter.set_resource(&resource);
+            Ok(Mending::new(exporter, &resource))
+        }),
+        #[cfg(feature = "otlp-grpc")]
+        Protocol::Grpc => ExportQueue::start(own, queueing, move || {
+            let exporter = super::otlp_grpc::GrpcExporter::new(&target, timeout, &resource)?;
+            Ok(Mending::new(exporter, &resource))
+        }),
+        #[cfg(not(feature = "otlp-grpc"))]
+        Protocol::Grpc => Err("this build has no gRPC (feature `otlp-grpc`)".to_owned()),
+    };
+    Ok(Some(Arc::new(queue.map_err(fault)?)))
+}
+
+/// Protocol and full address, by the rules of the specification. Over HTTP, the variable for traces
+/// is taken as it is, and the general one and the default get the path of the signal; over gRPC
+/// there is no path.
+fn destination(
+    argument: Option<&(Protocol, String)>,
+    variables: Variables<'_>,
+) -> Option<(Protocol, String)> {
+    match argument {
+        Some((Protocol::Http, url)) => return Some((Protocol::Http, with_default_path(url))),
+        Some((Protocol::Grpc, url)) => return Some((Protocol::Grpc, with_scheme(url, "http"))),
+        None => {}
+    }
+    let exporter = environment::exporter(variables);
+    let (own, general) = (variables(TRACES_ENDPOINT), variables(ENDPOINT));
+    let is_wanted = own.is_some() || general.is_some() || exporter == Exporter::Otlp;
+    if exporter == Exporter::None || environment::is_disabled(variables) || !is_wanted {
+        return None;
+    }
+    let protocol = protocol(variables);
+    let endpoint = match protocol {
+        Protocol::Http => {
+            own.unwrap_or_else(|| with_path(general.as_deref().unwrap_or(DEFAULT_HTTP)))
+        }
+        Protocol::Grpc => {
+            let insecure = INSECURE.iter().find_map(|name| variables(name));
+            let is_insecure = insecure.is_some_and(|value| value.eq_ignore_ascii_case("true"));
+            let url = own.or(general).unwrap_or_else(|| DEFAULT_GRPC.to_owned());
+            with_scheme(&url, if is_insecure { "http" } else { "https" })
+        }
+    };
+    Some((protocol, endpoint))
+}
+
+/// How the environment wants spans to travel. Another way than those built in is told, and does not
+/// keep the service from starting.
+fn protocol(variables: Variables<'_>) -> Protocol {
+    let named = [TRACES_PROTOCOL, PROTOCOL].iter().find_map(|name| Some((name, variables(name)?)));
+    let Some((name, value)) = named else { return Protocol::Http };
+    match value.to_ascii_lowercase().as_str() {
+        "http/protobuf" => Protocol::Http,
+        "grpc" if cfg!(feature = "otlp-grpc") => Protocol::Grpc,
+        _ => {
+            let known = match cfg!(feature = "otlp-grpc") {
+                true => "grpc (port 4317) and http/protobuf (port 4318) are built in",
+                false => "only http/protobuf (port 4318) is built in",
+            };
+            warn(&format!("{name} is {value:?}, but {known}; spans are sent as http/protobuf"));
+            Protocol::Http
+        }
+    }
+}
+
+fn with_path(base: &str) -> String {
+    format!("{}{PATH}", base.trim_end_matches('/'))
+}
+
+/// Appends the path unless the address has one.
+fn with_default_path(url: &str) -> String {
+    let after_scheme = url.split_once("://").map_or(url, |(_, rest)| rest);
+    match after_scheme.split_once('/') {
+        None | Some((_, "")) => with_path(url),
+        Some(_) => url.to_owned(),
+    }
+}
+
+/// gRPC clients also take a bare host and port.
+fn with_scheme(url: &str, scheme: &str) -> String {
+    let url = url.trim_end_matches('/');
+    if url.contains("://") { url.to_owned() } else { format!("{scheme}://{url}") }
+}
+
+fn check(endpoint: &str, protocol: Protocol) -> Result<(), String> {
+    if endpoint.starts_with("https://") {
+        let about_grpc = match protocol {
+            Protocol::Http => "",
+            Protocol::Grpc => {
+                ". In OTEL_EXPORTER_OTLP_ENDPOINT a host and port alone mean TLS, unless \
+                 OTEL_EXPORTER_OTLP_INSECURE is true"
+            }
+        };
+        return Err(format!(
+            "this build has no TLS; send to a collector on this machine over http://, and have it \
+             forward{about_grpc}"
+        ));
+    }
+    if !endpoint.starts_with("http://") {
+        let example = if protocol == Protocol::Http { "4318" } else { "4317" };
+        return Err(format!("expected an address like http://127.0.0.1:{example}"));
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const EXPORTER: &str = "OTEL_TRACES_EXPORTER";
+
+    fn resolve(
+        argument: Option<(Protocol, &str)>,
+        variables: &[(&str, &str)],
+    ) -> Option<(Protocol, String)> {
+        let variable = |name: &str| {
+            let found = variables.iter().find(|(key, _)| *key == name);
+            found.map(|(_, value)| (*value).to_owned())
+        };
+        let argument = argument.map(|(protocol, url)| (protocol, url.to_owned()));
+        destination(argument.as_ref(), &variable)
+    }
+
+    #[track_caller]
+    fn assert_leads(variables: &[(&str, &str)], expected: Option<(Protocol, &str)>) {
+        let found = resolve(None, variables);
+        let found = found.as_ref().map(|(protocol, endpoint)| (*protocol, endpoint.as_str()));
+        assert_eq!(found, expected, "{variables:?}");
+    }
+
+    #[test]
+    fn the_endpoint_follows_the_specification() {
+        let http = |endpoint| Some((Protocol::Http, endpoint));
+        assert_leads(&[], None);
+        assert_leads(&[(PROTOCOL, "http/protobuf")], None);
+        assert_leads(&[(ENDPOINT, "http://a:1/")], http("http://a:1/v1/traces"));
+        assert_leads(&[(TRACES_ENDPOINT, "http://a:1/x")], http("http://a:1/x"));
+        let both = [(ENDPOINT, "http://a:1"), (TRACES_ENDPOINT, "http://b:2/own")];
+        assert_leads(&both, http("http://b:2/own"));
+        assert_leads(&[(ENDPOINT, "http://a:1"), (EXPORTER, "none")], None);
+        assert_leads(&[(EXPORTER, "otlp")], http("http://localhost:4318/v1/traces"));
+        assert_leads(&[(EXPORTER, "otlp"), ("OTEL_SDK_DISABLED", "true")], None);
+        for (url, expected) in
+            [("http://c:3", "http://c:3/v1/traces"), ("http://c:3/own", "http://c:3/own")]
+        {
+            let found = resolve(Some((Protocol::Http, url)), &both);
+            assert_eq!(found, Some((Protocol::Http, expected.to_owned())));
+        }
+    }
+
+    #[cfg(feature = "otlp-grpc")]
+    #[test]
+    fn the_protocol_follows_the_specification() {
+        let grpc = |endpoint| Some((Protocol::Grpc, endpoint));
+        let by_grpc = (PROTOCOL, "grpc");
+        assert_leads(&[by_grpc], None);
+        assert_leads(&[by_grpc, (EXPORTER, "otlp")], grpc("http://localhost:4317"));
+        assert_leads(&[by_grpc, (ENDPOINT, "http://a:1/")], grpc("http://a:1"));
+        assert_leads(&[by_grpc, (ENDPOINT, "a:1")], grpc("https://a:1"));
+        let insecure = ("OTEL_EXPORTER_OTLP_INSECURE", "true");
+        assert_leads(&[by_grpc, (ENDPOINT, "a:1"), insecure], grpc("http://a:1"));
+        assert_leads(&[by_grpc, (ENDPOINT, "https://a:1"), insecure], grpc("https://a:1"));
+        assert_leads(&[(PROTOCOL, "GRPC"), (ENDPOINT, "http://a:1")], grpc("http://a:1"));
+        let own = (TRACES_PROTOCOL, "http/protobuf");
+        let expected = Some((Protocol::Http, "http://a:1/v1/traces"));
+        assert_leads(&[by_grpc, own, (ENDPOINT, "http://a:1")], expected);
+        let argument = resolve(Some((Protocol::Grpc, "c:3")), &[own]);
+        assert_eq!(argument, Some((Protocol::Grpc, "http://c:3".to_owned())));
+    }
+
+    #[test]
+    fn what_cannot_work_is_refused() {
+        let https = check("https://a:1/v1/traces", Protocol::Http);
+        assert!(https.unwrap_err().contains("TLS"));
+        assert!(check("a:1", Protocol::Http).unwrap_err().contains("http://"));
+        assert!(check("https://a:1", Protocol::Grpc).unwrap_err().contains("_INSECURE"));
+    }
+
+    #[test]
+    fn an_unknown_protocol_does_not_stop_the_service() {
+        for unknown in ["http/json", "carrier pigeon"] {
+            let expected = Some((Protocol::Http, "http://a:1/v1/traces"));
+            assert_leads(&[(PROTOCOL, unknown), (ENDPOINT, "http://a:1")], expected);
+        }
+    }
+}

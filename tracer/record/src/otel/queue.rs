@@ -1,0 +1,291 @@
+//! Sends spans from a thread of its own. The program only appends to a queue; when the receiver is
+//! slow the queue fills up, and what finds no room is dropped and counted.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
+use std::thread::{self, JoinHandle};
+use std::time::{Duration, Instant};
+
+use opentelemetry_sdk::trace::{SpanData, SpanExporter};
+
+use super::environment::{Queueing, warn};
+use super::error::ExportError;
+use super::heard::{Answer, Heard, Listener};
+use super::pipeline::Sink;
+use raftlens_model::redact::Redaction;
+
+/// How long the thread sleeps with nothing to do.
+const IDLE: Duration = Duration::from_secs(1);
+/// What may be the matter when nothing arrives.
+const ADVICE: &str = "check that a collector or Jaeger listens there for OTLP over this protocol \
+                      (4317 is the usual port for gRPC, 4318 for HTTP)";
+
+#[derive(Debug)]
+pub(super) struct ExportQueue {
+    endpoint: String,
+    queueing: Queueing,
+    shared: Arc<Shared>,
+    thread: Mutex<Option<JoinHandle<()>>>,
+}
+
+#[derive(Debug, Default)]
+struct Shared {
+    state: Mutex<State>,
+    /// There is work for the thread.
+    work: Condvar,
+    /// A batch has left.
+    progress: Condvar,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    waiting: VecDeque<SpanData>,
+    /// Spans that found no room.
+    overflow: u64,
+    /// Spans that were sent in vain or rejected, and how many of them were told.
+    lost: u64,
+    lost_told: u64,
+    last_error: String,
+    /// How many spans are in the request that is under way.
+    in_flight: usize,
+    is_urgent: bool,
+    is_stopping: bool,
+    has_stopped: bool,
+}
+
+impl Shared {
+    fn lock(&self) -> MutexGuard<'_, State> {
+        // The state is consistent between statements; a panic elsewhere does not spoil it.
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl ExportQueue {
+    /// Starts the thread. `make` runs on it, since a blocking HTTP client must be neither made nor
+    /// used nor dropped inside an asynchronous runtime, where the caller may be.
+    pub(super) fn start<E: SpanExporter + 'static>(
+        endpoint: String,
+        queueing: Queueing,
+        make: impl FnOnce() -> Result<E, String> + Send + 'static,
+    ) -> Result<ExportQueue, String> {
+        let shared = Arc::new(Shared::default());
+        let (made, outcome) = mpsc::sync_channel(1);
+        let theirs = Arc::clone(&shared);
+        let receiver = endpoint.clone();
+        let run = move || {
+            let heard = Heard::default();
+            tracing::subscriber::with_default(Listener(heard.clone()), || match make() {
+                Ok(exporter) => {
+                    let _ = made.send(Ok(()));
+                    send_all(&theirs, queueing, &exporter, &heard, &receiver);
+                    let _ = exporter.shutdown();
+                }
+                Err(reason) => {
+                    let _ = made.send(Err(reason));
+                }
+            });
+            theirs.lock().has_stopped = true;
+            theirs.progress.notify_all();
+        };
+        let thread = thread::Builder::new()
+            .name("raftlens-otlp".to_owned())
+            .spawn(run)
+            .map_err(|error| format!("no thread could be started: {error}"))?;
+        outcome.recv().unwrap_or_else(|_| Err("the exporter panicked".to_owned()))?;
+        Ok(ExportQueue { endpoint, queueing, shared, thread: Mutex::new(Some(thread)) })
+    }
+
+    /// Waits until nothing is queued or under way, and tells of what was lost since the last time.
+    fn drain(&self, timeout: Duration) -> Result<(), ExportError> {
+        let deadline = Instant::now() + timeout;
+        let mut state = self.shared.lock();
+        state.is_urgent = true;
+        self.shared.work.notify_all();
+        while !state.has_stopped && (!state.waiting.is_empty() || state.in_flight > 0) {
+            let left = deadline.saturating_duration_since(Instant::now());
+            if left.is_zero() {
+                let spans = (state.waiting.len() + state.in_flight) as u64;
+                let endpoint = self.endpoint.clone();
+                return Err(ExportError::Timeout { endpoint, waited: timeout, spans });
+            }
+            let waited = self.shared.progress.wait_timeout(state, left);
+            state = waited.unwrap_or_else(PoisonError::into_inner).0;
+        }
+        state.is_urgent = false;
+        let spans = state.lost - state.lost_told;
+        state.lost_told = state.lost;
+        if spans == 0 {
+            return Ok(());
+        }
+        let (endpoint, reason) =
+            (self.endpoint.clone(), Redaction::SECRETS.text(&state.last_error).into_owned());
+        Err(ExportError::NotDelivered { endpoint, spans, reason })
+    }
+}
+
+impl Sink for ExportQueue {
+    fn accept(&self, span: SpanData) {
+        let mut state = self.shared.lock();
+        if state.waiting.len() >= self.queueing.queue_max || state.is_stopping {
+            state.overflow += 1;
+            return;
+        }
+        state.waiting.push_back(span);
+        // The first begins the delay, and the last of a batch ends it.
+        if [1, self.queueing.batch_max].contains(&state.waiting.len()) {
+            self.shared.work.notify_all();
+        }
+    }
+
+    fn flush(&self, timeout: Duration) -> Result<(), ExportError> {
+        self.drain(timeout)
+    }
+
+    fn shutdown(&self, timeout: Duration) -> Result<(), ExportError> {
+        let outcome = self.drain(timeout);
+        self.shared.lock().is_stopping = true;
+        self.shared.work.notify_all();
+        let thread = self.thread.lock().unwrap_or_else(PoisonError::into_inner).take();
+        // After a timeout the thread may hang in a request; the program does not wait for it.
+        if let (Some(thread), false) = (thread, matches!(outcome, Err(ExportError::Timeout { .. })))
+        {
+            let _ = thread.join();
+        }
+        outcome
+    }
+
+    fn dropped(&self) -> u64 {
+        let state = self.shared.lock();
+        state.overflow + state.lost
+    }
+}
+
+/// Sends batch after batch until told to stop. Spans may also be lost when a request succeeds: then
+/// the receiver rejected them, as was `heard`.
+fn send_all(
+    shared: &Shared,
+    queueing: Queueing,
+    exporter: &impl SpanExporter,
+    heard: &Heard,
+    receiver: &str,
+) {
+    let mut is_told = false;
+    while let Some(batch) = next_batch(shared, queueing) {
+        let sent = batch.len() as u64;
+        let (lost, reason) = match futures_executor::block_on(exporter.export(batch)) {
+            Ok(()) => {
+                let answer = heard.take();
+                // At once, since a service may run for weeks before it asks; and once, since every
+                // request may be answered so.
+                if answer != Answer::default() && !std::mem::replace(&mut is_told, true) {
+                    warn(&format!("{receiver} {answer}"));
+                }
+                (answer.rejected.min(sent), format!("it {answer}"))
+            }
+            Err(error) => (sent, format!("{error}; {ADVICE}")),
+        };
+        let mut state = shared.lock();
+        state.in_flight = 0;
+        if lost > 0 {
+            state.lost += lost;
+            state.last_error = reason;
+        }
+        drop(state);
+        shared.progress.notify_all();
+    }
+}
+
+/// Waits for a full batch, for the delay, or for someone in a hurry; `None` to stop.
+fn next_batch(shared: &Shared, queueing: Queueing) -> Option<Vec<SpanData>> {
+    let Queueing { batch_max, delay, .. } = queueing;
+    let mut state = shared.lock();
+    let mut deadline = None;
+    loop {
+        if state.is_stopping && state.waiting.is_empty() {
+            return None;
+        }
+        let is_urgent = state.is_urgent || state.is_stopping || state.waiting.len() >= batch_max;
+        let now = Instant::now();
+        if !state.waiting.is_empty() && (is_urgent || deadline.is_some_and(|due| due <= now)) {
+            let count = state.waiting.len().min(batch_max);
+            state.in_flight = count;
+            return Some(state.waiting.drain(..count).collect());
+        }
+        // The delay counts from when the first span was seen waiting.
+        if state.waiting.is_empty() {
+            deadline = None;
+        } else {
+            deadline.get_or_insert(now + delay);
+        }
+        let left = deadline.map_or(IDLE, |due: Instant| due.saturating_duration_since(now));
+        let waited = shared.work.wait_timeout(state, left);
+        state = waited.unwrap_or_else(PoisonError::into_inner).0;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use opentelemetry::InstrumentationScope;
+    use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status};
+    use opentelemetry_sdk::error::OTelSdkResult;
+    use opentelemetry_sdk::trace::{SpanEvents, SpanLinks};
+    use std::time::SystemTime;
+
+    use super::*;
+
+    /// Says that a batch has come, then waits for leave to go on.
+    #[derive(Debug)]
+    struct Gate {
+        entered: mpsc::Sender<usize>,
+        leave: Mutex<mpsc::Receiver<()>>,
+    }
+
+    impl SpanExporter for Gate {
+        async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
+            self.entered.send(batch.len()).expect("the test listens");
+            // A closed channel lets everything pass.
+            let _ = self.leave.lock().expect("one user").recv();
+            Ok(())
+        }
+    }
+
+    fn span() -> SpanData {
+        SpanData {
+            span_context: SpanContext::empty_context(),
+            parent_span_id: SpanId::INVALID,
+            parent_span_is_remote: false,
+            span_kind: SpanKind::Internal,
+            name: "read".into(),
+            start_time: SystemTime::UNIX_EPOCH,
+            end_time: SystemTime::UNIX_EPOCH,
+            attributes: Vec::new(),
+            dropped_attributes_count: 0,
+            events: SpanEvents::default(),
+            links: SpanLinks::default(),
+            status: Status::Unset,
+            instrumentation_scope: InstrumentationScope::default(),
+        }
+    }
+
+    #[test]
+    fn a_slow_receiver_fills_the_queue_and_the_rest_is_counted() {
+        let queueing = Queueing::default();
+        let Queueing { queue_max, batch_max, .. } = queueing;
+        let (entered, batches) = mpsc::channel();
+        let (release, leave) = mpsc::channel();
+        let gate = Gate { entered, leave: Mutex::new(leave) };
+        let queue = ExportQueue::start("http://slow".to_owned(), queueing, || Ok(gate)).unwrap();
+        (0..batch_max).for_each(|_| queue.accept(span()));
+        assert_eq!(batches.recv(), Ok(batch_max), "the receiver has the first batch and keeps it");
+        (0..queue_max + 10).for_each(|_| queue.accept(span()));
+        assert_eq!(queue.dropped(), 10);
+        let error = queue.flush(Duration::ZERO).unwrap_err();
+        let waiting = (queue_max + batch_max) as u64;
+        assert!(matches!(error, ExportError::Timeout { spans, .. } if spans == waiting), "{error}");
+        drop(release);
+        queue.shutdown(Duration::from_secs(60)).unwrap();
+        assert_eq!(batches.iter().sum::<usize>(), queue_max, "the queue was delivered whole");
+        queue.accept(span());
+        assert_eq!(queue.dropped(), 11, "nothing is taken after the end");
+    }
+}

@@ -1,0 +1,81 @@
+//! Where whole traces go whose spans are of several services: a queue for each, since an exporter of
+//! OpenTelemetry's has one service.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use opentelemetry_sdk::trace::SpanData;
+
+use super::error::{ExportError, InitError};
+use super::otlp::{self, Protocol};
+use super::pipeline::Sink;
+use super::span_data::{resource, span_data};
+use raftlens_model::{Resource, Span, TraceSet};
+
+/// Spans of more services than so many go out under the name of the last.
+const SERVICES_MAX: usize = 64;
+
+/// The queues, made when a service comes up.
+#[derive(Debug)]
+pub(super) struct ServiceQueues {
+    argument: Option<(Protocol, String)>,
+    queues: Mutex<Vec<(Resource, Arc<dyn Sink>)>>,
+}
+
+impl ServiceQueues {
+    /// Queues to where the argument or the environment says, if one does.
+    pub(super) fn find(argument: Option<(Protocol, String)>) -> Result<Option<Self>, InitError> {
+        let first = Resource::default();
+        let Some(sink) = otlp::sink(argument.as_ref(), &resource(&first))? else { return Ok(None) };
+        Ok(Some(ServiceQueues { argument, queues: Mutex::new(vec![(first, sink)]) }))
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Vec<(Resource, Arc<dyn Sink>)>> {
+        self.queues.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Queues spans of `traces`.
+    pub(super) fn accept_of<'a>(&self, traces: &TraceSet, spans: impl Iterator<Item = &'a Span>) {
+        for span in spans {
+            let from = traces.resources.get(span.resource as usize);
+            if let Some(queue) = self.queue_of(from.unwrap_or(&Resource::default())) {
+                queue.accept(span_data(span));
+            }
+        }
+    }
+
+    fn queue_of(&self, from: &Resource) -> Option<Arc<dyn Sink>> {
+        let mut queues = self.lock();
+        let known = queues.iter().find(|(known, _)| known == from);
+        if let Some((_, queue)) = known.or_else(|| queues.get(SERVICES_MAX)) {
+            return Some(Arc::clone(queue));
+        }
+        // One could be made before, so it fails only where the machine has no thread left.
+        let queue = otlp::sink(self.argument.as_ref(), &resource(from)).ok()??;
+        queues.push((from.clone(), Arc::clone(&queue)));
+        Some(queue)
+    }
+
+    fn each(&self, act: impl Fn(&dyn Sink) -> Result<(), ExportError>) -> Result<(), ExportError> {
+        let queues: Vec<_> = self.lock().iter().map(|(_, queue)| Arc::clone(queue)).collect();
+        let outcomes: Vec<_> = queues.iter().map(|queue| act(&**queue)).collect();
+        outcomes.into_iter().collect()
+    }
+}
+
+impl Sink for ServiceQueues {
+    /// Spans come as whole traces, through [`accept_of`](ServiceQueues::accept_of).
+    fn accept(&self, _: SpanData) {}
+
+    fn flush(&self, timeout: Duration) -> Result<(), ExportError> {
+        self.each(|queue| queue.flush(timeout))
+    }
+
+    fn shutdown(&self, timeout: Duration) -> Result<(), ExportError> {
+        self.each(|queue| queue.shutdown(timeout))
+    }
+
+    fn dropped(&self) -> u64 {
+        self.lock().iter().map(|(_, queue)| queue.dropped()).sum()
+    }
+}

@@ -1,0 +1,131 @@
+//! The flight recorder in the same builder: what it keeps goes where `init` says.
+//!
+//! ```text
+//! tracing macros -> FlightRecorder -> kept traces -> kept.rs -> pipeline.rs -> file, memory
+//!                                                 -> the reader's view -> services.rs -> OTLP
+//! ```
+
+use std::sync::Arc;
+
+use super::builder::Init;
+use super::error::InitError;
+use super::guard::{Guard, Way};
+use super::kept::ToProcessor;
+#[cfg(feature = "otlp")]
+use super::pipeline::Sink;
+use super::pipeline::{Pipeline, Processor};
+#[cfg(feature = "otlp")]
+use super::services::ServiceQueues;
+use super::store::{MemoryHandle, Store};
+#[cfg(feature = "otlp")]
+use crate::recorder::KeptSink;
+use crate::recorder::{Builder, FlightRecorder};
+#[cfg(feature = "otlp")]
+use raftlens_analysis::show::{reader_view::reader_view, viewer::mended};
+#[cfg(feature = "otlp")]
+use raftlens_model::TraceSet;
+use raftlens_model::conventions::SERVICE_NAME;
+
+impl Init {
+    /// Records with a flight recorder instead: every trace is recorded at little cost, and only
+    /// what `recorder` keeps goes to the destinations. The level and the service's name are those
+    /// of this builder.
+    ///
+    /// ```
+    /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// # let folder = tempfile::tempdir()?;
+    /// # let path = folder.path().join("slow.jaeger.json");
+    /// use std::time::Duration;
+    ///
+    /// use raftlens_tracer::recorder::FlightRecorder;
+    /// use raftlens_tracer::{format::Format, init};
+    ///
+    /// let rules = FlightRecorder::builder().keep_all_slower_than(Duration::from_millis(20));
+    /// let (recorder, guard) = init()
+    ///     .service_name("shop")
+    ///     .file(path, Format::JaegerJson)
+    ///     .recorder(rules)
+    ///     .install()?;
+    /// tracing::info_span!("checkout", items = 3_u64).in_scope(|| {});
+    /// assert_eq!(recorder.counts().lost(), 0);
+    /// guard.shutdown()?;
+    /// # Ok(())
+    /// # }
+    /// ```
+    pub fn recorder(self, recorder: Builder) -> InitRecorder {
+        InitRecorder { init: self, recorder }
+    }
+}
+
+/// Recording with a flight recorder that is being set up; see [`Init::recorder`].
+#[derive(Debug)]
+#[must_use = "nothing is recorded before .build() or .install()"]
+pub struct InitRecorder {
+    init: Init,
+    recorder: Builder,
+}
+
+impl InitRecorder {
+    /// Makes the recorder, for programs that install it themselves: as it is, in a
+    /// [`tee`](FlightRecorder::tee) with another subscriber, or as a
+    /// [`layer`](FlightRecorder::layer).
+    ///
+    /// # Errors
+    ///
+    /// [`InitError`] when kept traces would go nowhere or a destination is unusable.
+    pub fn build(self) -> Result<(FlightRecorder, Guard), InitError> {
+        let InitRecorder { init, recorder } = self;
+        let resource = init.resource();
+        let memory = Arc::new(Store::new(init.most_spans, resource.clone()));
+        let mut sinks = init.sinks_here(&resource, &memory)?;
+        #[cfg(feature = "otlp")]
+        let viewers = match init.sends() {
+            true => ServiceQueues::find(init.otlp.clone())?.map(Arc::new),
+            false => None,
+        };
+        #[cfg(feature = "otlp")]
+        sinks.extend(viewers.clone().map(|it| it as Arc<dyn Sink>));
+        if sinks.is_empty() && init.needs_destination() {
+            return Err(InitError::NoDestination);
+        }
+        let pipeline = Arc::new(Pipeline::new(std::mem::take(&mut sinks)));
+        let name = resource.get(&SERVICE_NAME.into()).map(|name| name.to_string());
+        let recorder = recorder.level(init.level).service_name(name.unwrap_or_default()).build();
+        recorder.add_sink(ToProcessor::new(Processor(Arc::clone(&pipeline))));
+        #[cfg(feature = "otlp")]
+        if let Some(viewers) = viewers {
+            recorder.add_sink(ToViewers(viewers));
+        }
+        let way = Way::Recorder(recorder.clone());
+        let memory = MemoryHandle(memory);
+        Ok((recorder, Guard { pipeline, way, memory, is_shut_down: false }))
+    }
+
+    /// Makes the recorder and installs it for the whole program.
+    ///
+    /// # Errors
+    ///
+    /// As for [`build`](Self::build), and [`InitError::AlreadyInstalled`].
+    pub fn install(self) -> Result<(FlightRecorder, Guard), InitError> {
+        let (recorder, guard) = self.build()?;
+        tracing::subscriber::set_global_default(recorder.clone())
+            .map_err(|_| InitError::AlreadyInstalled)?;
+        Ok((recorder, guard))
+    }
+}
+
+/// Sends kept traces as people want to open them.
+#[cfg(feature = "otlp")]
+struct ToViewers(Arc<ServiceQueues>);
+
+#[cfg(feature = "otlp")]
+impl KeptSink for ToViewers {
+    fn accept(&mut self, traces: &TraceSet) {
+        let view = mended(&reader_view(traces).traces);
+        self.0.accept_of(&view, view.spans.iter());
+    }
+
+    fn flush(&mut self) {
+        // The guard delivers what is queued, and tells what was lost.
+    }
+}
