@@ -1,0 +1,17 @@
+//! Trace assembly, clock correction, critical paths, causes, and traces prepared for viewers.
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
+
+mod assembling;
+mod causes_in_services;
+mod clocks;
+mod critical_path;
+mod explaining;
+mod explaining_streams;
+#[path = "../made_reads/mod.rs"]
+mod made_reads;
+#[path = "../made_services/mod.rs"]
+mod made_services;
+mod path_totals;
+mod reader_view;
+mod services;
+mod viewer;

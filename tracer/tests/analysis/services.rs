@@ -1,0 +1,115 @@
+//! Why requests of any service are slow, against what was planted in them. The rules were written with
+//! these seeds in view, so they show steps back and say nothing about how often verdicts are right.
+//! `SEEDS=FIRST..LAST` tries others, and `cargo test --test planted_services` of the command prints the
+//! matrix.
+
+// Helpers of tests may fail as tests do.
+#![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
+
+use crate::made_services::{Cause, make, make_with};
+use raftlens_tracer::explain::{Explained, Explainer, ReasonKind, Settings};
+use raftlens_tracer::model::TraceSet;
+
+fn explain(traces: TraceSet) -> Explained {
+    let mut explainer =
+        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
+    explainer.add(traces);
+    explainer.finish()
+}
+
+#[test]
+fn planted_causes_are_the_first_reason() {
+    let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
+    let (first, last) = seeds.split_once("..").unwrap();
+    let (mut right, mut clean_right, mut all, mut clean) = (0, 0, 0, 0);
+    for seed in first.parse::<u64>().unwrap()..=last.parse().unwrap() {
+        let made = make(seed);
+        let explained = explain(made.traces);
+        let reasons = &explained.paths.reasons().reasons;
+        let found = reasons.first().map(|it| match it.kind {
+            ReasonKind::Attribute => match it.what.split_once(">=") {
+                Some((key, _)) => format!("{key}>="),
+                None => it.what.clone(),
+            },
+            kind => format!("{}: {}", kind.as_str(), it.what),
+        });
+        let is_right = found.as_ref() == made.causes.first();
+        let counts = if made.causes.is_empty() {
+            (&mut clean, &mut clean_right)
+        } else {
+            (&mut all, &mut right)
+        };
+        *counts.0 += 1;
+        *counts.1 += usize::from(is_right);
+        if !is_right {
+            println!("seed {seed}: {}\n  found {found:?}", made.told);
+            for reason in reasons.iter().take(4) {
+                println!("    {:.2} {} {:?}", reason.share, reason.sentence, reason.evidence);
+            }
+        }
+    }
+    println!("{right} of {all} planted, {clean_right} of {clean} clean");
+    assert!(right * 100 >= all * 95 && clean_right == clean);
+}
+
+#[test]
+fn counts_can_be_checked() {
+    let made = make_with(7, Cause::Attribute);
+    let (key, value) = made.causes[0].split_once('=').unwrap();
+    let explained = explain(made.traces.clone());
+    let found = explained.paths.reasons();
+    let reason = &found.reasons[0];
+    assert_eq!(reason.what, made.causes[0]);
+    // Counted again by hand: roots with the attribute, above and below the limit of their operation. A reason
+    // may be about some operations alone.
+    let limit = |name: &str| found.limits.iter().find(|it| it.operation.ends_with(name));
+    let (mut slow_with, mut slow, mut others_with, mut others) = (0, 0, 0, 0);
+    for span in made.traces.spans.iter().filter(|span| span.parent_span_id.is_none()) {
+        let has = u64::from(span.text(key) == Some(value));
+        let Some(limit) = limit(&span.name) else { continue };
+        if span.duration_ns() > limit.limit_ns {
+            (slow_with, slow) = (slow_with + has, slow + 1);
+        } else {
+            (others_with, others) = (others_with + has, others + 1);
+        }
+    }
+    let counted = [slow_with, slow, others_with, others];
+    assert_eq!([reason.slow_with, reason.slow, reason.others_with, reason.others], counted);
+}
+
+#[test]
+fn requests_of_a_reason_are_those_that_it_counts() {
+    let (mut kinds, mut unlike) = (Vec::new(), 0);
+    for seed in 1..24 {
+        let mut explainer =
+            Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
+        explainer.keep_requests();
+        explainer.add(make(seed).traces);
+        let explained = explainer.finish();
+        let found = explained.paths.reasons();
+        assert_eq!(found.slow_requests.len() as u64, found.slow);
+        for reason in &found.reasons {
+            for text in std::iter::once(&reason.sentence).chain(&reason.evidence) {
+                let of = text.split_once(" slow requests").map(|(before, _)| before);
+                let number = of.and_then(|it| it.rsplit(' ').next()?.parse::<u64>().ok());
+                assert!(number.is_none_or(|it| it == found.slow), "{} slow: {text}", found.slow);
+                unlike += usize::from(text.contains(" slowest requests"));
+            }
+            // What most requests have has no slow ones to count.
+            let counted = if reason.slow > 0 { reason.slow_with } else { reason.others_with };
+            assert_eq!(reason.requests.len() as u64, counted, "{}", reason.sentence);
+            let named = reason.requests.iter().map(ToString::to_string);
+            let named: std::collections::HashSet<String> = named.collect();
+            // Patterns name the traces that show them best, which need not be slow.
+            if !matches!(reason.kind, ReasonKind::Pattern(_)) {
+                assert!(reason.traces.iter().all(|it| named.contains(it)), "{}", reason.sentence);
+            }
+            kinds.push(reason.kind);
+        }
+    }
+    for kind in [ReasonKind::Attribute, ReasonKind::SlowOperation] {
+        assert!(kinds.contains(&kind), "{kind:?}");
+    }
+    assert!(kinds.iter().any(|it| matches!(it, ReasonKind::Pattern(_))));
+    assert!(unlike > 0, "some reasons are about slow requests of their own");
+}

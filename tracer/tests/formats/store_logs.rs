@@ -1,0 +1,227 @@
+//! Logs of etcd as people have them: what is said of the reads in them does not depend on what was put
+//! around the lines, on where a file begins and ends, or on how it is cut into files.
+//!
+//! The logs in `tests/store_logs/` are from runs of `make test-etcd`, shortened; the name of a folder is
+//! the version of etcd and what was planted.
+
+use std::fs;
+use std::path::Path;
+
+use raftlens_tracer::explain::{Explained, Explainer, Settings};
+use raftlens_tracer::format;
+use raftlens_tracer::logs::name_file;
+
+/// What such an input is called.
+const LOG: &str = "the log of a store";
+
+/// What was planted and is found, by folder.
+const PLANTED: &[(&str, Option<&str>)] = &[
+    ("3.4-text-slow-disk", Some("disk_sync")),
+    ("3.4-text-leader-stops", Some("runtime_stall")),
+    ("3.4-text-reader-stops", Some("runtime_stall")),
+    ("3.4-text-leader-dies", Some("leader_change")),
+    ("3.4-json-network", Some("quorum_network")),
+    ("3.4-json-commit", Some("disk_sync")),
+    ("3.5-disk-until-election", Some("disk_sync")),
+    ("3.5-nothing", None),
+    ("3.5-leader-dies", Some("leader_change")),
+    ("3.6-slow-disk", Some("disk_sync")),
+    ("3.6-behind", Some("apply_lag_replica")),
+    ("3.6-reader-stops", Some("runtime_stall")),
+];
+
+fn logs(folder: &str) -> Vec<(String, String)> {
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/store_logs").join(folder);
+    let name = |number| format!("n{number}.log");
+    let read = |name: String| (name.clone(), fs::read_to_string(folder.join(name)).unwrap());
+    (1..4).map(name).map(read).collect()
+}
+
+fn explain<'a>(logs: impl IntoIterator<Item = (&'a str, &'a str)>) -> Explained {
+    let mut explainer = Explainer::new(Settings::default());
+    for (name, text) in logs {
+        let stream = format::stream(text.as_bytes()).unwrap();
+        assert_eq!(stream.kind(), LOG);
+        for batch in stream {
+            let mut batch = batch.unwrap();
+            name_file(&mut batch, name);
+            explainer.add(batch);
+        }
+    }
+    explainer.finish()
+}
+
+fn each(logs: &[(String, String)]) -> impl Iterator<Item = (&str, &str)> {
+    logs.iter().map(|(name, text)| (&**name, &**text))
+}
+
+/// The cause that most of the time went to.
+fn cause(explained: &Explained) -> Option<String> {
+    explained.reads.groups().first().map(|(name, _)| (*name).to_owned())
+}
+
+#[test]
+fn the_planted_fault_is_found() {
+    for (folder, expected) in PLANTED {
+        let explained = explain(each(&logs(folder)));
+        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+        for (_, group) in explained.reads.groups() {
+            let told = &group.slowest[0];
+            assert!(!told.verdict.evidence.is_empty(), "{folder}");
+            assert!(told.verdict.evidence[0].contains(".log:"), "{:?}", told.verdict.evidence);
+        }
+    }
+}
+
+/// A leader on hashicorp/raft says the same of both: that it has lost all others at once.
+#[test]
+fn a_leader_that_did_not_run_is_no_broken_network() {
+    let folders = [("raft-leader-stops", "runtime_stall"), ("raft-network-cut", "quorum_network")];
+    for (folder, expected) in folders {
+        let explained = explain(each(&logs(folder)));
+        assert_eq!(cause(&explained).as_deref(), Some(expected), "{folder}");
+    }
+}
+
+/// Puts something around each line.
+fn wrapped(
+    logs: &[(String, String)],
+    wrap: impl Fn(&str, &str) -> String,
+) -> Vec<(String, String)> {
+    let each = |(name, text): &(String, String)| {
+        let node = name.trim_end_matches(".log");
+        let lines: Vec<String> = text.lines().map(|line| wrap(node, line)).collect();
+        (name.clone(), lines.join("\n"))
+    };
+    logs.iter().map(each).collect()
+}
+
+fn in_json(line: &str) -> String {
+    serde_json::to_string(line).unwrap()
+}
+
+#[test]
+fn what_is_around_the_lines_changes_nothing() {
+    let journald = |node: &str, line: &str| format!("Dec 18 03:40:00 {node} etcd[812]: {line}");
+    let containerd =
+        |_: &str, line: &str| format!("2026-12-18T03:40:00.111222333Z stderr F {line}");
+    let kubectl = |_: &str, line: &str| format!("2026-12-18T03:40:00.111222333Z {line}");
+    let docker = |_: &str, line: &str| {
+        let log = in_json(&format!("{line}\n"));
+        format!(r#"{{"log":{log},"stream":"stderr","time":"2026-12-18T03:40:00.1Z"}}"#)
+    };
+    let journald_json = |node: &str, line: &str| {
+        let message = in_json(line);
+        format!(
+            r#"{{"_HOSTNAME":"{node}","MESSAGE":{message},"__REALTIME_TIMESTAMP":"1766029200000000"}}"#
+        )
+    };
+    let mixed = |node: &str, line: &str| match line.len() % 3 {
+        0 => format!("{}\nDec 18 03:40:00 {node} ovs[1]: 3 events", journald(node, line)),
+        1 => journald(node, line),
+        _ => format!("Dec 18 03:40:00 {node} kernel: nothing\n{}", journald(node, line)),
+    };
+    // A file that was put together: only some lines say where they came from.
+    let together = |node: &str, line: &str| match line.len() % 3 {
+        0 => journald(node, line),
+        1 => containerd(node, line),
+        _ => docker(node, line),
+    };
+    // The API server's lines between those of etcd; the first one is a JSON record.
+    let klog = |_: &str, line: &str| {
+        format!(
+            "{line}\nI1218 03:40:00.123456       1 httplog.go:132] \"HTTP\" verb=\"GET\" resp=200"
+        )
+    };
+    type Wrap<'a> = &'a dyn Fn(&str, &str) -> String;
+    let wraps: [Wrap<'_>; 8] =
+        [&journald, &containerd, &kubectl, &docker, &journald_json, &mixed, &together, &klog];
+    for (folder, expected) in PLANTED {
+        let plain = logs(folder);
+        let count = explain(each(&plain)).reads.count();
+        for (at, wrap) in wraps.iter().enumerate() {
+            let explained = explain(each(&wrapped(&plain, wrap)));
+            assert_eq!(cause(&explained).as_deref(), *expected, "{folder}, wrap {at}");
+            assert_eq!(explained.reads.count(), count, "{folder}, wrap {at}");
+        }
+    }
+}
+
+#[test]
+fn one_file_may_hold_all_nodes() {
+    for (folder, expected) in PLANTED {
+        let prefixed =
+            wrapped(&logs(folder), |node, line| format!("[pod/etcd-{node}/etcd] {line}"));
+        let all: Vec<_> = prefixed.iter().map(|(_, text)| text.trim_end()).collect();
+        let explained = explain([("all.log", &*all.join("\n"))]);
+        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+    }
+}
+
+#[test]
+fn a_file_may_begin_and_end_anywhere() {
+    for (folder, _) in PLANTED {
+        for (name, text) in logs(folder) {
+            let step = text.len() / 40 + 1;
+            for cut in (0..text.len()).step_by(step).filter(|cut| text.is_char_boundary(*cut)) {
+                for part in [&text[..cut], &text[cut..]] {
+                    let Ok(stream) = format::stream(part.as_bytes()) else { continue };
+                    if stream.kind() == LOG {
+                        assert!(stream.into_iter().all(|batch| batch.is_ok()), "{folder}/{name}");
+                    }
+                }
+            }
+        }
+    }
+}
+
+#[test]
+fn clocks_that_are_apart_are_corrected() {
+    // Moves the log of one node by an hour.
+    let mut found = 0;
+    for (folder, expected) in PLANTED.iter().filter(|(_, cause)| *cause == Some("disk_sync")) {
+        let mut logs = logs(folder);
+        for (_, text) in logs.iter_mut().take(1) {
+            for (before, after) in
+                [("T03:", "T04:"), ("-18 03:", "-18 04:"), ("/18 03:", "/18 04:")]
+            {
+                *text = text.replace(before, after);
+            }
+        }
+        let explained = explain(each(&logs));
+        found += usize::from(!explained.reads.logs().clock_lines().is_empty());
+        assert_eq!(cause(&explained).as_deref(), *expected, "{folder}");
+    }
+    assert!(found > 0);
+}
+
+#[test]
+fn line_ends_colours_and_spaces_that_do_not_break_change_nothing() {
+    let spans = |text: &str| format::read(text.as_bytes()).unwrap().traces.spans;
+    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests");
+    for name in [
+        "store_logs/3.4-text-slow-disk/n1.log",
+        "store_logs/3.6-slow-disk/n1.log",
+        "tidb_logs/locks.log",
+    ] {
+        // More than what is read at once.
+        let text = fs::read_to_string(folder.join(name)).unwrap();
+        let text = text.repeat(1 + (140 << 10) / text.len());
+        let expected = spans(&text);
+        assert!(!expected.is_empty(), "{name}");
+        for (plain, other) in [("\n", "\r"), ("\n", "\r\n"), (" ", "\u{a0}"), (" ", "\x1b[0;33m ")]
+        {
+            assert!(spans(&text.replace(plain, other)) == expected, "{name} with {other:?}");
+        }
+    }
+}
+
+#[test]
+fn a_title_may_stand_above_the_columns_of_a_log() {
+    let row = |line: &str| format!("n7,\"{}\"\n", line.replace('"', "\"\""));
+    let rows: String = logs("3.4-text-slow-disk")[0].1.lines().map(row).collect();
+    let nodes =
+        |above: &str| format::read(format!("{above}\n{rows}").as_bytes()).unwrap().traces.resources;
+    assert_ne!(nodes("host,message"), nodes(""));
+    assert_eq!(nodes("Found on Monday\n\nhost,message,"), nodes("host,message"));
+}
