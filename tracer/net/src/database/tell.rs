@@ -179,8 +179,9 @@ mod tests {
     }
 
     fn reason(what: &str, kind: ReasonKind, sentence: &str) -> Reason {
-        let value = rare(&counted(what), &found(10, 0, 10)).unwrap();
-        Reason { kind, sentence: sentence.to_owned(), ..value }
+        let mut reason = rare(&counted(what), &found(10, 0, 10)).unwrap();
+        (reason.kind, reason.sentence) = (kind, sentence.to_owned());
+        reason
     }
 
     #[test]

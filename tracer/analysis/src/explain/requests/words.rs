@@ -62,7 +62,8 @@ pub(crate) fn slow_operation(what: &str, share: f64, each_ns: u64) -> String {
 }
 
 /// The same of requests in which one operation is slow.
-pub(crate) fn common_there(place: &str, what: &str, counts: &Counts) -> String {
+#[doc(hidden)]
+pub fn common_there(place: &str, what: &str, counts: &Counts) -> String {
     let Counts { slow_with, slow, others_with, others } = counts;
     format!(
         "{slow_with} of {slow} requests in which {place} is slow have {what}, {others_with} of {others} \
