@@ -214,7 +214,11 @@ impl Process {
 
     fn count_standstills(&mut self, least_ns: u64) {
         let Process { moments, held, found, held_in, open, others_ns, .. } = self;
-        let Some(longest_ns) = held.iter().map(|it| it.to_ns - it.from_ns).max() else { return };
+        if held.is_empty() {
+            return;
+        }
+        let mut starts_ns: Vec<u64> = held.iter().map(|it| it.from_ns).collect();
+        starts_ns.sort_unstable();
         moments.sort_unstable();
         held.sort_unstable_by_key(|it| it.to_ns);
         for gap in moments.windows(2) {
@@ -227,17 +231,18 @@ impl Process {
             // A span ends a little after the moment at which it could.
             let first = held.partition_point(|it| it.to_ns.saturating_add(1_000) < to_ns);
             let resumed_ns = to_ns.saturating_add((length_ns / RESUMED_PARTS).max(RESUMED_NS));
-            let near = held[first..]
-                .iter()
-                .take_while(|it| it.to_ns <= middle_ns.saturating_add(longest_ns));
-            let in_it = near.filter(|it| it.from_ns <= middle_ns);
-            let (resumed, stayed): (Vec<&Held>, Vec<&Held>) =
-                in_it.partition(|it| it.to_ns <= resumed_ns);
+            let ends_soon = held[first..].iter().take_while(|it| it.to_ns <= resumed_ns);
+            let resumed: Vec<&Held> = ends_soon.filter(|it| it.from_ns <= middle_ns).collect();
+            // Those that span the second half of the gap are counted by binary search: a scan would take
+            // quadratic time as soon as one of them is long.
+            let ended_late = held[..first].iter().rev().take_while(|it| it.to_ns > middle_ns);
+            let ended = first - ended_late.filter(|it| it.from_ns > middle_ns).count();
+            let waiting = starts_ns.partition_point(|start_ns| *start_ns <= middle_ns) - ended;
             let traces: HashSet<TraceId, RandomState> =
                 resumed.iter().map(|it| it.trace_id).collect();
-            let all = (resumed.len() + stayed.len()).max(1) as f64;
+            let all = waiting.max(1) as f64;
             if traces.len() < 2 || (resumed.len() as f64) < all * RESUMED_MIN {
-                let waiting = (resumed.len() + stayed.len()) as u64;
+                let waiting = waiting as u64;
                 let waited_ns = if waiting > 1 { waiting.saturating_mul(length_ns) } else { 0 };
                 *others_ns = others_ns.saturating_add(waited_ns);
                 continue;
