@@ -3,5 +3,6 @@
 //! This crate is part of `raftlens-tracer`. Items hidden from these docs serve its sibling crates and
 //! may change in any release.
 
+mod delimited;
 pub mod format;
 pub mod logs;

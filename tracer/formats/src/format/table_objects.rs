@@ -3,7 +3,8 @@
 use super::builder::Builder;
 use super::flat::ColumnFormats;
 use super::parse::fault::{Fault, Parsed};
-use super::table::{SEPARATORS, fields, row};
+use super::table::{SEPARATORS, fields};
+use crate::delimited::row;
 use raftlens_model::Value;
 
 /// A table whose first line names its columns.

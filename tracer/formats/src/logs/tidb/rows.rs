@@ -6,7 +6,7 @@ use memchr::memchr;
 use super::fields::Field;
 use super::record::Record;
 use super::{ReadStatements, Statements};
-use crate::format::table::row;
+use crate::delimited::row;
 use crate::logs::Unread;
 use raftlens_model::TraceSet;
 
