@@ -381,7 +381,10 @@ impl<'a> Tree<'a> {
                 }
                 points.push(point(head.x, goal));
                 points.dedup();
-                return PlacedArrow { points, label: None };
+                // On the first segment if it fits, where it covers no trunk.
+                let fits = |label: &Rect| points.get(1).is_some_and(|bend| label.right() < bend.x);
+                let label = label_at(tail.right() + STUB.0, points[0].y).filter(fits);
+                return PlacedArrow { points, label };
             }
             if self.stacked_child(sized.from) == Some(sized.to) {
                 let x = tail.x + tail.width.min(head.width) / 2.0;

@@ -110,6 +110,11 @@ pub(super) fn is_diagnostic_macro(name: &str) -> bool {
     !name.contains("try") && name.split('_').any(|word| WORDS.contains(&word))
 }
 
+/// Whether a foreign type or module of this name belongs to logging or tracing.
+pub(super) fn is_logger(owner: &str) -> bool {
+    matches!(owner, "Span" | "Logger" | "tracing" | "log" | "slog")
+}
+
 /// Whether a trait of this name only converts, copies, compares or formats.
 pub(super) fn is_conversion_trait(name: &str) -> bool {
     const TRAITS: [&str; 19] = [

@@ -103,13 +103,13 @@ impl<'a> SourceText<'a> {
             if !text.is_empty() && !(text.ends_with(is_wide) && line.starts_with(is_wide)) {
                 text.push(' ');
             }
-            text.extend(
-                line.replace("[`", "")
-                    .replace("`]", "")
-                    .chars()
-                    .filter(|character| *character != '`'),
-            );
+            text.push_str(line);
         }
+        // Markdown: links to items, code and emphasis. A lone bracket is part of a range.
+        if text.matches("[`").count() == text.matches("`]").count() {
+            text = text.replace("[`", "").replace("`]", "");
+        }
+        let text = text.replace('`', "").replace("**", "");
         let is_task = ["TODO", "FIXME", "XXX"].iter().any(|marker| text.starts_with(marker));
         (text.contains(char::is_alphabetic) && !is_task).then_some(Comment { line: last, text })
     }
@@ -142,4 +142,30 @@ pub(super) fn repeats_name(comment: &str, name: &str) -> bool {
                 .iter()
                 .any(|known| known == word || Some(known.as_str()) == word.strip_suffix('s'))
     })
+}
+
+/// Shortens `self.is_open()` to `is_open()`. Fields keep their `self`, since a variable may have the
+/// same name.
+pub(super) fn without_self(code: &str) -> String {
+    let is_name = |character: char| character.is_alphanumeric() || character == '_';
+    let mut parts = code.split("self.");
+    let mut short = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        if short.ends_with(is_name) || !part.trim_start_matches(is_name).starts_with('(') {
+            short.push_str("self.");
+        }
+        short.push_str(part);
+    }
+    short
+}
+
+/// Returns the title of the `else` branch of `condition`.
+pub(super) fn else_title(condition: &str) -> String {
+    let is_one_term = !condition.contains(' ');
+    match (condition.strip_prefix("let "), condition.strip_prefix('!')) {
+        (Some(binding), _) => format!("else, no match: {binding}"),
+        (None, Some(positive)) if is_one_term => format!("else, {positive}"),
+        _ if is_one_term => format!("else, !{condition}"),
+        _ => format!("else, !({condition})"),
+    }
 }

@@ -6,6 +6,7 @@
 use std::collections::HashMap;
 
 use super::SourceModel;
+use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
 use crate::input::from_source::flow;
 
@@ -34,7 +35,9 @@ impl FlowGraph {
             self.boxes().filter(|(_, flow_box)| flow_box.kind == BoxKind::Function)
         {
             by_name.entry(flow_box.identity.clone()).or_default().push(id);
-            if let Some((_, short)) = flow_box.identity.rsplit_once("::") {
+            // A bare span name is more likely that of our own function than that of a foreign one.
+            let is_external = self.annotations.mark(&flow_box.identity) == Some(Mark::External);
+            if let Some((_, short)) = flow_box.identity.rsplit_once("::").filter(|_| !is_external) {
                 by_name.entry(short.to_owned()).or_default().push(id);
             }
         }

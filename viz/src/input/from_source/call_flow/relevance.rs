@@ -192,7 +192,9 @@ impl<'a> Relevance<'a> {
         if is_plumbing {
             return None;
         }
-        let noise = if naming::is_error_function(name) {
+        let noise = if boundary.owner.as_deref().is_some_and(naming::is_logger) {
+            Some(Noise::Logging)
+        } else if naming::is_error_function(name) {
             Some(Noise::Error)
         } else if naming::is_metric(name)
             || boundary.owner.as_deref().is_some_and(naming::is_metric)

@@ -5,7 +5,9 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::comments::{Comment, SourceText, first_sentence, repeats_name};
+use super::comments::{
+    Comment, SourceText, else_title, first_sentence, repeats_name, without_self,
+};
 use super::program::{Edge, EdgeKind, Node, Program};
 use super::select::Selection;
 use super::{CallFlowOptions, Collapsed, Notes};
@@ -201,11 +203,11 @@ impl<'a> Renderer<'a> {
         for index in frames {
             let block = &self.program.outline(function).blocks[*index];
             let text = self.text(self.file(function));
-            let code = |range| text.code(range).replace("self.", "");
+            let code = |range| without_self(&text.code(range));
             let condition = match block.kind {
                 BlockKind::If(range) => format!("if {}", code(range)),
                 BlockKind::ElseIf(range) => format!("else if {}", code(range)),
-                BlockKind::Else(range) => format!("else (not {})", code(range)),
+                BlockKind::Else(range) => else_title(&code(range)),
                 BlockKind::Arm(range) => format!("{} =>", code(range)),
                 BlockKind::Spawn | BlockKind::Inline | BlockKind::Closure | BlockKind::Callback => {
                     "spawned task".to_owned()
@@ -400,9 +402,8 @@ impl<'a> Renderer<'a> {
     fn add_other_edges(&mut self, node: &Node) {
         let from = self.places[node];
         let is_drawn = |edge: &&Edge| {
-            // Two calls of `Sender::send`, or two values of one struct, have nothing else in common.
+            // Two values of one struct have nothing else in common, unless it is a message.
             let is_shared = match &edge.to {
-                Node::Boundary(..) => false,
                 Node::Data(_) => !self.program.edges(&edge.to).is_empty(),
                 _ => true,
             };

@@ -22,6 +22,8 @@ const DAMPING: f64 = 0.3;
 const MAX_SHARE: f64 = 0.97;
 /// The root's own calls are the subject of the chart; this factor is not passed on to their callees.
 const ROOT_BONUS: f64 = 1.5;
+/// Where a function may invoke more stored closures than this, their callees are not drawn.
+const MAX_FOLLOWED_CALLBACKS: usize = 2;
 /// Path costs: a call, an inferred edge, and an edge that is usually collapsed.
 const CALL_COST: u32 = 2;
 const INFERRED_COST: u32 = 5;
@@ -120,7 +122,13 @@ pub(super) fn callees(
         let Some((_, Reverse(best))) = queue.pop() else { break };
         let (node, parent, score, depth) = &candidates[best];
         if selection.add(node, Some(parent)) {
-            next.push((node.clone(), *score, *depth));
+            // What lies behind one of many possible callbacks is speculation.
+            let edges = program.edges(parent);
+            let invoked = || edges.iter().filter(|edge| edge.kind == EdgeKind::Invoke);
+            if invoked().count() <= MAX_FOLLOWED_CALLBACKS || invoked().all(|edge| edge.to != *node)
+            {
+                next.push((node.clone(), *score, *depth));
+            }
         }
     }
     selection.collapsed = count_collapsed(program, &selection);

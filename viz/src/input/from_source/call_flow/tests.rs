@@ -317,3 +317,16 @@ fn spans_measure_the_functions_of_the_same_name() {
     assert_eq!(graph.add_measurements(&run), 2);
     assert_eq!(node(&graph, "Tray::turn").latency.p50_ns(), Some(20));
 }
+
+#[test]
+fn shortened_conditions_keep_their_meaning() {
+    assert_eq!(
+        comments::without_self("self.id == id && !self.is_open()"),
+        "self.id == id && !is_open()"
+    );
+    let titles = ["!open", "open", "!a || b", "let Some(x) = y"].map(comments::else_title);
+    assert_eq!(
+        titles,
+        ["else, open", "else, !open", "else, !(!a || b)", "else, no match: Some(x) = y"]
+    );
+}
