@@ -62,6 +62,9 @@ fn a_demonstration_writes_charts_and_traces_and_cleans_up() {
     }
     expected.sort();
     assert_eq!(names, expected);
+    let overview = fs::read_to_string(out.join("read_path.svg")).unwrap();
+    assert!(CHARTS.iter().all(|chart| overview.contains(&format!("href=\"./{chart}.svg\""))));
+    assert!(overview.contains(">quorum wait<"));
     assert!(is_empty(&demo.folder.path().join("tmp")), "temporary files are left");
 
     let table = text(&demo.output.stdout);

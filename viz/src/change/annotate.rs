@@ -5,6 +5,9 @@ use std::collections::HashMap;
 use crate::graph::authored::DotAttribute;
 use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
 
+/// Gap between annotated boxes, in points: half the usual one, which makes up for the height of notes.
+const BOX_GAP: f64 = 8.0;
+
 impl FlowGraph {
     /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph
     /// read from DOT. A node is matched by its attribute `id`, or else by its name.
@@ -43,6 +46,7 @@ impl FlowGraph {
                 self.annotations.head_labels.insert(ends, label.to_owned());
             }
         }
+        self.annotations.box_gap = Some(BOX_GAP);
         if !self.annotations.head_labels.is_empty() {
             self.annotations.legend.push("1, 2, 3: call order".to_owned());
         }
@@ -54,4 +58,28 @@ fn value<'a>(attributes: &'a [DotAttribute], name: &str) -> Option<&'a str> {
         .iter()
         .find(|attribute| attribute.name == name)
         .map(|attribute| attribute.value.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::{Arrow, ArrowKind, BoxKind, DotOptions, DrawOptions, FlowBox, FlowGraph, draw};
+
+    #[test]
+    fn notes_fields_and_call_numbers_follow_the_id() {
+        let chart = r#"digraph { a [id="Kiln::fire", xlabel="Heats up."]; Pot [shape=record, label="Pot|glaze: u8"]
+            a -> Pot [headlabel=7] }"#;
+        let reference = FlowGraph::from_dot(chart.as_bytes(), &DotOptions::default()).unwrap();
+        let mut graph = FlowGraph::new("");
+        let fire =
+            graph.add_box(FlowBox { identity: "Kiln::fire".to_owned(), ..FlowBox::default() });
+        let kind = BoxKind::Struct { fields: Vec::new() };
+        let pot = graph.add_box(FlowBox { identity: "Pot".to_owned(), kind, ..FlowBox::default() });
+        graph.add_arrow(fire, pot, Arrow::new(ArrowKind::Call));
+        graph.annotate_from(&reference);
+        let svg = draw(&graph, &DrawOptions::default()).unwrap();
+        assert!(
+            [">Heats up.<", ">glaze: u8<", ">7<"].iter().all(|text| svg.contains(text)),
+            "{svg}"
+        );
+    }
 }

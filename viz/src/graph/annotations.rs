@@ -14,6 +14,8 @@ pub(crate) struct Annotations {
     /// Whether the first arrow into each box comes from its parent in a call tree, and siblings must
     /// keep their order.
     pub(crate) is_call_tree: bool,
+    /// Gap between neighbouring boxes in points, instead of the layout's own.
+    pub(crate) box_gap: Option<f64>,
     /// Additional entries of the legend.
     pub(crate) legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.

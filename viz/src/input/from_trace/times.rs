@@ -110,7 +110,6 @@ mod tests {
                 key: "service.name".into(),
                 value: Value::Str(name.into()),
             }],
-            ..Resource::default()
         };
         let traces = TraceSet { resources: vec![service("near"), service("far")], spans };
         FlowGraph::from_trace(&traces, &Options::default()).unwrap()

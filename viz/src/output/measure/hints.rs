@@ -10,7 +10,11 @@ use super::cells::DrawnCells;
 /// Hints for the whole picture; if nobody chose another way, it is read from left to right.
 pub(super) fn of_graph(graph: &FlowGraph) -> Hints {
     let Some(authored) = &graph.authored else {
-        return Hints { direction: graph.direction().unwrap_or_default(), ..Hints::default() };
+        return Hints {
+            direction: graph.direction().unwrap_or_default(),
+            box_gap: graph.annotations.box_gap,
+            ..Hints::default()
+        };
     };
     let ranks = authored.ranks.iter().filter(|rank| !rank.boxes.is_empty());
     Hints {

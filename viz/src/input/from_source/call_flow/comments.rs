@@ -100,7 +100,8 @@ impl<'a> SourceText<'a> {
             // Chinese and Japanese put no space between lines.
             let is_wide =
                 |character: char| unicode_width::UnicodeWidthChar::width(character) == Some(2);
-            if !text.is_empty() && !(text.ends_with(is_wide) && line.starts_with(is_wide)) {
+            let is_joined = text.ends_with(is_wide) && line.starts_with(is_wide);
+            if !text.is_empty() && !is_joined {
                 text.push(' ');
             }
             text.push_str(line);
