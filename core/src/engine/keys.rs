@@ -10,7 +10,7 @@
 //! | state | `0x02`, region | [`RegionState`](crate::peer_storage::RegionState) |
 //! | state | `0x03`, region | [`ApplyState`](crate::peer_storage::ApplyState) |
 //! | state | `0x04`, region | [`TruncatedState`](crate::peer_storage::TruncatedState) |
-//! | state | `0x05`, region | [`StagingState`](crate::snapshot::StagingState) |
+//! | state | `0x05`, region | `StagingState` |
 //! | state | `0x06`, region, number | a staged chunk of an incomplete snapshot |
 //! | data | the user's key, unchanged | the user's value |
 //!

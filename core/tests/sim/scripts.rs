@@ -55,7 +55,7 @@ fn every_scenario_says_what_it_shows_and_ends_with_a_verdict() {
         });
         assert_eq!(commands.next_back(), Some("check"), "{name} ends with a verdict");
         let is_sound = text.trim_end().ends_with("-> sound");
-        assert!(is_sound || text.contains("# Open hole"), "{name} is sound, or says why not");
+        assert!(is_sound || text.contains("# Open gap"), "{name} is sound, or says why not");
     }
 }
 
