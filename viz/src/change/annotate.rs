@@ -5,8 +5,8 @@ use std::collections::HashMap;
 use crate::graph::authored::DotAttribute;
 use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
 
-/// Gap between annotated boxes, in points: half the usual one, which makes up for the height of notes.
-const BOX_GAP: f64 = 8.0;
+/// Gap between annotated boxes, in points: smaller than usual, to make up for the height of notes.
+const BOX_GAP: f64 = 6.0;
 
 impl FlowGraph {
     /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph

@@ -20,7 +20,8 @@ use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
 /// Deepest nesting of frames; the conditions of deeper branches are not shown.
 const MAX_FRAMES: usize = 3;
 /// Width of a note and of a frame's condition, in points of the widest font.
-const NOTE_ROOM: f64 = 270.0;
+/// A note must fit the room of any box, or it would be wrapped a second time.
+const NOTE_ROOM: f64 = 250.0;
 const CONDITION_ROOM: f64 = 400.0;
 /// Most lines of a short and of a full note.
 const SHORT_LINES: usize = 3;
