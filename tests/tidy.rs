@@ -391,7 +391,7 @@ fn a_store_without_a_rule_is_noticed() {
 
 #[test]
 fn the_way_from_a_file_to_a_verdict_is_the_one_that_the_code_takes() {
-    let page = fs::read_to_string(root().join("ARCHITECTURE.md")).unwrap();
+    let page = fs::read_to_string(root().join("docs/internals.md")).unwrap();
     let steps = walk::walk(&page);
     let stations = (1..=10).filter(|number| page.contains(&format!("**{number}. ")));
     assert_eq!(stations.count(), 10, "ten stations");
