@@ -1,18 +1,23 @@
 //! Spans as they were put by: in indexes that change names, in downloads, in trees without ids, and in YAML.
 
-use raftlens_tracer::format::{ReadOptions, read, read_with_notices};
+use raftlens_tracer::format::{Notice, ReadOptions, read, read_with_notices};
 use raftlens_tracer::model::{Span, SpanKind, Status, TraceSet, Value};
 
 const START_NS: u64 = 1_790_000_000_000_000_000;
 
 /// The spans of `text`, earliest first, if nothing odd was found in it.
 fn spans(text: &str) -> TraceSet {
+    let (traces, notices) = spans_and_notices(text);
+    assert!(notices.is_empty(), "{notices:?}");
+    traces
+}
+
+fn spans_and_notices(text: &str) -> (TraceSet, Vec<Notice>) {
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert!(report.error.is_none(), "{}", report.error.unwrap());
-    assert!(notices.is_empty(), "{notices:?}");
     let mut traces = report.traces;
     traces.spans.sort_by_key(|span| (span.start_ns, std::cmp::Reverse(span.end_ns)));
-    traces
+    (traces, notices)
 }
 
 fn service<'a>(traces: &'a TraceSet, span: &Span) -> Option<&'a str> {
@@ -175,7 +180,10 @@ shop,0a,02,01,2026-09-21 14:13:20.001,2026-09-21 14:13:20.003,ask,200
 ",
         ),
     ] {
-        let traces = spans(text);
+        let (traces, notices) = spans_and_notices(text);
+        // Kibana's `5,000` could be a decimal fraction, which is reported for both of its columns.
+        assert_eq!(notices.len(), if name == "Kibana" { 2 } else { 0 }, "{name}: {notices:?}");
+        assert!(notices.iter().all(|notice| matches!(notice, Notice::AmbiguousColumn { .. })));
         let [cart, ask] = &traces.spans[..] else { panic!("{name}: {} spans", traces.spans.len()) };
         assert_eq!((&*cart.name, &*ask.name), ("GET /cart", "ask"), "{name}");
         assert_eq!((cart.parent_span_id, ask.parent_span_id), (None, Some(cart.span_id)), "{name}");

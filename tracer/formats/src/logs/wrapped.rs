@@ -78,7 +78,11 @@ impl Wrapping {
         };
         // Of equal scores, `max_by_key` prefers the last.
         let candidates = [Style::Column, Style::Words, likely].map(|style| Wrapping {
-            width: if style == Style::Column && !wrapping.wraps_text { widest } else { text_width },
+            width: match style {
+                Style::Column if wrapping.wraps_text => widest.max(text_width),
+                Style::Column => widest,
+                _ => text_width,
+            },
             style,
             ..wrapping
         });
