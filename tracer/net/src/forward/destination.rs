@@ -238,26 +238,13 @@ fn headers(text: &str) -> Result<HeaderMap, DestinationError> {
         };
         let (_, value) = pair.split_once('=').ok_or_else(|| fault("there is no value"))?;
         let key = HeaderName::try_from(name).map_err(|_| fault("this is no name of a header"))?;
-        let value = HeaderValue::from_bytes(&unescaped(value.trim()));
+        let value: Vec<u8> = percent_encoding::percent_decode_str(value.trim()).collect();
+        let value = HeaderValue::from_bytes(&value);
         let mut value = value.map_err(|_| fault("the value cannot be one of a header"))?;
         value.set_sensitive(true);
         headers.insert(key, value);
     }
     Ok(headers)
-}
-
-/// `%20` and the like as the bytes that they stand for.
-fn unescaped(text: &str) -> Vec<u8> {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let [first, others @ ..] = rest {
-        let escaped = others.get(..2).filter(|_| *first == b'%');
-        let escaped = escaped.and_then(|it| std::str::from_utf8(it).ok());
-        let escaped = escaped.and_then(|it| u8::from_str_radix(it, 16).ok());
-        bytes.push(escaped.unwrap_or(*first));
-        rest = if escaped.is_some() { &others[2..] } else { others };
-    }
-    bytes
 }
 
 #[cfg(test)]

@@ -234,8 +234,7 @@ fn moment(text: &str) -> Option<Moment> {
 }
 
 fn decoded(segment: &str) -> String {
-    let bytes = crate::live::headers::decoded(segment);
-    String::from_utf8_lossy(&bytes).into_owned()
+    percent_encoding::percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
 /// What is asked for, for messages.
