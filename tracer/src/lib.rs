@@ -112,3 +112,8 @@ pub use raftlens_record::{InitRecorder, ToExporter, ToProcessor};
 pub use raftlens_record::{TraceContext, TraceParentError};
 #[cfg(feature = "recorder")]
 pub use raftlens_record::{kind, recorder};
+
+/// Compiles the example of the README.
+#[cfg(doctest)]
+#[doc = include_str!("../README.md")]
+struct Readme;
