@@ -27,7 +27,7 @@ charts: setup
 
 ## Draw the pictures of the charts again.
 pictures: setup
-	export UPDATE_GOLDENFILES=1; $(BUILD) test $(PROFILE) --test chart_pictures
+	export UPDATE_GOLDENFILES=1; $(BUILD) test $(PROFILE) --test cli chart_pictures::
 
 ## Run all tests.
 test: setup loom
@@ -53,7 +53,7 @@ test-stores: setup
 ## The same charts in Chromium, rsvg-convert and resvg with three fonts: text stays in its box; and in
 ## Mermaid's own parser. Says SKIPPED for a viewer, a script's font or a parser that is not installed.
 test-browser: setup
-	$(CARGO) test $(PROFILE) -p raftlens-viz --features pdf --test viewers --test mermaid_parser -- --ignored --nocapture
+	$(CARGO) test $(PROFILE) -p raftlens-viz --features pdf --test drawing -- viewers:: mermaid_parser:: --ignored --nocapture
 
 ## The page of `raftlens view`: its source, whether its built form is what that gives, and visits in
 ## Chromium. Installs Node and Chromium if apt-get is there, and says SKIPPED where they cannot be had.

@@ -1,6 +1,6 @@
 //! Why requests of any service are slow, against what was planted in them. The rules were written with
 //! these seeds in view, so they show steps back and say nothing about how often verdicts are right.
-//! `SEEDS=FIRST..LAST` tries others, and `cargo test --test planted_services` of the command prints the
+//! `SEEDS=FIRST..LAST` tries others, and `cargo test --test cli planted_services::` of the command prints the
 //! matrix.
 
 // Helpers of tests may fail as tests do.

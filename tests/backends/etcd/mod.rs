@@ -1,0 +1,159 @@
+//! Verdicts from the logs of real etcd clusters: three members on loopback, one fault planted by a seed,
+//! and what `raftlens slow n1.log n2.log n3.log` says of it. `make test-etcd` gets the programs and runs
+//! it.
+//!
+//! Variables: `RAFTLENS_ETCD_34`, `_35`, `_36` and `_37` name the programs, one that is not set is left out;
+//! `RAFTLENS_ETCD_SEEDS=3..6` are the seeds, one by default; `RAFTLENS_ETCD_FAULTS=Lag,Network` chooses
+//! faults; `RAFTLENS_ETCD_KEEP=DIR` keeps the logs.
+
+// Helpers of tests may fail as tests do.
+#![allow(clippy::unwrap_used, clippy::print_stdout)]
+
+mod cluster;
+mod fault;
+
+use std::collections::BTreeMap;
+use std::env;
+use std::fs;
+use std::ops::Range;
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use cluster::{Cluster, Edition};
+use fault::{Draw, Fault, Planted, missing_tool, plant};
+use serde_json::Value;
+
+/// So many of the runs with a fault must be told right.
+const RIGHT_MIN: f64 = 0.95;
+/// From this time on etcd logs a request as slow. Where reads took so long with nothing planted, the
+/// machine was busy, and there is no wrong answer.
+const LOGGED_FROM: Duration = Duration::from_millis(100);
+
+fn editions() -> Vec<Edition> {
+    let known: [(&str, &str, &[&str]); 6] = [
+        ("3.4 text", "RAFTLENS_ETCD_34", &["--logger=capnslog"]),
+        ("3.4 JSON", "RAFTLENS_ETCD_34", &["--logger=zap"]),
+        ("3.5", "RAFTLENS_ETCD_35", &[]),
+        ("3.6", "RAFTLENS_ETCD_36", &[]),
+        ("3.6 console", "RAFTLENS_ETCD_36", &["--log-format=console"]),
+        ("3.7", "RAFTLENS_ETCD_37", &[]),
+    ];
+    let is_there = |(name, variable, arguments): (&'static str, &str, &[&'static str])| {
+        Some(Edition {
+            name,
+            program: env::var_os(variable)?.into(),
+            arguments: arguments.to_vec(),
+        })
+    };
+    known.into_iter().filter_map(is_there).collect()
+}
+
+fn seeds() -> Range<u64> {
+    let text = env::var("RAFTLENS_ETCD_SEEDS").unwrap_or_else(|_| "1..2".to_owned());
+    let (from, to) = text.split_once("..").expect("seeds are FROM..TO");
+    from.parse().unwrap()..to.parse().unwrap()
+}
+
+/// What is there of a run: logs and metrics.
+fn files(folder: &Path) -> Vec<String> {
+    let names = fs::read_dir(folder).unwrap().map(|it| it.unwrap().file_name());
+    let names = names.map(|it| it.to_string_lossy().into_owned());
+    let mut names: Vec<_> =
+        names.filter(|it| it.ends_with(".log") || it.ends_with(".txt")).collect();
+    names.sort();
+    names
+}
+
+/// Writes down what the members have counted.
+fn measure(cluster: &Cluster, folder: &Path, when: &str) {
+    for member in &cluster.members {
+        if let Ok(metrics) = member.metrics() {
+            fs::write(folder.join(format!("metrics-{}-{when}.txt", member.name)), metrics).unwrap();
+        }
+    }
+}
+
+/// The cause that most of the time of slow reads is given to; none if no read was slow.
+fn verdict(folder: &Path, with_metrics: bool) -> Option<String> {
+    let logs = files(folder).into_iter().filter(|it| with_metrics || it.ends_with(".log"));
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let output = command.args(["slow", "--json"]).args(logs).current_dir(folder).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    let found: Value = serde_json::from_slice(&output.stdout).unwrap();
+    Some(found["groups"].as_array()?.first()?["name"].as_str()?.to_owned())
+}
+
+/// Whether it is known how long the longest read took.
+fn was_measured(planted: &Planted) -> bool {
+    !planted.longest_read.is_zero()
+}
+
+#[test]
+#[ignore = "needs etcd: make test-etcd"]
+fn the_planted_fault_is_the_verdict() {
+    if let Some(tool) = missing_tool() {
+        panic!("there is no {tool}: install it");
+    }
+    let chosen = env::var("RAFTLENS_ETCD_FAULTS").ok();
+    let is_chosen = |fault: &Fault| {
+        let name = format!("{fault:?}");
+        chosen.as_ref().is_none_or(|chosen| chosen.split(',').any(|it| it == name))
+    };
+    let keep = env::var_os("RAFTLENS_ETCD_KEEP");
+    let mut matrix: BTreeMap<(Fault, String), usize> = BTreeMap::new();
+    let (mut planted, mut right, mut clean_wrong) = (0, 0, 0);
+    for edition in editions() {
+        for fault in Fault::ALL.into_iter().filter(is_chosen) {
+            for seed in seeds() {
+                let folder = tempfile::tempdir().unwrap();
+                let mut edition = edition.clone();
+                edition.arguments.extend(fault.arguments(edition.name));
+                let cluster = Cluster::start(&edition, folder.path(), fault.members()).unwrap();
+                measure(&cluster, folder.path(), "before");
+                let planted_now = plant(&cluster, fault, &mut Draw::new(seed));
+                measure(&cluster, folder.path(), "after");
+                drop(cluster);
+                let found = verdict(folder.path(), false);
+                let measured = verdict(folder.path(), true);
+                let is_in_log = planted_now.longest_read >= LOGGED_FROM;
+                let was_busy = fault.cause().is_none() && is_in_log;
+                let is_quick = was_measured(&planted_now) && found.is_none() && !is_in_log;
+                let is_right = found.as_deref() == fault.cause() || is_quick;
+                let word = found.unwrap_or_else(|| "nothing".to_owned());
+                let mark = match (is_right, was_busy) {
+                    (true, _) => "right",
+                    (false, true) => "BUSY",
+                    (false, false) => "WRONG",
+                };
+                let (name, how) = (edition.name, planted_now.how);
+                let beside = measured.filter(|it| *it != word);
+                let beside = beside.map(|it| format!("; with metrics: {it}")).unwrap_or_default();
+                println!("{mark}: etcd {name}, {fault:?}, seed {seed} ({how}): {word}{beside}");
+                match fault {
+                    Fault::Nothing => {
+                        clean_wrong += usize::from(!is_right && !was_busy);
+                    }
+                    _ => (planted, right) = (planted + 1, right + usize::from(is_right)),
+                }
+                *matrix.entry((fault, word)).or_default() += 1;
+                if let Some(keep) = &keep {
+                    let name = format!("{}-{fault:?}-{seed}", edition.name.replace(' ', "-"));
+                    let kept = Path::new(keep).join(name);
+                    fs::create_dir_all(&kept).unwrap();
+                    for file in files(folder.path()) {
+                        fs::copy(folder.path().join(&file), kept.join(file)).unwrap();
+                    }
+                }
+            }
+        }
+    }
+    println!("\nplanted, found, runs:");
+    for ((fault, found), runs) in &matrix {
+        println!("  {:<12} {found:<18} {runs}", format!("{fault:?}"));
+    }
+    println!("{right} of {planted} runs with a fault are right, {clean_wrong} clean ones are not");
+    assert!(planted + clean_wrong > 0 || !matrix.is_empty(), "no etcd was named");
+    assert_eq!(clean_wrong, 0, "a slow read was claimed where there was none");
+    assert!(right as f64 >= planted as f64 * RIGHT_MIN, "{right} of {planted}");
+}

@@ -1,0 +1,251 @@
+//! Against a real Jaeger: what a demonstration sends is what can be read back, span by span and
+//! chart by chart. `make test-jaeger` gets a Jaeger and runs it.
+
+mod server;
+
+use std::collections::{BTreeSet, HashSet};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use crate::spans::{assert_same, read};
+use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::live::{Api, Fetched, JaegerQuery, LiveError};
+use raftlens_tracer::model::{Span, TraceId, TraceSet};
+use raftlens_tracer::reader_view::reader_view;
+use raftlens_tracer::receiver::{Receiver, Settings};
+use raftlens_tracer::viewer;
+use server::Jaeger;
+
+/// More traces than a demonstration makes.
+const LIMIT: &str = "limit=90000";
+
+fn raftlens(temporary: &Path) -> Command {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.env("TMPDIR", temporary);
+    for variable in ["ENDPOINT", "PROTOCOL", "TRACES_ENDPOINT", "TRACES_PROTOCOL"] {
+        command.env_remove(format!("OTEL_EXPORTER_OTLP_{variable}"));
+    }
+    command
+}
+
+fn succeed(command: &mut Command) -> String {
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// Runs a demonstration whose spans go to a file and over the network; yields the file.
+fn demonstrate(folder: &Path, protocol: &str, endpoint: &str) -> PathBuf {
+    let mut command = raftlens(folder);
+    command.env("OTEL_EXPORTER_OTLP_ENDPOINT", endpoint);
+    command.env("OTEL_EXPORTER_OTLP_PROTOCOL", protocol);
+    succeed(command.args(["demo", "--out", "out"]).current_dir(folder));
+    folder.join("out/traces.otlp.jsonl")
+}
+
+fn fetch(jaeger: &Jaeger, parameters: &str) -> Fetched {
+    jaeger.query(parameters).parse::<JaegerQuery>().unwrap().fetch().unwrap()
+}
+
+/// The traces of all services, each once: a store is a service, and takes part in the traces of others.
+fn fetch_all(jaeger: &Jaeger, parameters: &str) -> TraceSet {
+    let unknown = jaeger.query("service=none").parse::<JaegerQuery>().unwrap().fetch();
+    let services = match unknown.unwrap_err() {
+        LiveError::UnknownService { services, .. } => services,
+        other => panic!("{other}"),
+    };
+    assert!(services.iter().any(|name| name == "store-3"), "{services:?}");
+    let mut all = TraceSet::default();
+    let mut known = HashSet::new();
+    for service in services {
+        let query = format!("service={service}&{LIMIT}&{parameters}");
+        let found = match jaeger.query(&query).parse::<JaegerQuery>().unwrap().fetch() {
+            Ok(fetched) => fetched.report.traces,
+            // A service need not have what is looked for.
+            Err(LiveError::NoTraces { .. }) => continue,
+            Err(error) => panic!("{error}"),
+        };
+        let TraceSet { mut resources, spans } = found;
+        let offset = all.resources.len() as u32;
+        let new: Vec<Span> =
+            spans.into_iter().filter(|span| !known.contains(&span.trace_id)).collect();
+        known.extend(new.iter().map(|span| span.trace_id));
+        all.resources.append(&mut resources);
+        all.spans.extend(new.into_iter().map(|span| {
+            let resource = span.resource + offset;
+            Span { resource, ..span }
+        }));
+    }
+    all
+}
+
+fn chart(folder: &Path, arguments: &[&str]) -> String {
+    succeed(raftlens(folder).args(["draw", "--title", "one read"]).args(arguments))
+}
+
+/// What Jaeger's legacy interface leaves of a span that nothing encloses: microseconds, links without
+/// details, no flags.
+fn in_legacy(mut traces: TraceSet) -> TraceSet {
+    let cut = |ns: u64| ns / 1_000 * 1_000;
+    for span in &mut traces.spans {
+        span.flags = 0;
+        span.end_ns = cut(span.start_ns) + cut(span.end_ns - span.start_ns);
+        span.start_ns = cut(span.start_ns);
+        span.events.iter_mut().for_each(|event| event.time_ns = cut(event.time_ns));
+        for link in &mut span.links {
+            link.attributes.clear();
+            link.flags = 0;
+        }
+    }
+    traces
+}
+
+fn sends_and_reads_back(protocol: &str, endpoint: fn(&Jaeger) -> String) {
+    let jaeger = Jaeger::start();
+    let folder = tempfile::tempdir().unwrap();
+    let file = demonstrate(folder.path(), protocol, &endpoint(&jaeger));
+    let truth = read(&file);
+    assert!(truth.spans.iter().any(|span| !span.links.is_empty()), "there are hand-overs");
+    // What was recorded of a read travels inside what is shown; the rest is as the interface gives it.
+    assert_same(&fetch_all(&jaeger, ""), &truth);
+    assert_same(&in_legacy(fetch_all(&jaeger, "api=legacy")), &in_legacy(truth.clone()));
+
+    let longest = truth.spans.iter().max_by_key(|span| span.duration_ns()).unwrap();
+    let id = longest.trace_id.to_string();
+    assert_eq!(fetch(&jaeger, &format!("traceID={id}")).api, Api::V3, "it comes first");
+    let of_file = chart(folder.path(), &[file.to_str().unwrap(), "--trace-id", &id]);
+    for api in ["", "&api=legacy"] {
+        let source = jaeger.query(&format!("traceID={id}{api}"));
+        let of_source = chart(folder.path(), &[&source, "--trace-id", &id]);
+        assert!(of_source == of_file, "the chart differs{api}");
+    }
+}
+
+/// What the user interface of Jaeger asks for when somebody opens a trace.
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn what_people_open_has_a_root_and_the_waits() {
+    let jaeger = Jaeger::start();
+    let folder = tempfile::tempdir().unwrap();
+    let url = jaeger.otlp_http();
+    let arguments = ["demo", "--out", "out", "--jaeger", &url];
+    succeed(raftlens(folder.path()).args(arguments).current_dir(folder.path()));
+    let shown = |bytes: &[u8]| format::read_shown_as(bytes, Format::JaegerJson).traces;
+    let file = shown(&std::fs::read(folder.path().join("out/slow_reads.jaeger.json")).unwrap());
+    let bars = |traces: &TraceSet, trace: TraceId| {
+        let spans = traces.spans.iter().filter(|span| span.trace_id == trace);
+        let mut bars: Vec<_> = spans
+            .map(|span| {
+                let service = traces.resources[span.resource as usize].service_name();
+                let service = service.unwrap_or_default().to_owned();
+                (span.start_ns, span.duration_ns(), span.name.to_string(), service)
+            })
+            .collect();
+        bars.sort();
+        bars
+    };
+    let traces: HashSet<TraceId> = file.spans.iter().map(|span| span.trace_id).collect();
+    assert!(traces.len() > 20, "{}", traces.len());
+    for trace in traces {
+        let opened = shown(&jaeger.get(&format!("/api/traces/{trace}")));
+        assert_eq!(viewer::check(&opened), []);
+        assert_eq!(opened.spans.iter().filter(|span| span.parent_span_id.is_none()).count(), 1);
+        assert_eq!(bars(&opened, trace), bars(&file, trace));
+    }
+}
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn what_is_sent_over_grpc_can_be_read_back() {
+    sends_and_reads_back("grpc", Jaeger::otlp_grpc);
+}
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn what_is_sent_over_http_can_be_read_back() {
+    sends_and_reads_back("http/protobuf", Jaeger::otlp_http);
+}
+
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn a_search_finds_what_it_names_and_says_what_it_misses() {
+    let jaeger = Jaeger::start();
+    let folder = tempfile::tempdir().unwrap();
+    let file = demonstrate(folder.path(), "grpc", &jaeger.otlp_grpc());
+    let truth = read(&file);
+    let refused = |parameters: &str| {
+        jaeger.query(parameters).parse::<JaegerQuery>().unwrap().fetch().unwrap_err()
+    };
+    // One trace, by its id, through both interfaces.
+    let wanted = truth.spans.iter().max_by_key(|span| span.duration_ns()).unwrap();
+    let mut alone = truth.clone();
+    alone.spans.retain(|span| span.trace_id == wanted.trace_id);
+    for api in ["", "&api=legacy"] {
+        let found = fetch(&jaeger, &format!("traceID={}{api}", wanted.trace_id));
+        assert_same(&found.report.traces, &alone);
+    }
+    // Whole traces come for a span that matches: by what people see of it.
+    let mode = "read_index";
+    let is_wanted = |span: &Span| span.text("read.mode") == Some(mode);
+    let is_root = |span: &&Span| &*span.name == "async_snapshot" && is_wanted(span);
+    let ids = |spans: Vec<&Span>| -> BTreeSet<TraceId> {
+        spans.into_iter().map(|span| span.trace_id).collect()
+    };
+    let expected = ids(truth.spans.iter().filter(is_root).collect());
+    assert!(!expected.is_empty());
+    let found = fetch_all(&jaeger, &format!("tags=read.mode={mode}"));
+    assert_eq!(ids(found.spans.iter().collect()), expected);
+    // By its name, which says why it was slow.
+    let shown = reader_view(&truth).traces;
+    let slow = shown.spans.iter().find(|span| span.text("cause").is_some()).unwrap();
+    let found = fetch_all(&jaeger, &format!("operation={}", slow.name));
+    assert!(ids(found.spans.iter().collect()).contains(&slow.trace_id), "{}", slow.name);
+    let few = fetch(&jaeger, "service=store-1&limit=3");
+    assert!(few.is_limit_reached);
+    assert!(!fetch(&jaeger, &format!("service=store-1&{LIMIT}")).is_limit_reached);
+    let has_stores = |services: &[String]| services.iter().any(|name| name == "store-1");
+    match refused("service=store-l") {
+        LiveError::UnknownService { services, .. } => assert!(has_stores(&services)),
+        other => panic!("{other}"),
+    }
+    match refused("lookback=1h") {
+        LiveError::NoService { services } => assert!(has_stores(&services)),
+        other => panic!("{other}"),
+    }
+    for nothing in ["service=store-1&operation=none", "traceID=1", "traceID=1&api=legacy"] {
+        assert!(matches!(refused(nothing), LiveError::NoTraces { .. }), "{nothing}");
+    }
+    let output =
+        raftlens(folder.path()).args(["draw", &jaeger.query("servis=x")]).output().unwrap();
+    assert_eq!(output.status.code(), Some(2), "a wrong call");
+}
+
+/// Both are written by others, in another language: what they take for right, we should take.
+#[test]
+#[ignore = "needs a Jaeger: make test-jaeger"]
+fn what_a_collector_forwards_is_recorded() {
+    let folder = tempfile::tempdir().unwrap();
+    let runtime = tokio::runtime::Runtime::new().unwrap();
+    let names = ["otlp", "otlphttp/protobuf", "otlphttp/json"];
+    let receivers = ["grpc", "protobuf", "json"].map(|name| {
+        let settings = Settings::new("0,0".parse().unwrap(), folder.path().join(name));
+        runtime.block_on(Receiver::start(settings)).unwrap()
+    });
+    let settings = [
+        // Packed with gzip, unless it is told otherwise.
+        format!("    endpoint: {}\n    tls: {{insecure: true}}\n", receivers[0].grpc().unwrap()),
+        format!("    endpoint: http://{}\n", receivers[1].http().unwrap()),
+        format!(
+            "    endpoint: http://{}\n    encoding: json\n    compression: none\n",
+            receivers[2].http().unwrap()
+        ),
+    ];
+    let exporters: Vec<_> = names.into_iter().zip(settings).collect();
+    let jaeger = Jaeger::start_forwarding(&exporters);
+    let truth = read(&demonstrate(folder.path(), "grpc", &jaeger.otlp_grpc()));
+    for receiver in receivers {
+        let counts = runtime.block_on(receiver.stop()).unwrap();
+        assert_eq!((counts.refused_total(), counts.rejected_spans), (0, 0));
+        assert_same(&read(&counts.files[0]), &truth);
+    }
+}

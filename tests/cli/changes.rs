@@ -1,0 +1,270 @@
+//! What changed: `raftlens slow --baseline`, `--since`, and `raftlens diff`, on a small shop in which one
+//! thing at a time is made worse.
+
+use std::fmt::Write as _;
+use std::fs;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+const MS: u64 = 1_000_000;
+/// 2026-03-01T14:00:00Z.
+const BEGIN_NS: u64 = 1_772_373_600_000_000_000;
+
+/// What is wrong with the shop.
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Wrong {
+    Nothing,
+    /// Messages to and from `cart` are late.
+    WayToCart,
+    /// The same for `card`, which few requests need.
+    WayToCard,
+    /// `stock` computes for long.
+    Stock,
+    /// `web` lacks processor time: it is late to send and to receive.
+    Web,
+    /// One of four requests of `cart` ends before it reads.
+    CartStops,
+    /// The few requests of `web` for gifts end when they have asked for the card.
+    GiftsStop,
+    /// One of four queries of `stock` fails.
+    StockFails,
+}
+
+/// Requests of `web`, which asks `cart` and `stock`; `order` asks `cart`, too.
+struct Shop {
+    random: u64,
+    spans: String,
+    next_id: u64,
+    wrong: Wrong,
+    version: &'static str,
+}
+
+/// A span that is being written.
+#[derive(Clone, Copy)]
+struct At {
+    trace: u64,
+    parent: u64,
+    now_ns: u64,
+}
+
+impl Shop {
+    fn new(seed: u64) -> Shop {
+        let head = "trace_id,span_id,parent_span_id,service.name,name,start_time_unix_nano,duration_nano,\
+                    status.code,resource.attributes\n";
+        let random = seed.wrapping_mul(0x9E37_79B9_7F4A_7C15) | 1;
+        Shop { random, spans: head.into(), next_id: 1, wrong: Wrong::Nothing, version: "1.4" }
+    }
+
+    fn draw(&mut self) -> f64 {
+        self.random ^= self.random << 13;
+        self.random ^= self.random >> 7;
+        self.random ^= self.random << 17;
+        (self.random >> 11) as f64 / (1_u64 << 53) as f64
+    }
+
+    /// About `ms`, and now and then ten times as long.
+    fn takes(&mut self, ms: f64) -> u64 {
+        let usual = ms * (0.7 + 0.6 * self.draw());
+        let long = if self.draw() < 0.03 { 10.0 } else { 1.0 };
+        (usual * long * MS as f64) as u64
+    }
+
+    /// Writes a span with what it does inside, and returns when it ends.
+    fn span(
+        &mut self,
+        at: At,
+        (service, name): (&str, &str),
+        inside: impl FnOnce(&mut Shop, At) -> u64,
+    ) -> u64 {
+        let id = self.next_id;
+        self.next_id += 1;
+        let end_ns = inside(self, At { parent: id, ..at });
+        let status = if end_ns % 2 == 1 { "ERROR" } else { "OK" };
+        let parent = if at.parent == 0 { String::new() } else { format!("{:016x}", at.parent) };
+        let duration_ns = end_ns - at.now_ns;
+        writeln!(
+            self.spans,
+            "{:032x},{id:016x},{parent},{service},{name},{},{duration_ns},{status},\"{{\"\"service.version\"\":\"\"{}\"\"}}\"",
+            at.trace, at.now_ns, self.version
+        )
+        .unwrap();
+        // Odd times are for spans that failed; what called them did not.
+        end_ns / 2 * 2
+    }
+
+    fn call(&mut self, from: &str, to: &str, at: At) -> u64 {
+        let name = format!("GET /{to}");
+        let mut way = self.takes(1.0);
+        if matches!((self.wrong, to), (Wrong::WayToCart, "cart") | (Wrong::WayToCard, "card"))
+            || (self.wrong, from) == (Wrong::Web, "web")
+        {
+            way += self.takes(60.0);
+        }
+        self.span(at, (from, &format!("call {to}")), |shop, at| {
+            let sent = At { now_ns: at.now_ns + way / 4 * 2, ..at };
+            let served = shop.span(sent, (to, &name), |shop, at| shop.serve(to, at));
+            served + way / 4 * 2
+        })
+    }
+
+    fn serve(&mut self, service: &str, mut at: At) -> u64 {
+        let is_slow = (self.wrong, service) == (Wrong::Stock, "stock");
+        at.now_ns += self.takes(if is_slow { 80.0 } else { 2.0 }) / 2 * 2;
+        if (self.wrong, service) == (Wrong::CartStops, "cart") && self.draw() < 0.25 {
+            return at.now_ns;
+        }
+        let query = self.takes(3.0) / 2 * 2;
+        let fails = (self.wrong, service) == (Wrong::StockFails, "stock") && self.draw() < 0.25;
+        let name = format!("SELECT {service}");
+        self.span(at, (service, &name), |_, at| at.now_ns + query + u64::from(fails))
+    }
+
+    /// So many requests from a second of the run on, four each second.
+    fn run(&mut self, from_s: u64, requests: u64) {
+        for number in 0..requests {
+            let trace = self.next_id;
+            let at =
+                At { trace, parent: 0, now_ns: BEGIN_NS + from_s * 1_000 * MS + number * 250 * MS };
+            let root = if number % 3 == 2 { "order" } else { "web" };
+            let is_gift = number % 21 == 4;
+            self.span(at, (root, "GET /"), |shop, mut at| {
+                if is_gift {
+                    at.now_ns = shop.call(root, "card", at);
+                    if shop.wrong == Wrong::GiftsStop {
+                        return at.now_ns;
+                    }
+                }
+                at.now_ns = shop.call(root, "cart", at);
+                if root == "web" {
+                    at.now_ns = shop.call(root, "stock", at);
+                }
+                at.now_ns + shop.takes(4.0) / 2 * 2
+            });
+        }
+    }
+
+    fn write(&self, folder: &Path, name: &str) {
+        fs::write(folder.join(name), &self.spans).unwrap();
+    }
+}
+
+fn raftlens(arguments: &[&str], folder: &Path) -> String {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let output = command.args(arguments).current_dir(folder).output().unwrap();
+    assert_ne!(output.status.code(), Some(2), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// The sentences about changes, of `slow` with these arguments.
+fn changes(arguments: &[&str], folder: &Path) -> Vec<String> {
+    let found: Value =
+        serde_json::from_str(&raftlens(&[&["slow", "--json"], arguments].concat(), folder))
+            .unwrap();
+    let reasons = found["reasons"].as_array().unwrap().iter();
+    let changed = reasons.filter(|it| it["kind"] == "changed");
+    changed.map(|it| it["sentence"].as_str().unwrap().to_owned()).collect()
+}
+
+#[test]
+fn the_service_that_changed_is_named_and_not_its_callers() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let mut before = Shop::new(1);
+    before.run(0, 200);
+    before.write(folder, "before.csv");
+    for (wrong, expected) in [
+        (Wrong::WayToCart, "calls to cart take "),
+        (Wrong::Stock, "stock itself takes "),
+        (Wrong::Web, "the calls that web makes take "),
+        (Wrong::CartStops, "cart stops early: "),
+        (Wrong::StockFails, "stock fails: "),
+    ] {
+        let mut during = Shop::new(2);
+        during.wrong = wrong;
+        during.run(3_600, 120);
+        during.write(folder, "during.csv");
+        let found = changes(&["during.csv", "--baseline", "before.csv"], folder);
+        assert!(found.first().is_some_and(|it| it.starts_with(expected)), "{wrong:?}: {found:#?}");
+        assert_eq!(found.len(), 1, "{wrong:?}: {found:#?}");
+        let told = raftlens(&["diff", "before.csv", "during.csv"], folder);
+        assert!(told.starts_with(&found[0]), "{wrong:?}: {told}");
+    }
+}
+
+#[test]
+fn three_calls_are_enough_if_each_takes_many_times_as_long() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let mut before = Shop::new(1);
+    before.run(0, 200);
+    before.write(folder, "before.csv");
+    let found_while = |wrong: Wrong| {
+        let mut during = Shop::new(2);
+        during.wrong = wrong;
+        during.run(3_600, 50);
+        during.write(folder, "during.csv");
+        changes(&["during.csv", "--baseline", "before.csv"], folder)
+    };
+    let found = found_while(Wrong::WayToCard);
+    assert!(found.first().is_some_and(|it| it.starts_with("calls to card take ")), "{found:#?}");
+    assert_eq!(found_while(Wrong::Nothing), Vec::<String>::new());
+}
+
+#[test]
+fn a_step_that_few_requests_take_is_enough_to_see_where_they_stop() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    for (name, wrong) in [("before.csv", Wrong::Nothing), ("during.csv", Wrong::GiftsStop)] {
+        let mut shop = Shop::new(4);
+        shop.wrong = wrong;
+        shop.run(0, 450);
+        shop.write(folder, name);
+    }
+    let found = changes(&["during.csv", "--baseline", "before.csv"], folder);
+    assert!(found.len() == 1 && found[0].starts_with("web stops early: 7."), "{found:#?}");
+}
+
+#[test]
+fn the_moment_at_which_something_changed_is_found() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    let mut shop = Shop::new(3);
+    shop.run(0, 360);
+    (shop.wrong, shop.version) = (Wrong::Stock, "1.5");
+    shop.run(90, 120);
+    shop.write(folder, "run.csv");
+    let found = changes(&["run.csv"], folder);
+    let [said] = &found[..] else { panic!("{found:#?}") };
+    let (time, what) = said.split_once(" UTC, ").unwrap();
+    let second = time.strip_prefix("since 14:01:").unwrap().parse::<u64>().unwrap();
+    assert!((28..=31).contains(&second), "{said}");
+    assert!(what.starts_with("stock itself takes ") && what.contains("version 1.5 now"), "{said}");
+
+    // The same, if somebody knows when.
+    let found = changes(&["run.csv", "--since", "14:01:30"], folder);
+    assert!(found.len() == 1 && found[0].starts_with("stock itself takes "), "{found:#?}");
+    let found = changes(&["run.csv", "--since", "14:00:40", "--until", "14:01:30"], folder);
+    assert_eq!(found, Vec::<String>::new());
+}
+
+#[test]
+fn nothing_is_said_of_ordinary_time() {
+    let folder = tempfile::tempdir().unwrap();
+    let folder = folder.path();
+    for seed in 10..15 {
+        let mut shop = Shop::new(seed);
+        shop.run(0, 150);
+        shop.write(folder, &format!("{}.csv", seed % 2));
+        assert_eq!(
+            changes(&[&format!("{}.csv", seed % 2)], folder),
+            Vec::<String>::new(),
+            "{seed}"
+        );
+        if seed > 10 {
+            let found = changes(&["0.csv", "--baseline", "1.csv"], folder);
+            assert_eq!(found, Vec::<String>::new(), "{seed}");
+        }
+    }
+}

@@ -1,0 +1,205 @@
+//! `raftlens draw`: pictures in bytes, their size, heat, and what is refused before a file is read.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+/// One service that calls another one, as Zipkin v2.
+const TRACE: &str = r#"[
+  {"traceId":"1","id":"1","name":"order","timestamp":1000,"duration":900,
+   "localEndpoint":{"serviceName":"shop"}},
+  {"traceId":"1","id":"2","parentId":"1","name":"charge","timestamp":1100,"duration":700,
+   "localEndpoint":{"serviceName":"bank"}}]"#;
+
+fn draw(folder: &Path, args: &[&str]) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.current_dir(folder).arg("draw").args(args).output().unwrap()
+}
+
+/// A folder with a trace and a chart.
+fn inputs() -> tempfile::TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("trace.json"), TRACE).unwrap();
+    fs::write(folder.path().join("chart.dot"), "digraph { a -> b }").unwrap();
+    folder
+}
+
+fn must(output: Output) -> Vec<u8> {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    output.stdout
+}
+
+/// Width of a PNG, from its header.
+fn width(png: &[u8]) -> u32 {
+    assert!(png.starts_with(b"\x89PNG\r\n\x1a\n"), "this is no PNG");
+    u32::from_be_bytes(png[16..20].try_into().unwrap())
+}
+
+#[test]
+fn pictures_in_bytes_are_drawn_from_traces_and_charts() {
+    let folder = inputs();
+    for input in ["trace.json", "chart.dot"] {
+        let png = must(draw(folder.path(), &[input, "-f", "png"]));
+        let large = must(draw(folder.path(), &[input, "-f", "png", "--scale", "4"]));
+        assert!(width(&large).abs_diff(2 * width(&png)) <= 2, "twice the scale that is usual");
+        must(draw(folder.path(), &[input, "-o", "chart.pdf"]));
+        assert!(fs::read(folder.path().join("chart.pdf")).unwrap().starts_with(b"%PDF-"));
+        must(draw(folder.path(), &[input, "-o", "chart.png"]));
+        assert_eq!(fs::read(folder.path().join("chart.png")).unwrap(), png);
+    }
+}
+
+#[test]
+fn heat_is_in_the_colours_and_in_the_legend() {
+    let folder = inputs();
+    let plain = must(draw(folder.path(), &["trace.json", "-f", "svg"]));
+    assert!(!String::from_utf8(plain).unwrap().contains(" heat"));
+    for measure in ["count", "p50", "p99", "share"] {
+        let svg = must(draw(folder.path(), &["trace.json", "-f", "svg", "--heat", measure]));
+        let svg = String::from_utf8(svg).unwrap();
+        assert!(svg.contains("class=\"box function heat"), "{measure}: {svg}");
+        assert!(svg.contains("class=\"heat0\""), "{measure}: no scale in the legend: {svg}");
+    }
+}
+
+#[test]
+fn an_svg_can_be_searched_in_a_browser_unless_it_should_not() {
+    let folder = inputs();
+    let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
+    let svg = text(&["trace.json"]);
+    let plain = text(&["trace.json", "--no-script"]);
+    assert!(svg.contains("<script>") && !plain.contains("<script"), "{plain}");
+    assert_eq!(svg.split(" <script>").next(), plain.split("</svg>").next());
+}
+
+#[test]
+fn a_direction_has_the_words_of_graphviz_and_of_d2() {
+    let folder = inputs();
+    let text = |args: &[&str]| String::from_utf8(must(draw(folder.path(), args))).unwrap();
+    for (word, same) in [("down", "TB"), ("RIGHT", "lr"), ("left", "RL"), ("up", "BT")] {
+        for input in ["trace.json", "chart.dot"] {
+            let svg = text(&[input, "--direction", word]);
+            assert_eq!(svg, text(&[input, "--direction", same]), "{input} {word}");
+            let way = if word == "RIGHT" { "LR" } else { same };
+            let dot = text(&[input, "--direction", word, "-f", "dot"]).replace('"', "");
+            assert!(dot.contains(&format!("rankdir={way}")), "{dot}");
+            let mmd = text(&[input, "--direction", word, "-f", "mmd"]);
+            assert!(mmd.contains(&format!("flowchart {way}")), "{mmd}");
+        }
+    }
+}
+
+#[test]
+fn what_cannot_be_meant_is_refused_with_the_reason() {
+    let folder = inputs();
+    let rows: [(&[&str], &str); 6] = [
+        (&["trace.json", "-f", "svg", "--scale", "2"], "PNG and PDF"),
+        (&["trace.json", "-f", "png", "--scale", "0"], "0.1 to 100"),
+        (&["trace.json", "-f", "png", "--scale", "NaN"], "0.1 to 100"),
+        (&["trace.json", "--heat", "warm"], "p99"),
+        (&["chart.dot", "--heat", "count"], "--heat"),
+        (&["chart.dot", "--chart", "inspect"], "--chart"),
+    ];
+    for (args, says) in rows {
+        let output = draw(folder.path(), args);
+        let error = String::from_utf8_lossy(&output.stderr).into_owned();
+        assert_eq!(output.status.code(), Some(2), "{args:?}: {error}");
+        assert!(error.contains(says) && output.stdout.is_empty(), "{args:?}: {error}");
+    }
+}
+
+/// `script` of util-linux gives the command a terminal of its own.
+#[cfg(target_os = "linux")]
+#[test]
+#[allow(clippy::print_stderr, reason = "says what it skips")]
+fn a_terminal_gets_no_bytes() {
+    let folder = inputs();
+    let ours = env!("CARGO_BIN_EXE_raftlens");
+    for format in ["png", "pdf"] {
+        let line = format!("'{ours}' draw trace.json -f {format}; echo code $?");
+        let mut command = Command::new("script");
+        command.current_dir(folder.path()).args(["-q", "-c", &line, "/dev/null"]);
+        let Ok(output) = command.output() else {
+            eprintln!("SKIPPED: there is no `script` to make a terminal with");
+            return;
+        };
+        let shown = String::from_utf8_lossy(&output.stdout).into_owned();
+        assert!(shown.contains("-o") && shown.contains("code 2"), "{format}: {shown}");
+        assert!(!shown.contains("PNG\r\n") && !shown.contains("%PDF"), "{format}: {shown}");
+    }
+}
+
+/// A service whose root calls `calls` others once each, as Zipkin v2; the first ones take longest.
+fn many_calls(trace: u64, root: &str, names: impl Iterator<Item = String>) -> Vec<String> {
+    let span = |id: usize, parent: &str, name: &str, (at, micros): (u64, u64), more: &str| {
+        format!(
+            r#"{{"traceId":"{trace:x}","id":"{id:x}",{parent}"name":"{name}","timestamp":{at},
+            "duration":{micros},"localEndpoint":{{"serviceName":"shop"}}{more}}}"#
+        )
+    };
+    let mut spans = vec![span(1, "", root, (1_000, 9_000_000), "")];
+    for (at, name) in names.enumerate() {
+        let micros = 1_000_000 / (at as u64 + 1);
+        let failed = if at == 1 { r#","tags":{"error":"true"}"# } else { "" };
+        let time = (1_000 + at as u64, micros);
+        spans.push(span(at + 2, r#""parentId":"1","#, &name, time, failed));
+    }
+    spans
+}
+
+fn boxes(svg: &str) -> usize {
+    svg.matches("class=\"box ").count()
+}
+
+#[test]
+fn a_trace_with_thousands_of_operations_fits_a_screen() {
+    let folder = tempfile::tempdir().unwrap();
+    let letters = |at: usize| {
+        let letter = |power: u32| char::from(b'a' + (at / 26_usize.pow(power) % 26) as u8);
+        (0..4).map(letter).collect::<String>()
+    };
+    let spans = many_calls(1, "GET /", (0..10_000).map(letters));
+    let path = folder.path().join("trace.json");
+    fs::write(&path, format!("[{}]", spans.join(","))).unwrap();
+    let output = draw(folder.path(), &["trace.json", "-o", "chart.svg"]);
+    let said = String::from_utf8(output.stderr.clone()).unwrap();
+    must(output);
+    assert!(said.contains("10001 boxes") && said.contains("--expand"), "{said}");
+    let svg = fs::read_to_string(folder.path().join("chart.svg")).unwrap();
+    assert!((10..=40).contains(&boxes(&svg)), "{} boxes", boxes(&svg));
+    assert!(svg.contains("box function fold") && svg.contains("100 % failed"), "{svg}");
+
+    let more = must(draw(folder.path(), &["trace.json", "-f", "svg", "--most", "90"]));
+    assert!((60..=90).contains(&boxes(&String::from_utf8(more).unwrap())));
+    let wrong = draw(folder.path(), &["trace.json", "-f", "svg", "--open", "no such thing"]);
+    assert_eq!(wrong.status.code(), Some(2));
+}
+
+#[test]
+fn names_that_carry_ids_are_one_box() {
+    let folder = tempfile::tempdir().unwrap();
+    let names = (0..3_000).map(|id| format!("GET /product/{id}"));
+    let spans = many_calls(1, "GET /", names);
+    fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
+    let svg = String::from_utf8(must(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    assert_eq!(boxes(&svg), 2, "{svg}");
+    assert!(svg.contains(">GET /product/*<"), "{svg}");
+}
+
+#[test]
+fn each_operation_that_requests_begin_with_gets_a_chart() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut spans = Vec::new();
+    for (trace, root) in [(1, "GET /cart"), (2, "POST /order"), (3, "POST /order")] {
+        spans.extend(many_calls(trace, root, ["a", "b"].map(str::to_owned).into_iter()));
+    }
+    fs::write(folder.path().join("trace.json"), format!("[{}]", spans.join(","))).unwrap();
+    must(draw(folder.path(), &["trace.json", "-o", "charts/"]));
+    for (name, title) in [("GET_cart", "1 request "), ("POST_order", "2 requests ")] {
+        let svg = fs::read_to_string(folder.path().join(format!("charts/{name}.svg"))).unwrap();
+        assert!(svg.contains(title) && boxes(&svg) == 3, "{svg}");
+    }
+    // A few boxes fit as a whole.
+    let svg = String::from_utf8(must(draw(folder.path(), &["trace.json", "-f", "svg"]))).unwrap();
+    assert_eq!(boxes(&svg), 4);
+}

@@ -1,0 +1,78 @@
+//! What the command says of itself: help, completions, man pages.
+
+use std::fs;
+use std::process::Command;
+
+fn raftlens(words: &[&str]) -> String {
+    let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(words).output().unwrap();
+    let error = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{words:?}: {error}");
+    String::from_utf8(output.stdout).unwrap()
+}
+
+/// The verbs that `--help` names, which stand indented and before two spaces.
+fn verbs() -> Vec<String> {
+    let help = raftlens(&["--help"]);
+    let verb = |line: &str| {
+        let word = line.strip_prefix("  ")?.split_whitespace().next()?.to_owned();
+        word.chars().all(|letter| letter.is_ascii_lowercase()).then_some(word)
+    };
+    help.lines().filter_map(verb).collect()
+}
+
+#[test]
+fn help_is_short_and_has_an_example_for_each_verb() {
+    let help = raftlens(&["--help"]);
+    assert!(help.lines().count() < 50, "{help}");
+    assert!(!help.contains("More:"), "a verb stands in no group of src/help.rs:\n{help}");
+    let verbs = verbs();
+    for verb in ["draw", "explain", "demo", "completions"] {
+        assert!(verbs.iter().any(|known| known == verb), "{verb}: {help}");
+    }
+    for verb in verbs {
+        let help = raftlens(&[&verb, "--help"]);
+        assert!(help.contains(&format!("\n  raftlens {verb} ")), "no example: {help}");
+        assert!(help.lines().count() < 70, "{help}");
+        assert_eq!(help, raftlens(&[&verb, "-h"]));
+    }
+}
+
+#[test]
+fn shells_and_man_know_every_verb() {
+    let folder = tempfile::tempdir().unwrap();
+    let pages = folder.path().join("man1");
+    raftlens(&["man", pages.to_str().unwrap()]);
+    assert!(fs::read_to_string(pages.join("raftlens.1")).unwrap().contains(".TH raftlens 1"));
+    let scripts = ["bash", "zsh", "fish"].map(|shell| raftlens(&["completions", shell]));
+    for verb in verbs() {
+        let page = fs::read_to_string(pages.join(format!("raftlens-{verb}.1"))).unwrap();
+        assert!(page.contains("SYNOPSIS"), "{page}");
+        assert!(scripts.iter().all(|script| script.contains(&verb)), "{verb}");
+    }
+}
+
+/// What a man page says of options: their long names.
+fn options(page: &str) -> Vec<String> {
+    let heads = page.split(".TP\n").skip(1).filter_map(|item| item.lines().next());
+    let plain = heads.map(|head| head.replace("\\-", "-").replace("\\fB", "").replace("\\fR", ""));
+    let words =
+        plain.flat_map(|head| head.split([' ', ',', '[']).map(str::to_owned).collect::<Vec<_>>());
+    words.filter(|word| word.starts_with("--") && word != "--help" && word != "--version").collect()
+}
+
+#[test]
+fn every_option_stands_on_its_page() {
+    let folder = tempfile::tempdir().unwrap();
+    raftlens(&["man", folder.path().to_str().unwrap()]);
+    let known = fs::read_to_string("docs/options.md").unwrap();
+    for verb in verbs() {
+        let page = fs::read_to_string(folder.path().join(format!("raftlens-{verb}.1"))).unwrap();
+        let rows = known.split("\n## ").find(|rows| rows.starts_with(&format!("{verb}\n")));
+        for option in options(&page) {
+            let is_known = rows.is_some_and(|rows| {
+                rows.lines().any(|row| row.split(['`', ' ', '[']).any(|word| word == option))
+            });
+            assert!(is_known, "docs/options.md does not say what `raftlens {verb} {option}` does");
+        }
+    }
+}

@@ -1,0 +1,18 @@
+//! The subcommands, run on files, simulations and mock servers.
+#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
+
+mod changes;
+mod chart_pictures;
+mod check;
+mod convert;
+mod diff;
+mod dot;
+mod draw;
+mod help;
+mod planted;
+mod planted_services;
+mod precise;
+mod questions;
+mod sim;
+mod tempo;
+mod views;

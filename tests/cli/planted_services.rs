@@ -1,0 +1,76 @@
+//! `raftlens slow --score` on invented shops, each with one planted cause or none: prints the matrix of
+//! what was planted and what was found. The seeds are fixed here; `SEEDS=FIRST..LAST` tries others:
+//!
+//! ```text
+//! SEEDS=1000..1500 cargo test --test cli planted_services:: -- --nocapture
+//! ```
+
+// Helpers of tests may fail as tests do.
+#![allow(clippy::unwrap_used, clippy::panic, clippy::print_stdout)]
+
+#[path = "../../tracer/tests/made_services/mod.rs"]
+mod made_services;
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::process::Command;
+
+use raftlens_tracer::format::{Format, write_file};
+use serde_json::{Value, json};
+
+/// Runs whose traces lie on the disk at the same time.
+const AT_ONCE: usize = 22;
+
+/// `repeated_calls: stock SELECT stock` as `repeated_calls`; attributes as `attribute`.
+fn kind(words: &str) -> &str {
+    match words.split_once(": ") {
+        Some((kind, _)) => kind,
+        None if words == "nothing" => words,
+        None => "attribute",
+    }
+}
+
+#[test]
+fn planted_causes_are_found_and_nothing_is_said_of_clean_runs() {
+    let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "1..44".to_owned());
+    let (first, last) = seeds.split_once("..").unwrap();
+    let seeds: Vec<u64> = (first.parse().unwrap()..=last.parse().unwrap()).collect();
+    let mut sums: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut matrix: BTreeMap<(String, String), u64> = BTreeMap::new();
+    for seeds in seeds.chunks(AT_ONCE) {
+        let folder = tempfile::tempdir().unwrap();
+        let run = |seed: &u64| {
+            let made = made_services::make(*seed);
+            let name = format!("seed-{seed}.otlp.pb");
+            write_file(&made.traces, &folder.path().join(&name), Format::OtlpProtobuf).unwrap();
+            json!({"trace": name, "causes": made.causes})
+        };
+        let runs: Vec<Value> = seeds.iter().map(run).collect();
+        let truth = json!({"runs": runs}).to_string();
+        fs::write(folder.path().join("truth.json"), truth).unwrap();
+        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+        command.current_dir(folder.path()).args(["slow", ".", "--score", "truth.json", "--json"]);
+        let output = command.output().unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let score: Value = serde_json::from_slice(&output.stdout).unwrap();
+        for key in ["runs", "right", "clean_runs", "clean_right"] {
+            *sums.entry(key).or_default() += score[key].as_u64().unwrap();
+        }
+        for (planted, row) in score["matrix"].as_object().unwrap() {
+            for (found, count) in row.as_object().unwrap() {
+                let found = match planted == found {
+                    true => "right".to_owned(),
+                    false => format!("{} ({found})", kind(found)),
+                };
+                let cell = (kind(planted).to_owned(), found);
+                *matrix.entry(cell).or_default() += count.as_u64().unwrap();
+            }
+        }
+    }
+    for ((planted, found), count) in &matrix {
+        println!("{planted:>20}: {found} {count}");
+    }
+    println!("{sums:?}");
+    assert!(sums["right"] * 100 >= sums["runs"] * 95, "{sums:?}");
+    assert!(sums["clean_right"] * 100 >= sums["clean_runs"] * 99, "{sums:?}");
+}

@@ -1,0 +1,125 @@
+//! `raftlens slow tempo:...` says the counts of all requests, or why it cannot; against a stand-in for Tempo.
+
+mod server;
+mod trace_ql;
+
+use std::process::Command;
+use std::time::UNIX_EPOCH;
+
+use server::serve;
+use trace_ql::Span;
+
+/// Requests to a ticket office over 50 minutes. In the second half each tenth asks the hall `opera`, which takes
+/// its time and stands in two spans; visitor 77 always has to wait; each fourth request is to `films`.
+fn office(requests: u64) -> Vec<Vec<Span>> {
+    let begin_ns = (UNIX_EPOCH.elapsed().unwrap().as_secs() - 3_060) * 1_000_000_000;
+    let trace = |id: u64| {
+        let (is_opera, is_77) = (id % 10 == 1 && id >= requests / 2, id % 1_000 == 506);
+        let hall_ns = 18_000_000 + id * 7_919 % 997 * 4_000 + u64::from(is_opera) * 400_000_000;
+        let span = |depth: u64, service: &str, name: &str, took_ns: u64| {
+            Span::from([
+                ("nestedSetParent", if depth == 0 { (-1).into() } else { depth.into() }),
+                ("resource.service.name", service.into()),
+                ("name", name.into()),
+                ("start", (begin_ns + id * (3_000_000_000_000 / requests) + depth * 1_000).into()),
+                ("duration", (took_ns - depth * 2_000).into()),
+            ])
+        };
+        let mut first =
+            span(0, "office", "POST /tickets", hall_ns + u64::from(is_77) * 200_000_000);
+        first.insert("span.visitor", (if is_77 { 77 } else { 100 + id % 2_999 }).into());
+        let hall = if is_opera { "opera".to_owned() } else { format!("stage-{}", id % 7) };
+        let below = |depth| {
+            let service = if id.is_multiple_of(4) { "films" } else { "halls" };
+            let mut span = span(depth, service, "GET /seats", hall_ns);
+            span.insert("span.hall", hall.as_str().into());
+            span
+        };
+        vec![first, below(1), below(2)]
+    };
+    (0..requests).map(trace).collect()
+}
+
+/// What a command that succeeds prints, and what it says on standard error.
+fn raftlens(arguments: &[&str]) -> [String; 2] {
+    let output = Command::new(env!("CARGO_BIN_EXE_raftlens")).args(arguments).output().unwrap();
+    let both = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
+    assert!(output.status.success(), "{}", both[1]);
+    both
+}
+
+#[track_caller]
+fn assert_says(told: &[String; 2], expected: &str) {
+    assert!(told.concat().contains(expected), "no {expected:?} in\n{}", told.concat());
+}
+
+#[test]
+fn reasons_have_the_counts_of_all_requests() {
+    let input = serve(office(12_000), None);
+    let told = raftlens(&["slow", &input]);
+    assert_says(&told, "600 of 612 slow requests have hall=opera, 0 of 11388 others");
+    assert_says(&told, "nearly all of them ");
+    assert_says(&told, "12 of the 12 requests with visitor=77 are slow");
+    assert_says(&told, "12000 requests, 612 slow");
+    // The histogram alone would say 23.7 ms.
+    let (_, median) = told[0].split_once("(median ").unwrap();
+    assert!(median.starts_with("19.") || median.starts_with("20."), "{median}");
+    // A search gives the first 200 traces, and this is none of them.
+    let see = told[0].lines().find(|it| it.contains("see:")).unwrap();
+    let id = see.rsplit(' ').next().unwrap();
+    assert_says(&raftlens(&["explain", &input, id]), "halls GET /seats");
+}
+
+#[test]
+fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
+    let input = serve(office(4_000), None);
+    let told = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
+    assert_says(&told, "200 of 200 slow requests have hall=opera, 0 of 2800 others");
+    assert_says(&told, "from 300 ms on, 200 of 3000");
+}
+
+#[test]
+fn failures_and_rare_operations_are_counted() {
+    let mut traces = office(4_000);
+    for span in traces.iter_mut().step_by(4).flatten() {
+        span.insert("status", "error".into());
+    }
+    // Their limit is below what the frequent operation usually takes.
+    for (at, trace) in traces.iter_mut().skip(3).step_by(40).enumerate() {
+        trace.truncate(1);
+        trace[0].extend([("name", format!("GET /{at}").into()), ("duration", 900_000.into())]);
+    }
+    let told = raftlens(&["slow", &serve(traces, None)]);
+    assert_says(&told, "1000 of 4000 requests fail");
+    assert_says(&told, "4000 requests, 204 slow");
+}
+
+#[test]
+fn where_tempo_does_not_count_one_sentence_says_why() {
+    for (refusal, why) in [
+        (("", 404, ""), "has no TraceQL metrics"),
+        (("", 400, "time range exceeds the allowed duration of 30m0s\n"), "lookback than 30m0s,"),
+        (("", 400, "range (1h0m0s) exceeds 15m0s. start=1"), "lookback than 15m0s,"),
+        (("", 500, "empty ring\n"), "500: empty ring"),
+        (("", 200, "{}"), "do not match its traces"),
+        (("", 200, r#"{"status":"PARTIAL"}"#), "more series"),
+        (("", 200, r#"{"series":7}"#), "cannot be read"),
+        (("compare", 400, "parse error"), "parse error"),
+        (("opera", 200, "{}"), "do not match its traces"),
+    ] {
+        let input = serve(office(600), Some(refusal));
+        let [found, said] = raftlens(&["slow", "--json", &input]);
+        let [of_search, said_of_search] = raftlens(&["slow", "--json", &format!("{input}?q={{}}")]);
+        assert_eq!(found, of_search, "{why}");
+        let is_new = |it: &&str| !said_of_search.contains(it) && !it.contains("first look");
+        let more: Vec<&str> = said.lines().filter(is_new).collect();
+        assert!(matches!(more[..], [only] if only.contains(why)), "{why}: {said}");
+    }
+}
+
+#[test]
+fn few_requests_are_all_fetched() {
+    let told = raftlens(&["slow", &serve(office(150), None)]);
+    assert_says(&told, "150 requests");
+    assert!(!told[1].contains("Tempo"), "{}", told[1]);
+}

@@ -1,0 +1,209 @@
+//! What people open in Jaeger: of a demonstration, of simulated runs with planted causes, and of the
+//! flight recorder. Each trace must be shown whole, and each slow read must say where its time went.
+
+use std::collections::HashSet;
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+use std::sync::OnceLock;
+
+use raftlens_tracer::format::{self, Format};
+use raftlens_tracer::model::{Span, TraceSet};
+use raftlens_tracer::viewer;
+use serde_json::Value;
+
+fn raftlens(folder: &Path, arguments: &[&str]) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.env_remove("OTEL_EXPORTER_OTLP_ENDPOINT").current_dir(folder).args(arguments);
+    let output = command.output().unwrap();
+    assert!(output.status.success(), "{arguments:?}: {}", said(&output));
+    output
+}
+
+fn said(output: &Output) -> String {
+    String::from_utf8_lossy(&output.stderr).into_owned()
+}
+
+/// The folder of a demonstration, which is run once.
+fn demonstration() -> &'static Path {
+    static FOLDER: OnceLock<tempfile::TempDir> = OnceLock::new();
+    let folder = FOLDER.get_or_init(|| {
+        let folder = tempfile::tempdir().unwrap();
+        raftlens(folder.path(), &["demo", "--out", "."]);
+        folder
+    });
+    folder.path()
+}
+
+/// The spans that a viewer shows of a file.
+fn shown(file: &Path) -> TraceSet {
+    let report = format::read_shown_as(&fs::read(file).unwrap()[..], Format::JaegerJson);
+    assert!(report.error.is_none(), "{:?}", report.error);
+    report.traces
+}
+
+fn is_read(span: &Span) -> bool {
+    span.name.starts_with("read") || span.name.starts_with("scan")
+}
+
+/// Each trace has one root and is reached from it; from 1 ms on a read's time lies under its bars.
+#[track_caller]
+fn assert_tells(shown: &TraceSet) -> usize {
+    assert_eq!(viewer::check(shown), []);
+    // The client of a simulated read is above it.
+    let clients = shown.spans.iter().filter(|span| &*span.name == "operation");
+    let clients: HashSet<_> = clients.map(|span| (span.trace_id, span.span_id)).collect();
+    let is_first = |span: &&Span| {
+        let parent = span.parent_span_id;
+        parent.is_none_or(|parent| clients.contains(&(span.trace_id, parent)))
+    };
+    let reads = shown.spans.iter().filter(is_first).filter(|span| is_read(span));
+    let mut long = 0;
+    for read in reads.filter(|span| span.duration_ns() >= 1_000_000) {
+        long += 1;
+        let is_below = |span: &&Span| {
+            span.trace_id == read.trace_id && span.parent_span_id == Some(read.span_id)
+        };
+        let covered: u64 = shown.spans.iter().filter(is_below).map(Span::duration_ns).sum();
+        let share = covered as f64 / read.duration_ns() as f64;
+        assert!(share >= 0.95, "{} {}: {share}", read.name, read.trace_id);
+        assert!(read.text("cause").is_some(), "{} {}", read.name, read.trace_id);
+    }
+    long
+}
+
+#[test]
+fn a_demonstration_opens_whole() {
+    let folder = demonstration();
+    let all = shown(&folder.join("traces.jaeger.json"));
+    assert!(assert_tells(&all) > 20);
+    let services = all.resources.iter().filter_map(|it| it.service_name());
+    for store in ["store-1", "store-2", "store-3"] {
+        assert!(services.clone().any(|name| name == store), "no {store}");
+    }
+    let slow = shown(&folder.join("slow_reads.jaeger.json"));
+    assert!(assert_tells(&slow) > 20);
+    assert!(slow.spans.len() * 2 < all.spans.len());
+}
+
+#[test]
+fn simulated_runs_open_whole_whatever_was_planted() {
+    let folder = tempfile::tempdir().unwrap();
+    raftlens(folder.path(), &["sim", "--plant", "random", "--seeds", "1..30", "-o", "."]);
+    let mut long = 0;
+    for entry in fs::read_dir(folder.path()).unwrap() {
+        let name = entry.unwrap().file_name().into_string().unwrap();
+        if name.ends_with(".otlp.jsonl") {
+            raftlens(folder.path(), &["convert", &name, "-o", "run.jaeger.json"]);
+            long += assert_tells(&shown(&folder.path().join("run.jaeger.json")));
+        }
+    }
+    assert!(long > 100, "{long}");
+}
+
+#[test]
+fn verdicts_and_charts_of_the_view_are_those_of_the_record() {
+    let folder = demonstration();
+    for verb in [&["slow", "--totals"][..], &["draw", "--title", "all"], &["slow", "--json"]] {
+        let of = |file| raftlens(folder, &[verb, &[file]].concat()).stdout;
+        let (record, view) = (of("traces.otlp.jsonl"), of("traces.jaeger.json"));
+        let text = |bytes: &[u8]| {
+            String::from_utf8_lossy(bytes).replace("traces.otlp.jsonl", "traces.jaeger.json")
+        };
+        assert!(text(&record) == text(&view), "{verb:?}");
+    }
+}
+
+#[test]
+fn a_file_of_slow_reads_names_the_causes_of_the_record() {
+    let folder = demonstration();
+    let causes = |file: &str| {
+        let said: Value =
+            serde_json::from_slice(&raftlens(folder, &["slow", "--json", file]).stdout).unwrap();
+        let groups = said["groups"].as_array().unwrap().iter();
+        let counts = groups.map(|it| (it["name"].to_string(), it["count"].as_u64()));
+        (said["judged"].as_u64(), counts.collect::<Vec<_>>())
+    };
+    let record = causes("traces.otlp.jsonl");
+    assert!(record.0 > Some(0));
+    assert_eq!(causes("slow_reads.jaeger.json"), record);
+}
+
+#[test]
+fn two_reads_differ_by_what_they_waited_for() {
+    let folder = demonstration();
+    let all = shown(&folder.join("slow_reads.jaeger.json"));
+    let mut reads: Vec<&Span> = all.spans.iter().filter(|it| it.text("cause").is_some()).collect();
+    reads.sort_by_key(|span| span.duration_ns());
+    let of = |read: &Span, file: &str| {
+        let id = read.trace_id.to_string();
+        raftlens(folder, &["convert", "traces.otlp.jsonl", "--trace-id", &id, "-o", file]);
+    };
+    of(reads[0], "quick.otlp.jsonl");
+    of(reads[reads.len() - 1], "slow.otlp.jsonl");
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    let files = ["diff", "quick.otlp.jsonl", "slow.otlp.jsonl"];
+    let output = command.args(files).current_dir(folder).output().unwrap();
+    let told = String::from_utf8_lossy(&output.stdout);
+    assert_eq!(output.status.code(), Some(1), "they differ: {}", said(&output));
+    assert!(told.starts_with("the second read took"), "{told}");
+    assert!(told.contains("what they waited for:"), "{told}");
+}
+
+#[test]
+fn a_file_is_made_small() {
+    let folder = demonstration();
+    let convert = |arguments: &[&str]| {
+        let arguments = [&["convert", "traces.otlp.jsonl", "--json"][..], arguments].concat();
+        let output = raftlens(folder, &arguments);
+        let summary: Value = serde_json::from_slice(&output.stdout).unwrap();
+        (summary["traces"].as_u64().unwrap(), said(&output))
+    };
+    let (all, told) = convert(&["-o", "a.jaeger.json"]);
+    assert!(told.contains("packed inside") && told.contains("--full-record"), "{told}");
+    let (slow, _) = convert(&["-o", "b.jaeger.json", "--slow=100us"]);
+    let (slower, _) = convert(&["-o", "b.jaeger.json", "--slow=5ms"]);
+    assert!(0 < slower && slower <= slow && slow < all, "{slower} {slow} {all}");
+    // What is slow by itself depends on how quick the rest was.
+    let (by_itself, _) = convert(&["-o", "b.jaeger.json", "--slow"]);
+    assert!(0 < by_itself && by_itself < all, "{by_itself} of {all}");
+    let (failed, _) = convert(&["-o", "b.jaeger.json", "--slow=1h"]);
+    assert!(failed < slower, "none is as slow, and failed ones stay: {failed} of {slower}");
+    let (of_store, _) = convert(&["-o", "c.otlp.jsonl", "--service", "store-2"]);
+    assert!(0 < of_store && of_store < all, "{of_store} of {all}");
+    let read = shown(&folder.join("b.jaeger.json")).spans[0].trace_id.to_string();
+    let (one, _) = convert(&["-o", "d.jaeger.json", "--trace-id", &read]);
+    assert_eq!(one, 1);
+    let (_, told) = convert(&["-o", "e.jaeger.json", "--full-record"]);
+    assert!(!told.contains("packed inside"), "{told}");
+    let full = shown(&folder.join("e.jaeger.json"));
+    assert!(full.spans.iter().any(|span| &*span.name == "async_snapshot"));
+    assert_eq!(viewer::check(&viewer::mended(&full)), []);
+    for nothing in [["--service", "store-9"], ["--trace-id", "12"]] {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+        command.args(["convert", "traces.otlp.jsonl", "-o", "f.jaeger.json"]).args(nothing);
+        let output = command.current_dir(folder).output().unwrap();
+        assert_eq!(output.status.code(), Some(1), "{nothing:?}");
+        assert!(!folder.join("f.jaeger.json").exists(), "{nothing:?}");
+    }
+}
+
+#[test]
+fn what_a_viewer_could_not_show_of_a_file_is_said() {
+    let folder = tempfile::tempdir().unwrap();
+    let span = |id: u64, parent: u64| {
+        serde_json::json!({
+            "traceId": "000000000000000000000000000000aa", "spanId": format!("{id:016x}"),
+            "parentSpanId": format!("{parent:016x}"), "name": "call",
+            "startTimeUnixNano": "1790000000000000000", "endTimeUnixNano": "1790000000000009000",
+        })
+    };
+    let ring = serde_json::json!({ "resourceSpans": [{ "scopeSpans": [{
+        "spans": [span(1, 2), span(2, 1)],
+    }] }] });
+    fs::write(folder.path().join("ring.json"), ring.to_string()).unwrap();
+    for output in ["out.jaeger.json", "out.otlp.json"] {
+        let told = said(&raftlens(folder.path(), &["convert", "ring.json", "-o", output]));
+        assert!(told.contains("1 trace has no root") && told.contains("aa"), "{told}");
+    }
+}

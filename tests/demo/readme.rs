@@ -1,0 +1,46 @@
+//! The commands of the README, run from its text: each `sh` block is a script in a new folder.
+//!
+//! The traces are there as a reader of the README has them: saved from Jaeger.
+
+use std::path::Path;
+use std::process::Command;
+use std::{env, fs};
+
+/// The scripts in a text: what stands in its `sh` blocks, in their order.
+fn scripts(text: &str) -> Vec<&str> {
+    let blocks = text.split("\n```sh\n").skip(1);
+    blocks.filter_map(|block| Some(block.split_once("\n```")?.0)).collect()
+}
+
+fn run(script: &str, folder: &Path) {
+    let command = Path::new(env!("CARGO_BIN_EXE_raftlens")).parent().unwrap().to_owned();
+    let before = env::var_os("PATH").unwrap_or_default();
+    let path = env::join_paths([command].into_iter().chain(env::split_paths(&before))).unwrap();
+    let mut shell = Command::new("sh");
+    let output = shell.args(["-eux", "-c", script]).current_dir(folder).env("PATH", path);
+    let output = output.output().unwrap();
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "{script}\n{}\n{said}", output.status);
+}
+
+#[test]
+fn the_commands_of_the_readme_do_what_it_says() {
+    let scripts = scripts(include_str!("../../README.md"));
+    let [first, own] = scripts[..] else { panic!("the README has {} scripts", scripts.len()) };
+    let folder = tempfile::tempdir().unwrap();
+    run(first, folder.path());
+    for name in ["trace.json", "now.json", "yesterday.json"] {
+        fs::copy(folder.path().join("out/traces.jaeger.json"), folder.path().join(name)).unwrap();
+    }
+    run(own, folder.path());
+    for picture in ["reads.svg", "trace.svg"] {
+        let svg = fs::read_to_string(folder.path().join(picture)).unwrap();
+        assert!(svg.contains("<svg") && svg.contains("async_snapshot"), "{picture}");
+    }
+}
+
+#[test]
+fn scripts_are_the_sh_blocks_alone() {
+    let text = "a\n```sh\none\ntwo\n```\n\n```text\nthree\n```\n\n```sh\nfour\n```\n";
+    assert_eq!(scripts(text), ["one\ntwo", "four"]);
+}

@@ -1,0 +1,400 @@
+//! `raftlens slow` and `raftlens explain` on the demonstration's trace and on traces without Raft.
+
+use std::fs;
+use std::path::Path;
+use std::process::{Command, Output};
+
+use serde_json::{Value, json};
+
+fn raftlens(arguments: &[&str], folder: &Path) -> Output {
+    let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
+    command.args(arguments).current_dir(folder).output().unwrap()
+}
+
+fn text(output: &Output) -> String {
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout.clone()).unwrap()
+}
+
+fn json_of(output: &Output) -> Value {
+    serde_json::from_str(&text(output)).unwrap()
+}
+
+#[test]
+fn the_slow_reads_of_the_demonstration_say_why() {
+    let folder = tempfile::tempdir().unwrap();
+    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    let trace = "traces.otlp.jsonl";
+    let found = json_of(&raftlens(&["slow", trace, "--threshold", "2ms", "--json"], folder.path()));
+    let alone = ["slow", trace, "--threshold", "2ms", "--json", "--threads", "1"];
+    assert_eq!(json_of(&raftlens(&alone, folder.path())), found);
+    let reads = found["reads"].as_u64().unwrap();
+    let judged = found["judged"].as_u64().unwrap();
+    assert!(reads > 100 && judged > 0 && judged < reads, "{judged} of {reads}");
+    let groups = found["groups"].as_array().unwrap();
+    let count: u64 = groups.iter().map(|group| group["count"].as_u64().unwrap()).sum();
+    assert!(count <= judged && !groups.is_empty());
+    for read in groups.iter().flat_map(|group| group["slowest"].as_array().unwrap()) {
+        // No verdict without evidence, but for the one that says that there is none.
+        let has_evidence = !read["evidence"].as_array().unwrap().is_empty();
+        assert!(has_evidence || read["cause"] == "unknown", "{read}");
+        assert!(!read["verdict"].as_str().unwrap().is_empty(), "{read}");
+    }
+
+    // The demonstration drops a replica's question to its leader: the read ends at its deadline.
+    let lost = groups.iter().find(|group| group["name"] == "read_index_late").unwrap();
+    let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
+    let story = text(&raftlens(&["explain", trace, id], folder.path()));
+    for number in 1..=12 {
+        assert!(story.contains(&format!("\n{number:2}. ")), "{number} is not in\n{story}");
+    }
+    assert!(story.contains("no answer"), "{story}");
+    let story = json_of(&raftlens(&["explain", trace, id, "--json"], folder.path()));
+    let told = story.to_string();
+    assert!(told.contains(id) && told.contains("read_index_late"), "{told}");
+
+    // The same spans in two files, and the id in front.
+    let whole = fs::read_to_string(folder.path().join(trace)).unwrap();
+    for half in 0..2 {
+        let lines = whole.lines().enumerate().filter(|(at, _)| at % 2 == half);
+        let lines: String = lines.map(|(_, line)| format!("{line}\n")).collect();
+        fs::write(folder.path().join(format!("half-{half}.jsonl")), lines).unwrap();
+    }
+    let halves = ["explain", id, "half-0.jsonl", "half-1.jsonl", "--json"];
+    assert_eq!(json_of(&raftlens(&halves, folder.path())), story);
+
+    let drawn = raftlens(&["slow", trace, "--threshold", "2ms", "-o", "charts"], folder.path());
+    assert!(text(&drawn).contains("what sets them apart"));
+    let chart = fs::read_to_string(folder.path().join("charts/read_index_late.svg")).unwrap();
+    assert!(chart.contains("heat4"));
+}
+
+/// Requests of 10, 50, 30 and 10 microseconds, one after the other.
+const STAGES: &str = r#"{"resourceSpans":[{"resource":{"attributes":[
+{"key":"service.name","value":{"stringValue":"shop"}}]},"scopeSpans":[{"spans":[
+{"traceId":"00000000000000000000000000000001","spanId":"0000000000000001","name":"request",
+ "startTimeUnixNano":"1000000","endTimeUnixNano":"1100000"},
+{"traceId":"00000000000000000000000000000001","spanId":"0000000000000002",
+ "parentSpanId":"0000000000000001","name":"one","startTimeUnixNano":"1000000","endTimeUnixNano":"1010000"},
+{"traceId":"00000000000000000000000000000001","spanId":"0000000000000003",
+ "parentSpanId":"0000000000000001","name":"two","startTimeUnixNano":"1010000","endTimeUnixNano":"1060000"},
+{"traceId":"00000000000000000000000000000001","spanId":"0000000000000004",
+ "parentSpanId":"0000000000000001","name":"three","startTimeUnixNano":"1060000","endTimeUnixNano":"1090000"},
+{"traceId":"00000000000000000000000000000001","spanId":"0000000000000005",
+ "parentSpanId":"0000000000000001","name":"four","startTimeUnixNano":"1090000","endTimeUnixNano":"1100000"}
+]}]}]}"#;
+
+#[test]
+fn a_service_without_raft_gets_its_critical_path() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("stages.json"), STAGES).unwrap();
+    let told = text(&raftlens(&["slow", "stages.json"], folder.path()));
+    // One request alone is explained by its own spans.
+    assert!(told.starts_with("shop request makes 4 calls one after another: "), "{told}");
+    assert!(told.contains("\n1 request\n"), "{told}");
+    for line in ["50.0 %    50.0 µs  two", "30.0 %    30.0 µs  three", "10.0 %    10.0 µs  one"]
+    {
+        assert!(told.contains(line), "{line} is not in\n{told}");
+    }
+    assert!(!told.contains("request ("), "its stages leave it no time of its own:\n{told}");
+}
+
+#[test]
+fn a_reader_who_has_read_enough_ends_it_quietly() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("stages.json"), STAGES).unwrap();
+    let script = format!("{} slow stages.json | true", env!("CARGO_BIN_EXE_raftlens"));
+    let output =
+        Command::new("sh").args(["-c", &script]).current_dir(folder.path()).output().unwrap();
+    assert_eq!(String::from_utf8(output.stderr).unwrap(), "");
+}
+
+/// What a command says on standard error; it must have succeeded.
+fn warnings(output: &Output) -> String {
+    let said = String::from_utf8(output.stderr.clone()).unwrap();
+    assert!(output.status.success(), "{said}");
+    said
+}
+
+/// A server of another host, whose clock is 1 ms behind: the other half of `STAGES`' third stage.
+const SERVER: &str = r#"{"data":[{"traceID":"00000000000000000000000000000001","spans":[
+{"traceID":"00000000000000000000000000000001","spanID":"0000000000000009","operationName":"work",
+ "references":[{"refType":"CHILD_OF","traceID":"00000000000000000000000000000001","spanID":"0000000000000004"}],
+ "startTime":70,"duration":10,"processID":"p1","tags":[{"key":"span.kind","type":"string","value":"server"}]}],
+"processes":{"p1":{"serviceName":"back","tags":[]}}}]}"#;
+
+#[test]
+fn two_files_in_two_formats_are_one_input() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("front.json"), STAGES).unwrap();
+    fs::write(folder.path().join("back.json"), SERVER).unwrap();
+    let output = raftlens(&["slow", "front.json", "back.json"], folder.path());
+    let told = text(&output);
+    // The stage called `three` waited 10 of its 30 microseconds for the server.
+    for line in ["critical path of 1 requests, 100 µs together", "10.0 %    10.0 µs  work"] {
+        assert!(told.contains(line), "{line} is not in\n{told}");
+    }
+    assert_eq!(warnings(&output), "");
+    // One half alone says that it is one.
+    let output = raftlens(&["slow", "back.json"], folder.path());
+    assert!(warnings(&output).contains("1 requests begin with a span whose caller is not there"));
+    assert!(text(&output).contains("work"));
+}
+
+#[test]
+fn what_if_says_what_would_be() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("stages.json"), STAGES).unwrap();
+    let told = text(&raftlens(&["slow", "stages.json", "--what-if", "two=-20us"], folder.path()));
+    assert!(told.contains("if two took 20.0 µs less: 1 of 1 requests change"), "{told}");
+    assert!(told.contains("p99 falls by 20.0 µs: 100 µs -> 80.0 µs"), "{told}");
+    let asked = ["slow", "stages.json", "--what-if", "two=-20us", "--json"];
+    let found = json_of(&raftlens(&asked, folder.path()));
+    assert_eq!(found["what_if"][0]["after"]["p99_ns"], 80_000);
+    let output = raftlens(&["slow", "stages.json", "--what-if", "five=-50%"], folder.path());
+    assert!(warnings(&output).contains("--what-if five: there is no such operation"));
+    let output = raftlens(&["slow", "stages.json", "--what-if", "five"], folder.path());
+    assert_eq!(output.status.code(), Some(2));
+}
+
+#[test]
+fn a_window_that_is_too_small_says_so_and_reads_twice_for_charts() {
+    let folder = tempfile::tempdir().unwrap();
+    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    let trace = "traces.otlp.jsonl";
+    let whole = json_of(&raftlens(&["slow", trace, "--json"], folder.path()));
+    let output = raftlens(&["slow", trace, "--json", "--window-bytes", "1"], folder.path());
+    let narrow = json_of(&output);
+    assert_eq!(narrow["spans"], whole["spans"]);
+    assert_eq!(narrow["reads"], whole["reads"]);
+    assert!(narrow["judged"].as_u64().unwrap() > 0);
+    let drawn = raftlens(&["slow", trace, "--window-bytes", "1", "-o", "charts"], folder.path());
+    warnings(&drawn);
+    assert!(fs::read_dir(folder.path().join("charts")).unwrap().count() > 0);
+}
+
+#[test]
+fn the_time_of_all_reads_is_told_when_asked() {
+    let folder = tempfile::tempdir().unwrap();
+    text(&raftlens(&["demo", "--out", "."], folder.path()));
+    let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
+    let told = text(&raftlens(&arguments, folder.path()));
+    assert!(told.contains("where the time of all reads went"), "{told}");
+    assert!(told.contains("if quorum took 100 % less"), "{told}");
+}
+
+#[test]
+fn verdicts_are_scored_against_what_was_planted() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("run.json"), STAGES).unwrap();
+    let truth = json!({"runs": [{"trace": "run.json", "causes": []},
+                                {"trace": "run.json", "causes": ["quorum_slow"]}]});
+    fs::write(folder.path().join("truth.json"), truth.to_string()).unwrap();
+    let score =
+        json_of(&raftlens(&["slow", ".", "--score", "truth.json", "--json"], folder.path()));
+    assert_eq!(
+        (&score["runs"], &score["right"], &score["clean_runs"], &score["clean_right"]),
+        (&json!(1), &json!(0), &json!(1), &json!(1)),
+        "{score}"
+    );
+    // What does not fit says where.
+    for (truth, message) in [
+        (json!({}), "there is no list `runs`"),
+        (json!({"runs": [{"trace": "../x", "causes": []}]}), "run 0"),
+        (json!({"runs": [{"causes": []}]}), "no text `trace`"),
+    ] {
+        fs::write(folder.path().join("truth.json"), truth.to_string()).unwrap();
+        let output = raftlens(&["slow", ".", "--score", "truth.json"], folder.path());
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert!(!output.status.success() && said.contains(message), "{said}");
+    }
+}
+
+#[test]
+fn what_is_not_there_is_said() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join("stages.json"), STAGES).unwrap();
+    let cases: [(&[&str], i32, &str); 6] = [
+        (&["slow", "none.json"], 1, "cannot open none.json"),
+        (&["slow", "stages.json", "--threshold", "soon"], 2, "soon"),
+        (&["explain", "stages.json", "ff"], 1, "there is no trace"),
+        (&["explain", "stages.json", "xyz"], 2, "hexadecimal"),
+        (&["explain"], 2, "INPUT"),
+        (&["explain", "none.json"], 1, "cannot open none.json"),
+    ];
+    for (arguments, code, message) in cases {
+        let output = raftlens(arguments, folder.path());
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{said}");
+        assert!(said.contains(message), "{said}");
+    }
+}
+
+/// Traces of one or two spans as Zipkin v2: id, parent, name, start and duration in microseconds.
+fn zipkin(spans: &[(u128, u64, u64, &str, u64, u64)]) -> String {
+    let span = |(trace, id, parent, name, start, micros): &(u128, u64, u64, &str, u64, u64)| {
+        let mut span = json!({
+            "traceId": format!("{trace:032x}"), "id": format!("{id:016x}"), "name": name,
+            "timestamp": 1_700_000_000_000_000 + start, "duration": micros,
+            "localEndpoint": {"serviceName": "shop"},
+        });
+        if *parent > 0 {
+            span["parentId"] = json!(format!("{parent:016x}"));
+        }
+        span
+    };
+    json!(spans.iter().map(span).collect::<Vec<_>>()).to_string()
+}
+
+#[test]
+fn a_trace_need_not_be_named_in_full() {
+    let folder = tempfile::tempdir().unwrap();
+    let [one, other] = [0x4bf9_2f35_u128 << 96, 0x4bff_u128 << 112];
+    let spans = [(one, 1, 0, "GET /cart", 0, 300), (other, 1, 0, "POST /order", 0, 900)];
+    fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
+    let alone = text(&raftlens(&["explain", "trace.json"], folder.path()));
+    assert!(alone.starts_with("request POST /order"), "{alone}");
+    assert!(alone.contains("the slowest of 2 traces") && alone.contains("GET /cart"), "{alone}");
+    let short = text(&raftlens(&["explain", "trace.json", "4bf92f35"], folder.path()));
+    assert!(short.starts_with("request GET /cart") && !short.contains("slowest of"), "{short}");
+    let output = raftlens(&["explain", "trace.json", "4bf"], folder.path());
+    let said = String::from_utf8(output.stderr).unwrap();
+    assert!(output.status.code() == Some(2) && said.contains("2 traces begin so"), "{said}");
+    let drawn = text(&raftlens(&["draw", "trace.json", "--trace-id", "4bff"], folder.path()));
+    assert!(drawn.contains("POST /order") && !drawn.contains("GET /cart"), "{drawn}");
+}
+
+#[test]
+fn a_trace_with_two_beginnings_is_told_whole() {
+    let folder = tempfile::tempdir().unwrap();
+    let spans = [(7, 1, 0, "GET /cart", 0, 5_000), (7, 3, 99, "POST bank", 6_000, 894_000)];
+    fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
+    let told = text(&raftlens(&["explain", "trace.json"], folder.path()));
+    for words in [
+        "the trace took 900 ms and has 2 beginnings",
+        "POST bank, after 6.00 ms, for 894 ms, whose caller was not recorded",
+        "request POST bank of trace",
+        "request GET /cart of trace",
+    ] {
+        assert!(told.contains(words), "{words} is not in\n{told}");
+    }
+}
+
+#[test]
+fn work_behind_the_end_of_its_root_is_followed_or_said() {
+    let folder = tempfile::tempdir().unwrap();
+    let begun = [(7, 1, 0, "accept", 0, 1), (7, 2, 1, "process", 10, 3_000_000)];
+    fs::write(folder.path().join("begun.json"), zipkin(&begun)).unwrap();
+    let told = text(&raftlens(&["explain", "begun.json"], folder.path()));
+    assert!(told.contains(": 3.00 s\n") && told.contains("followed to its end"), "{told}");
+    let told = text(&raftlens(&["slow", "begun.json"], folder.path()));
+    assert!(told.contains("1 requests, 3.00 s together"), "{told}");
+
+    let outlasted = [(7, 1, 0, "GET /", 0, 5_000), (7, 2, 1, "mail", 4_000, 41_000)];
+    fs::write(folder.path().join("outlasted.json"), zipkin(&outlasted)).unwrap();
+    let told = text(&raftlens(&["explain", "outlasted.json"], folder.path()));
+    assert!(told.contains(": 5.00 ms\n") && told.contains("went on for 40.0 ms"), "{told}");
+    let output = raftlens(&["slow", "outlasted.json"], folder.path());
+    assert!(warnings(&output).contains("went on when they had ended, for 40.0 ms"));
+}
+
+/// Requests of a shop, each a little longer than `micros`.
+fn carts(micros: u64) -> String {
+    let request =
+        |id: u64| (u128::from(id), id, 0, "GET /cart", id * 100_000, micros + id % 7 * 90);
+    zipkin(&(1..=60).map(request).collect::<Vec<_>>())
+}
+
+#[test]
+fn a_slower_run_ends_with_a_code_of_its_own() {
+    let folder = tempfile::tempdir().unwrap();
+    for (name, micros) in [("before.json", 5_000), ("same.json", 5_200), ("slower.json", 8_000)] {
+        fs::write(folder.path().join(name), carts(micros)).unwrap();
+    }
+    fs::write(folder.path().join("few.json"), zipkin(&[(7, 1, 0, "GET /cart", 0, 5_000)])).unwrap();
+    let gate = ["--fail-if-slower-than", "before.json"];
+    for (input, more, code, words) in [
+        ("same.json", &[][..], 0, ""),
+        ("slower.json", &[], 3, "shop GET /cart takes 8.27 ms, 3.00 ms more than before (+57 %)"),
+        ("slower.json", &["--tolerance", "80%"], 0, ""),
+        ("few.json", &[], 1, "no 20 requests of the same kind"),
+        ("same.json", &["--tolerance", "much"], 2, "10%"),
+    ] {
+        let output = raftlens(&[&["slow", input], &gate[..], more].concat(), folder.path());
+        let said = String::from_utf8(output.stderr).unwrap();
+        assert_eq!(output.status.code(), Some(code), "{input} {more:?}: {said}");
+        assert!(said.contains(words) && said.is_empty() == words.is_empty(), "{said}");
+    }
+}
+
+/// A span's id, caller, service and name, when it began and how long it took in milliseconds, and a tag.
+type Row<'a> = (u64, u64, &'a str, &'a str, (u64, u64), &'a str);
+
+/// A trace as Jaeger's page gives it.
+fn jaeger(spans: &[Row<'_>]) -> String {
+    let span = |(id, caller, service, name, (start, took), tag): &Row<'_>| {
+        let (key, value) = tag.split_once('=').unwrap_or(("none", ""));
+        let references = match caller {
+            0 => "[]".to_owned(),
+            _ => format!(r#"[{{"refType":"CHILD_OF","traceID":"a1","spanID":"{caller:x}"}}]"#),
+        };
+        format!(
+            r#"{{"traceID":"a1","spanID":"{id:x}","operationName":"{name}","references":{references},"startTime":{},"duration":{},"processID":"{service}","tags":[{{"key":"{key}","value":"{value}"}}]}}"#,
+            1_700_000_000_000_000 + start * 1_000,
+            took * 1_000
+        )
+    };
+    let service = |it: &(u64, u64, &str, &str, (u64, u64), &str)| {
+        format!(r#""{}":{{"serviceName":"{}"}}"#, it.2, it.2)
+    };
+    let (all, services): (Vec<_>, Vec<_>) = spans.iter().map(|it| (span(it), service(it))).unzip();
+    format!(
+        r#"{{"data":[{{"traceID":"a1","spans":[{}],"processes":{{{}}}}}]}}"#,
+        all.join(","),
+        services.join(",")
+    )
+}
+
+/// Who has a single trace asks of it what it says alone.
+#[test]
+fn the_first_line_of_a_single_trace_says_where_its_time_went() {
+    let client = "span.kind=client";
+    let traces = [
+        (
+            jaeger(&[
+                (1, 0, "shop", "GET /cart", (0, 900), ""),
+                (2, 1, "shop", "SELECT cart", (870, 20), client),
+            ]),
+            "as when it waits for a connection of the pool",
+        ),
+        (
+            jaeger(&[
+                (1, 0, "thumb", "handler", (0, 3_000), "faas.coldstart=true"),
+                (2, 1, "thumb", "GetObject", (2_900, 50), ""),
+            ]),
+            "a cold start",
+        ),
+        (
+            jaeger(&[
+                (1, 0, "shop", "GET /cart", (0, 900), ""),
+                (3, 9, "stock", "GET /stock", (40, 800), ""),
+            ]),
+            "waited for stock GET /stock, which took 800 ms; the span between them is missing",
+        ),
+        (
+            jaeger(&[
+                (1, 0, "shop", "POST /order", (0, 40), ""),
+                (2, 1, "shop", "send", (20, 5), "span.kind=producer"),
+                (3, 2, "bill", "take", (4_000, 30), "span.kind=consumer"),
+            ]),
+            "waited 3.98 s",
+        ),
+    ];
+    let folder = tempfile::tempdir().unwrap();
+    for (trace, expected) in traces {
+        fs::write(folder.path().join("one.json"), trace).unwrap();
+        let told = text(&raftlens(&["slow", "one.json"], folder.path()));
+        let first = told.lines().next().unwrap_or_default();
+        assert!(first.contains(expected), "{told}");
+    }
+}
