@@ -9,6 +9,7 @@ use raftlens_viz::{Chart, DotOptions, FlowGraph};
 
 use raftlens_tracer::sorting::Order as _;
 
+use crate::output::note;
 use crate::usage::Usage;
 
 /// Most warnings that are printed for one DOT file: about a screen.
@@ -68,13 +69,13 @@ pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> 
     let graph = FlowGraph::from_dot(&bytes, &options)?;
     if graph.left_out.more_graphs > 0 {
         let more = graph.left_out.more_graphs;
-        eprintln!("raftlens: {input}: only the first graph is drawn, {more} more follow");
+        note!("{input}: only the first graph is drawn, {more} more follow");
     }
     for warning in graph.warnings().iter().take(MAX_WARNINGS) {
-        eprintln!("raftlens: {input}: {warning}");
+        note!("{input}: {warning}");
     }
     if let Some(more @ 1..) = graph.warnings().len().checked_sub(MAX_WARNINGS) {
-        eprintln!("raftlens: {input}: {more} more warnings");
+        note!("{input}: {more} more warnings");
     }
     Ok(graph)
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_viz::from_source::{ScipIndex, SourceError, SourceGraph, SourceLeftOut, SourceModel};
 
+use crate::output::note;
 use crate::usage::Usage;
 
 /// How many things of one kind are named one by one.
@@ -41,7 +42,7 @@ pub(crate) fn read_model(paths: &[PathBuf], precise: Option<&Path>) -> Result<So
 pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) {
     if verbose {
         report_details(read);
-        remark.inspect(|remark| eprintln!("raftlens: {remark}"));
+        remark.inspect(|remark| note!("{remark}"));
         return;
     }
     let mut parts = vec![format!("{} lines, {} functions", read.lines, read.functions.len())];
@@ -55,7 +56,7 @@ pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) 
     }
     let hint = if parts.len() > 1 { " (details: --verbose)" } else { "" };
     let remark = remark.map(|remark| format!("; {remark}")).unwrap_or_default();
-    eprintln!("raftlens: {}{hint}{remark}", parts.join("; "));
+    note!("{}{hint}{remark}", parts.join("; "));
 }
 
 fn report_details(read: &SourceGraph) {
@@ -72,12 +73,12 @@ fn report_details(read: &SourceGraph) {
         *whys.entry(why).or_default() += 1;
     }
     let (functions, calls) = (read.functions.len(), read.calls.len());
-    eprintln!(
-        "raftlens: {} lines, {functions} functions, {calls} calls ({by_name} by their name alone)",
+    note!(
+        "{} lines, {functions} functions, {calls} calls ({by_name} by their name alone)",
         read.lines
     );
     for (why, count) in whys {
-        eprintln!("raftlens: {count} calls are unresolved: {why}");
+        note!("{count} calls are unresolved: {why}");
     }
 }
 
@@ -96,11 +97,11 @@ fn tell_left_out(left_out: &[SourceLeftOut]) {
         } else {
             String::new()
         };
-        eprintln!("raftlens: not read: {first}{more}");
+        note!("not read: {first}{more}");
     }
     if reasons.len() > NAMED {
         let more: usize = reasons.iter().skip(NAMED).map(|(_, count)| count).sum();
-        eprintln!("raftlens: not read: {more} more places");
+        note!("not read: {more} more places");
     }
 }
 
@@ -114,19 +115,19 @@ fn read_index(path: &Path) -> Result<(String, ScipIndex)> {
 fn correct(read: &mut SourceModel, name: &str, index: &ScipIndex) {
     let precise = read.correct(index);
     if precise.functions == 0 {
-        eprintln!("raftlens: {name}: the index has no file of this source, so it corrects nothing");
+        note!("{name}: the index has no file of this source, so it corrects nothing");
         return;
     }
     let (known, functions) = (precise.known, precise.functions);
-    eprintln!("raftlens: {name}: knows {known} of {functions} functions in its files");
+    note!("{name}: knows {known} of {functions} functions in its files");
     if known * 10 < functions * 9 {
-        eprintln!(
-            "raftlens: {name}: the others stand elsewhere by now, or are for another build: run \
+        note!(
+            "{name}: the others stand elsewhere by now, or are for another build: run \
              `rust-analyzer scip .` again"
         );
     }
-    eprintln!(
-        "raftlens: {name}: {} calls by name confirmed, {} that were not told are told ({} of them leave \
+    note!(
+        "{name}: {} calls by name confirmed, {} that were not told are told ({} of them leave \
          the source), {} added, {} taken back",
         precise.confirmed,
         precise.resolved + precise.resolved_outside,

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use crate::cmd::draw::source_parts::PartArg;
 use crate::help;
 use crate::input_names::source_name;
-use crate::output::say;
+use crate::output::{note, say};
 use crate::{charts, input, output, source};
 
 /// What `raftlens check` takes.
@@ -134,7 +134,7 @@ fn write_mended(outcome: &Outcome) -> Result<usize> {
         output::write_file(&outcome.path, &mended.text)?;
     }
     for fault in &mended.left {
-        eprintln!("raftlens: {}: left to you: {fault}", outcome.path.display());
+        note!("{}: left to you: {fault}", outcome.path.display());
     }
     Ok(mended.left.len())
 }

@@ -29,7 +29,7 @@ pub(crate) fn summary(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec
         lines.push(format!("requests refused: {}", reasons.collect::<Vec<_>>().join(", ")));
     }
     if let Some(fault) = &counts.last_fault {
-        lines.push(format!("{fault}"));
+        lines.push(fault.clone());
     }
     for (signal, counts) in forwarded.iter().flat_map(|it| &it.signals) {
         lines.extend(signal_in_words(*signal, counts));

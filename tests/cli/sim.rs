@@ -60,7 +60,9 @@ fn a_broken_rule_leads_by_the_printed_commands_alone_to_the_wrong_arrow() {
     assert!(told.contains("violation of linearizability, seed 1"), "{told}");
     assert!(told.contains("before this read was called"), "{told}");
     let chart = fs::read_to_string(folder.path().join("out/sim-1/violation.svg")).unwrap();
-    assert!(chart.contains("Without rule T6: A replica read waits until its index is applied"));
+    assert!(
+        chart.contains("Without rule T6: A replica read waits until its read index is applied")
+    );
     assert!(chart.contains("arrow data wrong") && chart.contains("and it still saw"));
 
     let files = |at: &Path| FILES.map(|name| fs::read(at.join(name)).unwrap());

@@ -13,6 +13,7 @@ use raftlens_viz::merge::merge_log;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::{DrawArgs, HeatArg};
+use crate::output::note;
 
 /// Draws `charts` with what a log tells of them; nothing if `traces` are from no log that does.
 pub(super) fn draw(
@@ -56,5 +57,5 @@ fn say_what_is_told(graph: &FlowGraph, told: &TraceSet) {
         told.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
     let silent = graph.box_count() - known.len();
     let told = if told.is_empty() { "none of these boxes".to_owned() } else { told.join(", ") };
-    eprintln!("raftlens: the log tells of {told}; it is silent about {silent} boxes");
+    note!("the log tells of {told}; it is silent about {silent} boxes");
 }

@@ -13,6 +13,7 @@ use raftlens_viz::{FlowGraph, Options, name_points};
 use super::{DrawArgs, HeatArg, source_parts, write_picture};
 use crate::cmd::Usage;
 use crate::input_names::source_name;
+use crate::output::note;
 use crate::{input, source};
 
 /// Default depth of the plain call graph, and the depth down to which it is reduced to stay legible.
@@ -70,9 +71,7 @@ pub(super) fn draw(args: &DrawArgs) -> Result<ExitCode> {
         call_graph(args, model.graph(), root)?
     };
     if run.is_some_and(|run| graph.add_measurements(&run) == 0) {
-        eprintln!(
-            "raftlens: --trace: no span is named after a function in this chart, so it shows no times"
-        );
+        note!("--trace: no span is named after a function in this chart, so it shows no times");
     }
     write_picture(args, &graph)
 }
@@ -155,9 +154,7 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
         }
         if options.depth < SOURCE_DEPTH {
             let depth = options.depth;
-            eprintln!(
-                "raftlens: drawn to depth {depth}, to stay legible (--depth {SOURCE_DEPTH} shows more)"
-            );
+            note!("drawn to depth {depth}, to stay legible (--depth {SOURCE_DEPTH} shows more)");
         }
     }
     if graph.arrow_count() == 0 {
@@ -166,9 +163,9 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
             (Some(root), Some(to)) => {
                 bail!("no chain of direct calls leads from {root} to {to}; {hint}")
             }
-            (None, Some(to)) => eprintln!("raftlens: no function calls {to} directly; {hint}"),
+            (None, Some(to)) => note!("no function calls {to} directly; {hint}"),
             (Some(root), None) => {
-                eprintln!("raftlens: {root} calls no function of this source directly; {hint}")
+                note!("{root} calls no function of this source directly; {hint}")
             }
             (None, None) => {}
         }

@@ -18,6 +18,7 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input::read_all;
 use crate::input_names::{short_name, source_name};
+use crate::output::note;
 use crate::picture::PictureArgs;
 pub(crate) use crate::trace_id::parse as parse_trace_id;
 use crate::{charts, overlay, trace_id};
@@ -216,8 +217,8 @@ pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> R
     let folded = folded.map_err(|error| Usage(format!("--expand: {error}")))?;
     if let Some(fold) = folded.folds().iter().max_by_key(|fold| fold.members.len()) {
         let stay = folded.box_count() - folded.folds().len();
-        eprintln!(
-            "raftlens: {} boxes: {stay} are drawn, the others are folded into {} that count them \
+        note!(
+            "{} boxes: {stay} are drawn, the others are folded into {} that count them \
              (--expand {:?} shows one, --max-nodes {} all)",
             graph.box_count(),
             folded.folds().len(),
@@ -241,7 +242,7 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let previous = Previous::parse(&text).with_context(|| name.to_string())?;
     if !previous.is_empty() && previous.known(graph) == 0 {
         let boxes = previous.len();
-        eprintln!("raftlens: {name}: none of its {boxes} boxes is in this picture");
+        note!("{name}: none of its {boxes} boxes is in this picture");
     }
     Ok(previous)
 }

@@ -10,6 +10,7 @@ use raftlens_viz::{BOXES_MAX, FlowGraph, Options, RootOperation, root_operations
 
 use super::{DrawArgs, default_title, fold};
 use crate::input_names::source_name;
+use crate::output::note;
 
 /// So many operations are named of those that are not drawn.
 const NAMED_MAX: usize = 5;
@@ -34,8 +35,8 @@ pub(super) fn largest(
         return Ok(None);
     }
     if let Some((run, actions)) = first.with_workers(traces) {
-        eprintln!(
-            "raftlens: {actions} traces without a caller lie within {}: each is drawn below the phase during \
+        note!(
+            "{actions} traces without a caller lie within {}: each is drawn below the phase during \
              which it ran (--root NAME draws one operation alone)",
             first.name
         );
@@ -44,8 +45,8 @@ pub(super) fn largest(
     let all_ns: u128 = operations.iter().map(|it| it.total_ns).sum();
     let named: Vec<String> = others.iter().take(NAMED_MAX).map(|it| shortened(&it.name)).collect();
     let more = if others.len() > NAMED_MAX { ", ..." } else { "" };
-    eprintln!(
-        "raftlens: requests begin with {} operations; drawn is {}, {:.0} % of their time. The others: \
+    note!(
+        "requests begin with {} operations; drawn is {}, {:.0} % of their time. The others: \
          {}{more} (--root NAME draws one of them, -o FOLDER/ a chart for each)",
         operations.len(),
         first.name,
@@ -78,11 +79,11 @@ pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -
         let path = folder.join(format!("{name}{number}.{}", args.picture.ending()));
         names.push(name);
         args.picture.write_to(&path.to_string_lossy(), &graph, args.heat.into(), None)?;
-        eprintln!("raftlens: wrote {}", path.display());
+        note!("wrote {}", path.display());
     }
     if operations.len() > CHARTS_MAX {
         let more = operations.len() - CHARTS_MAX;
-        eprintln!("raftlens: {more} more operations took less time and have no chart");
+        note!("{more} more operations took less time and have no chart");
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -8,6 +8,7 @@ use raftlens_viz::from_source::{PartKind, Parts, SourceGraph};
 
 use super::from_source::SOURCE_BOXES_MAX;
 use super::{DrawArgs, write_picture};
+use crate::output::note;
 use crate::source;
 
 /// So many parts can still be told apart in one picture.
@@ -58,8 +59,8 @@ pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
     if parts.uses.is_empty() {
         return None;
     }
-    eprintln!(
-        "raftlens: {functions} functions are too many for one picture, so it is drawn by {word} (--root \
+    note!(
+        "{functions} functions are too many for one picture, so it is drawn by {word} (--root \
          FUNCTION, --to FUNCTION, --by file or --max-nodes {SOURCE_BOXES_MAX} show functions or files)"
     );
     Some(parts)
@@ -71,12 +72,10 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     for circle in parts.circles.iter().rev().take(CIRCLES_MAX) {
-        eprintln!("raftlens: a circle: {}", parts.describe(circle));
+        note!("a circle: {}", parts.describe(circle));
     }
     if let Some(more @ 1..) = parts.circles.len().checked_sub(CIRCLES_MAX) {
-        eprintln!(
-            "raftlens: {more} more circles are of fewer calls: raftlens check --no-circles names all"
-        );
+        note!("{more} more circles are of fewer calls: raftlens check --no-circles names all");
     }
     let title = args.picture.title.clone();
     let title = title.unwrap_or_else(|| source::short_name(&args.source));
@@ -84,8 +83,8 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         return write_picture(args, &parts.flow_graph(title));
     }
     let brief = parts.without_light_shortcuts();
-    eprintln!(
-        "raftlens: {} of {} edges are omitted: they have few calls, and a path through other parts is drawn (--by with \
+    note!(
+        "{} of {} edges are omitted: they have few calls, and a path through other parts is drawn (--by with \
          --max-nodes {} draws all)",
         parts.uses.len() - brief.uses.len(),
         parts.uses.len(),

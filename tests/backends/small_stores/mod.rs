@@ -8,8 +8,6 @@
 #![allow(clippy::unwrap_used, clippy::print_stdout)]
 
 mod cluster;
-#[path = "../etcd/proxy.rs"]
-#[allow(dead_code, reason = "connections are only slowed down here")]
 use std::env;
 use std::fs;
 use std::path::Path;

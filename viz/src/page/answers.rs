@@ -40,6 +40,7 @@ pub(super) fn explain(traces: &mut TraceSet, period_ns: Option<Range<u64>>) -> E
     period_ns.into_iter().for_each(|it| explainer.explain_only(it));
     explainer.add(std::mem::take(traces));
     let mut explained = explainer.finish();
+    explained.explain_few();
     *traces = explained.whole.take().unwrap_or_default();
     of(&explained)
 }

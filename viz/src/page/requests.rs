@@ -148,7 +148,7 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
     }
     let is_request = |at: &usize| {
         let is_in_store = resource(at).is_some_and(|it| stores.contains(&it));
-        !(is_in_store && is_store_work(assembly, *at)) || !assembly.follows(*at).is_empty()
+        !(is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
     };
     let others = assembly.tops().iter().copied().filter(is_request).map(|it| (it, false));
     for (root, is_read) in reads.into_iter().map(|it| (it, true)).chain(others) {
