@@ -1,4 +1,4 @@
-//! Inputs that are a running Jaeger, Tempo or ClickHouse, and not a file.
+//! Reads inputs that are Jaeger, Tempo or ClickHouse URLs.
 
 use std::collections::HashSet;
 
@@ -13,29 +13,30 @@ use crate::input_names::{backend, source_name};
 use crate::output::note;
 use crate::usage::Usage;
 
-/// Whether an input is a running backend, and not a file.
+/// Whether an input is a backend URL instead of a file.
 pub(crate) fn is_live(input: &str) -> bool {
     backend(input).is_some()
 }
 
-/// Whether an input is a database that can count.
+/// Whether an input is a ClickHouse URL, which supports backend-side counting.
 pub(crate) fn is_database(input: &str) -> bool {
     input.starts_with(live::CLICKHOUSE_SCHEME)
 }
 
-/// The question to a Tempo that an input is, if it is one that makes sense.
+/// Parses an input as a Tempo query; `None` unless it is a valid one.
 pub(crate) fn tempo(input: &str) -> Option<TempoQuery> {
     input.strip_prefix(live::TEMPO_SCHEME)?.parse().ok()
 }
 
-/// Adds a trace that Tempo has and its search did not give: `slow` names traces of the whole period.
+/// Fetches a trace that Tempo's search did not return: `slow` cites traces from the whole time
+/// range.
 pub(crate) fn with_trace(mut traces: TraceSet, input: &str, id: Option<&str>) -> Result<TraceSet> {
-    let id = id.filter(|it| it.len() >= 16).and_then(|it| u128::from_str_radix(it, 16).ok());
+    let id = id.filter(|hex| hex.len() >= 16).and_then(|hex| u128::from_str_radix(hex, 16).ok());
     if let (Some(query), Some(id)) = (tempo(input), id.map(TraceId))
         && !traces.spans.iter().any(|span| span.trace_id == id)
     {
         match query.of_trace(id).fetch() {
-            // The digits may be the beginning of an id.
+            // The digits may be an ID prefix.
             Err(TempoError::NoTraces(_)) => {}
             fetched => traces.append(fetched?.traces),
         }
@@ -43,13 +44,13 @@ pub(crate) fn with_trace(mut traces: TraceSet, input: &str, id: Option<&str>) ->
     Ok(traces)
 }
 
-/// The questions to a ClickHouse that an address has; one that makes no sense is a wrong call.
+/// Parses a ClickHouse URL; an invalid one is a usage error.
 pub(crate) fn clickhouse(input: &str) -> Result<ClickHouseQuery> {
-    input.parse().map_err(of_clickhouse)
+    input.parse().map_err(clickhouse_error)
 }
 
-/// What is wrong with the call itself has its own exit code.
-pub(crate) fn of_clickhouse(error: ClickHouseError) -> anyhow::Error {
+/// Maps URL and environment errors to usage errors, which have their own exit status.
+pub(crate) fn clickhouse_error(error: ClickHouseError) -> anyhow::Error {
     match error {
         ClickHouseError::Address(_) | ClickHouseError::Variable(_) => {
             Usage(error.to_string()).into()
@@ -58,12 +59,13 @@ pub(crate) fn of_clickhouse(error: ClickHouseError) -> anyhow::Error {
     }
 }
 
-/// Reads what a running backend answers, and says what it left out.
+/// Fetches traces from a backend, and reports sampling, limits and missing traces.
 pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     if is_database(input) {
-        let fetched = clickhouse(input)?.fetch().map_err(of_clickhouse)?;
+        let fetched = clickhouse(input)?.fetch().map_err(clickhouse_error)?;
         if let Some(requests) = fetched.of_requests {
-            let roots = fetched.report.traces.spans.iter().filter(|it| it.parent_span_id.is_none());
+            let roots =
+                fetched.report.traces.spans.iter().filter(|span| span.parent_span_id.is_none());
             let some = roots.count();
             note!("ClickHouse: {some} of {requests} requests, from twelve parts of the period");
         }
@@ -79,7 +81,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         for id in &fetched.missing {
             note!("Tempo: there is no trace {id}");
         }
-        tell_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
+        report_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
         return Ok(fetched.report);
     }
     let query: JaegerQuery = input.parse().map_err(usage)?;
@@ -89,22 +91,22 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
             note!("Jaeger: there is no trace {id}");
         }
     }
-    tell_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
+    report_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
     Ok(fetched.report)
 }
 
-fn tell_limit(name: &str, is_reached: bool, limit: u64) {
+fn report_limit(name: &str, is_reached: bool, limit: u64) {
     if is_reached {
         let more = limit.saturating_mul(10);
         note!("{name}: {limit} traces, as many as asked for; there may be more: add limit={more}");
     }
 }
 
-/// What was fast where `input` asks a running backend for what was slow: nothing says why something is
-/// slow but the comparison with what is not. Traces that were selected are not among them.
+/// Fetches faster traces as a baseline when `input` selects only slow ones, which cannot be
+/// explained without it. Traces in `selected` are excluded.
 pub(crate) fn read_faster(input: &str, selected: &TraceSet) -> Option<TraceSet> {
     if is_database(input) {
-        // It selects no slow ones.
+        // ClickHouse queries have no duration filter.
         return None;
     }
     let mut faster = if input.starts_with(live::TEMPO_SCHEME) {
@@ -124,7 +126,7 @@ pub(crate) fn read_faster(input: &str, selected: &TraceSet) -> Option<TraceSet> 
     Some(faster).filter(|faster| !faster.spans.is_empty())
 }
 
-/// What is wrong with the call itself has its own exit code.
+/// Maps invalid queries to usage errors, which have their own exit status.
 fn usage(error: LiveError) -> anyhow::Error {
     match error {
         LiveError::Address { .. }

@@ -1,6 +1,6 @@
-//! The documented charts of the read path and of its neighbours, as the boxes that each of them shows.
+//! The built-in reference charts of the read path and related paths, and loading of DOT files.
 //!
-//! A chart of a run is drawn from its spans alone; the reference only says which boxes to look at.
+//! The chart of a run is drawn from its spans alone; the reference chart only selects the nodes.
 
 use std::path::{Path, PathBuf};
 
@@ -12,10 +12,10 @@ use raftlens_tracer::sorting::Order as _;
 use crate::output::note;
 use crate::usage::Usage;
 
-/// Most warnings that are printed for one DOT file: about a screen.
+/// Maximum warnings printed per DOT file: about one screen.
 const MAX_WARNINGS: usize = 20;
 
-/// The charts of the read path, by the names that `--chart` takes; the demonstration draws them.
+/// The read path charts, by their `--chart` names. The demo draws them.
 pub(crate) const REFERENCES: [(&str, &str); 6] = [
     ("async_snapshot", include_str!("../dot/1_async_snapshot.dot")),
     ("router_send", include_str!("../dot/2_router_send.dot")),
@@ -25,7 +25,7 @@ pub(crate) const REFERENCES: [(&str, &str); 6] = [
     ("apply_reads", include_str!("../dot/6_apply_reads.dot")),
 ];
 
-/// Their neighbours, likewise; much of them has no spans, so a run alone shows little of them.
+/// Charts of related paths. Much of that code has no spans, so a trace shows little of them.
 const NEIGHBOURS: [(&str, &str); 7] = [
     ("lease_life", include_str!("../dot/7_lease_life.dot")),
     ("delegates", include_str!("../dot/8_delegates.dot")),
@@ -36,7 +36,7 @@ const NEIGHBOURS: [(&str, &str); 7] = [
     ("write", include_str!("../dot/13_write.dot")),
 ];
 
-/// A chart by its name, or from a DOT file.
+/// Loads a built-in chart by name, or a DOT file.
 pub(crate) fn find(name: &str) -> Result<Chart> {
     let mut all = REFERENCES.iter().chain(&NEIGHBOURS);
     if let Some((_, text)) = all.find(|(known, _)| *known == name) {
@@ -51,17 +51,19 @@ pub(crate) fn find(name: &str) -> Result<Chart> {
     }
     let bytes = std::fs::read(path).with_context(|| format!("cannot open {name}"))?;
     let options = DotOptions { file: Some(path.to_owned()), ..DotOptions::default() };
-    // A fault in the file names it; others do not.
+    // Syntax errors include the file name; other errors do not.
     Chart::from_dot(&bytes, &options).with_context(|| name.to_owned())
 }
 
-/// Whether an input is a chart and no trace, by its ending.
+/// Whether an input has a DOT file extension.
 pub(crate) fn is_dot(input: &str) -> bool {
     let ending = Path::new(input).extension().and_then(|ending| ending.to_str());
-    ending.is_some_and(|it| it.eq_ignore_ascii_case("dot") || it.eq_ignore_ascii_case("gv"))
+    ending.is_some_and(|extension| {
+        extension.eq_ignore_ascii_case("dot") || extension.eq_ignore_ascii_case("gv")
+    })
 }
 
-/// A chart as its author drew it; says so if the file has more than one.
+/// Reads a DOT file as authored, and warns if it contains more than one graph.
 pub(crate) fn read_drawn(input: &str, include: &[PathBuf]) -> Result<FlowGraph> {
     let path = PathBuf::from(input);
     let bytes = std::fs::read(&path).with_context(|| format!("cannot open {input}"))?;
@@ -89,7 +91,7 @@ pub(crate) fn annotate(graph: &mut FlowGraph, name: &str) -> Result<()> {
     Ok(())
 }
 
-/// The DOT files in a folder, by name; those in its folders are not looked for.
+/// The DOT files in a directory, sorted by name; not recursive.
 pub(crate) fn in_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     let name = folder.display();
     let mut found = Vec::new();
@@ -104,7 +106,7 @@ pub(crate) fn in_folder(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// The boxes of a chart, as the identities of functions and cases.
+/// The node IDs of a chart, which identify functions and branches.
 pub(crate) fn boxes(chart: &Chart) -> Vec<String> {
     chart.boxes.iter().map(|chart_box| chart_box.id.clone()).collect()
 }

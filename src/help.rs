@@ -1,14 +1,16 @@
-//! What `--help` shows: verbs and options in groups, a line for each, and an example for each verb.
+//! Layout of `--help`: grouped subcommands and options, one line each, and an example per
+//! subcommand.
 //!
-//! The texts are those of the definitions. Help shows the first sentence of each, man pages show all.
+//! The texts come from the clap definitions. Help shows the first sentence of each; man pages show
+//! all of it.
 
 use std::fmt::Write as _;
 
 use clap::builder::Styles;
 use clap::{Arg, ArgAction, Command};
 
-/// The verbs by what somebody wants, each with an example of its arguments.
-const VERBS: [(&str, &[(&str, &str)]); 5] = [
+/// Subcommands grouped by task, each with example arguments.
+const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
     (
         "Why was it slow?",
         &[
@@ -39,7 +41,7 @@ const VERBS: [(&str, &[(&str, &str)]); 5] = [
     ),
 ];
 
-/// What `draw` answers, each with its arguments; they stand before its options.
+/// Use cases of `draw` with their arguments, shown before its options.
 const DRAWN: [(&str, &str); 6] = [
     ("what a request does", "traces.json -o chart.svg"),
     ("how a source hangs together", "--source src -o parts.svg"),
@@ -49,7 +51,7 @@ const DRAWN: [(&str, &str); 6] = [
     ("a chart as its author drew it", "chart.dot -o chart.svg"),
 ];
 
-/// What options are about; each says so where it is defined. Others stand under "Options".
+/// Help headings, assigned where each option is defined. The default is "Options".
 pub(crate) const READ: &str = "What is read";
 pub(crate) const WRITTEN: &str = "What is written";
 pub(crate) const LOOKS: &str = "How it looks";
@@ -58,7 +60,7 @@ pub(crate) const IN_TRACE: &str = "In a trace";
 pub(crate) const IN_SOURCE: &str = "In Rust source";
 pub(crate) const IN_BOTH: &str = "In both";
 
-/// The command with its short help.
+/// Configures the command for short help.
 pub(crate) fn short(command: Command) -> Command {
     let verbs: Vec<String> =
         command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
@@ -69,15 +71,16 @@ pub(crate) fn short(command: Command) -> Command {
         heading("Options")
     );
     verbs.iter().fold(command.help_template(template), |command, name| {
-        command.mut_subcommand(name, short_verb)
+        command.mut_subcommand(name, short_subcommand)
     })
 }
 
-/// The verbs, group by group, with the first sentence of each.
+/// Lists the subcommands by group, with the first sentence of each.
 fn groups(command: &Command) -> String {
     let mut text = String::new();
-    let known =
-        |name: &str| VERBS.iter().any(|(_, verbs)| verbs.iter().any(|(verb, _)| *verb == name));
+    let known = |name: &str| {
+        SUBCOMMANDS.iter().any(|(_, verbs)| verbs.iter().any(|(verb, _)| *verb == name))
+    };
     let line = |text: &mut String, verb: &Command| {
         let about = verb.get_about().map(ToString::to_string).unwrap_or_default();
         let literal = *Styles::styled().get_literal();
@@ -89,7 +92,7 @@ fn groups(command: &Command) -> String {
             first_sentence(&about)
         );
     };
-    for (group, verbs) in VERBS {
+    for (group, verbs) in SUBCOMMANDS {
         let _ = writeln!(text, "\n{}", heading(group));
         for verb in verbs.iter().filter_map(|(name, _)| command.find_subcommand(name)) {
             line(&mut text, verb);
@@ -103,16 +106,16 @@ fn groups(command: &Command) -> String {
     text
 }
 
-fn short_verb(verb: Command) -> Command {
-    let examples = VERBS.iter().flat_map(|(_, verbs)| *verbs);
+fn short_subcommand(verb: Command) -> Command {
+    let examples = SUBCOMMANDS.iter().flat_map(|(_, verbs)| *verbs);
     let example = examples.clone().find(|(name, _)| *name == verb.get_name());
-    // Both flags show the same: the long form of clap's own takes three lines for an option.
+    // `-h` and `--help` are the same: clap's long help takes three lines per option.
     let help = Arg::new("help").short('h').long("help").action(ArgAction::HelpShort);
     let draws = verb.get_name() == "draw";
     let verb = verb.mut_args(short_option);
     let verb = verb.disable_help_flag(true).arg(help.help("Print help"));
     if draws {
-        // Its help fills a screen without the options that all reports share; the man page has them.
+        // To fit one screen, hide the options common to all reports; the man page has them.
         let hide = |verb: Command, id| verb.mut_arg(id, |option| option.hide_short_help(true));
         let verb = ["no_redact", "mask_sql"].into_iter().fold(verb, hide);
         return verb.help_template(format!(
@@ -129,7 +132,7 @@ fn short_verb(verb: Command) -> Command {
     }
 }
 
-/// What `draw` answers, a line each.
+/// Formats the use cases of `draw`, one per line.
 fn answers() -> String {
     let command = |words: &str| format!("raftlens draw {words}");
     let width = DRAWN.iter().map(|(_, words)| command(words).len()).max().unwrap_or_default();
@@ -137,7 +140,7 @@ fn answers() -> String {
     DRAWN.iter().map(line).chain(["\n".to_owned()]).collect()
 }
 
-/// An option with the first sentence of its text.
+/// Shortens an option's help to its first sentence.
 fn short_option(option: Arg) -> Arg {
     let help = option.get_help().map(ToString::to_string).unwrap_or_default();
     option.help(first_sentence(&help).to_owned())
@@ -150,7 +153,7 @@ fn heading(text: &str) -> String {
     format!("{header}{text}{colon}{header:#}")
 }
 
-/// A text up to its first full stop; the one of "e.g. 10s" is none.
+/// The first sentence of a text; the full stop in "e.g. 10s" does not end one.
 fn first_sentence(text: &str) -> &str {
     let begins = |at: usize| text[at..].chars().next().is_some_and(|letter| !letter.is_lowercase());
     let mut stops = text.match_indices(". ").map(|(at, stop)| (at, at + stop.len()));
@@ -163,7 +166,7 @@ mod tests {
     use super::first_sentence;
 
     #[test]
-    fn a_sentence_ends_at_a_full_stop_behind_which_another_begins() {
+    fn first_sentence_ignores_abbreviations() {
         assert_eq!(first_sentence("One. Two."), "One");
         assert_eq!(first_sentence("End after a time, e.g. 10s."), "End after a time, e.g. 10s");
         assert_eq!(first_sentence("Either, e.g. 10 s. `-` is none."), "Either, e.g. 10 s");

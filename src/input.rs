@@ -1,4 +1,4 @@
-//! Reads traces for the commands: a file, a folder of them, standard input, or what a running backend has.
+//! Reads traces from a file, a directory, stdin or a backend.
 
 use std::fs::{self, File};
 use std::io::{BufRead, BufReader};
@@ -14,15 +14,15 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 
 use crate::backend::{
-    clickhouse, is_database, is_live, of_clickhouse, read_faster, read_live, with_trace,
+    clickhouse, clickhouse_error, is_database, is_live, read_faster, read_live, with_trace,
 };
 use crate::input_names::{source_name, source_names};
 use crate::output::{in_words, note};
 use crate::progress::Progress;
 use crate::redaction;
 
-/// Reads and redacts traces, and says on standard error what of them is odd. A file that is cut off or damaged
-/// is refused, with what of it was whole.
+/// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
+/// which says how much was intact.
 pub(crate) fn read(input: &str) -> Result<TraceSet> {
     let name = source_name(input);
     let mut report = read_partial(input)?;
@@ -67,16 +67,16 @@ fn finish(mut deduplicator: Deduplicator) -> TraceSet {
     rest
 }
 
-/// Makes one set of the spans of several files, which may overlap and may each hold one half of a call.
+/// Merges the spans of several files, which may overlap or each hold one half of a call.
 fn merge(traces: &mut TraceSet, name: &str) {
     if let copies @ 1.. = format::remove_copies(traces) {
-        tell(name, &[Notice::SentAgain(copies)]);
+        print_notices(name, &[Notice::SentAgain(copies)]);
     }
     format::part_shared_ids(traces);
 }
 
-/// Reads the traces of inputs in which one trace is to be explained: `asked` by its id, or else the slowest.
-/// A database is asked for no other.
+/// Reads the inputs for explaining one trace: the one with ID `asked`, or else the slowest. A
+/// database is queried only for that.
 pub(crate) fn read_to_explain(inputs: &[String], asked: Option<&str>) -> Result<TraceSet> {
     let [input] = inputs else { return read_all(inputs) };
     if !is_database(input) {
@@ -92,11 +92,11 @@ pub(crate) fn read_to_explain(inputs: &[String], asked: Option<&str>) -> Result<
         Some(digits) => query.beginning(digits),
         None => query.slowest(),
     };
-    Ok(redacted(query.fetch().map_err(of_clickhouse)?.report.traces))
+    Ok(redacted(query.fetch().map_err(clickhouse_error)?.report.traces))
 }
 
-/// Reads as much of the traces as is whole; what is wrong with the rest is in the report. An input
-/// without any span is refused. Nothing is redacted.
+/// Reads the intact part of an input and records any error in the report. An input without spans is
+/// an error. Nothing is redacted.
 pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
     if is_live(input) {
         return read_live(input);
@@ -107,11 +107,13 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
     let (mut report, notices) =
         format::read_with_threads(reader(input)?, ReadOptions::default(), Threads::available());
     name_file(&mut report.traces, &source_name(input));
-    tell(&source_name(input), &notices);
+    print_notices(&source_name(input), &notices);
     if report.error.is_none() && report.traces.spans.is_empty() {
-        // Much that has no name of its own among the formats has that of OTLP JSON.
-        let kind =
-            report.format.filter(|it| *it != format::Format::OtlpJson).map(|it| it.to_string());
+        // OTLP JSON is also the fallback label for many unnamed formats.
+        let kind = report
+            .format
+            .filter(|detected| *detected != format::Format::OtlpJson)
+            .map(|detected| detected.to_string());
         return Err(no_spans(input, kind.as_deref(), &notices));
     }
     Ok(report)
@@ -120,9 +122,9 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
 fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Error {
     let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
     let has = |is_it: fn(&Notice) -> bool| notices.iter().any(is_it);
-    let advice = if has(|it| matches!(it, Notice::OtherSignals(_))) {
+    let advice = if has(|notice| matches!(notice, Notice::OtherSignals(_))) {
         "logs and metrics name no calls; export the traces as well"
-    } else if has(|it| matches!(it, Notice::WithoutId(_))) {
+    } else if has(|notice| matches!(notice, Notice::WithoutId(_))) {
         "spans need a traceId and a spanId of their own, and zeros are none"
     } else {
         "the search that gave it may have found nothing"
@@ -130,14 +132,15 @@ fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Erro
     anyhow::anyhow!("{}: there is no span in it{kind}; {advice}", source_name(input))
 }
 
-/// Says what was left out or taken for granted.
-fn tell(name: &str, notices: &[Notice]) {
+/// Prints notices about skipped data and assumptions.
+fn print_notices(name: &str, notices: &[Notice]) {
     for notice in notices {
         note!("{name}: {notice}");
     }
 }
 
-/// Reads all traces in a folder. A file that is cut off or damaged is named, and gives what was whole.
+/// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact
+/// part is used.
 fn read_folder(folder: &str) -> Result<ReadReport> {
     let mut all =
         ReadReport { traces: TraceSet::default(), format: None, warnings: Vec::new(), error: None };
@@ -145,7 +148,7 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
     for (index, file) in files.iter().enumerate() {
         let mut report = match read_partial(file) {
             Ok(report) => report,
-            // One file without spans costs no other.
+            // A file without spans does not fail the others.
             Err(error) => {
                 note!("{}", in_words(&error));
                 continue;
@@ -169,7 +172,7 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
     Ok(all)
 }
 
-/// The files in a folder that are traces, also in folders inside, by name.
+/// Finds the trace files in a directory recursively, sorted by name.
 fn files_of(folder: &str) -> Result<Vec<String>> {
     let (mut files, mut inferred, mut others) = (Vec::new(), Vec::new(), 0);
     let mut folders = vec![PathBuf::from(folder)];
@@ -195,7 +198,7 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
             }
         }
     }
-    // Beside traces, what only has the looks of one is rather a report or a log about them.
+    // Next to real trace files, one whose format was only inferred is probably a report or log.
     if files.is_empty() {
         files = inferred;
     } else {
@@ -211,7 +214,7 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
     Ok(files)
 }
 
-/// Each input, with the files of a folder in its place.
+/// Expands directories to their trace files.
 fn each_file(inputs: &[&str]) -> Result<Vec<String>> {
     let mut files = Vec::new();
     for input in inputs {
@@ -224,7 +227,7 @@ fn each_file(inputs: &[&str]) -> Result<Vec<String>> {
 }
 
 fn is_empty(file: &str) -> bool {
-    fs::metadata(file).is_ok_and(|it| it.is_file() && it.len() == 0)
+    fs::metadata(file).is_ok_and(|metadata| metadata.is_file() && metadata.len() == 0)
 }
 
 fn reader(input: &str) -> Result<Box<dyn BufRead + Send>> {
@@ -232,34 +235,34 @@ fn reader(input: &str) -> Result<Box<dyn BufRead + Send>> {
         return Ok(Box::new(BufReader::new(std::io::stdin())));
     }
     let file = File::open(input).with_context(|| format!("cannot open {input}"))?;
-    let bytes = file.metadata().map_or(0, |it| it.len());
+    let bytes = file.metadata().map_or(0, |metadata| metadata.len());
     Ok(Box::new(BufReader::new(Progress::new(source_name(input), bytes).reading(file))))
 }
 
-/// Several inputs, read batch by batch: always from the one that has come least far in time, so that
-/// spans of one trace in several inputs come near each other.
+/// Streams several inputs in batches, always reading from the one that is furthest behind in time,
+/// so that the spans of a trace arrive close together.
 pub(crate) struct Inputs {
     open: Vec<Open>,
     most_item_bytes: usize,
     has_spans: bool,
     /// `None` for a single input, and after the last batch.
     deduplicator: Option<Deduplicator>,
-    /// What was odd about inputs that have ended, each with its name.
+    /// Warnings from exhausted inputs, each with the input's name.
     warnings: Vec<(String, String)>,
 }
 
 struct Open {
     name: String,
-    /// `None` for a file that has to wait: only so many can be open.
+    /// `None` while the file waits for the open file limit.
     source: Option<Source>,
-    /// The last start of a span, in nanoseconds since the Unix epoch.
+    /// Latest span start seen, in nanoseconds since the Unix epoch.
     reached_ns: u64,
     has_ended: bool,
 }
 
 enum Source {
     Stream(Box<SpanStream<Box<dyn BufRead + Send>>>),
-    /// What a running Jaeger had.
+    /// Traces fetched from a backend.
     Fetched(Option<TraceSet>, Vec<Warning>),
 }
 
@@ -296,33 +299,35 @@ impl Source {
         }
     }
 
-    /// What was odd, in words.
+    /// The source's warnings and notices, formatted.
     fn said(&self) -> Vec<String> {
         match self {
             Source::Stream(stream) => {
-                let warnings = stream.warnings().into_iter().map(|it| it.to_string());
-                warnings.chain(stream.notices().into_iter().map(|it| it.to_string())).collect()
+                let warnings = stream.warnings().into_iter().map(|warning| warning.to_string());
+                warnings
+                    .chain(stream.notices().into_iter().map(|notice| notice.to_string()))
+                    .collect()
             }
             Source::Fetched(_, warnings) => warnings.iter().map(ToString::to_string).collect(),
         }
     }
 }
 
-/// How many files are open at once.
+/// Maximum number of files open at once.
 const MAX_OPEN: usize = 128;
-/// How many files are read ahead at once.
+/// Maximum number of files for which read-ahead is used.
 const MAX_READ_AHEAD: usize = 8;
 
 impl Inputs {
-    /// Looks at the beginning of each input. What must be in memory as a whole, such as a span, may have
-    /// `most_item_bytes` bytes, and 64 MB anyway.
+    /// Opens each input and detects its format. An item that must fit in memory, such as a span,
+    /// may have `most_item_bytes` bytes, or 64 MB if that is more.
     pub(crate) fn open(
         inputs: &[&str],
         most_item_bytes: usize,
         threads: &Threads,
     ) -> Result<Inputs> {
         let mut files = each_file(inputs)?;
-        // Whoever asks all nodes gets nothing from one that is down.
+        // Collecting from all nodes yields an empty file for a node that is down.
         if files.len() > 1 && !files.iter().all(|file| is_empty(file)) {
             files.retain(|file| {
                 let is_empty = is_empty(file);
@@ -340,7 +345,7 @@ impl Inputs {
             if !has_many {
                 return Ok(Open { name, source: Some(source), reached_ns: 0, has_ended: false });
             }
-            // Of many files, those are read first that begin first.
+            // With many files, read them in order of their first span.
             let first = source.next_batch().transpose().with_context(|| name.clone())?;
             let starts = first.iter().flat_map(|batch| &batch.spans).map(|span| span.start_ns);
             let reached_ns = starts.min().unwrap_or(0);
@@ -351,11 +356,12 @@ impl Inputs {
         Ok(Inputs { open, most_item_bytes, has_spans: false, deduplicator, warnings: Vec::new() })
     }
 
-    /// The next spans; an input that is cut off or damaged is refused, and so are inputs without any
-    /// span.
+    /// Returns the next batch of spans. Fails on a truncated or corrupt input, or if no input has
+    /// any spans.
     pub(crate) fn next_batch(&mut self) -> Result<Option<TraceSet>> {
         loop {
-            let opened = self.open.iter().filter(|it| it.source.is_some() && !it.has_ended).count();
+            let opened =
+                self.open.iter().filter(|input| input.source.is_some() && !input.has_ended).count();
             let may_open = opened < MAX_OPEN;
             let open = self.open.iter_mut().enumerate();
             let open = open.filter(|(_, it)| !it.has_ended && (may_open || it.source.is_some()));
@@ -368,7 +374,7 @@ impl Inputs {
                     return Ok(None);
                 }
                 self.warn(None);
-                let names: Vec<_> = self.open.iter().map(|it| &*it.name).collect();
+                let names: Vec<_> = self.open.iter().map(|input| &*input.name).collect();
                 bail!("{}: there is no span in it", source_names(&names));
             };
             let source = match &mut next.source {
@@ -402,11 +408,10 @@ impl Inputs {
         }
     }
 
-    /// Says on standard error what is odd about the inputs, and about all their spans if they are
-    /// there.
+    /// Prints the inputs' warnings to stderr, and those for `spans` if given.
     pub(crate) fn warn(&self, spans: Option<&TraceSet>) {
         if let Some(spans) = spans {
-            let names: Vec<&str> = self.open.iter().map(|it| &*it.name).collect();
+            let names: Vec<&str> = self.open.iter().map(|input| &*input.name).collect();
             for warning in format::oddities(spans) {
                 note!("{}: {warning}", source_names(&names));
             }

@@ -1,4 +1,4 @@
-//! What inputs are called in messages and titles, and in commands to paste.
+//! Display names of inputs for messages, titles and suggested commands.
 
 use std::path::Path;
 
@@ -6,22 +6,22 @@ use raftlens_tracer::live;
 
 use crate::redaction;
 
-/// How many inputs are named one by one in a message.
+/// Maximum number of inputs listed individually in a message.
 const MAX_NAMED: usize = 3;
 
-/// The beginnings of inputs that are running backends, with what to call these.
+/// URL prefixes of the backends, with their display names.
 const BACKENDS: [(&str, &str); 3] = [
     (live::SCHEME, "Jaeger"),
     (live::TEMPO_SCHEME, "Tempo"),
     (live::CLICKHOUSE_SCHEME, "ClickHouse"),
 ];
 
-/// What to call the running backend that an input is; none if it is a file.
+/// The display name of an input's backend; `None` for a file.
 pub(crate) fn backend(input: &str) -> Option<&'static str> {
     BACKENDS.iter().find(|(scheme, _)| input.starts_with(scheme)).map(|(_, name)| *name)
 }
 
-/// What to call an input in a message.
+/// An input's name for messages.
 pub(crate) fn source_name(input: &str) -> String {
     match input {
         "-" => "standard input",
@@ -30,7 +30,7 @@ pub(crate) fn source_name(input: &str) -> String {
     .to_owned()
 }
 
-/// Inputs as they can be pasted into a shell behind a command. Of many the folder that they are in.
+/// Shell-quotes inputs for a suggested command. Many inputs are replaced by their directory.
 pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
     if let [first, .., last] = inputs
         && inputs.len() > MAX_NAMED
@@ -54,16 +54,16 @@ pub(crate) fn to_paste<T: AsRef<str>>(inputs: &[T]) -> String {
     inputs.iter().map(quoted).collect::<Vec<_>>().join(" ")
 }
 
-/// What to call several inputs in a message: a thousand names are no help.
+/// Several inputs' names for messages, or just their count if there are many.
 pub(crate) fn source_names<T: AsRef<str>>(inputs: &[T]) -> String {
     match inputs {
         [] => "no input".to_owned(),
         _ if inputs.len() > MAX_NAMED => format!("{} files", inputs.len()),
-        _ => inputs.iter().map(|it| source_name(it.as_ref())).collect::<Vec<_>>().join(", "),
+        _ => inputs.iter().map(|input| source_name(input.as_ref())).collect::<Vec<_>>().join(", "),
     }
 }
 
-/// What to call an input in a title.
+/// An input's name for titles.
 pub(crate) fn short_name(input: &str) -> &str {
     if let Some(name) = backend(input) {
         return name;

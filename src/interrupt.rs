@@ -1,29 +1,29 @@
-//! The wish of the user, or the system, that the program end.
+//! Signal handling for graceful shutdown.
 
-/// Lets a write fail that goes beyond the system's limit for one file, which otherwise ends the program.
+/// Makes a write beyond the file size limit return an error instead of killing the process.
 #[cfg(unix)]
-pub(crate) fn outlive_size_limit() -> std::io::Result<()> {
+pub(crate) fn handle_file_size_limit() -> std::io::Result<()> {
     use tokio::signal::unix::{SignalKind, signal};
-    /// `SIGXFSZ`, on all systems but those with MIPS processors.
-    const OVER_SIZE_LIMIT: i32 = 25;
-    // A signal that was listened to once never ends the program again.
-    signal(SignalKind::from_raw(OVER_SIZE_LIMIT)).map(drop)
+    /// `SIGXFSZ`, on all architectures except MIPS.
+    const SIGXFSZ: i32 = 25;
+    // Once registered, the handler stays installed for the life of the process.
+    signal(SignalKind::from_raw(SIGXFSZ)).map(drop)
 }
 
-/// Nothing ends the program here.
+/// No-op: this platform has no such signal.
 #[cfg(not(unix))]
-pub(crate) fn outlive_size_limit() -> std::io::Result<()> {
+pub(crate) fn handle_file_size_limit() -> std::io::Result<()> {
     Ok(())
 }
 
-/// What an interruption is waited for with.
+/// A listener for `SIGINT` and `SIGTERM`.
 pub(crate) struct Interrupt {
     #[cfg(unix)]
     signals: [tokio::signal::unix::Signal; 2],
 }
 
 impl Interrupt {
-    /// From here on an interruption no longer ends the program by itself.
+    /// Installs the handlers; from then on these signals no longer terminate the process.
     pub(crate) fn listen() -> std::io::Result<Self> {
         Ok(Interrupt {
             #[cfg(unix)]
@@ -34,9 +34,9 @@ impl Interrupt {
         })
     }
 
-    /// Comes back when the program is to end.
+    /// Waits for a shutdown signal.
     #[cfg(unix)]
-    pub(crate) async fn come(mut self) {
+    pub(crate) async fn wait(mut self) {
         let [interrupt, terminate] = &mut self.signals;
         tokio::select! {
             _ = interrupt.recv() => {}
@@ -44,10 +44,10 @@ impl Interrupt {
         }
     }
 
-    /// Comes back when the program is to end.
+    /// Waits for Ctrl+C.
     #[cfg(not(unix))]
-    pub(crate) async fn come(self) {
-        // Without signals there is nothing to wait for.
+    pub(crate) async fn wait(self) {
+        // If no handler can be installed, never complete.
         if tokio::signal::ctrl_c().await.is_err() {
             std::future::pending::<()>().await;
         }

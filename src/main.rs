@@ -1,8 +1,8 @@
-//! The command `raftlens`: one file for each verb in `cmd/`.
+//! The `raftlens` CLI, with one module per subcommand in `cmd/`.
 //!
-//! Exit codes: 0 for success, 1 for a failure, 2 for a wrong call, 3 for requests that got slower.
+//! Exit status: 0 for success, 1 for a failure, 2 for a usage error, 3 for a latency regression.
 
-// Printing is what a command does.
+// A CLI has to print.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
 mod backend;
@@ -36,7 +36,7 @@ use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use redaction::Redacted;
 
-/// Spans are made on one thread and let go of on another, which the system's allocator is slow at.
+/// Spans are allocated on one thread and freed on another, which is slow with the system allocator.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

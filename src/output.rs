@@ -1,4 +1,4 @@
-//! Files that are there whole or not at all, and lines on standard output and standard error.
+//! Atomic file writes, and printing to stdout and stderr.
 
 use std::fmt::{Arguments, Display};
 use std::io::{ErrorKind, Write as _};
@@ -70,7 +70,7 @@ pub(crate) fn text(text: &str) {
     }
 }
 
-/// An error and its causes, each said once: many an error names its cause in its own words.
+/// Formats an error chain, omitting causes that an outer message already contains.
 pub(crate) fn in_words(error: &anyhow::Error) -> String {
     let mut words = error.to_string();
     for cause in error.chain().skip(1).map(ToString::to_string) {
@@ -92,7 +92,7 @@ pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
     write_file(Path::new(path), content)
 }
 
-/// Writes `content` to the file at `path`, whole or not at all.
+/// Writes `content` to `path` atomically.
 pub(crate) fn write_file(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     let named = || format!("cannot write {}", path.display());
     write_whole(path, |file| file.write_all(content.as_ref())).with_context(named)
@@ -105,7 +105,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cause_that_an_error_names_is_said_once() {
+    fn error_chain_omits_repeated_causes() {
         let full = || std::io::Error::other("no room");
         let named =
             anyhow::Error::new(full()).context("x could not be written: no room; make some");
@@ -114,18 +114,18 @@ mod tests {
     }
 
     #[test]
-    fn a_file_has_the_rights_that_any_other_gets() {
+    fn written_file_has_default_permissions() {
         use std::os::unix::fs::PermissionsExt as _;
         let folder = tempfile::tempdir().unwrap();
         let [ours, other] = ["ours", "other"].map(|name| folder.path().join(name));
         write_file(&ours, "chart").unwrap();
         std::fs::write(&other, "chart").unwrap();
-        let [ours, other] = [ours, other].map(|it| it.metadata().unwrap().permissions().mode());
+        let [ours, other] = [ours, other].map(|path| path.metadata().unwrap().permissions().mode());
         assert_eq!(ours, other);
     }
 
     #[test]
-    fn a_pipe_is_written_to_and_stays_one() {
+    fn fifo_is_written_in_place() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("pipe");
         assert!(std::process::Command::new("mkfifo").arg(&path).status().unwrap().success());

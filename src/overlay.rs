@@ -1,4 +1,4 @@
-//! Documented charts, source and a run laid over each other, from the command line.
+//! Overlays reference charts, source and a trace, as given on the command line.
 
 use std::path::{Path, PathBuf};
 
@@ -9,19 +9,19 @@ use raftlens_viz::{Chart, FlowGraph, Options};
 use crate::input_names::source_name;
 use crate::{charts, input, source};
 
-/// What is laid over each other.
+/// The inputs of an overlay.
 pub(crate) struct Asked<'a> {
-    /// Names of built-in charts, files and folders of files.
+    /// Built-in chart names, files and directories.
     pub(crate) charts: &'a [String],
     /// Rust source.
     pub(crate) source: &'a [PathBuf],
-    /// An index that corrects its calls.
+    /// A SCIP index that corrects the source's call graph.
     pub(crate) precise: Option<&'a Path>,
-    /// What a run did.
+    /// The trace input.
     pub(crate) run: Option<&'a str>,
-    /// Whether to list what could not be read of the source.
+    /// Whether to list the parts of the source that could not be read.
     pub(crate) verbose: bool,
-    /// In place of the charts' own.
+    /// Overrides the charts' own title.
     pub(crate) title: Option<&'a str>,
 }
 
@@ -42,7 +42,7 @@ pub(crate) fn merged(asked: &Asked<'_>) -> Result<FlowGraph> {
     Ok(merge(&title, &views))
 }
 
-/// All charts that were named.
+/// Loads the named charts, expanding directories.
 pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
     let mut found = Vec::new();
     for name in named {
@@ -57,7 +57,7 @@ pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
     Ok(found)
 }
 
-/// What a run did to the boxes of the charts.
+/// Reads a trace as a flow graph restricted to the charts' nodes.
 fn measured(run: &str, documented: &[Chart]) -> Result<FlowGraph> {
     let traces = input::read(run)?;
     let boxes = documented.iter().flat_map(charts::boxes).collect();

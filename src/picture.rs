@@ -1,4 +1,4 @@
-//! A picture as the command writes it: the options that all verbs that draw share, and the file.
+//! Diagram output: the options shared by all drawing subcommands, and writing the file.
 
 use std::io::IsTerminal as _;
 use std::path::Path;
@@ -101,7 +101,7 @@ impl From<LayoutArg> for Engine {
 }
 
 impl PictureArgs {
-    /// A picture in this file, with nothing else wished for.
+    /// Default options with this output path.
     pub(crate) fn to(output: &str) -> PictureArgs {
         PictureArgs {
             output: output.to_owned(),
@@ -116,14 +116,14 @@ impl PictureArgs {
         }
     }
 
-    /// Has `graph` read the way that was asked for.
+    /// Applies `--direction` to `graph`.
     pub(crate) fn turn(&self, graph: &mut FlowGraph) {
         if let Some(direction) = self.direction {
             graph.turn(direction.into());
         }
     }
 
-    /// Stops what cannot be meant before any file is read.
+    /// Rejects invalid option combinations before any file is read.
     pub(crate) fn check(&self, has_previous: bool) -> Result<()> {
         let format = self.picture_format()?;
         if format.is_binary() && self.output == "-" && std::io::stdout().is_terminal() {
@@ -141,7 +141,7 @@ impl PictureArgs {
         let Some((option, _)) = wishes.iter().find(|(_, is_given)| *is_given) else {
             return Ok(());
         };
-        // Wishes that nothing would look at.
+        // These options would have no effect.
         let reason = match (format.text(), self.layout) {
             (Format::Dot | Format::Mermaid, _) => "a DOT or Mermaid file says nothing of places",
             (_, LayoutArg::Dot) => "only `--layout embedded` looks at it",
@@ -150,7 +150,7 @@ impl PictureArgs {
         Err(Usage(format!("{option}: {reason}")).into())
     }
 
-    /// Draws `graph` and writes it in the format that was asked for.
+    /// Draws `graph` and writes it in the selected format.
     pub(crate) fn write(
         &self,
         graph: &FlowGraph,
@@ -160,7 +160,7 @@ impl PictureArgs {
         self.write_to(&self.output, graph, heat, previous)
     }
 
-    /// As [`PictureArgs::write`], to another place than the one that was named.
+    /// Like [`PictureArgs::write`], but to another path.
     pub(crate) fn write_to(
         &self,
         output: &str,
@@ -199,12 +199,12 @@ impl PictureArgs {
         output::write(output, &drawn.bytes)
     }
 
-    /// Whether the output is a folder, which takes several pictures.
+    /// Whether the output is a directory for several diagrams.
     pub(crate) fn is_folder(&self) -> bool {
         self.output.ends_with(['/', std::path::MAIN_SEPARATOR]) || Path::new(&self.output).is_dir()
     }
 
-    /// The ending of a file in the folder that is the output.
+    /// File extension for diagrams in the output directory.
     pub(crate) fn ending(&self) -> &'static str {
         match self.format {
             None | Some(FormatArg::Svg) => "svg",
@@ -244,7 +244,7 @@ impl PictureArgs {
 }
 
 impl FormatArg {
-    /// What is drawn first; PNG and PDF are made of an SVG.
+    /// The intermediate text format; PNG and PDF are rendered from SVG.
     fn text(self) -> Format {
         match self {
             FormatArg::Svg | FormatArg::Png | FormatArg::Pdf => Format::Svg,
@@ -254,15 +254,15 @@ impl FormatArg {
         }
     }
 
-    /// Whether the file is bytes for programs and not text for people.
+    /// Whether the format is binary.
     fn is_binary(self) -> bool {
         matches!(self, FormatArg::Png | FormatArg::Pdf)
     }
 }
 
-/// `W:H` or the ratio itself; beyond a thousand to one nothing could be told apart.
+/// Parses `W:H` or a ratio. Beyond 1000:1 a diagram would be illegible.
 fn parse_aspect(text: &str) -> Result<f64, String> {
-    let number = |text: &str| text.trim().parse::<f64>().ok().filter(|it| *it > 0.0);
+    let number = |text: &str| text.trim().parse::<f64>().ok().filter(|value| *value > 0.0);
     let ratio = match text.split_once(':') {
         Some((width, height)) => number(width).zip(number(height)).map(|(w, h)| w / h),
         None => number(text),

@@ -1,18 +1,18 @@
-//! How far something has come, on a terminal, once it takes longer than two seconds.
+//! Terminal progress indicators for operations that take longer than two seconds.
 
 use std::io::{self, IsTerminal as _, Read, Write as _};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::thread::{self, JoinHandle};
 use std::time::{Duration, Instant};
 
-/// What is done sooner needs no line.
+/// Delay before progress is first shown.
 const FIRST_AFTER: Duration = Duration::from_secs(2);
 const EVERY: Duration = Duration::from_millis(200);
 
-/// One line on standard error, which is gone at the end.
+/// A progress line on stderr, cleared on drop.
 pub(crate) struct Progress {
     name: String,
-    /// How many bytes there are; 0 if nobody knows.
+    /// Total size in bytes; 0 if unknown.
     total: u64,
     done: u64,
     started: Instant,
@@ -26,7 +26,7 @@ impl Progress {
         Progress { name, total, done: 0, started: Instant::now(), shown: None, is_terminal }
     }
 
-    /// Notes that so many more bytes are done.
+    /// Advances by `bytes`.
     fn add(&mut self, bytes: usize) {
         self.done += bytes as u64;
         if !self.is_terminal || self.started.elapsed() < FIRST_AFTER {
@@ -37,12 +37,12 @@ impl Progress {
             let megabytes = self.done >> 20;
             let share = (100 * self.done).checked_div(self.total);
             let share = share.map_or(String::new(), |share| format!(" ({} %)", share.min(100)));
-            // Nothing depends on whether it is seen.
+            // Progress output is best-effort.
             let _ = write!(io::stderr(), "\r\x1b[Kraftlens: {}: {megabytes} MB{share}", self.name);
         }
     }
 
-    /// Shows how much of `input` was read.
+    /// Wraps `input` to show how much has been read.
     pub(crate) fn reading<R: Read>(self, input: R) -> Reading<R> {
         Reading { input, progress: self }
     }
@@ -56,7 +56,7 @@ impl Drop for Progress {
     }
 }
 
-/// An input whose progress is shown.
+/// A reader that reports its progress.
 pub(crate) struct Reading<R> {
     input: R,
     progress: Progress,
@@ -70,8 +70,8 @@ impl<R: Read> Read for Reading<R> {
     }
 }
 
-/// Says what goes on, and for how long, where nobody can tell how much of it is done. The line is gone
-/// at the end; nothing else may be said on standard error before.
+/// Shows the activity and elapsed time for work of unknown length. The line is cleared on drop;
+/// nothing else may write to stderr until then.
 pub(crate) struct Busy(Option<(Sender<()>, JoinHandle<()>)>);
 
 impl Busy {
@@ -92,7 +92,7 @@ impl Busy {
                 let _ = write!(io::stderr(), "\r\x1b[K");
             }
         };
-        // Without a thread there is no line, and all the rest.
+        // If the thread cannot be spawned, continue without the line.
         Busy(thread::Builder::new().spawn(show).ok().map(|thread| (end, thread)))
     }
 }

@@ -1,11 +1,11 @@
-//! Joins the two crates that know nothing of each other: `core` asks for span ids, `tracer` has them.
+//! Adapter between two independent crates: `core` needs span IDs, and `tracer` has them.
 
 use raftlens_core::{HandOver, Propagator, TraceContext as CoreContext};
 use raftlens_tracer::TraceContext;
 use raftlens_tracer::model::{SpanId, TraceId};
 use tracing::Span;
 
-/// Gives `core` the ids that `tracing-opentelemetry` has given its spans.
+/// Gives `core` the span IDs assigned by `tracing-opentelemetry`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct OtelPropagator;
 
@@ -25,7 +25,7 @@ impl Propagator for OtelPropagator {
     }
 }
 
-/// The same ids, as the tracer has them.
+/// Converts a trace context to the tracer's type.
 pub(crate) fn to_tracer(context: CoreContext) -> TraceContext {
     TraceContext {
         trace_id: TraceId(context.trace_id),

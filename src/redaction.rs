@@ -1,4 +1,4 @@
-//! The options that say what is removed from reports, charts and pages, and their value for this run.
+//! The redaction options for reports, charts and pages, and their process-wide value.
 
 use std::sync::OnceLock;
 

@@ -1,11 +1,11 @@
-//! Verdicts against what was planted: `raftlens slow DIR --score truth.json`, of reads and of the
-//! requests of any service.
+//! Scores verdicts against injected faults, for reads and for requests of any service:
+//! `raftlens slow DIR --score truth.json`.
 //!
-//! The truth is a JSON object `{"runs": [{"trace": "seed-1.otlp.jsonl", "causes": ["deadline"]}]}`:
-//! for each run its trace file, in the folder or below it, and the words of the causes that were
-//! planted, none for a clean run. A run is right if the causes found most often, as many as were
-//! planted, are those; a clean one if no read was slow or failed. A planted cause may also be a word
-//! that no verdict has; it then counts as missed.
+//! The ground truth is a JSON object `{"runs": [{"trace": "seed-1.otlp.jsonl", "causes":
+//! ["deadline"]}]}`. Each run has a trace file in or below the directory, and the labels of its
+//! injected causes, none for a clean run. A run with N injected causes is correct if they are the N
+//! most frequent causes found; a clean run is correct if no read was slow or failed. A label that
+//! no verdict uses counts as missed.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -19,10 +19,10 @@ use serde_json::{Value, json};
 use crate::input::read;
 use crate::output::{self, say};
 
-/// The word of a clean run in the matrix.
+/// Label of a clean run in the confusion matrix.
 const NOTHING: &str = "nothing";
 
-/// One run of the truth.
+/// One run of the ground truth.
 struct Run<'a> {
     trace: &'a str,
     causes: Vec<&'a str>,
@@ -34,11 +34,11 @@ struct Score {
     right: usize,
     clean_runs: usize,
     clean_right: usize,
-    /// What was planted, then what was found, and how often.
+    /// Confusion matrix: run counts by injected cause, then by cause found.
     matrix: BTreeMap<String, BTreeMap<String, usize>>,
 }
 
-/// Judges every run of `truth` with `causes_of`, which gives the causes found most often first.
+/// Scores every run in `truth`. `causes_of` returns the causes found, most frequent first.
 pub(crate) fn run(
     folder: &Path,
     truth: &Path,
@@ -132,11 +132,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_are_right_if_the_most_frequent_causes_are_those_planted() {
+    fn run_is_correct_if_top_causes_match_injected_faults() {
         let mut score = Score::default();
         let run = |causes: &[&'static str]| Run { trace: "t", causes: causes.to_vec() };
         let mut add = |run: &Run<'_>, found: &[&str]| {
-            score.add(run, &found.iter().map(|it| (*it).to_owned()).collect::<Vec<_>>());
+            score.add(run, &found.iter().map(|cause| (*cause).to_owned()).collect::<Vec<_>>());
         };
         add(&run(&["engine"]), &["engine", "unknown"]);
         add(&run(&["engine"]), &["unknown", "engine"]);
@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn a_truth_that_does_not_fit_is_refused() {
+    fn malformed_ground_truth_is_rejected() {
         let wrong = [
             json!([]),
             json!({"runs": 3}),

@@ -1,4 +1,4 @@
-//! Rust source on the command line: read, and what could not be read of it said.
+//! Reads Rust source given on the command line, and reports what could not be read.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -9,7 +9,7 @@ use raftlens_viz::from_source::{ScipIndex, SourceError, SourceGraph, SourceLeftO
 use crate::output::note;
 use crate::usage::Usage;
 
-/// How many things of one kind are named one by one.
+/// Maximum number of items of one kind listed individually.
 const NAMED: usize = 10;
 
 /// Reads the call graph of the source in `paths`, corrects it by the index at `precise` if there is
@@ -26,7 +26,7 @@ pub(crate) fn read(
 
 /// Reads the source for a call-flow chart. The caller must [`report`] on it.
 pub(crate) fn read_model(paths: &[PathBuf], precise: Option<&Path>) -> Result<SourceModel> {
-    // First, since a wrong name is sooner found out than a source is read.
+    // Read the index first, to fail fast on a wrong path.
     let index = precise.map(read_index).transpose()?;
     let mut model = SourceModel::read(paths).map_err(|error| match error {
         SourceError::NoSource { .. } => anyhow::Error::new(Usage(format!("--source: {error}"))),
@@ -60,7 +60,7 @@ pub(crate) fn report(read: &SourceGraph, verbose: bool, remark: Option<String>) 
 }
 
 fn report_details(read: &SourceGraph) {
-    tell_left_out(&read.left_out);
+    report_unread(&read.left_out);
     let by_name = read.calls.iter().filter(|call| call.is_by_name).count();
     let mut whys: BTreeMap<String, usize> = BTreeMap::new();
     for unresolved in &read.unresolved {
@@ -82,8 +82,8 @@ fn report_details(read: &SourceGraph) {
     }
 }
 
-/// What could not be read, each reason once, with its first place.
-fn tell_left_out(left_out: &[SourceLeftOut]) {
+/// Prints each distinct read error once, with its first location.
+fn report_unread(left_out: &[SourceLeftOut]) {
     let mut reasons: Vec<(&SourceLeftOut, usize)> = Vec::new();
     for it in left_out {
         match reasons.iter_mut().find(|(known, _)| known.why == it.why) {
@@ -105,7 +105,7 @@ fn tell_left_out(left_out: &[SourceLeftOut]) {
     }
 }
 
-/// The index, and what to call it in a message.
+/// Reads the SCIP index and returns it with its display name.
 fn read_index(path: &Path) -> Result<(String, ScipIndex)> {
     let name = format!("--precise {}", path.display());
     let index = ScipIndex::read(path).with_context(|| name.clone())?;
@@ -137,7 +137,7 @@ fn correct(read: &mut SourceModel, name: &str, index: &ScipIndex) {
     );
 }
 
-/// What to call a source in a title.
+/// The source's name for titles.
 pub(crate) fn short_name(paths: &[PathBuf]) -> String {
     let names = paths.iter().map(|path| {
         let full = path.canonicalize().unwrap_or_else(|_| path.clone());

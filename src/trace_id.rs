@@ -1,4 +1,4 @@
-//! Trace ids as people give them: whole, or their first digits.
+//! Parses and resolves trace IDs and ID prefixes from the command line.
 
 use std::collections::BTreeSet;
 
@@ -8,12 +8,12 @@ use raftlens_tracer::model::{TraceId, TraceSet};
 
 use crate::usage::Usage;
 
-/// The digits of a whole id.
+/// Hexadecimal digits in a full ID.
 const DIGITS: usize = 32;
-/// So many ids are named of those that begin alike.
+/// Maximum number of IDs listed for an ambiguous prefix.
 const NAMED_MAX: usize = 5;
 
-/// A whole id.
+/// Parses a full ID.
 pub(crate) fn parse(text: &str) -> Result<TraceId> {
     number_of(text).ok_or_else(|| {
         Usage(format!("trace id {text}: give up to {DIGITS} hexadecimal digits")).into()
@@ -25,8 +25,8 @@ fn number_of(text: &str) -> Option<TraceId> {
     u128::from_str_radix(text, 16).ok().filter(|_| digits).map(TraceId)
 }
 
-/// The trace that `asked` means: the one with this id, as the input or as raftlens writes it, or else
-/// the only one whose id begins so. An id that no trace has is given back if it could be one.
+/// Resolves `asked` to a trace: an exact ID, in the input's or raftlens' notation, or else a unique
+/// prefix. A well-formed ID that matches no trace is returned as is.
 pub(crate) fn find(traces: &TraceSet, asked: &str) -> Result<TraceId> {
     let ids: BTreeSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
     let number = number_of(asked);
@@ -37,10 +37,10 @@ pub(crate) fn find(traces: &TraceSet, asked: &str) -> Result<TraceId> {
     let start = asked.to_ascii_lowercase();
     let begins_so = |id: &&TraceId| {
         let digits = id.to_string();
-        // Ids of 64 bits are written without the zeros in front, or with some of them.
+        // 64-bit IDs may be written with some or all leading zeros omitted.
         let short = digits.get(DIGITS / 2..).filter(|_| id.0 >> 64 == 0);
         let ways = [Some(&*digits), short, Some(digits.trim_start_matches('0'))];
-        ways.into_iter().flatten().any(|it| it.starts_with(&start))
+        ways.into_iter().flatten().any(|form| form.starts_with(&start))
     };
     let found: Vec<&TraceId> = ids.iter().filter(begins_so).filter(|_| !start.is_empty()).collect();
     match (found.as_slice(), number) {
@@ -61,7 +61,7 @@ pub(crate) fn find(traces: &TraceSet, asked: &str) -> Result<TraceId> {
 }
 
 #[cfg(test)]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
     use raftlens_tracer::model::Span;
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ids_may_be_cut_short() {
+    fn id_prefixes_are_resolved() {
         let ids = [0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736, 0x4bff << 112, 0x0a1b_2c3d_4e5f_6071];
         let span = |id: &u128| Span { trace_id: TraceId(*id), ..Span::default() };
         let traces = TraceSet { spans: ids.iter().map(span).collect(), ..TraceSet::default() };
@@ -80,7 +80,7 @@ mod tests {
             ("0a1b2c3d4e5f6071", ids[2]),
             ("0a1b", ids[2]),
             ("a1b2", ids[2]),
-            // Nobody has it: whoever looks for it says so.
+            // No match: the caller reports that.
             ("77", 0x77),
         ] {
             assert_eq!(find(&traces, asked).unwrap(), TraceId(expected), "{asked}");
@@ -91,7 +91,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_may_be_given_as_the_input_has_them() {
+    fn foreign_ids_are_resolved() {
         let id = foreign_trace_id("urn:trace-7");
         let spans = vec![Span { trace_id: id, ..Span::default() }];
         let traces = TraceSet { spans, ..TraceSet::default() };

@@ -1,4 +1,4 @@
-//! Two reads of a Raft store beside each other: what the second one waited for longer, and why.
+//! Compares two Raft reads: where the slower one waited longer, and why.
 
 use std::cmp::Reverse;
 
@@ -11,27 +11,27 @@ use serde_json::{Value, json};
 use crate::output::say;
 use crate::slow;
 
-/// Waits that differ by less than this part of the longer read are not told.
+/// Minimum difference for a wait to be reported, as a fraction of the longer read.
 const LEAST_SHARE: f64 = 0.02;
 
-/// A read of each of two inputs.
+/// One read from each of two inputs.
 pub(crate) struct TwoReads([Told; 2]);
 
-/// How long both reads were in one state.
+/// Time that each read spent in one wait state.
 struct Wait {
     state: WaitState,
     ns: [u64; 2],
 }
 
 impl TwoReads {
-    /// None unless there is one read in each input.
-    pub(crate) fn of(traces: &[TraceSet; 2]) -> Option<TwoReads> {
+    /// Returns `None` unless each input has exactly one read.
+    pub(crate) fn from_traces(traces: &[TraceSet; 2]) -> Option<TwoReads> {
         let [before, after] = traces;
         Some(TwoReads([only_read(before)?, only_read(after)?]))
     }
 
     fn durations_ns(&self) -> [u64; 2] {
-        [&self.0[0], &self.0[1]].map(|it| it.read.duration_ns)
+        [&self.0[0], &self.0[1]].map(|judged| judged.read.duration_ns)
     }
 
     /// Whether both took about the same time.
@@ -40,15 +40,15 @@ impl TwoReads {
         before.abs_diff(after) as f64 <= before as f64 * same_share
     }
 
-    /// What makes most of the difference first.
+    /// The waits that differ, largest difference first.
     fn waits(&self) -> Vec<Wait> {
         let [before, after] = &self.0;
         let both = before.read.by_state().zip(after.read.by_state());
         let mut waits: Vec<Wait> =
             both.map(|((state, before), (_, after))| Wait { state, ns: [before, after] }).collect();
         let longest = self.durations_ns().into_iter().max().unwrap_or(0) as f64;
-        waits.retain(|it| it.ns[0].abs_diff(it.ns[1]) as f64 > longest * LEAST_SHARE);
-        waits.order_by_key(|it| Reverse(it.ns[0].abs_diff(it.ns[1])));
+        waits.retain(|wait| wait.ns[0].abs_diff(wait.ns[1]) as f64 > longest * LEAST_SHARE);
+        waits.order_by_key(|wait| Reverse(wait.ns[0].abs_diff(wait.ns[1])));
         waits
     }
 
@@ -84,13 +84,13 @@ impl TwoReads {
 }
 
 fn only_read(traces: &TraceSet) -> Option<Told> {
-    // Any read is told then, however quick it was.
+    // A zero threshold reports every read, however fast.
     let settings =
         Settings { window_bytes: usize::MAX / 2, threshold_ns: Some(0), ..Settings::default() };
     let mut explainer = Explainer::new(settings);
     explainer.add(traces.clone());
     let explained = explainer.finish();
-    // One read among many other requests is not what the input is about.
+    // A single read among many other requests is not the subject of the input.
     if explained.reads.count() != 1 || explained.paths.reasons().requests > 1 {
         return None;
     }

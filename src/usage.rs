@@ -1,6 +1,6 @@
-//! The error of a call that makes no sense.
+//! The usage error type.
 
-/// A call that makes no sense, as opposed to one that failed: exit code 2.
+/// An invalid invocation, as opposed to a failed one: exit status 2.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(crate) struct Usage(pub(crate) String);

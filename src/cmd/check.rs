@@ -1,4 +1,4 @@
-//! `raftlens check`: charts against the source that they document, and against what a run did.
+//! `raftlens check`: verifies charts against the source that they document and against a trace.
 
 use std::fs;
 use std::path::PathBuf;
@@ -53,7 +53,7 @@ pub(crate) struct CheckArgs {
     write: bool,
 }
 
-/// A chart with what was found.
+/// A chart with its check results.
 struct Outcome {
     path: PathBuf,
     text: String,
@@ -79,7 +79,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     let mut left = 0;
     for outcome in &outcomes {
         left += match args.write {
-            true => write_mended(outcome)?,
+            true => write_fixed(outcome)?,
             false => outcome.checked.faults.len(),
         };
     }
@@ -105,7 +105,7 @@ pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
     Ok(if left == 0 { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-/// The files that were named, and those in the folders that were.
+/// Expands directories to the DOT files in them.
 fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>> {
     let mut found = Vec::new();
     for path in named {
@@ -118,14 +118,14 @@ fn files(named: &[PathBuf]) -> Result<Vec<PathBuf>> {
     Ok(found)
 }
 
-/// What a run did, as a graph.
+/// Reads a trace as a flow graph.
 fn measured(trace: &str) -> Result<FlowGraph> {
     let traces = input::read(trace)?;
     FlowGraph::from_trace(&traces, &Options::default()).with_context(|| source_name(trace))
 }
 
-/// Writes the mended chart; how many faults are left.
-fn write_mended(outcome: &Outcome) -> Result<usize> {
+/// Writes the fixed chart and returns the number of remaining mismatches.
+fn write_fixed(outcome: &Outcome) -> Result<usize> {
     if outcome.checked.faults.is_empty() {
         return Ok(0);
     }
@@ -139,14 +139,14 @@ fn write_mended(outcome: &Outcome) -> Result<usize> {
     Ok(mended.left.len())
 }
 
-fn print(outcomes: &[Outcome], is_mended: bool) {
+fn print(outcomes: &[Outcome], is_fixed: bool) {
     for Outcome { path, checked, .. } in outcomes {
         let name = path.display();
         for fault in &checked.faults {
             say!("{name}: {fault}");
         }
         let Checked { boxes, arrows, not_checked, faults } = checked;
-        let faults = match (faults.len(), is_mended) {
+        let faults = match (faults.len(), is_fixed) {
             (0, _) => "nothing differs".to_owned(),
             (count, false) => format!("{count} differ: --write mends what is plain"),
             (count, true) => format!("{count} differed"),
@@ -157,7 +157,7 @@ fn print(outcomes: &[Outcome], is_mended: bool) {
     }
 }
 
-/// The outcome for programs.
+/// The results as JSON.
 fn report(outcomes: &[Outcome]) -> Value {
     let fault = |fault: &Fault| {
         let mut entry = json!({ "kind": fault.kind(), "text": fault.to_string() });

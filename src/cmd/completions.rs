@@ -1,5 +1,5 @@
-//! `raftlens completions` and `raftlens man`: what a shell and a manual know of the command, made from
-//! its own definitions.
+//! `raftlens completions` and `raftlens man`: shell completions and man pages, generated from the
+//! clap definitions.
 
 use std::path::PathBuf;
 use std::process::ExitCode;

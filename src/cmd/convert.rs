@@ -1,4 +1,4 @@
-//! `raftlens convert`: a trace file of any format becomes one of another, whole or in part.
+//! `raftlens convert`: converts traces between formats, optionally filtering them.
 
 use std::collections::{BTreeMap, HashSet};
 use std::io::{self, BufWriter};
@@ -92,17 +92,17 @@ fn parse_slow(text: &str) -> Result<Slow, String> {
     Ok(Slow::FromNs(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)))
 }
 
-/// What is written, and what is to be said of it.
+/// The converted traces and their diagnostics.
 struct Converted {
-    /// The spans as the file has them.
+    /// The spans to write.
     written: TraceSet,
-    /// What of them was recorded.
+    /// Number of originally recorded spans that they represent.
     recorded_spans: usize,
-    /// How many traces nobody asked for are there because others waited with them.
+    /// Number of unselected traces included because selected reads waited with them.
     waited_with: usize,
-    /// How reads are drawn, if they are.
+    /// The reader view of the reads, if it is used.
     view: Option<ReaderView>,
-    /// What a viewer cannot show.
+    /// Problems that keep a trace viewer from showing spans.
     unshown: Vec<Unshown>,
     losses: Losses,
 }
@@ -114,14 +114,14 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     let damage = report.error.take();
     let spans = report.traces.spans.len();
     let damage = match damage {
-        // Nothing whole is nothing to convert.
+        // Without a complete span there is nothing to convert.
         Some(error) if !args.partial || spans == 0 => {
             return Err(anyhow::Error::new(error).context(source.clone()));
         }
         damage => damage.map(|error| error.to_string()),
     };
     let traces = std::mem::take(&mut report.traces);
-    // On standard output the line would stand among what is written.
+    // A progress line would interleave with output on stdout.
     let busy = (args.output != "-").then(|| Busy::with(format!("{source}: writing {target}")));
     let converted = convert(args, traces, target).with_context(|| source.clone())?;
     write(&converted.written, &args.output, target)?;
@@ -141,14 +141,14 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Selects, and draws for people where people look.
+/// Applies the filters and, for Jaeger output, builds the reader view.
 fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Converted> {
     let selection = args.selection();
     let selected = selection.of(&traces);
     if !selection.is_all() && selected.traces.is_empty() {
         bail!("{}", nothing_selected(args, &traces));
     }
-    // Before anything is taken away: what is usual decides why a read was slow.
+    // Before filtering: the causes of slow reads depend on the full baseline.
     let view = (target == Format::JaegerJson && !args.full_record)
         .then(|| reader_view(&traces))
         .filter(|view| view.reads + view.requests > 0);
@@ -163,7 +163,7 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
         None => (recorded, None),
     };
     let unshown = match target {
-        // Its references are chosen so that a viewer finds the root.
+        // Jaeger output has its references chosen so that a viewer finds the root span.
         Format::JaegerJson => viewer::check(&viewer::mended(&written)),
         _ => viewer::check(&written),
     };
@@ -171,13 +171,14 @@ fn convert(args: &ConvertArgs, traces: TraceSet, target: Format) -> Result<Conve
     Ok(Converted { written, recorded_spans, waited_with, view, unshown, losses })
 }
 
-/// Why no trace is left.
+/// Explains why the filters matched no trace.
 fn nothing_selected(args: &ConvertArgs, traces: &TraceSet) -> String {
     let known: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
     if let Some(id) = args.trace_id.iter().find(|id| !known.contains(id)) {
         return format!("there is no trace {id}");
     }
-    let names: HashSet<&str> = traces.resources.iter().filter_map(|it| it.service_name()).collect();
+    let names: HashSet<&str> =
+        traces.resources.iter().filter_map(|resource| resource.service_name()).collect();
     let mut names: Vec<&str> = names.into_iter().collect();
     names.order();
     match args.service.is_empty() {
@@ -187,7 +188,7 @@ fn nothing_selected(args: &ConvertArgs, traces: &TraceSet) -> String {
 }
 
 impl Converted {
-    /// Says on standard error what is not in the file as it was, and what a viewer will not show.
+    /// Reports on stderr what the conversion changed or lost, and what a viewer will not show.
     fn tell(&self, output: &str, target: Format) {
         if self.waited_with > 0 {
             let count = self.waited_with;
@@ -203,9 +204,10 @@ impl Converted {
             );
         }
         for fault in Fault::ALL {
-            let mut found = self.unshown.iter().filter(|it| it.fault == fault);
+            let mut found = self.unshown.iter().filter(|problem| problem.fault == fault);
             let Some(first) = found.next() else { continue };
-            // A span that begins early is shown all the same; that matters to whoever opens the file.
+            // A span that starts before its parent is still shown, so this matters only for viewer
+            // output.
             if fault == Fault::ParentAfterChild && target != Format::JaegerJson {
                 continue;
             }
@@ -249,7 +251,7 @@ fn write(traces: &TraceSet, output: &str, target: Format) -> Result<()> {
     Ok(format::write_file(traces, Path::new(output), target)?)
 }
 
-/// What was done, for programs.
+/// The conversion summary as JSON.
 fn summary(
     args: &ConvertArgs,
     target: Format,
@@ -274,7 +276,7 @@ fn summary(
         unshown.entry(it.fault).or_default().push(it);
     }
     let unshown = unshown.into_iter().map(|(fault, found)| {
-        let first = found.first().map(|it| it.trace_id.to_string());
+        let first = found.first().map(|problem| problem.trace_id.to_string());
         json!({ "text": fault.told(found.len()), "count": found.len(), "trace_id": first })
     });
     json!({

@@ -1,4 +1,4 @@
-//! `raftlens demo`: a real cluster, reads through every path, and the charts of what ran.
+//! `raftlens demo`: runs reads through every path of a real cluster and charts the traces.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -43,7 +43,7 @@ pub(crate) struct DemoArgs {
     seed: u64,
 }
 
-/// Spans of a run: functions, not only stages, of a few thousand reads.
+/// Span capacity: enough for a few thousand reads traced per function, not just per stage.
 const SPANS_MAX: usize = 400_000;
 
 pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
@@ -56,7 +56,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
         .enable_all()
         .build()
         .context("no threads can be had")?;
-    // Before anything is made that an interruption would have to remove.
+    // Install the signal handler before creating anything that needs cleanup.
     let interrupt = runtime.block_on(async { Interrupt::listen() }).context("no signals")?;
     let temporary = match args.data {
         Some(_) => None,
@@ -71,7 +71,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
         std::fs::create_dir_all(folder)
             .with_context(|| format!("cannot make {}", folder.display()))?;
     }
-    // Before the work, so that a wrong address is told at once.
+    // Fail fast on an invalid URL.
     let jaeger = Destination::find(args.jaeger.as_deref()).context("tracing cannot be set up")?;
     let Some(traces) = drive(args, data, runtime, interrupt, &progress)? else {
         progress.finish();
@@ -83,7 +83,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     let view = reader_view(&traces);
     let written = results::write(&traces, &view, &args.out, args.layout.into())?;
     progress.finish();
-    let table = report::Table::of(&traces);
+    let table = report::Table::from_traces(&traces);
     if args.json {
         crate::output::json(table.json(&written, started.elapsed()));
     } else {
@@ -92,7 +92,7 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
             eprintln!("\nThe stores ran in memory: {NEEDS_ROCKSDB}.");
         }
     }
-    // Last, since what was recorded is of use even if nobody takes it.
+    // Export last: the local results are useful even if it fails.
     if let Some(jaeger) = jaeger {
         jaeger.send(&view.without_background().traces).context("the traces could not be sent")?;
     }
@@ -115,13 +115,13 @@ fn drive(
         .stays_here();
     let guard = recording.install().context("tracing cannot be set up")?;
     let finished = runtime.block_on(Drive::run(data, args.seed, progress, interrupt));
-    // Nothing may be recorded any more.
+    // Stop all tasks so that no more spans are recorded.
     runtime.shutdown_timeout(Duration::from_secs(5));
     if !finished? {
         return Ok(None);
     }
     let traces = guard.memory().snapshot();
-    // Memory fails nowhere.
+    // The in-memory sink cannot fail.
     let counts = guard.shutdown()?;
     if counts.dropped > 0 {
         note!("{} spans were dropped for want of room", counts.dropped);

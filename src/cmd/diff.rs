@@ -1,4 +1,5 @@
-//! `raftlens diff`: two requests, two runs, or two versions of a chart, as a list and in one picture.
+//! `raftlens diff`: compares two requests, two runs or two versions of a chart, as a list and a
+//! diagram.
 
 use std::cmp::Reverse;
 use std::process::ExitCode;
@@ -27,9 +28,9 @@ use crate::picture::PictureArgs;
 use crate::two_reads::TwoReads;
 use crate::{charts, overlay};
 
-/// Two requests whose durations differ by less than this part took as long.
+/// Relative difference up to which two request durations count as equal.
 const SAME_SHARE: f64 = 0.1;
-/// Parts of two requests that are told one by one.
+/// Maximum number of differing parts listed for two requests.
 const PARTS_MAX: usize = 10;
 
 /// What `raftlens diff` takes.
@@ -52,7 +53,7 @@ pub(crate) struct DiffArgs {
     picture: PictureArgs,
 }
 
-/// The exit code is 0 if nothing differs and 1 if something does, as that of `diff`.
+/// Exits with status 0 if nothing differs and 1 otherwise, like `diff`.
 pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
     let draws = args.picture.output != "-";
     if draws {
@@ -65,7 +66,7 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
         });
     let mut difference = diff(&title, &before, &after);
     if draws {
-        // What stayed stands where it stood before.
+        // Keep unchanged nodes in their previous positions.
         let options = DrawOptions { format: Format::LayoutJson, ..DrawOptions::default() };
         let previous = Previous::parse(&draw(&before, &options)?)?;
         args.picture.write(&difference.graph, Heat::None, Some(previous))?;
@@ -79,7 +80,7 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
             }
             output::pretty_json(&report);
         }
-        // One of each: what their boxes took once says less than where their time went.
+        // For two single requests, a time breakdown is more useful than per-node samples.
         (Some(reads), _) => reads.print(),
         (None, Some(requests)) => print_requests(requests),
         (None, None) => {
@@ -93,8 +94,8 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
         }
     }
     let is_same = difference.changes.is_empty() && reasons.is_empty();
-    let is_same = is_same && requests.is_none_or(|it| is_as_long(&it));
-    let is_same = is_same && reads.is_none_or(|it| it.are_as_long(SAME_SHARE));
+    let is_same = is_same && requests.is_none_or(|comparison| is_as_long(&comparison));
+    let is_same = is_same && reads.is_none_or(|pair| pair.are_as_long(SAME_SHARE));
     Ok(if is_same { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
@@ -104,14 +105,14 @@ fn is_as_long(requests: &Comparison) -> bool {
     before.abs_diff(after) as f64 <= before as f64 * SAME_SHARE
 }
 
-/// Both inputs as graphs, and compared as reads or requests if each has one; else what changed in their
-/// requests.
+/// Both inputs as graphs, plus a direct comparison if each has one read or request, or else
+/// findings on what changed.
 struct Read {
     graphs: [FlowGraph; 2],
     reads: Option<TwoReads>,
     requests: Option<Comparison>,
     reasons: Vec<Reason>,
-    /// There are so many requests that a reason was looked for.
+    /// Whether the inputs have enough requests to be analysed for findings.
     are_many: bool,
 }
 
@@ -151,17 +152,17 @@ fn read(args: &DiffArgs) -> Result<Read> {
         after.with_context(|| source_name(&args.after))?,
     ];
     let is_whole = boxes.is_none() && args.root.is_none();
-    let reads = if is_whole { TwoReads::of(&traces) } else { None };
+    let reads = if is_whole { TwoReads::from_traces(&traces) } else { None };
     let requests = if boxes.is_none() { compare(&mut traces, args.root.as_deref()) } else { None };
     let are_many = is_whole && reads.is_none() && requests.is_none();
     let reasons = if are_many { changes(traces) } else { Vec::new() };
     Ok(Read { graphs, reads, requests, reasons, are_many })
 }
 
-/// What changed from one run to the other one, as `raftlens slow --baseline` says it.
+/// Finds the changes between two runs, as `raftlens slow --baseline` does.
 fn changes(traces: [TraceSet; 2]) -> Vec<Reason> {
     let explain = |traces: TraceSet, is_baseline: bool| -> Explained {
-        // The traces are in memory already, so the window may take them whole.
+        // The traces are already in memory, so the window need not be bounded.
         let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
         let mut explainer = Explainer::new(settings).with_threads(Threads::available());
         if is_baseline {
@@ -174,10 +175,10 @@ fn changes(traces: [TraceSet; 2]) -> Vec<Reason> {
     let (before, mut after) = (explain(before, true), explain(after, false));
     after.compare_with(&before);
     let reasons = after.paths.reasons().reasons.iter();
-    reasons.filter(|it| it.kind == ReasonKind::Changed).cloned().collect()
+    reasons.filter(|reason| reason.kind == ReasonKind::Changed).cloned().collect()
 }
 
-/// Compares both as requests, if each has one alone.
+/// Compares the inputs as requests, if each has exactly one trace.
 fn compare(traces: &mut [TraceSet; 2], root: Option<&str>) -> Option<Comparison> {
     for of_one in traces.iter_mut() {
         let first = of_one.spans.first()?.trace_id;
@@ -201,7 +202,7 @@ fn compare(traces: &mut [TraceSet; 2], root: Option<&str>) -> Option<Comparison>
     Some(compare_requests((&assemblies[0], before?), (&assemblies[1], after?)))
 }
 
-/// Two requests: the reason first, then what its parts account for.
+/// Prints a request comparison: the cause first, then the contribution of each part.
 fn print_requests(requests: &Comparison) {
     say!("{}", requests.reason);
     for line in &requests.evidence {
@@ -254,7 +255,7 @@ fn print_reasons(reasons: &[Reason]) {
     }
 }
 
-/// How much time a change accounts for, in nanoseconds: its calls, by how much they take more or less.
+/// Total time impact of a change, in nanoseconds: call count times the absolute change in p50.
 fn extra_ns(change: &Change) -> u128 {
     let [before, after] = change.shift.map_or([0, 0], |shift| shift.p50_ns);
     u128::from(before.abs_diff(after)) * u128::from(change.counts[1].max(1))
@@ -273,7 +274,7 @@ fn print(difference: &Difference) {
     );
 }
 
-/// `slower  a -> b: p50 1.00 to 2.00 µs (×2.00), p99 ..., 100 to 100 times`.
+/// Formats a change: `slower  a -> b: p50 1.00 to 2.00 µs (×2.00), p99 ..., 100 to 100 times`.
 fn line(change: &Change) -> String {
     let arrow = match change.kind {
         Some(ArrowKind::Data) => "~>",
@@ -302,7 +303,7 @@ fn duration(ns: u64) -> String {
     raftlens_viz::duration(ns)
 }
 
-/// The changes for programs; durations in nanoseconds.
+/// The changes as JSON, with durations in nanoseconds.
 fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &[Reason]) -> Value {
     let change = |change: &Change| {
         let kind = change.kind.map(|kind| match kind {

@@ -1,4 +1,4 @@
-//! The verbs of the command, one file each.
+//! The subcommands, one module each.
 
 pub(crate) mod check;
 pub(crate) mod completions;
@@ -14,7 +14,7 @@ pub(crate) mod view;
 
 pub(crate) use crate::usage::Usage;
 
-/// What a call needs that keeps data on the disk, in a build that cannot.
+/// Error text for options that need on-disk storage in a build without RocksDB.
 pub(crate) const NEEDS_ROCKSDB: &str = "this raftlens was built without RocksDB and keeps the data \
     of its stores in memory; the archive of a release has RocksDB, and so has what `make` builds in \
     a clone of the repository";

@@ -1,5 +1,5 @@
-//! `raftlens record`: receives OTLP, writes what came to a file that `raftlens draw` takes, and sends it on
-//! to the backend that is there already.
+//! `raftlens record`: receives OTLP, writes it to a file that `raftlens draw` reads, and forwards
+//! it to an existing backend.
 
 use std::future::pending;
 use std::io::IsTerminal as _;
@@ -16,7 +16,7 @@ use raftlens_tracer::receiver::{Counts, Listen, Receiver, Settings};
 
 use crate::cmd::Usage;
 use crate::help;
-use crate::interrupt::{Interrupt, outlive_size_limit};
+use crate::interrupt::{Interrupt, handle_file_size_limit};
 use crate::output::{self, note};
 use crate::record::watch::Watch;
 use crate::record::{queue, told};
@@ -82,7 +82,7 @@ pub(crate) struct RecordArgs {
     json: bool,
 }
 
-/// What `--keep` is about.
+/// A `--keep` value: a file retention count or a sampling policy.
 #[derive(Clone, Copy, Debug)]
 enum Kept {
     Files(usize),
@@ -102,11 +102,15 @@ impl FromStr for Kept {
 
 impl RecordArgs {
     fn kept_files(&self) -> Option<usize> {
-        self.keep.iter().find_map(|it| if let Kept::Files(it) = it { Some(*it) } else { None })
+        self.keep
+            .iter()
+            .find_map(|kept| if let Kept::Files(kept) = kept { Some(*kept) } else { None })
     }
 
     fn kept_requests(&self) -> Option<Keep> {
-        self.keep.iter().find_map(|it| if let Kept::Requests(it) = it { Some(*it) } else { None })
+        self.keep
+            .iter()
+            .find_map(|kept| if let Kept::Requests(kept) = kept { Some(*kept) } else { None })
     }
 }
 
@@ -126,7 +130,7 @@ pub(crate) fn run(args: &RecordArgs) -> Result<ExitCode> {
     for line in told::summary(&counts, forwarded.as_ref()) {
         note!("{line}");
     }
-    // Something is missing in the file, or beside it.
+    // A write, rename or delete failed, so the output may be incomplete.
     Ok(if counts.last_fault.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
 }
 
@@ -164,7 +168,7 @@ fn forwarding(args: &RecordArgs) -> Result<Option<Forwarding>> {
         Usage("--forward: say in which folder requests are to wait: --queue DIR".to_owned())
     })?;
     let mut forwarding = Forwarding::new(folder);
-    forwarding.to = Some(to.clone()).filter(|it| !it.is_empty());
+    forwarding.to = Some(to.clone()).filter(|endpoint| !endpoint.is_empty());
     forwarding.most_queue_bytes = args.queue_disk_bytes;
     forwarding.is_recorded = args.output.is_some();
     forwarding.explains = args.explain;
@@ -180,9 +184,9 @@ async fn receive(
     command: Option<String>,
 ) -> Result<(Counts, Option<ForwardCounts>)> {
     let interrupt = Interrupt::listen().context("no signals")?;
-    outlive_size_limit().context("no signals")?;
+    handle_file_size_limit().context("no signals")?;
     let output = settings.output.clone();
-    let queue = forwarding.as_ref().map(|it| it.queue.clone());
+    let queue = forwarding.as_ref().map(|config| config.queue.clone());
     let (receiver, forwarder) = match forwarding {
         None => (Receiver::start(settings).await?, None),
         Some(forwarding) => {
@@ -211,7 +215,7 @@ async fn receive(
     };
     let mut is_interrupted = false;
     tokio::select! {
-        () = interrupt.come() => is_interrupted = true,
+        () = interrupt.wait() => is_interrupted = true,
         () = elapsed => {}
         () = receiver.finished() => {}
         () = watch.run(&receiver, forwarder.as_ref()) => {}
@@ -220,7 +224,7 @@ async fn receive(
     if is_awaited {
         watch.last_spans(&receiver, forwarder.as_ref()).await;
     }
-    for words in watch.last_words(&receiver, is_awaited) {
+    for words in watch.final_warnings(&receiver, is_awaited) {
         note!("{words}");
     }
     let counts = receiver.stop().await;

@@ -1,4 +1,5 @@
-//! `raftlens sim`: simulated clusters, faults and oracles, seed by seed; what goes wrong is explained.
+//! `raftlens sim`: runs simulated clusters with fault injection and oracles, one per seed, and
+//! explains violations.
 
 use std::io::IsTerminal as _;
 use std::ops::RangeInclusive;
@@ -20,7 +21,7 @@ use crate::cmd::{NEEDS_ROCKSDB, Usage};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::{note, say};
-use crate::sim::search::{Course, Found, How, search};
+use crate::sim::search::{Found, SearchOptions, Workload, search};
 use crate::sim::summary::{self, Explained};
 use crate::sim::{explain, parse, planted, planted_in_stores, proof, questions, scripted, words};
 
@@ -103,7 +104,7 @@ enum ConsistencyArg {
     Tikv,
 }
 
-/// Of this many seeds the violation is explained; of the others only the seed is told.
+/// Maximum number of seeds whose violation is explained; the others are only listed.
 const EXPLAINED_MAX: usize = 3;
 
 impl SimArgs {
@@ -126,9 +127,9 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
     }
     let usage = |error: &dyn std::fmt::Display| Usage(error.to_string());
     let seeds = args.seeds()?;
-    let course = course(args)?;
+    let workload = workload(args)?;
     let jobs = jobs(args)?;
-    let how = How { jobs, only_first: args.first, steers: args.steer };
+    let how = SearchOptions { jobs, only_first: args.first, steers: args.steer };
     let total = seeds.iter().map(parse::count).sum();
     let started = Instant::now();
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
@@ -138,14 +139,14 @@ pub(crate) fn run(args: &SimArgs) -> Result<ExitCode> {
             bar.set_message(format!("{} with violations", found.violated.len()));
         }
     };
-    // A store that panics is a violation like any other, and is told as one.
+    // A store panic is reported as a violation, so silence the panic hook.
     let hook = std::panic::take_hook();
     std::panic::set_hook(Box::new(|_| ()));
     let turns = parse::turns(args.turns.as_deref()).map_err(|error| usage(&error))?;
-    let found = search(&seeds, &turns, &course, how, &stop, &done);
+    let found = search(&seeds, &turns, &workload, how, &stop, &done);
     let took = started.elapsed();
     let explained = found.map_err(refused).and_then(|found| {
-        let explained = explain_all(args, &found, &course, total == 1, &stop)?;
+        let explained = explain_all(args, &found, &workload, total == 1, &stop)?;
         Ok((found, explained))
     });
     std::panic::set_hook(hook);
@@ -189,7 +190,7 @@ fn jobs(args: &SimArgs) -> Result<usize> {
     }
 }
 
-/// Writes runs with planted causes.
+/// Writes runs with injected faults.
 fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     if args.real && !IS_ON_DISK {
         return Err(Usage(format!("--real cannot be had: {NEEDS_ROCKSDB}")).into());
@@ -199,7 +200,7 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/planted"));
     let total = seeds.iter().map(parse::count).sum();
     let (stop, bar) = (stop_when_interrupted()?, progress(total, !args.json));
-    // Real clusters take turns, or they would slow each other down.
+    // Real clusters run sequentially, or they would slow each other down.
     let jobs = if args.real { 1 } else { jobs(args)? };
     let seeds =
         planted::Seeds { seeds: &seeds, jobs, stop: &stop, done: &|count| bar.set_position(count) };
@@ -223,7 +224,7 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     Ok(if ran < total { ExitCode::from(130) } else { ExitCode::SUCCESS })
 }
 
-/// Draws the answers to open questions.
+/// Draws the diagrams that answer the open questions.
 fn answer(name: &str, args: &SimArgs) -> Result<ExitCode> {
     let questions = questions::find(name)?;
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/questions"));
@@ -242,7 +243,7 @@ fn answer(name: &str, args: &SimArgs) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Plays a script: prints what came of each of its commands.
+/// Runs a script and prints the result of each command.
 fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/script"));
     let (played, written) = scripted::run(script, &rules_off(args)?, &folder)?;
@@ -268,7 +269,7 @@ fn rules_off(args: &SimArgs) -> Result<Vec<Rule>> {
     args.rule_off.iter().map(parse).collect()
 }
 
-/// A world that there cannot be is a wrong call, a store that does not start is not.
+/// An invalid configuration is a usage error; a store that fails to start is not.
 fn refused(error: SimError) -> anyhow::Error {
     match error {
         SimError::OutOfRange { .. } | SimError::Config(_) | SimError::OtherTiming { .. } => {
@@ -278,10 +279,10 @@ fn refused(error: SimError) -> anyhow::Error {
     }
 }
 
-fn course(args: &SimArgs) -> Result<Course> {
+fn workload(args: &SimArgs) -> Result<Workload> {
     let rules = rules_off(args)?.into_iter().fold(Rules::ALL_ON, Rules::without);
     if args.operators {
-        return Ok(Course::Operators(rules));
+        return Ok(Workload::Operators(rules));
     }
     let usage = |error: &dyn std::fmt::Display| Usage(error.to_string());
     let faults =
@@ -293,20 +294,20 @@ fn course(args: &SimArgs) -> Result<Course> {
     sim.core.consistency = match args.consistency {
         Some(ConsistencyArg::Tikv) => Consistency::Tikv,
         None if is_covered => {
-            // Reads of replicas would be a violation of their own (hole H1).
+            // Replica reads would cause an unrelated violation (hole H1).
             sim.replica_reads = false;
             Consistency::Tikv
         }
         Some(ConsistencyArg::Strict) | None => Consistency::Strict,
     };
-    Ok(Course::Faults(Box::new(RunConfig { sim, faults, duration, ..RunConfig::default() })))
+    Ok(Workload::Faults(Box::new(RunConfig { sim, faults, duration, ..RunConfig::default() })))
 }
 
-/// Looks at the violations of the first seeds that have any.
+/// Explains the violations of the first failing seeds.
 fn explain_all(
     args: &SimArgs,
     found: &Found,
-    course: &Course,
+    workload: &Workload,
     is_single: bool,
     stop: &AtomicBool,
 ) -> Result<Vec<Explained>> {
@@ -316,7 +317,7 @@ fn explain_all(
         if stop.load(Ordering::Relaxed) {
             break;
         }
-        // One with operations can be seen on them.
+        // Prefer a violation with operations that demonstrate it.
         let proved = report.violations.iter().find(|violation| !violation.operations.is_empty());
         let Some(violation) = proved.or(report.violations.first()) else { continue };
         let folder = match &args.out {
@@ -324,13 +325,13 @@ fn explain_all(
             Some(out) => out.join(format!("sim-{seed}")),
             None => PathBuf::from(format!("out/sim-{seed}")),
         };
-        let watched = explain::watch(path, report, course, violation)?;
+        let watched = explain::watch(path, report, workload, violation)?;
         let title = title(violation, &rules_off);
         let mut written = explain::write(&folder, &watched, violation, &title)
             .with_context(|| format!("explaining seed {seed}"))?;
-        // The others have theirs when they are run alone: it takes a while.
+        // Shrinking is slow, so the other seeds get a script only when run alone.
         let script = match explained.is_empty() {
-            true => explain::script(path, course, stop)?,
+            true => explain::script(path, workload, stop)?,
             false => None,
         };
         if let Some(script) = &script {
@@ -339,10 +340,10 @@ fn explain_all(
             written.push(path);
         }
         let folder = folder.display();
-        let turns = parse::turns_told(&path.turns);
+        let turns = parse::turns_flag(&path.turns);
         let replay =
             format!("raftlens sim --seeds {}{turns}{} -o {folder}", path.seed, flags(args));
-        // With all boxes, as the picture that is there already.
+        // Draw all nodes, to match the diagram already written.
         let draw =
             format!("raftlens draw {folder}/trace.otlp.jsonl --most 500 -o {folder}/read_path.svg");
         let draw = (!watched.traces.spans.is_empty()).then_some(draw);
@@ -352,7 +353,7 @@ fn explain_all(
     Ok(explained)
 }
 
-/// What is wrong, as the title of the picture, and the rule that is off.
+/// Diagram title: the violation and any disabled rules.
 fn title(violation: &Violation, rules_off: &[Rule]) -> String {
     let what = match (proof::proof(&violation.operations), violation.invariant) {
         (Some(proof), _) => format!("A stale read of {}", words::text(&proof.stale.key)),
@@ -362,7 +363,7 @@ fn title(violation: &Violation, rules_off: &[Rule]) -> String {
     words::titled(&what, rules_off)
 }
 
-/// The flags that make a seed what it was.
+/// The flags needed to reproduce a seed's run.
 fn flags(args: &SimArgs) -> String {
     let mut flags = match args.operators {
         true => " --operators".to_owned(),
@@ -384,7 +385,7 @@ fn flags(args: &SimArgs) -> String {
     flags
 }
 
-/// Is set when the user or the system wants an end.
+/// Returns a flag that is set on `SIGINT` or `SIGTERM`.
 fn stop_when_interrupted() -> Result<Arc<AtomicBool>> {
     let stop = Arc::new(AtomicBool::new(false));
     let runtime = tokio::runtime::Builder::new_current_thread()
@@ -395,11 +396,11 @@ fn stop_when_interrupted() -> Result<Arc<AtomicBool>> {
     let asked = Arc::clone(&stop);
     std::thread::spawn(move || {
         runtime.block_on(async {
-            interrupt.come().await;
+            interrupt.wait().await;
             asked.store(true, Ordering::Relaxed);
-            // Whoever asks twice does not want to wait for what is going on.
+            // A second signal exits immediately.
             if let Ok(again) = Interrupt::listen() {
-                again.come().await;
+                again.wait().await;
                 std::process::exit(130);
             }
         });
@@ -407,7 +408,7 @@ fn stop_when_interrupted() -> Result<Arc<AtomicBool>> {
     Ok(stop)
 }
 
-/// How many seeds are done, on a terminal.
+/// Progress bar over the seeds, shown only on a terminal.
 fn progress(total: u64, wanted: bool) -> ProgressBar {
     if !wanted || !std::io::stderr().is_terminal() {
         return ProgressBar::hidden();

@@ -1,8 +1,8 @@
-//! `raftlens slow`: which reads were slow, why, and what sets them apart from the others.
+//! `raftlens slow`: finds slow reads, their causes, and correlated attributes.
 //!
-//! The input is read once, span by span, in memory that does not grow with it; see the module
-//! `explainer` of the tracer crate for how, and for what is kept. What is found is printed by
-//! `slow/text.rs` and `slow/json.rs`, and drawn by `slow/charts.rs`.
+//! The input is streamed once in bounded memory; the tracer crate's `explainer` module describes
+//! the method and what is retained. `slow/text.rs` and `slow/json.rs` print the findings, and
+//! `slow/charts.rs` draws them.
 
 use std::cmp::Reverse;
 use std::num::NonZeroUsize;
@@ -27,7 +27,7 @@ use crate::score;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::slow::{charts, database, gate, json, logs, picture, text};
 
-/// The least window in which a trace of usual size fits several times.
+/// Minimum window size in bytes, enough for several typical traces.
 const MIN_WINDOW: usize = 1 << 20;
 
 /// What `raftlens slow` takes.
@@ -138,7 +138,7 @@ impl SlowArgs {
         if self.json { FormatArg::Json } else { self.format }
     }
 
-    /// The only input, if a database could count what is asked.
+    /// The single input, if the options allow backend-side counting.
     fn database<'a>(&self, inputs: &[&'a str]) -> Option<&'a str> {
         let is_whole = (self.since, self.until) == (None, None);
         let [input] = inputs else { return None };
@@ -147,7 +147,7 @@ impl SlowArgs {
     }
 
     fn threshold_ns(&self) -> Option<u64> {
-        self.threshold.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX))
+        self.threshold.map(|threshold| u64::try_from(threshold.as_nanos()).unwrap_or(u64::MAX))
     }
 
     fn settings(&self) -> Settings {
@@ -191,16 +191,16 @@ pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
             Ok(explained)
         })?
     } else {
-        let (explained, ordinary) = threads.both(
+        let (explained, baseline_result) = threads.both(
             || explain(args, &inputs, between, &threads),
             || read_baseline(args, &baseline, &threads),
         );
-        let (mut explained, (ordinary, ordinary_inputs)) = (explained?, ordinary?);
-        ordinary_inputs.warn(ordinary.whole.as_ref());
+        let (mut explained, (baseline_result, baseline_inputs)) = (explained?, baseline_result?);
+        baseline_inputs.warn(baseline_result.whole.as_ref());
         if !args.fail_if_slower_than.is_empty() {
-            code = gate::judge([&ordinary, &explained], args.tolerance, &baseline)?;
+            code = gate::judge([&baseline_result, &explained], args.tolerance, &baseline)?;
         }
-        explained.compare_with(&ordinary);
+        explained.compare_with(&baseline_result);
         explained
     };
     warn(args, &explained);
@@ -213,7 +213,7 @@ fn tell(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
     let has_reads = explained.reads.count() > 0;
     match args.format() {
         FormatArg::Folded => {
-            // The names in a stack have no control characters, and a stack may have any length.
+            // Stack frame names have no control characters, and stacks must not be truncated.
             output::text(
                 &explained.paths.stacks().iter().flat_map(|line| [line, "\n"]).collect::<String>(),
             );
@@ -290,7 +290,7 @@ fn explain(
     Ok(explained)
 }
 
-/// The requests of ordinary time, with no reasons.
+/// Reads the baseline requests, without computing findings.
 fn read_baseline(
     args: &SlowArgs,
     inputs: &[&str],
@@ -305,16 +305,17 @@ fn read_baseline(
     Ok((explainer.finish(), open))
 }
 
-/// Says on standard error what could not be known, and why.
+/// Warns on stderr about gaps in the analysis and their reasons.
 fn warn(args: &SlowArgs, explained: &Explained) {
     for line in text::unfit(explained) {
         note!("{line}");
     }
     let is_read = explained.reads.count() > 0;
     for what_if in &args.what_if {
-        let is_state = WaitState::ALL.iter().any(|it| what_if.is_of(it.as_str()));
+        let is_state = WaitState::ALL.iter().any(|state| what_if.is_of(state.as_str()));
         let operations = explained.paths.operations();
-        let is_known = is_read && is_state || operations.iter().any(|it| what_if.is_of(&it.name));
+        let is_known = is_read && is_state
+            || operations.iter().any(|operation| what_if.is_of(&operation.name));
         if !is_known {
             let what = if is_read { "wait state" } else { "operation on a critical path" };
             note!("--what-if {}: there is no such {what}", what_if.name);
@@ -322,10 +323,10 @@ fn warn(args: &SlowArgs, explained: &Explained) {
     }
 }
 
-/// What a score is about: the causes of all slow or failed reads, the most reads first; or why other
-/// requests are slow, the strongest reason first.
+/// The causes to score: those of slow or failed reads, most frequent first, or else the findings on
+/// other requests, strongest first.
 fn found_in(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
-    // The traces are in memory already, so the window may take them whole.
+    // The traces are already in memory, so the window need not be bounded.
     let window_bytes = usize::MAX / 2;
     let mut explainer =
         Explainer::new(Settings { window_bytes, threshold_ns, ..Settings::default() });
@@ -333,7 +334,7 @@ fn found_in(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
     let explained = explainer.finish();
     let reads = explained.reads;
     if reads.count() == 0 {
-        return explained.paths.reasons().reasons.iter().map(word_of).collect();
+        return explained.paths.reasons().reasons.iter().map(score_label).collect();
     }
     let groups = reads.groups().into_iter();
     let counted = groups.filter_map(|(_, it)| Some((it.slowest.first()?.verdict.cause, it.count)));
@@ -342,8 +343,9 @@ fn found_in(traces: &TraceSet, threshold_ns: Option<u64>) -> Vec<String> {
     causes.into_iter().map(|(cause, _)| cause.as_str().to_owned()).collect()
 }
 
-/// `region=eu-2`, `items>=` whatever the limit, or `repeated_calls: stock SELECT stock`.
-fn word_of(reason: &Reason) -> String {
+/// A finding's scoring label: `region=eu-2`, `items>=` without its threshold, or
+/// `repeated_calls: stock SELECT stock`.
+fn score_label(reason: &Reason) -> String {
     match reason.kind {
         ReasonKind::Attribute => match reason.what.split_once(">=") {
             Some((key, _)) => format!("{key}>="),
@@ -353,11 +355,11 @@ fn word_of(reason: &Reason) -> String {
     }
 }
 
-/// `10%` or `10` as a part.
+/// Parses `10%` or `10` as a fraction.
 fn parse_percent(text: &str) -> Result<f64, String> {
     let number = text.strip_suffix('%').unwrap_or(text).trim().parse::<f64>().ok();
-    let number = number.filter(|it| it.is_finite() && *it >= 0.0);
-    number.map(|it| it / 100.0).ok_or_else(|| "a part such as 10%".to_owned())
+    let number = number.filter(|percent| percent.is_finite() && *percent >= 0.0);
+    number.map(|percent| percent / 100.0).ok_or_else(|| "a part such as 10%".to_owned())
 }
 
 fn parse_threshold(text: &str) -> Result<Duration, String> {

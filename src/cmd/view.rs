@@ -1,4 +1,4 @@
-//! `raftlens view`: requests, why some were slow, and what each did, on one page.
+//! `raftlens view`: a web page with all requests, the causes of slow ones, and each one's trace.
 
 use std::net::SocketAddr;
 use std::process::ExitCode;
@@ -64,7 +64,7 @@ pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
     if let Some(listen) = &args.listen {
         let listen: Listen = listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
         let mut page = Page::live("live");
-        args.log_url.iter().for_each(|it| page.set_log_url(it));
+        args.log_url.iter().for_each(|url| page.set_log_url(url));
         view::listen(listen, page, &place)?;
         return Ok(ExitCode::SUCCESS);
     }
@@ -83,19 +83,19 @@ pub(crate) fn run(args: &ViewArgs) -> Result<ExitCode> {
 }
 
 fn read(args: &ViewArgs) -> Result<Page> {
-    let names: Vec<&str> = args.inputs.iter().map(|it| short_name(it)).collect();
+    let names: Vec<&str> = args.inputs.iter().map(|input| short_name(input)).collect();
     let mut page = Page::new(names.join(", "));
-    args.log_url.iter().for_each(|it| page.set_log_url(it));
+    args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
         && (args.since, args.until) == (None, None)
     {
         let asked = database::ask(input, &Settings::default())?;
         let cells = asked.cells.iter();
-        let counted = cells.map(|it| CountedRequests {
-            start_ns: it.start_ns,
-            took_ns: it.took_ns,
-            requests: it.requests,
+        let counted = cells.map(|cell| CountedRequests {
+            start_ns: cell.start_ns,
+            took_ns: cell.took_ns,
+            requests: cell.requests,
         });
         if asked.fetched < asked.requests {
             page.note(format!(
@@ -115,9 +115,10 @@ fn read(args: &ViewArgs) -> Result<Page> {
 }
 
 fn parse_log_url(text: &str) -> Result<String, String> {
-    // A browser follows it at a click, so it is an address and no program.
-    let is_address = ["http://", "https://"].iter().any(|it| text.starts_with(it));
-    let names_request = ["{trace_id}", "{span_id}"].iter().any(|it| text.contains(it));
+    // The page links to this URL, so allow only HTTP schemes and never a script.
+    let is_address = ["http://", "https://"].iter().any(|scheme| text.starts_with(scheme));
+    let names_request =
+        ["{trace_id}", "{span_id}"].iter().any(|placeholder| text.contains(placeholder));
     match is_address && names_request {
         true => Ok(text.to_owned()),
         false => Err("an address such as https://logs.example.org/?q={trace_id}".to_owned()),

@@ -1,4 +1,4 @@
-//! The charts of a demonstration: one for each stage of the read path, and an overview that links to them.
+//! The demo's charts: one per stage of the read path, and an overview that links to them.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::path::{Path, PathBuf};
@@ -97,7 +97,7 @@ fn write_chart(graph: &FlowGraph, options: &DrawOptions, path: &Path) -> Result<
     for (extension, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
         let path = path.with_extension(extension);
         let text = draw(graph, &DrawOptions { format, ..options.clone() })?;
-        // A browser opens these by themselves.
+        // These files are opened directly in a browser.
         let text = if format == Format::Svg { interactive(&text) } else { text };
         output::write_file(&path, &text)?;
         written.push(path);

@@ -12,17 +12,17 @@ use crate::demo::{Progress, conditions};
 use crate::interrupt::Interrupt;
 use crate::propagation::OtelPropagator;
 
-/// How long a condition may take to come about before the demonstration gives up.
+/// Timeout for a scenario to reach its expected state.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// A running cluster that the conditions work on.
+/// The running cluster that the scenarios use.
 pub(crate) struct Drive {
     pub(crate) cluster: Cluster,
     pub(crate) client: Client,
     pub(crate) config: Config,
 }
 
-/// The key that most reads ask for; it lies in region 1.
+/// The key that most reads use; it is in region 1.
 pub(crate) const KEY: &[u8] = b"key-007";
 /// A key of region 2.
 pub(crate) const OTHER_KEY: &[u8] = b"user-007";
@@ -30,7 +30,7 @@ pub(crate) const OTHER_KEY: &[u8] = b"user-007";
 pub(crate) const REGION: RegionId = RegionId(1);
 
 impl Drive {
-    /// Runs the whole demonstration in `data`; whether it came to its end before the interruption.
+    /// Runs the demo in `data`. Returns `false` if it was interrupted.
     pub(crate) async fn run(
         data: PathBuf,
         seed: u64,
@@ -48,9 +48,9 @@ impl Drive {
         let mut drive = Drive { cluster, client, config: fast };
         let driven = tokio::select! {
             driven = drive.drive(progress) => driven.map(|()| true),
-            () = interrupt.come() => Ok(false),
+            () = interrupt.wait() => Ok(false),
         };
-        // Whatever happened: nothing may go on in the folder.
+        // Always stop the cluster, so that nothing still writes to the directory.
         drive.cluster.stop().await;
         driven
     }
@@ -98,7 +98,7 @@ impl Drive {
         Ok(())
     }
 
-    /// Reads [`KEY`] until the answer comes.
+    /// Reads [`KEY`], retrying until it succeeds.
     pub(crate) async fn read(&self, from: ReadFrom) -> Result<()> {
         let answer = self.client.read(KEY, from).await?;
         if answer.value.is_none() {
@@ -107,24 +107,24 @@ impl Drive {
         Ok(())
     }
 
-    /// The store that leads [`REGION`], once one does.
+    /// Waits for [`REGION`] to have a leader and returns its store.
     pub(crate) async fn leader(&self) -> Result<StoreId> {
         self.until("a leader", || async {
             let (_, leader) = self.cluster.pd().region(REGION)?;
             let leader = leader?.store();
-            // The table may be behind: only a leader can read under its lease.
+            // The routing table may be stale; a successful leader read confirms it.
             self.client.read_once(KEY, ReadFrom::Leader).await.ok().map(|_| leader)
         })
         .await
     }
 
-    /// A store that does not lead [`REGION`].
+    /// A follower store of [`REGION`].
     pub(crate) async fn follower(&self) -> Result<StoreId> {
         let leader = self.leader().await?;
         Ok(StoreId(leader.0 % 3 + 1))
     }
 
-    /// Tries until `attempt` gives something.
+    /// Polls `attempt` until it returns a value or times out.
     pub(crate) async fn until<T, F>(&self, what: &str, mut attempt: impl FnMut() -> F) -> Result<T>
     where
         F: Future<Output = Option<T>>,

@@ -1,5 +1,4 @@
-//! The demonstration: drives a cluster through every mode and condition of a read, then shows what
-//! its traces say.
+//! The demo: drives a cluster through every read mode and scenario, then reports on the traces.
 
 mod charts;
 mod conditions;
@@ -14,7 +13,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// What is being done, on a terminal.
+/// A terminal spinner that shows the current step.
 #[derive(Debug)]
 pub(crate) struct Progress(ProgressBar);
 

@@ -1,5 +1,5 @@
-//! The table on the terminal: for each mode, how many reads, how long, and where the time went.
-//! Everything in it comes from the traces.
+//! The demo's summary table: read count, latency and time breakdown per mode, all derived from the
+//! traces.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -12,7 +12,7 @@ use serde_json::json;
 
 use crate::demo::results;
 
-/// Where a read's time can have gone, by the attribute that says how much.
+/// Wait categories: the span attribute with the duration, and its label.
 const WAITS: [(&str, &str); 5] = [
     ("wait.mailbox_ns", "mailbox"),
     ("wait.quorum_ns", "quorum"),
@@ -21,7 +21,7 @@ const WAITS: [(&str, &str); 5] = [
     ("wait.engine_ns", "engine"),
 ];
 
-/// All reads that were served in one mode, or refused for one reason.
+/// All reads served in one mode, or rejected for one reason.
 #[derive(Debug, Default)]
 struct Row {
     durations_ns: Vec<u64>,
@@ -35,7 +35,7 @@ pub(crate) struct Table {
 }
 
 impl Table {
-    pub(crate) fn of(traces: &TraceSet) -> Table {
+    pub(crate) fn from_traces(traces: &TraceSet) -> Table {
         let mut table = Table::default();
         for span in traces.spans.iter().filter(|span| &*span.name == "async_snapshot") {
             let row = table.rows.entry(row_name(span)).or_default();
@@ -107,7 +107,7 @@ impl Table {
     }
 }
 
-/// The mode of a read, or why it was refused.
+/// The mode of a read, or the reason it was rejected.
 fn row_name(span: &Span) -> String {
     if let Some(mode) = span.text("read.mode") {
         return mode.to_owned();
@@ -119,13 +119,13 @@ fn row_name(span: &Span) -> String {
 }
 
 impl Row {
-    /// The smallest duration that this share of the reads does not exceed.
+    /// Nearest-rank percentile of the durations, in nanoseconds.
     fn percentile(&self, share: f64) -> u64 {
         let rank = (share * self.durations_ns.len() as f64).ceil() as usize;
         self.durations_ns.get(rank.saturating_sub(1)).copied().unwrap_or(0)
     }
 
-    /// Each wait's share of the whole, and the rest: work, and hand-overs between threads.
+    /// Each wait's share of the total time, plus the rest: processing and thread hand-offs.
     fn shares(&self) -> Vec<(String, serde_json::Value)> {
         let total: u64 = self.durations_ns.iter().sum();
         let share = |ns: u64| if total == 0 { 0.0 } else { ns as f64 / total as f64 };
@@ -152,7 +152,7 @@ impl Row {
     }
 }
 
-/// Nanoseconds in the unit that keeps the figure short.
+/// Formats nanoseconds in a suitable unit.
 fn show(ns: u64) -> String {
     match ns {
         0..1_000 => format!("{ns} ns"),
@@ -167,7 +167,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn percentiles_are_those_of_the_nearest_rank() {
+    fn percentiles_use_nearest_rank() {
         let row = Row { durations_ns: (1..=100).collect(), ..Row::default() };
         assert_eq!((row.percentile(0.5), row.percentile(0.99), row.percentile(1.0)), (50, 99, 100));
         assert_eq!(Row::default().percentile(0.5), 0);

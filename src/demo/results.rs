@@ -1,5 +1,5 @@
-//! What a demonstration leaves behind: a page of its requests, the charts of what ran, and its traces: as
-//! they were recorded, as people want to open them, and of the latter the slow reads alone.
+//! Writes the demo's output: an HTML report, charts, the raw traces, their reader view, and the
+//! reader view of only the slow reads.
 
 use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
@@ -16,15 +16,15 @@ use raftlens_viz::page::Page;
 use crate::output;
 use crate::view::MAX_PAGE_BYTES;
 
-/// All requests on one page, for a browser.
+/// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
-/// The slow reads, as people want to open them.
+/// File name of the slow reads, in the reader view.
 pub(crate) const SLOW_READS: &str = "slow_reads.jaeger.json";
-/// So many of them are there in any case.
+/// Number of slowest reads that are always included.
 const SLOWEST_READS: usize = 50;
 
-/// Writes everything into `out`, each file whole or not at all; the paths in the order of writing.
-/// `view` is the reader's view of `traces`.
+/// Writes each file atomically into `out`, and returns the paths in order. `view` is the reader
+/// view of `traces`.
 pub(crate) fn write(
     traces: &TraceSet,
     view: &ReaderView,
@@ -39,7 +39,7 @@ pub(crate) fn write(
     written.extend(super::charts::write(traces, out, engine)?);
     let selection = Selection { slow: Some(Slow::Usual), ..Selection::default() };
     let mut selected = selection.of(traces);
-    // Where whole kinds of reads were slow, the slowest are nothing unusual, and still what people look for.
+    // If a whole class of reads was slow, the slowest are not outliers, but users still want them.
     selected.traces.extend(slowest_reads(&view.traces));
     let mut slow = selected.only(view.traces.clone());
     for span in &mut slow.spans {
@@ -58,7 +58,7 @@ pub(crate) fn write(
     Ok(written)
 }
 
-/// The traces of the slowest reads whose cause is told.
+/// Trace IDs of the slowest reads that have a cause.
 fn slowest_reads(view: &TraceSet) -> impl Iterator<Item = TraceId> {
     let mut reads: Vec<&Span> =
         view.spans.iter().filter(|span| span.text("cause").is_some()).collect();

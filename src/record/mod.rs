@@ -1,5 +1,5 @@
-//! What `raftlens record` says: `watch.rs` while it runs, `tell.rs` to others, `told.rs` at its end; and
-//! `queue.rs`, where what is to be forwarded waits.
+//! Support for `raftlens record`: live status (`watch.rs`), the notification hook (`tell.rs`), the
+//! final summary (`told.rs`), and the queue location (`queue.rs`).
 
 pub(crate) mod queue;
 mod tell;

@@ -1,12 +1,12 @@
-//! Runs somebody's command when a cause of slow requests begins or ends, so that it reaches a chat or a pager.
+//! Runs the user's command when a cause of slow requests starts or ends, to notify a chat or pager.
 
 use std::process::{Command, Stdio};
 use std::thread;
 
 use crate::output::note;
 
-/// Runs `command` by the system's shell; what there is to tell is in the variable `RAFTLENS_CAUSE`, which no
-/// text of a service can break out of.
+/// Runs `command` in the system shell. The message is passed in `RAFTLENS_CAUSE`, so text from a
+/// service cannot inject commands.
 pub(crate) fn tell(command: &str, words: &str) {
     let (shell, option) = if cfg!(windows) { ("cmd", "/C") } else { ("sh", "-c") };
     let child = Command::new(shell)
@@ -16,7 +16,7 @@ pub(crate) fn tell(command: &str, words: &str) {
         .stdout(Stdio::null())
         .spawn();
     match child {
-        // Somebody has to wait for it, and nothing else is to.
+        // Reap the child without blocking.
         Ok(mut child) => drop(thread::spawn(move || child.wait())),
         Err(error) => note!("--tell: {shell}: {error}"),
     }

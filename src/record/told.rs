@@ -1,11 +1,11 @@
-//! What a recorder has received, and what became of it, in words and as JSON.
+//! The recorder's final summary of received and forwarded data, as text and JSON.
 
 use raftlens_tracer::forward::{CauseCount, ForwardCounts, Signal, SignalCounts};
 use raftlens_tracer::receiver::{Counts, Reason};
 use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
-/// How many requests were for something else than traces.
+/// Number of requests for signals other than traces.
 pub(crate) fn others(counts: &Counts) -> u64 {
     let of_others = counts.refused.iter().filter(|(reason, _)| *reason == Reason::NotTraces);
     of_others.map(|(_, count)| count).sum()
@@ -31,31 +31,32 @@ pub(crate) fn summary(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec
     if let Some(fault) = &counts.last_fault {
         lines.push(fault.clone());
     }
-    for (signal, counts) in forwarded.iter().flat_map(|it| &it.signals) {
-        lines.extend(signal_in_words(*signal, counts));
+    for (signal, counts) in forwarded.iter().flat_map(|stats| &stats.signals) {
+        lines.extend(signal_summary(*signal, counts));
     }
-    let let_go: u64 = forwarded.iter().flat_map(|it| &it.let_go).map(|it| it.requests).sum();
+    let let_go: u64 =
+        forwarded.iter().flat_map(|stats| &stats.let_go).map(|dropped| dropped.requests).sum();
     if let_go > 0 {
         lines.push(format!("{let_go} usual requests were let go"));
     }
-    for it in forwarded.iter().flat_map(|it| most(&it.causes)) {
+    for it in forwarded.iter().flat_map(|stats| top_causes(&stats.causes)) {
         let CauseCount { verdict, operation, cause, requests, .. } = it;
         lines.push(format!("{requests} x {operation} {verdict}: {cause}"));
     }
     lines
 }
 
-/// The causes of most requests.
-fn most(causes: &[CauseCount]) -> Vec<&CauseCount> {
-    const TOLD: usize = 5;
+/// The causes with the most requests.
+fn top_causes(causes: &[CauseCount]) -> Vec<&CauseCount> {
+    const LISTED_MAX: usize = 5;
     let mut causes: Vec<&CauseCount> = causes.iter().collect();
-    causes.order_by_key(|it| std::cmp::Reverse(it.requests));
-    causes.truncate(TOLD);
+    causes.order_by_key(|cause| std::cmp::Reverse(cause.requests));
+    causes.truncate(LISTED_MAX);
     causes
 }
 
-/// What became of a signal; nothing if none came.
-fn signal_in_words(signal: Signal, counts: &SignalCounts) -> Vec<String> {
+/// Summary lines for one forwarded signal; none for an unused signal other than traces.
+fn signal_summary(signal: Signal, counts: &SignalCounts) -> Vec<String> {
     let is_of_spans = signal == Signal::Traces;
     let things = |spans: u64, requests: u64| match is_of_spans {
         true => format!("{spans} spans"),
@@ -106,17 +107,17 @@ pub(crate) fn in_json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Val
         let signals = forwarded.signals.iter();
         let signals = signals.map(|(signal, it)| (signal.name().to_owned(), signal_in_json(it)));
         told["forwarded"] = Value::Object(signals.collect());
-        let causes = forwarded.causes.iter().map(|it| {
+        let causes = forwarded.causes.iter().map(|cause| {
             json!({
-                "verdict": it.verdict,
-                "operation": it.operation,
-                "cause": it.cause,
-                "requests": it.requests,
+                "verdict": cause.verdict,
+                "operation": cause.operation,
+                "cause": cause.cause,
+                "requests": cause.requests,
             })
         });
         told["causes"] = causes.collect();
         let let_go = forwarded.let_go.iter();
-        let let_go = let_go.map(|it| (it.operation.clone(), json!(it.requests)));
+        let let_go = let_go.map(|dropped| (dropped.operation.clone(), json!(dropped.requests)));
         told["let_go"] = Value::Object(let_go.collect());
     }
     told

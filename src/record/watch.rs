@@ -1,4 +1,4 @@
-//! Says what goes wrong while a recorder runs, when it does, and on a terminal how many spans there are.
+//! Live status of the recorder: reports problems as they occur, and the span count on a terminal.
 
 use std::io::IsTerminal as _;
 use std::time::{Duration, Instant};
@@ -12,16 +12,16 @@ use crate::interrupt::Interrupt;
 use crate::output::note;
 use crate::terminal;
 
-/// What was said so far.
+/// The state already reported.
 #[derive(Default)]
 pub(crate) struct Watch {
-    /// What is run when a cause begins or ends.
+    /// Command to run when a cause starts or ends.
     command: Option<String>,
     counts: Counts,
     greetings: u64,
     forwarded: ForwardCounts,
-    ongoing: Told,
-    /// When more spans were seen for the last time.
+    ongoing: ReportedCauses,
+    /// Time at which the span count last increased.
     grew: Option<Instant>,
 }
 
@@ -30,7 +30,7 @@ impl Watch {
         Watch { command, ..Watch::default() }
     }
 
-    /// Looks every second, for as long as it is awaited.
+    /// Polls every second until cancelled.
     pub(crate) async fn run(&mut self, receiver: &Receiver, forwarder: Option<&Forwarder>) {
         let is_terminal = std::io::stderr().is_terminal();
         let clear = if is_terminal { "\r\x1b[K" } else { "" };
@@ -86,28 +86,28 @@ impl Watch {
         words
     }
 
-    /// Waits for the spans that programs still hold, if a person has ended the recorder: who tries it out
-    /// ends it right after the first requests. Another interruption ends the wait.
+    /// After an interactive interrupt, waits for spans that exporters still buffer: users trying it
+    /// out stop right after their first requests. A second interrupt ends the wait.
     pub(crate) async fn last_spans(&mut self, receiver: &Receiver, forwarder: Option<&Forwarder>) {
         let Ok(interrupt) = Interrupt::listen() else { return };
         eprintln!(
             "\r\x1b[Kraftlens: {} spans; waiting {} s for those that programs still hold (Ctrl+C ends it now)",
             receiver.counts().spans,
-            SENDING.as_secs()
+            EXPORT_INTERVAL.as_secs()
         );
         tokio::select! {
-            () = interrupt.come() => {}
-            () = tokio::time::sleep(SENDING) => {}
+            () = interrupt.wait() => {}
+            () = tokio::time::sleep(EXPORT_INTERVAL) => {}
             () = receiver.finished() => {}
             () = self.run(receiver, forwarder) => {}
         }
     }
 
-    /// What is to be known at the end: that spans came until then, if nobody waited for the others, and what
-    /// came since the last look.
-    pub(crate) fn last_words(&self, receiver: &Receiver, was_awaited: bool) -> Vec<String> {
+    /// Final warnings: spans were still arriving and were not awaited, or a TLS attempt occurred
+    /// since the last poll.
+    pub(crate) fn final_warnings(&self, receiver: &Receiver, was_awaited: bool) -> Vec<String> {
         let is_growing = receiver.counts().spans != self.counts.spans
-            || self.grew.is_some_and(|it| it.elapsed() < SENDING);
+            || self.grew.is_some_and(|grew| grew.elapsed() < EXPORT_INTERVAL);
         let cut = "spans came until the end: programs send theirs every 5 s by default, so parts of the \
                    last requests may be missing";
         let mut words = Vec::new();
@@ -118,27 +118,28 @@ impl Watch {
     }
 }
 
-/// How often programs send their spans, and a little more.
-const SENDING: Duration = Duration::from_secs(6);
+/// The exporters' default batch interval, plus a margin.
+const EXPORT_INTERVAL: Duration = Duration::from_secs(6);
 
-/// What somebody needs whose program speaks https here, as some exporters do by default.
+/// Advice for an exporter that uses HTTPS, as some do by default.
 pub(crate) fn tls_hint(receiver: &Receiver) -> String {
     let address = receiver.http().or_else(|| receiver.grpc());
-    let address = address.map(|it| it.to_string()).unwrap_or_default();
+    let address = address.map(|address| address.to_string()).unwrap_or_default();
     format!(
         "a program speaks TLS here, and gets no answer: start it with \
          OTEL_EXPORTER_OTLP_ENDPOINT=http://{address} (http, not https)"
     )
 }
 
-/// A cause that nobody has seen for so long is over; which reason is the strongest changes from look to look.
-const OVER: Duration = Duration::from_secs(60);
+/// A cause is resolved after this long unseen. The delay prevents flapping, because the strongest
+/// finding changes between polls.
+const RESOLVED_AFTER: Duration = Duration::from_secs(60);
 
-/// The causes of slow requests that were told and are not over.
+/// The reported causes that are still active.
 #[derive(Default)]
-struct Told {
+struct ReportedCauses {
     causes: Vec<Cause>,
-    /// What was there at the last look: a cause is told when it is there twice.
+    /// Causes seen at the previous poll; one is reported when seen twice in a row.
     last: Vec<String>,
 }
 
@@ -147,8 +148,8 @@ struct Cause {
     seen: Instant,
 }
 
-impl Told {
-    /// What has begun or ended.
+impl ReportedCauses {
+    /// Messages for the causes that started or ended.
     fn changes(&mut self, ongoing: &[Ongoing], now: Instant) -> Vec<String> {
         let mut words = Vec::new();
         for it in ongoing {
@@ -161,21 +162,23 @@ impl Told {
                 None => {}
             }
         }
-        for over in self.causes.extract_if(.., |it| now.duration_since(it.seen) > OVER) {
+        for over in
+            self.causes.extract_if(.., |active| now.duration_since(active.seen) > RESOLVED_AFTER)
+        {
             words.push(format!("over: {}", over.name));
         }
-        self.last = ongoing.iter().map(|it| it.cause.clone()).collect();
+        self.last = ongoing.iter().map(|active| active.cause.clone()).collect();
         words
     }
 }
 
-/// The time of day, which is that of logs on a server.
+/// Formats the time of day in UTC, to match server logs.
 fn clock(ns: u64) -> String {
     let seconds = ns / 1_000_000_000 % 86_400;
     format!("{:02}:{:02}:{:02} UTC", seconds / 3_600, seconds / 60 % 60, seconds % 60)
 }
 
-/// What is new of a signal that is forwarded.
+/// Messages for changes in a signal's forwarding status.
 fn changes(signal: Signal, before: &SignalCounts, now: &SignalCounts) -> Vec<String> {
     let name = signal.name();
     let mut words = Vec::new();
@@ -198,7 +201,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_time_of_day_is_told() {
+    fn time_of_day_is_formatted_in_utc() {
         assert_eq!(clock(1_700_000_000_000_000_000), "22:13:20 UTC");
     }
 }

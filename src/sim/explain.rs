@@ -1,4 +1,4 @@
-//! Runs a seed once more, and writes what explains its violation.
+//! Replays a seed and writes the artifacts that explain its violation.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -16,60 +16,64 @@ use raftlens_viz::{DrawOptions, FlowGraph, Format, Options, draw, interactive};
 use super::violation;
 use crate::output;
 use crate::sim::propagation::RecordedPropagator;
-use crate::sim::search::Course;
+use crate::sim::search::Workload;
 
-/// Before a violation without operations, what was asked in so much time is traced.
+/// For a violation without operations, requests this many nanoseconds before it are traced.
 const AROUND_NS: u64 = 20_000_000;
 
-/// Whose the traces of simulated runs are.
+/// Service name of simulated traces.
 pub(crate) const SERVICE: &str = "raftlens sim";
 
-/// What of a run is looked at.
+/// The recording of a replayed run.
 #[derive(Debug)]
 pub(crate) struct Watched {
     pub(crate) story: Story,
-    /// The requests that the operations of the violation were.
+    /// IDs of the violation's operations.
     pub(crate) operations: Vec<OpId>,
     pub(crate) log: String,
     pub(crate) traces: TraceSet,
 }
 
-/// Runs the path of `report` again, and watches the span of time that `violation` needs.
+/// Replays the run of `report`, recording the time range relevant to `violation`.
 pub(crate) fn watch(
     path: &RunPath,
     report: &Report,
-    course: &Course,
+    workload: &Workload,
     violation: &Violation,
 ) -> Result<Watched> {
     let span = violation::span(violation);
-    let mut world = course.prepare(path, Tracer::new(RecordedPropagator))?;
+    let mut world = workload.prepare(path, Tracer::new(RecordedPropagator))?;
     world.keep_story(span.clone());
     world.keep_log_of(span.clone());
     let time = world.true_time();
     let recorder = Recorder::new(move || time.now_ns(), span);
-    let again = recorder.record(|| course.run_in(&mut world));
+    let again = recorder.record(|| workload.run_in(&mut world));
     if again.hash != report.hash {
         bail!("seed {} did not reproduce", report.seed);
     }
     Ok(watched(&world, recorder.take(SERVICE), violation))
 }
 
-/// The shortest script that shows the violation of a run, as far as it is found before `stop` says so;
-/// `None` if none is found that does.
-pub(crate) fn script(path: &RunPath, course: &Course, stop: &AtomicBool) -> Result<Option<String>> {
-    let mut world = course.prepare(path, Tracer::default())?;
+/// Shrinks a run to the shortest reproducing script found before `stop` is set; `None` if no script
+/// reproduces the violation.
+pub(crate) fn script(
+    path: &RunPath,
+    workload: &Workload,
+    stop: &AtomicBool,
+) -> Result<Option<String>> {
+    let mut world = workload.prepare(path, Tracer::default())?;
     world.record_script();
-    course.run_in(&mut world);
+    workload.run_in(&mut world);
     let script = world.recorded_script().unwrap_or_default();
-    // How much work the way to a short script may be, in replays of the run: those of operators are short.
-    let replays = match course {
-        Course::Faults(_) => 40,
-        Course::Operators(_) => 400,
+    // Shrinking budget, in replays. Operator runs are short and can afford more.
+    let replays = match workload {
+        Workload::Faults(_) => 40,
+        Workload::Operators(_) => 400,
     };
     Ok(shrink(&script, &[], replays, &|| !stop.load(Ordering::Relaxed)))
 }
 
-/// What is known of a world that has been watched.
+/// Collects the recording of a finished run.
 pub(crate) fn watched(world: &World, traces: TraceSet, violation: &Violation) -> Watched {
     let story = world.story();
     let operations: Vec<OpId> = violation
@@ -95,7 +99,7 @@ pub(crate) fn watched(world: &World, traces: TraceSet, violation: &Violation) ->
     Watched { story, operations, log, traces }
 }
 
-/// The traces of some operations, and those that they are linked to.
+/// The traces of the given operations, and the traces they link to.
 pub(crate) fn traces_of(mut all: TraceSet, operations: &BTreeSet<OpId>) -> TraceSet {
     let mut wanted: BTreeSet<TraceId> = BTreeSet::new();
     for span in all.spans.iter().filter(|span| &*span.name == "operation") {
@@ -105,7 +109,7 @@ pub(crate) fn traces_of(mut all: TraceSet, operations: &BTreeSet<OpId>) -> Trace
             wanted.insert(span.trace_id);
         }
     }
-    // One step: the carrier of a read, and the round that confirmed it.
+    // Follow one hop: to a read's batch leader, and the heartbeat round that confirmed it.
     let linked: Vec<TraceId> = all
         .spans
         .iter()
@@ -117,7 +121,7 @@ pub(crate) fn traces_of(mut all: TraceSet, operations: &BTreeSet<OpId>) -> Trace
     all
 }
 
-/// Writes everything that explains a violation into `folder`; the paths in the order of writing.
+/// Writes a violation's artifacts into `folder`, and returns the paths in order.
 pub(crate) fn write(
     folder: &Path,
     watched: &Watched,
@@ -134,7 +138,7 @@ pub(crate) fn write(
     let path = folder.join("trace.otlp.jsonl");
     format::write_file(&watched.traces, &path, format::Format::OtlpJsonLines)?;
     written.push(path);
-    // Nothing of it was recorded if all of it lies before the span that is watched.
+    // There are no spans if all operations precede the recorded time range.
     if !watched.traces.spans.is_empty() {
         let title = "What the operations of the violation went through".to_owned();
         let options = Options { title, ..Options::default() };
@@ -144,7 +148,7 @@ pub(crate) fn write(
     Ok(written)
 }
 
-/// Writes a picture as SVG and as DOT.
+/// Writes a diagram as SVG and DOT.
 pub(crate) fn write_graph(
     path: &Path,
     graph: &FlowGraph,
@@ -153,7 +157,7 @@ pub(crate) fn write_graph(
     for (ending, format) in [("dot", Format::Dot), ("svg", Format::Svg)] {
         let path = path.with_extension(ending);
         let text = draw(graph, &DrawOptions { format, ..DrawOptions::default() })?;
-        // A browser opens these by themselves.
+        // These files are opened directly in a browser.
         let text = if format == Format::Svg { interactive(&text) } else { text };
         output::write_file(&path, &text)?;
         written.push(path);

@@ -1,9 +1,9 @@
-//! Simulated runs: which seeds, what came of them, and why.
+//! Support for `raftlens sim`: running seeds, and reporting and explaining the results.
 //!
-//! `search` runs seeds, `summary` says what came of them. A violation is run once more, and watched
-//! (`explain`): its trace, its log, and a picture in time (`violation`, made with `picture`) on which
-//! the wrong arrow is red. `planted` makes runs whose slow reads have known causes, `planted_in_stores`
-//! also in real stores. `questions` draws situations that the charts of the read path leave open.
+//! `search` runs seeds and `summary` reports the results. `explain` replays a violation to record
+//! its trace, its log and a sequence diagram (`violation`, built with `picture`) with the offending
+//! edge in red. `planted` generates runs with injected faults, and `planted_in_stores` does so on
+//! real stores. `questions` draws scenarios that the read path charts leave open.
 
 pub(crate) mod explain;
 pub(crate) mod parse;

@@ -1,23 +1,23 @@
-//! Reads what the command line says about seeds and times.
+//! Parses seed and time arguments.
 
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use raftlens_core::sim::Turn;
 
-/// Why seeds or a time could not be read.
+/// An invalid seed, turn or time argument.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum ParseError {
-    /// What stands for a seed is no number.
+    /// A seed is not a number.
     #[error("--seeds: {0:?} is no seed: write a number such as 17, or a range such as 1..2000")]
     Seed(String),
-    /// A range that has nothing in it.
+    /// A range is empty.
     #[error("--seeds: {0:?} is empty: the first seed must not be larger than the last")]
     EmptyRange(String),
-    /// More seeds than anybody has time for.
+    /// The number of seeds exceeds the limit.
     #[error("--seeds: more than {SEEDS_MAX} seeds")]
     TooManySeeds,
-    /// What stands for a turn is none.
+    /// A turn is malformed.
     #[error("--turns: {0:?} is no turn: write a moment and a seed, such as 3204117ns:17")]
     Turn(String),
     /// A time without a number or a unit.
@@ -28,10 +28,10 @@ pub(crate) enum ParseError {
     TimeRange(String),
 }
 
-/// Most seeds of one call.
+/// Maximum number of seeds per invocation.
 const SEEDS_MAX: u64 = 100_000_000;
 
-/// Seeds: `17`, `1..2000` with both ends, or several of these with commas between.
+/// Parses `17`, the inclusive range `1..2000`, or a comma-separated list of these.
 pub(crate) fn seeds(text: &str) -> Result<Vec<RangeInclusive<u64>>, ParseError> {
     let number = |part: &str| part.trim().parse::<u64>().map_err(|_| ParseError::Seed(part.into()));
     let mut ranges = Vec::new();
@@ -52,7 +52,7 @@ pub(crate) fn seeds(text: &str) -> Result<Vec<RangeInclusive<u64>>, ParseError> 
     }
 }
 
-/// Turns: `3204117ns:17`, or several with commas between.
+/// Parses comma-separated turns such as `3204117ns:17`.
 pub(crate) fn turns(text: Option<&str>) -> Result<Vec<Turn>, ParseError> {
     let turn = |part: &str| {
         let (at, seed) = part.trim().split_once("ns:")?;
@@ -62,19 +62,19 @@ pub(crate) fn turns(text: Option<&str>) -> Result<Vec<Turn>, ParseError> {
     parts.map(|part| turn(part).ok_or_else(|| ParseError::Turn(part.to_owned()))).collect()
 }
 
-/// The flag that [`turns`] reads; nothing if there are none.
-pub(crate) fn turns_told(turns: &[Turn]) -> String {
+/// Formats the flag that [`turns`] parses; empty if there are no turns.
+pub(crate) fn turns_flag(turns: &[Turn]) -> String {
     let turns: Vec<String> =
         turns.iter().map(|Turn { at_ns, seed }| format!("{at_ns}ns:{seed}")).collect();
     if turns.is_empty() { String::new() } else { format!(" --turns {}", turns.join(",")) }
 }
 
-/// How many seeds a range has.
+/// Number of seeds in a range.
 pub(crate) fn count(range: &RangeInclusive<u64>) -> u64 {
     (range.end() - range.start()).saturating_add(1)
 }
 
-/// A time with its unit.
+/// Parses a duration with its unit.
 pub(crate) fn time(text: &str) -> Result<Duration, ParseError> {
     let wrong = || ParseError::Time(text.to_owned());
     let end = text.find(|c: char| !c.is_ascii_digit()).ok_or_else(wrong)?;

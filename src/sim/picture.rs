@@ -1,5 +1,5 @@
-//! Makes a picture in time out of a story: one column for each node, boxes from top to bottom in the
-//! order in which they happened, arrows for what led to what.
+//! Builds a sequence diagram from a run's story: one column per node, events in time order from top
+//! to bottom, and edges for causality.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,11 +9,11 @@ use raftlens_viz::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph, Reading
 
 use super::words;
 
-/// A moment that will be a box.
+/// An event in the diagram.
 #[derive(Clone, Debug)]
 struct Moment {
     at_ns: u64,
-    /// Its place in the story: what is there at one moment keeps its order.
+    /// Position in the story, which orders simultaneous events.
     rank: usize,
     column: String,
     title: String,
@@ -22,23 +22,23 @@ struct Moment {
     tone: Tone,
 }
 
-/// The place of a moment in its picture.
+/// Index of an event in its diagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct MomentId(usize);
 
-/// A picture in the making.
+/// A sequence diagram builder.
 #[derive(Debug)]
 pub(crate) struct Picture<'a> {
     story: &'a Story,
-    /// The times of boxes are told as seen from here.
+    /// Origin of the displayed times, in nanoseconds.
     zero_ns: u64,
     moments: Vec<Moment>,
     arrows: Vec<(MomentId, MomentId, Arrow)>,
     calls: BTreeMap<OpId, MomentId>,
     answers: BTreeMap<OpId, MomentId>,
-    /// How many operations have got a letter.
+    /// Number of operations assigned a letter.
     letters: usize,
-    /// Whether boxes say which region they are about.
+    /// Whether events are labelled with their region.
     has_regions: bool,
 }
 
@@ -49,18 +49,18 @@ impl<'a> Picture<'a> {
         Picture { story, zero_ns, moments, arrows, calls, answers, letters: 0, has_regions: false }
     }
 
-    /// Lets boxes say which region they are about: for pictures of more than one.
-    pub(crate) fn tell_regions(&mut self) {
+    /// Labels events with their region, for diagrams with more than one.
+    pub(crate) fn show_regions(&mut self) {
         self.has_regions = true;
     }
 
-    /// Adds a box.
+    /// Adds an event to a node's column.
     pub(crate) fn add(&mut self, at_ns: u64, node: u64, title: String, kind: BoxKind) -> MomentId {
         let column = if node == 0 { "network".to_owned() } else { format!("n{node}") };
         self.add_in(&column, at_ns, title, kind)
     }
 
-    /// Adds a box to a column by its name.
+    /// Adds an event to a named column.
     pub(crate) fn add_in(
         &mut self,
         column: &str,
@@ -73,12 +73,12 @@ impl<'a> Picture<'a> {
         MomentId(self.moments.len() - 1)
     }
 
-    /// Gives a box the place of a scene among those of the same moment.
+    /// Orders an event among simultaneous ones by its scene's position.
     fn rank(&mut self, id: MomentId, scene: &Scene) {
         let is_lease = matches!(scene.what, Happening::Lease { .. });
         let place = self.story.scenes.iter().position(|other| {
-            // The world sees a lease when a step is over; within it, the lease changes before
-            // anything leaves (rule L6).
+            // The simulator observes a lease after a step, but within the step the lease changes
+            // before any message is sent (rule L6).
             let is_same_step = (other.at_ns, other.node) == (scene.at_ns, scene.node)
                 && matches!(other.what, Happening::Sent(_));
             std::ptr::eq(other, scene) || (is_lease && is_same_step)
@@ -86,12 +86,12 @@ impl<'a> Picture<'a> {
         self.moments[id.0].rank = place.unwrap_or(usize::MAX);
     }
 
-    /// Adds words to the second line of a box.
+    /// Sets the note on an event's second line.
     pub(crate) fn note(&mut self, id: MomentId, note: String) {
         self.moments[id.0].note = Some(note);
     }
 
-    /// Draws a box in red.
+    /// Highlights an event in red.
     pub(crate) fn mark(&mut self, id: MomentId) {
         self.moments[id.0].tone = Tone::Wrong;
     }
@@ -104,20 +104,20 @@ impl<'a> Picture<'a> {
         self.answers.get(&op).copied()
     }
 
-    /// An arrow from one box to another one.
+    /// Adds an edge between two events.
     pub(crate) fn arrow(&mut self, from: MomentId, to: MomentId, words: &[&str]) {
         let words = words.iter().map(|line| (*line).to_owned()).collect();
         self.arrows.push((from, to, Arrow { words, ..Arrow::new(ArrowKind::Data) }));
     }
 
-    /// The arrow that must not be.
+    /// Adds the red edge that shows the violation.
     pub(crate) fn wrong(&mut self, from: MomentId, to: MomentId, words: Vec<String>) {
         let arrow = Arrow { words, tone: Tone::Wrong, ..Arrow::new(ArrowKind::Data) };
         self.arrows.push((from, to, arrow));
         self.mark(to);
     }
 
-    /// Adds a scene, in the words for its kind; none for kinds that are told by others.
+    /// Adds a scene as an event; `None` for calls and responses, which are added per operation.
     pub(crate) fn scene(&mut self, scene: &Scene) -> Option<MomentId> {
         let (at_ns, node) = (scene.at_ns, scene.node.unwrap_or(0));
         let (title, kind) = match &scene.what {
@@ -150,8 +150,7 @@ impl<'a> Picture<'a> {
         Some(id)
     }
 
-    /// Adds an operation: a box for its call and one for its answer, or one for both where nothing
-    /// came between.
+    /// Adds an operation's call and response, as a single event if they are simultaneous.
     pub(crate) fn operation(&mut self, op: OpId) {
         let story = self.story;
         let Some(operation) = story.operations.get(&op) else { return };
@@ -164,7 +163,7 @@ impl<'a> Picture<'a> {
         let (asked, result) = (words::asked(operation), words::result(&operation.result));
         let of_op = |scene: &&Scene| match &scene.what {
             Happening::Called(called) => *called == op,
-            // That a transfer has begun says nothing; what a change does is seen.
+            // Omit the response to a transfer or change: its effects appear as other events.
             Happening::Answered(answered, _) => *answered == op && !is_order,
             _ => false,
         };
@@ -194,8 +193,8 @@ impl<'a> Picture<'a> {
         }
     }
 
-    /// Draws the messages that `wanted` says as arrows, each from a box where it was sent to one
-    /// where it came in. What one node sends or hears of one kind at one moment is one box.
+    /// Draws the messages selected by `wanted` as edges from send to receive. Simultaneous messages
+    /// of one type on one node share an event.
     pub(crate) fn messages(&mut self, wanted: impl Fn(&Message) -> bool) {
         let story = self.story;
         let received: BTreeSet<u64> = story
@@ -232,7 +231,7 @@ impl<'a> Picture<'a> {
         }
     }
 
-    /// The box of a message; one that differs in nothing but the other node shares it.
+    /// The event for a message, shared with messages that differ only in the peer.
     fn message_box(
         &mut self,
         boxes: &mut BTreeMap<(u64, u64, String), MomentId>,
@@ -252,7 +251,7 @@ impl<'a> Picture<'a> {
         id
     }
 
-    /// The graph of it.
+    /// Converts the diagram to a flow graph.
     pub(crate) fn graph(mut self, title: impl Into<String>) -> FlowGraph {
         let mut graph = FlowGraph::new(title);
         graph.reading = Reading::Time;
@@ -286,7 +285,7 @@ impl<'a> Picture<'a> {
                 graph.add_arrow(before, id, Arrow::new(ArrowKind::Call));
             }
         }
-        // The red arrows last, so that they lie on top.
+        // Add red edges last, so that they are drawn on top.
         self.arrows.sort_by_key(|(.., arrow)| arrow.tone == Tone::Wrong);
         for (from, to, arrow) in self.arrows {
             if let (Some(from), Some(to)) = (boxes.get(&from.0), boxes.get(&to.0)) {
@@ -297,7 +296,7 @@ impl<'a> Picture<'a> {
     }
 }
 
-/// A lease in words.
+/// Describes a lease state.
 pub(crate) fn lease(state: LeaseState, left_ns: i64, by: &str) -> String {
     match state {
         LeaseState::Valid => format!("lease renewed by {by}, for {}", words::ms(left_ns)),
@@ -306,7 +305,7 @@ pub(crate) fn lease(state: LeaseState, left_ns: i64, by: &str) -> String {
     }
 }
 
-/// A message in words.
+/// Describes a message.
 fn said(message: &Message) -> String {
     let kind = message.kind.as_str();
     match kind {

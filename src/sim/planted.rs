@@ -1,4 +1,4 @@
-//! Runs in which causes are planted: their traces, and the truth about them, for
+//! Generates runs with injected faults: their traces and ground truth, for
 //! `raftlens slow DIR --score DIR/truth.json`.
 
 use std::ops::RangeInclusive;
@@ -20,11 +20,11 @@ use tracing::level_filters::LevelFilter;
 use super::propagation::RecordedPropagator;
 use crate::output;
 
-/// One run: what was planted in it, and its traces.
+/// One run: its injected faults and its traces.
 pub(crate) struct Run {
     pub(crate) planted: Vec<Planted>,
     pub(crate) traces: TraceSet,
-    /// Of a cluster of real stores, how long a message was on its way at most.
+    /// Maximum message transit time, for a cluster of real stores.
     pub(crate) real_way: Option<Duration>,
 }
 
@@ -38,18 +38,19 @@ pub(crate) fn simulate(seed: u64, plant: &Plant) -> Result<Run> {
     Ok(Run { planted, traces: recorder.take("raftlens sim"), real_way: None })
 }
 
-/// Which seeds are run, and who wants to know.
+/// The seeds to run, with concurrency, cancellation and progress reporting.
 pub(crate) struct Seeds<'a> {
     pub(crate) seeds: &'a [RangeInclusive<u64>],
-    /// How many at a time.
+    /// Number of parallel runs.
     pub(crate) jobs: usize,
-    /// No seed begins once this is set.
+    /// No new seed starts once this is set.
     pub(crate) stop: &'a AtomicBool,
-    /// Is told how many are done.
+    /// Called with the number of completed runs.
     pub(crate) done: &'a dyn Fn(u64),
 }
 
-/// Runs seeds, and writes their traces and `truth.json` into `folder`; how many were run.
+/// Runs the seeds and writes their traces and `truth.json` into `folder`. Returns the number of
+/// runs.
 pub(crate) fn write(
     seeds: &Seeds<'_>,
     folder: &Path,
@@ -75,7 +76,7 @@ pub(crate) fn write(
             scope.spawn(|| {
                 let sender = sender;
                 while let Some(seed) = take() {
-                    // Nobody listens any more once a run could not be written.
+                    // The receiver is dropped after a failed run.
                     if sender.send(write_run(seed)).is_err() {
                         return;
                     }
@@ -97,7 +98,7 @@ pub(crate) fn write(
     Ok(count.into_inner())
 }
 
-/// What is true of a run whose traces are in the file `name`.
+/// The ground truth of a run whose traces are in the file `name`.
 fn truth(seed: u64, run: &Run, name: &str) -> Value {
     let planted = |it: &Planted| {
         json!({
@@ -105,7 +106,7 @@ fn truth(seed: u64, run: &Run, name: &str) -> Value {
             "from_ns": it.span_ns.start, "to_ns": it.span_ns.end, "strength_ns": it.strength_ns,
         })
     };
-    let causes: Vec<_> = run.planted.iter().map(|it| it.ailment.as_str()).collect();
+    let causes: Vec<_> = run.planted.iter().map(|fault| fault.ailment.as_str()).collect();
     let planted: Vec<_> = run.planted.iter().map(planted).collect();
     let mut truth = json!({ "trace": name, "seed": seed, "causes": causes, "planted": planted });
     if let Some(way) = run.real_way {

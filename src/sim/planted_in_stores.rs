@@ -1,4 +1,4 @@
-//! Runs with planted causes in real stores in this process, for `raftlens sim --plant CAUSE --real`.
+//! Fault injection in real in-process stores, for `raftlens sim --plant CAUSE --real`.
 
 use anyhow::{Context as _, Result, ensure};
 use raftlens_core::Tracer;
@@ -9,10 +9,10 @@ use tracing::level_filters::LevelFilter;
 use crate::propagation::OtelPropagator;
 use crate::sim::planted::Run;
 
-/// Spans of one run: a few thousand requests, and the rounds and messages of each.
+/// Span capacity per run: a few thousand requests with their heartbeat rounds and messages.
 const SPANS_MAX: usize = 1_000_000;
 
-/// Something else was to be planted than can be.
+/// The requested fault cannot be injected into real stores.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
     "{0} cannot be planted on a real cluster: with --real name random, none, or one of {possible}; \
@@ -26,7 +26,7 @@ fn possible() -> String {
     possible.map(|cause| cause.as_str()).collect::<Vec<_>>().join(", ")
 }
 
-/// Refuses what only a simulated cluster can have.
+/// Rejects faults that only the simulator supports.
 pub(crate) fn check(plant: &Plant) -> Result<(), NotForStores> {
     match plant {
         Plant::These(causes) if causes.len() > 1 => {
@@ -40,7 +40,7 @@ pub(crate) fn check(plant: &Plant) -> Result<(), NotForStores> {
     }
 }
 
-/// Sets up what records the runs, one after the other.
+/// Installs the recorder that the sequential runs share.
 ///
 /// # Errors
 /// If tracing is already set up in this process.
@@ -49,7 +49,7 @@ pub(crate) fn record() -> Result<Guard> {
     recording.memory().install().context("tracing cannot be set up")
 }
 
-/// Runs a seed; nothing else may be recorded meanwhile.
+/// Runs a seed. Nothing else may record spans concurrently.
 pub(crate) fn run(seed: u64, plant: &Plant, recording: &Guard) -> Result<Run> {
     let data = tempfile::tempdir().context("no temporary folder can be made")?;
     let (memory, tracer) = (recording.memory(), Tracer::new(OtelPropagator));
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_cannot_be_planted_in_stores_is_refused_with_what_can() {
+    fn unsupported_fault_error_lists_supported_ones() {
         let check = |text| check(&Plant::parse(text).unwrap());
         for possible in ["random", "none", "deadline"] {
             assert_eq!(check(possible), Ok(()));

@@ -1,19 +1,19 @@
-//! Two operations that contradict each other, found among those that prove a violation.
+//! Finds a stale read among a violation's operations.
 
 use raftlens_core::history::Op;
 
 use super::words;
 
-/// Two operations that cannot both be right.
+/// Two operations that together violate linearizability.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Proof<'a> {
-    /// The first one that shows the newer value.
+    /// The first operation that shows the newer value.
     pub(crate) newer: &'a Op,
-    /// The read that was called after that, and saw an older value.
+    /// A read that was invoked afterwards and returned an older value.
     pub(crate) stale: &'a Op,
 }
 
-/// The two among the operations of a violation that contradict each other, if it is of that kind.
+/// Finds the two contradictory operations, if the violation is a stale read.
 pub(crate) fn proof(operations: &[Op]) -> Option<Proof<'_>> {
     let mut reads: Vec<&Op> =
         operations.iter().filter(|op| !op.is_write() && op.returned_ns.is_some()).collect();
@@ -23,7 +23,7 @@ pub(crate) fn proof(operations: &[Op]) -> Option<Proof<'_>> {
     returned.sort_by_key(|(at_ns, _)| *at_ns);
     for stale in reads {
         let old = stale.value();
-        // The old value was there before the newer one was seen, or it is the one of the beginning.
+        // The old value was observed before the newer one, or is the initial value.
         let first = |value: Option<&[u8]>| {
             returned.iter().find(|(_, op)| op.value() == value).map(|(at_ns, _)| *at_ns)
         };
@@ -40,13 +40,13 @@ pub(crate) fn proof(operations: &[Op]) -> Option<Proof<'_>> {
 }
 
 impl Proof<'_> {
-    /// How long before the read was called the newer value had been seen.
+    /// Time from the newer value being observed to the stale read's invocation, in nanoseconds.
     fn gap_ns(&self) -> i64 {
         let seen = self.newer.returned_ns.unwrap_or(0);
         self.stale.invoked_ns as i64 - seen as i64
     }
 
-    /// What is wrong, in three lines.
+    /// Describes the contradiction in three lines.
     pub(crate) fn lines(&self) -> Vec<String> {
         let newer = words::value(self.newer.value());
         let verb = if self.newer.is_write() { "was acknowledged" } else { "had been read" };
@@ -86,7 +86,7 @@ mod tests {
         assert_eq!(found.lines()[0], "2 was acknowledged");
         assert_eq!(found.lines()[1], "before this read was called,");
 
-        // Seen by another read before its write is acknowledged, and then lost again.
+        // The new value is read before its write is acknowledged, and then the old one again.
         let inverted = [write("1", 0, 10), read("2", 20, 25), read("1", 30, 35), read("2", 50, 55)];
         let found = proof(&inverted).unwrap();
         assert_eq!((found.newer, found.stale), (&inverted[1], &inverted[2]));

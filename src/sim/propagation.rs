@@ -1,4 +1,4 @@
-//! As `crate::propagation`, for simulated runs: `core` asks for span ids, the recorder has them.
+//! The counterpart of `crate::propagation` for simulated runs, where the recorder has the span IDs.
 
 use raftlens_core::{HandOver, Propagator, TraceContext};
 use raftlens_tracer::simulated;
@@ -6,7 +6,7 @@ use tracing::Span;
 
 use crate::propagation::to_tracer;
 
-/// Gives `core` the ids that the recorder of simulations has given its spans.
+/// Gives `core` the span IDs assigned by the simulation recorder.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RecordedPropagator;
 

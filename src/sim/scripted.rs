@@ -1,5 +1,5 @@
-//! The picture of what a script has done: everything asked, every change of leaders, every suspicion,
-//! what the script says of itself, and the messages of some types.
+//! Sequence diagram of a script: all operations, leader changes, suspect leases, script remarks,
+//! and selected message types.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -15,19 +15,19 @@ use super::picture::Picture;
 use super::propagation::RecordedPropagator;
 use super::{explain, proof, words};
 
-/// Which messages a picture shows, by their types.
+/// The message types that a diagram shows.
 pub(crate) type Shown<'a> = &'a [&'a str];
 
-/// Those that a script may be about.
+/// The message types shown for scripts.
 const OF_SCRIPTS: Shown<'_> = &["MsgTimeoutNow", "MsgReadIndex", "MsgReadIndexResp"];
 
-/// What has happened since the story began. If clients have seen a contradiction, its arrow is red.
+/// Builds the diagram of a story. If clients observed a stale read, its edge is red.
 pub(crate) fn told<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> Picture<'a> {
     let mut picture = Picture::new(story, world.story_began_ns());
     let regions: BTreeSet<u64> = story.scenes.iter().map(|scene| scene.region).collect();
-    // Zero stands for none.
+    // Region 0 means no region.
     if regions.into_iter().filter(|region| *region != 0).count() > 1 {
-        picture.tell_regions();
+        picture.show_regions();
     }
     for scene in &story.scenes {
         let is_shown = match &scene.what {
@@ -44,7 +44,7 @@ pub(crate) fn told<'a>(world: &World, story: &'a Story, shown: Shown<'_>) -> Pic
     asked.for_each(|op| picture.operation(op));
     picture.messages(|message| {
         let kind = message.kind.as_str();
-        // Heartbeats go round all the time; those of a read are meant.
+        // Show only heartbeats sent for a read, not the periodic ones.
         let is_idle = kind.starts_with("MsgHeartbeat") && !message.is_for_read;
         shown.contains(&kind) && !is_idle
     });
@@ -67,8 +67,8 @@ fn called(scene: &Scene) -> Option<OpId> {
     }
 }
 
-/// Plays the script in a file, and writes what explains it into `folder`: always its picture and its
-/// traces, and if something is violated, the trace, the log and the picture of that.
+/// Runs a script file and writes its diagram and traces into `folder`. For a violation it also
+/// writes that violation's trace, log and diagram.
 pub(crate) fn run(
     path: &Path,
     rules_off: &[Rule],
@@ -103,7 +103,7 @@ pub(crate) fn run(
         let path = folder.join("script.otlp.jsonl");
         format::write_file(&traces, &path, Format::OtlpJsonLines)?;
         written.push(path);
-        let proved = played.violations.iter().find(|it| !it.operations.is_empty());
+        let proved = played.violations.iter().find(|violation| !violation.operations.is_empty());
         if let Some(violation) = proved.or(played.violations.first()) {
             let watched = explain::watched(world, traces, violation);
             written.extend(explain::write(folder, &watched, violation, &title)?);

@@ -1,4 +1,4 @@
-//! Runs seeds, several at a time, and gathers what came of them.
+//! Runs seeds in parallel and aggregates the results.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -11,22 +11,22 @@ use raftlens_core::sim::{
 };
 use raftlens_core::{Rules, Tracer};
 
-/// What came of all seeds.
+/// Aggregated results of all seeds.
 #[derive(Debug, Default)]
 pub(crate) struct Found {
-    /// How many seeds were run.
+    /// Number of seeds run.
     pub(crate) seeds: u64,
-    /// How much time passed in them, in nanoseconds.
+    /// Total simulated time, in nanoseconds.
     pub(crate) simulated_ns: u128,
     pub(crate) events: u64,
     pub(crate) elections: u64,
     pub(crate) operations: BTreeMap<&'static str, u64>,
     pub(crate) faults: BTreeMap<&'static str, u64>,
-    /// The reports of the seeds with violations, in the order of the seeds, each with how to run it again.
+    /// Reports of the failing seeds in seed order, each with the path to replay it.
     pub(crate) violated: BTreeMap<u64, (RunPath, Report)>,
-    /// How many runs have met each situation, the rarest first.
+    /// Number of runs that reached each situation, rarest first.
     pub(crate) situations: Vec<(Situation, u64)>,
-    /// Whether the user has stopped it.
+    /// Whether the user interrupted the search.
     pub(crate) is_interrupted: bool,
 }
 
@@ -44,32 +44,32 @@ impl Found {
             }
         }
         if !report.violations.is_empty() {
-            // A seed is run again for its log; thousands of logs would fill the memory.
+            // Thousands of logs would exhaust memory; a replay regenerates the log.
             report.log = Vec::new();
             self.violated.insert(seed, (path, report));
         }
     }
 }
 
-/// What happens in the runs.
+/// The workload of a run.
 #[derive(Clone, Debug)]
-pub(crate) enum Course {
-    /// Clients ask, and faults come by themselves.
+pub(crate) enum Workload {
+    /// Client requests with random faults.
     Faults(Box<RunConfig>),
-    /// Operators change what they run, with these rules.
+    /// Operator actions, with these rules enabled.
     Operators(Rules),
 }
 
-impl Course {
-    /// The world of a run, before anything has happened in it.
+impl Workload {
+    /// Creates the initial world of a run.
     pub(crate) fn prepare(&self, path: &RunPath, tracer: Tracer) -> Result<World, SimError> {
         match self {
-            Course::Faults(config) => {
+            Workload::Faults(config) => {
                 let mut config = config.clone();
                 config.sim.tracer = tracer;
                 prepare_path(path, &config)
             }
-            Course::Operators(rules) => {
+            Workload::Operators(rules) => {
                 let mut config = operators_config(path.seed, *rules);
                 config.tracer = tracer;
                 World::new(config)
@@ -77,32 +77,32 @@ impl Course {
         }
     }
 
-    /// Lets everything happen.
+    /// Runs the workload to completion.
     pub(crate) fn run_in(&self, world: &mut World) -> Report {
         match self {
-            Course::Faults(config) => run_in(world, config),
-            Course::Operators(_) => operate_in(world),
+            Workload::Faults(config) => run_in(world, config),
+            Workload::Operators(_) => operate_in(world),
         }
     }
 }
 
-/// How seeds are run.
+/// Search options.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct How {
-    /// How many at a time.
+pub(crate) struct SearchOptions {
+    /// Number of parallel runs.
     pub(crate) jobs: usize,
-    /// Whether the first violation ends it.
+    /// Whether to stop at the first violation.
     pub(crate) only_first: bool,
-    /// Whether runs begin where few have been.
+    /// Whether to steer runs towards rarely reached situations.
     pub(crate) steers: bool,
 }
 
-/// Runs all seeds until `stop` says so; `done` is told of each seed that is done.
+/// Runs the seeds until `stop` is set, calling `done` after each one.
 pub(crate) fn search(
     seeds: &[RangeInclusive<u64>],
     turns: &[Turn],
-    course: &Course,
-    how: How,
+    workload: &Workload,
+    how: SearchOptions,
     stop: &AtomicBool,
     done: &dyn Fn(&Found),
 ) -> Result<Found, SimError> {
@@ -127,9 +127,9 @@ pub(crate) fn search(
             scope.spawn(|| {
                 let sender = sender;
                 while let Some((seed, path)) = take() {
-                    let world = course.prepare(&path, Tracer::default());
-                    let report = world.map(|mut world| course.run_in(&mut world));
-                    // Nobody listens any more once a world could not be made.
+                    let world = workload.prepare(&path, Tracer::default());
+                    let report = world.map(|mut world| workload.run_in(&mut world));
+                    // The receiver is dropped after a world fails to start.
                     if sender.send((seed, path, report)).is_err() {
                         return;
                     }

@@ -1,4 +1,4 @@
-//! Says what came of the seeds: as text, and as JSON.
+//! Reports simulation results as text and JSON.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,22 +11,22 @@ use serde_json::{Value, json};
 use super::search::Found;
 use super::{proof, words};
 
-/// A violation that was looked at.
+/// A violation with its artifacts.
 #[derive(Debug)]
 pub(crate) struct Explained {
     pub(crate) seed: u64,
     pub(crate) violation: Violation,
-    /// The command that runs it again.
+    /// The command that replays it.
     pub(crate) replay: String,
-    /// The shortest script that shows it, if one was found.
+    /// The shortest reproducing script, if one was found.
     pub(crate) script: Option<String>,
-    /// The command that draws its trace; none if nothing was recorded.
+    /// The command that draws its trace; `None` if nothing was recorded.
     pub(crate) draw: Option<String>,
     pub(crate) written: Vec<PathBuf>,
 }
 
 impl Explained {
-    /// What was violated, with the operations that prove it and what to do next.
+    /// Formats the violation, the operations that prove it, and next steps.
     pub(crate) fn text(&self) -> String {
         let violation = &self.violation;
         let mut out = String::new();
@@ -96,13 +96,13 @@ impl Explained {
     }
 }
 
-/// Of a longer script only the beginning is printed; it is in its file.
+/// Maximum number of script lines printed; the file has all of them.
 const SCRIPT_LINES_MAX: usize = 60;
 
-/// So many of the rarest situations are told.
+/// Number of rarest situations listed.
 const SITUATIONS_MAX: usize = 5;
 
-/// The figures of all seeds.
+/// Formats the statistics of all seeds.
 pub(crate) fn text(found: &Found, took: Duration) -> String {
     let simulated_s = found.simulated_ns as f64 / 1e9;
     let times = simulated_s / took.as_secs_f64().max(1e-9);
@@ -146,7 +146,7 @@ fn counts(counts: &BTreeMap<&'static str, u64>) -> String {
     if each.is_empty() { "none".to_owned() } else { each.join(", ") }
 }
 
-/// The same as JSON.
+/// The statistics and violations as JSON.
 pub(crate) fn json(found: &Found, explained: &[Explained], took: Duration) -> Value {
     let simulated_s = found.simulated_ns as f64 / 1e9;
     json!({

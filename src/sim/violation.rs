@@ -1,4 +1,5 @@
-//! The picture of a violation: what the operations prove, and what led to it. The wrong arrow is red.
+//! Sequence diagram of a violation: the operations that prove it and the events that led to it,
+//! with the offending edge in red.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -13,18 +14,18 @@ use raftlens_viz::{BoxKind, FlowGraph};
 use super::picture::{MomentId, Picture};
 use super::proof::proof;
 
-/// How far back a story goes, in nanoseconds: an election timeout, a leader's last words before it,
-/// and some more.
+/// Lookback in nanoseconds: an election timeout, the leader's last messages before it, and a
+/// margin.
 const BEFORE_NS: u64 = 400_000_000;
-/// The same for an operation that is not answered: longer than any deadline.
+/// Lookback for an operation without a response, in nanoseconds: longer than any deadline.
 const UNANSWERED_NS: u64 = 2_500_000_000;
-/// What happened right after.
+/// Time included after the violation, in nanoseconds.
 const AFTER_NS: u64 = 1_000_000;
-/// Most messages of a read, and most faults, that a picture shows.
+/// Maximum number of a read's messages in a diagram; `FAULTS_MAX` limits the faults.
 const MESSAGES_MAX: usize = 5;
 const FAULTS_MAX: usize = 3;
 
-/// The span of time that explains a violation, in nanoseconds.
+/// The time range that explains a violation, in nanoseconds.
 pub(crate) fn span(violation: &Violation) -> Range<u64> {
     let answers = violation.operations.iter().filter_map(|op| op.returned_ns);
     let end = match proof(&violation.operations) {
@@ -33,19 +34,19 @@ pub(crate) fn span(violation: &Violation) -> Range<u64> {
     };
     let calls = violation.operations.iter().map(|op| op.invoked_ns);
     let first = calls.min().unwrap_or(end).saturating_sub(AFTER_NS);
-    // One that was never answered waits for longer than a lease.
+    // An operation without a response waits for longer than a lease.
     let before =
         if violation.invariant == Invariant::OneAnswer { UNANSWERED_NS } else { BEFORE_NS };
     first.max(end.saturating_sub(before)).min(end.saturating_sub(BEFORE_NS / 2))..end + AFTER_NS
 }
 
-/// Draws a violation. `ids` are the requests that its operations were.
+/// Draws a violation. `ids` identifies its operations in the story.
 pub(crate) fn draw(story: &Story, violation: &Violation, ids: &[OpId], title: &str) -> FlowGraph {
     let end_ns = span(violation).end - AFTER_NS;
     let mut picture = Picture::new(story, end_ns);
     let regions = regions_of(story, violation, ids, end_ns);
     if regions.len() > 1 {
-        picture.tell_regions();
+        picture.show_regions();
     }
     let mut shown: Vec<OpId> = ids.to_vec();
     shown.extend(writes_of(story, violation));
@@ -96,7 +97,7 @@ fn first_sentence(words: &str) -> String {
     words.chars().take(120).collect()
 }
 
-/// The writes of the two values that contradict each other: not every proof needs them.
+/// The writes of the two contradictory values, which a proof does not always include.
 fn writes_of(story: &Story, violation: &Violation) -> Vec<OpId> {
     let Some(proof) = proof(&violation.operations) else { return Vec::new() };
     let is_one = |operation: &Operation| match &operation.asked {
@@ -110,7 +111,7 @@ fn writes_of(story: &Story, violation: &Violation) -> Vec<OpId> {
     writes.map(|(op, _)| *op).collect()
 }
 
-/// The regions that a violation is about: several where a split or a merge lies between.
+/// The regions involved in a violation; several if it spans a split or merge.
 fn regions_of(story: &Story, violation: &Violation, ids: &[OpId], end_ns: u64) -> BTreeSet<u64> {
     let operations = ids.iter().filter_map(|op| story.operations.get(op));
     let of_ops: BTreeSet<u64> = operations.map(|operation| operation.region).collect();
@@ -127,7 +128,7 @@ fn regions_of(story: &Story, violation: &Violation, ids: &[OpId], end_ns: u64) -
     BTreeSet::from([found.copied().unwrap_or(1)])
 }
 
-/// Who leads a region at a moment, as each of them says itself.
+/// The nodes that consider themselves leader of a region at a given time.
 fn leaders(story: &Story, region: u64, at_ns: u64) -> Vec<(u64, Scene)> {
     let mut leading: Vec<(u64, Scene)> = Vec::new();
     let scenes = story.scenes.iter().filter(|scene| scene.at_ns <= at_ns);
@@ -147,7 +148,7 @@ fn leaders(story: &Story, region: u64, at_ns: u64) -> Vec<(u64, Scene)> {
     leading
 }
 
-/// What a picture is to tell around the operations.
+/// Selects the context events shown around the operations.
 struct Context<'a> {
     story: &'a Story,
     regions: BTreeSet<u64>,
@@ -160,7 +161,7 @@ impl Context<'_> {
         self.story.scenes.iter().filter(|scene| scene.at_ns <= self.end_ns).filter(in_region)
     }
 
-    /// Who led, how it came to lead, and what the lease of the accused node was.
+    /// Adds the leader changes, their causes, and the lease of the offending node.
     fn leaders(&self, picture: &mut Picture<'_>, accused: Option<u64>) {
         for scene in self.scenes() {
             match &scene.what {
@@ -183,7 +184,7 @@ impl Context<'_> {
         }
     }
 
-    /// The votes that made a leader, and when each of the voters had heard the accused node last.
+    /// Adds the vote that elected a leader, and when the voter last heard from the offending node.
     fn votes(
         &self,
         picture: &mut Picture<'_>,
@@ -216,7 +217,7 @@ impl Context<'_> {
         }
     }
 
-    /// Leaders that were asked to hand over or to change their region, and what came of it.
+    /// Adds leader transfers and region changes, and their effects.
     fn orders(&self, picture: &mut Picture<'_>) {
         let asked = self.scenes().filter_map(|scene| match &scene.what {
             Happening::Called(op) => Some((op, self.story.operations.get(op)?)),
@@ -247,7 +248,7 @@ impl Context<'_> {
         }
     }
 
-    /// The last renewal of a node's lease, and every suspicion.
+    /// Adds a node's last lease renewal, and each time its lease became suspect.
     fn lease(&self, picture: &mut Picture<'_>, node: u64) {
         let of_node = self.scenes().filter(|scene| scene.node == Some(node));
         let leases = of_node.filter_map(|scene| match &scene.what {
@@ -267,7 +268,7 @@ impl Context<'_> {
         }
     }
 
-    /// What a read asked of others before it was answered.
+    /// Adds the messages exchanged for a read before its response.
     fn read_of(&self, picture: &mut Picture<'_>, op: OpId) {
         let Some(operation) = self.story.operations.get(&op) else { return };
         let is_of_op = |scene: &&Scene| matches!(scene.what, Happening::Called(it) if it == op);
@@ -295,13 +296,13 @@ impl Context<'_> {
         picture.messages(|message| message.sent_ns <= end_ns && shown.contains(&message.number));
     }
 
-    /// Two nodes that may read under a lease at the same moment.
+    /// Draws two nodes that hold a valid lease at the same time.
     fn two_leases(&self, picture: &mut Picture<'_>, violation: &Violation) {
         let region = self.regions.first().copied().unwrap_or(1);
         let leading = leaders(self.story, region, self.end_ns);
         let (old, new) = match (&leading[..], holders(&violation.words)) {
             ([(old, _), .., (new, _)], _) => (*old, *new),
-            // Of two regions that have keys in common: a split or a merge is half way.
+            // Two regions with overlapping key ranges: a split or merge is in progress.
             (_, Some(holders)) => holders,
             (_, None) => {
                 let words = first_sentence(&violation.words);
@@ -324,7 +325,7 @@ impl Context<'_> {
     }
 }
 
-/// The nodes that a violation names as holders of leases: `...: n1 of region 2 ..., n3 of ...`.
+/// Parses the lease holders from a violation message: `...: n1 of region 2 ..., n3 of ...`.
 fn holders(words: &str) -> Option<(u64, u64)> {
     let (_, named) = words.split_once(": ")?;
     let node = |part: &str| part.strip_prefix('n')?.split(' ').next()?.parse().ok();

@@ -1,17 +1,17 @@
-//! How operations, states and times are said to people: the same in tables and in pictures.
+//! Formatting of operations, states and times, shared by tables and diagrams.
 
 use raftlens_core::history::{Op, OpKind};
 use raftlens_core::sim::{AskRead, Asked, OpResult, Operation, ReplicaState};
 use raftlens_core::{LeaseState, Rule};
 
-/// A span of time with three digits behind the point: `3.204 ms`.
+/// Formats a duration with three decimals: `3.204 ms`.
 pub(crate) fn ms(span_ns: i64) -> String {
-    // Less than half a microsecond would be a zero with a sign.
+    // Avoid a negative zero below half a microsecond.
     let span_ns = if span_ns.abs() < 500 { 0 } else { span_ns };
     format!("{:.3} ms", span_ns as f64 / 1e6)
 }
 
-/// The title of a picture, with what is off in it.
+/// Formats a diagram title with the disabled rules.
 pub(crate) fn titled(what: &str, rules_off: &[Rule]) -> String {
     match rules_off {
         [] => what.to_owned(),
@@ -23,7 +23,7 @@ pub(crate) fn titled(what: &str, rules_off: &[Rule]) -> String {
     }
 }
 
-/// A moment: `3.204117 s`.
+/// Formats a timestamp: `3.204117 s`.
 pub(crate) fn seconds(at_ns: u64) -> String {
     format!("{:.6} s", at_ns as f64 / 1e9)
 }
@@ -32,18 +32,18 @@ pub(crate) fn text(bytes: &[u8]) -> String {
     bytes.escape_ascii().to_string()
 }
 
-/// What a read found.
+/// Formats the value that a read returned.
 pub(crate) fn value(value: Option<&[u8]>) -> String {
     value.map_or_else(|| "nothing".to_owned(), text)
 }
 
-/// Who asks: `client 3`; what a script asks has a letter.
+/// Formats a client: `client 3`, or a letter for a script's operation.
 pub(crate) fn who(client: Option<usize>, letter: usize) -> String {
     let letter = char::from(b'A' + (letter % 26) as u8);
     client.map_or_else(|| format!("client {letter}"), |client| format!("client {client}"))
 }
 
-/// What is asked: `writes b = 4.17`.
+/// Formats a request: `writes b = 4.17`.
 pub(crate) fn asked(operation: &Operation) -> String {
     let key = text(&operation.key);
     match &operation.asked {
@@ -60,7 +60,7 @@ pub(crate) fn asked(operation: &Operation) -> String {
     }
 }
 
-/// What came of it: `4.17 by lease_local`.
+/// Formats a result: `4.17 by lease_local`.
 pub(crate) fn result(result: &OpResult) -> String {
     match result {
         OpResult::Pending => "no answer yet".to_owned(),
@@ -73,13 +73,13 @@ pub(crate) fn result(result: &OpResult) -> String {
     }
 }
 
-/// The first clause of an error, without the region that all of it is about.
+/// The first clause of an error, without its region prefix.
 fn reason(error: &str) -> &str {
     let clause = error.split([',', ';']).next().unwrap_or(error);
     clause.split_once(": ").map_or(clause, |(_, rest)| rest)
 }
 
-/// What the node believed: `leader of term 3, committed 9, applied 9, lease for 43.100 ms`.
+/// Formats a replica's state: `leader of term 3, committed 9, applied 9, lease for 43.100 ms`.
 pub(crate) fn state(state: &ReplicaState) -> String {
     let role = if state.is_leader { "leader" } else { "follower" };
     let lease = match (state.lease, state.lease_left_ns.filter(|left| *left > 0)) {
@@ -92,7 +92,7 @@ pub(crate) fn state(state: &ReplicaState) -> String {
     format!("{role} of term {term}, committed {commit}, applied {applied}{lease}")
 }
 
-/// An operation of a history in one line, for tables.
+/// Formats a history operation as one table line.
 pub(crate) fn op(op: &Op) -> String {
     let key = text(&op.key);
     match (&op.kind, op.returned_ns) {

@@ -1,7 +1,7 @@
-//! One chart for each group of slow reads, its slow arrows in warm colours.
+//! Draws one chart per group of slow reads, with edges coloured by latency.
 //!
-//! An input that did not fit into the window is read once more, for the traces of the slowest reads
-//! of each group.
+//! An input that exceeded the window is read a second time, for the traces of each group's slowest
+//! reads.
 
 use std::collections::HashSet;
 use std::path::Path;
@@ -16,9 +16,9 @@ use crate::input::Inputs;
 use crate::output::{self, note};
 use crate::usage::Usage;
 
-/// Of each group of a long input, so many reads are drawn.
+/// Maximum number of reads drawn per group, for an input that exceeded the window.
 const MAX_DRAWN: usize = 200;
-/// And so many spans of all groups are kept for it.
+/// Maximum number of spans retained across all groups.
 const MAX_SPANS: usize = 200_000;
 
 /// Draws all groups into `folder`.
@@ -55,7 +55,7 @@ pub(crate) fn draw(folder: &Path, explained: &Explained, inputs: &[&str]) -> Res
     Ok(())
 }
 
-/// The spans of the reads that are drawn.
+/// Rereads the inputs for the spans of the reads to draw.
 fn read_again(groups: &[(&str, &Group)], inputs: &[&str]) -> Result<TraceSet> {
     if inputs.contains(&"-") {
         let words = "-o: an input of this length must be a file, since it is read twice";

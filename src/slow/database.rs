@@ -1,4 +1,4 @@
-//! Asks a database that holds traces why requests are slow, and says what the answer rests on.
+//! Runs the analysis on a trace backend, and reports how much data it is based on.
 
 use std::process::ExitCode;
 
@@ -6,41 +6,43 @@ use anyhow::Result;
 use raftlens_tracer::database::{self, Asked, FirstLook};
 use raftlens_tracer::explain::{Explained, Settings};
 
-use crate::backend::{clickhouse, is_database, of_clickhouse, tempo};
+use crate::backend::{clickhouse, clickhouse_error, is_database, tempo};
 use crate::output::{self, note};
 use crate::redaction;
 use crate::usage::Usage;
 
-/// What an input says that is a database and counts; of any other, what `read` makes of its traces.
+/// Analyses `input` with backend-side counting if it supports that; otherwise falls back to `read`.
 pub(crate) fn explain(
     input: Option<&str>,
     settings: &Settings,
     read: impl FnOnce() -> Result<Explained>,
 ) -> Result<Explained> {
-    if let Some(input) = input.filter(|it| is_database(it)) {
+    if let Some(input) = input.filter(|input| is_database(input)) {
         return ask(input, settings).map(|asked| asked.explained);
     }
     let Some(query) = input.and_then(tempo) else { return read() };
-    match database::explain_tempo(&query, settings, &mut |it| tell_first("Tempo", it)) {
+    match database::explain_tempo(&query, settings, &mut |preliminary| {
+        report_preliminary("Tempo", preliminary)
+    }) {
         Ok(Some(mut asked)) => {
             asked.explained.redact(redaction::selected());
-            tell_fetched("Tempo", &asked);
+            report_fetched("Tempo", &asked);
             Ok(asked.explained)
         }
         Ok(None) => read(),
-        // Where there are no traces either, that is all there is to say.
+        // If fetching traces fails too, report only that error.
         Err(error) => read().inspect(|_| {
             note!("{error}, so counts are of the fetched traces alone");
         }),
     }
 }
 
-fn tell_first(name: &str, FirstLook { reason, fetched, requests, .. }: FirstLook<'_>) {
+fn report_preliminary(name: &str, FirstLook { reason, fetched, requests, .. }: FirstLook<'_>) {
     let sentence = &reason.sentence;
     note!("{name}: first look, at {fetched} of {requests} requests: {sentence}");
 }
 
-fn tell_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &Asked) {
+fn report_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &Asked) {
     let megabytes = *received_bytes as f64 / 1e6;
     let of = if fetched < requests { format!("{fetched} of ") } else { String::new() };
     note!(
@@ -49,14 +51,15 @@ fn tell_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &As
     );
 }
 
-/// What a ClickHouse says, with how many requests there are, and when.
+/// Analyses a ClickHouse input, including its request counts over time.
 pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
     let query = clickhouse(input)?;
-    let mut asked =
-        database::explain_and_tell(&query, settings, &mut |it| tell_first("ClickHouse", it))
-            .map_err(of_clickhouse)?;
+    let mut asked = database::explain_and_tell(&query, settings, &mut |preliminary| {
+        report_preliminary("ClickHouse", preliminary)
+    })
+    .map_err(clickhouse_error)?;
     asked.explained.redact(redaction::selected());
-    tell_fetched("ClickHouse", &asked);
+    report_fetched("ClickHouse", &asked);
     if !asked.is_bounded {
         note!(
             "ClickHouse: this user may set no limits for its queries, so only those of the server \
@@ -76,7 +79,7 @@ pub(crate) fn dry_run(inputs: &[&str], settings: &Settings) -> Result<ExitCode> 
             return Err(Usage(usage).into());
         }
         let query = clickhouse(input)?;
-        let queries = database::queries(&query, settings).map_err(of_clickhouse)?;
+        let queries = database::queries(&query, settings).map_err(clickhouse_error)?;
         output::text(&(queries.join("\n\n") + "\n"));
     }
     Ok(ExitCode::SUCCESS)

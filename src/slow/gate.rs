@@ -1,4 +1,4 @@
-//! `--fail-if-slower-than`: whether requests got slower, as an exit code for CI and cron.
+//! `--fail-if-slower-than`: a latency regression gate for CI and cron.
 
 use std::process::ExitCode;
 
@@ -8,32 +8,36 @@ use raftlens_tracer::explain::Explained;
 use crate::output::note;
 use crate::slow::logs;
 
-/// What the command ends with if requests got slower: no failure of its own has it.
-const SLOWER: u8 = 3;
-/// So many kinds of requests are told.
-const TOLD_MAX: usize = 5;
+/// Exit status for a regression, distinct from every error status.
+const REGRESSION_EXIT_STATUS: u8 = 3;
+/// Maximum number of regressed request types listed.
+const REPORTED_MAX: usize = 5;
 
-/// Compares ordinary time with now, and says on standard error what got slower.
+/// Compares the current requests with the baseline, and prints regressions to stderr.
 pub(crate) fn judge(
-    [ordinary, now]: [&Explained; 2],
+    [before, now]: [&Explained; 2],
     tolerance: f64,
     inputs: &[&str],
 ) -> Result<ExitCode> {
-    if [ordinary, now].into_iter().any(logs::are_read) {
+    if [before, now].into_iter().any(logs::are_read) {
         bail!("--fail-if-slower-than: a log has only the slow requests; compare traces");
     }
     let baseline = inputs.join(", ");
-    let found = now.worse_than(ordinary, tolerance);
+    let found = now.worse_than(before, tolerance);
     if found.compared == 0 {
         bail!(
             "--fail-if-slower-than {baseline}: there are no 20 requests of the same kind in both inputs"
         );
     }
-    for worse in found.worse.iter().take(TOLD_MAX) {
+    for worse in found.worse.iter().take(REPORTED_MAX) {
         note!("beside {baseline}: {worse}");
     }
-    if found.worse.len() > TOLD_MAX {
-        note!("and {} more kinds of requests", found.worse.len() - TOLD_MAX);
+    if found.worse.len() > REPORTED_MAX {
+        note!("and {} more kinds of requests", found.worse.len() - REPORTED_MAX);
     }
-    Ok(if found.worse.is_empty() { ExitCode::SUCCESS } else { ExitCode::from(SLOWER) })
+    Ok(if found.worse.is_empty() {
+        ExitCode::SUCCESS
+    } else {
+        ExitCode::from(REGRESSION_EXIT_STATUS)
+    })
 }

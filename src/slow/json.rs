@@ -1,11 +1,11 @@
-//! What was found about slow reads, as JSON.
+//! JSON output of `raftlens slow`.
 
 use raftlens_tracer::explain::{
     ClockPair, Difference, Explained, Group, Operation, Outcome, Reasons, Sketch, StateTotal, Told,
 };
 use serde_json::{Map, Value, json};
 
-/// One read, and why it took long.
+/// One read with its verdict.
 pub(crate) fn read(told: &Told) -> Value {
     json!({
         "trace_id": told.read.trace_id.to_string(),
@@ -17,7 +17,7 @@ pub(crate) fn read(told: &Told) -> Value {
     })
 }
 
-/// Reads.
+/// The report on Raft reads.
 pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
     let reads = &explained.reads;
     let group = |(name, group): &(&str, &Group)| {
@@ -40,10 +40,10 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
     let state = |it: &StateTotal| {
         with_times(json!({"state": it.state.as_str(), "reads": it.times.count()}), &it.times)
     };
-    let limits = reads.limits().map(|it| {
+    let limits = reads.limits().map(|limit| {
         json!({
-            "asked": it.asked.as_str(), "reads": it.reads,
-            "first_limit_ns": it.first_ns, "limit_ns": it.last_ns,
+            "asked": limit.asked.as_str(), "reads": limit.reads,
+            "first_limit_ns": limit.first_ns, "limit_ns": limit.last_ns,
         })
     });
     let found = json!({
@@ -56,7 +56,7 @@ pub(crate) fn reads(explained: &Explained, top: usize) -> Value {
         "limits": limits.collect::<Vec<_>>(),
         "what_if": reads.outcomes().iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_circumstances(with_times(found, reads.durations()), explained)
+    with_diagnostics(with_times(found, reads.durations()), explained)
 }
 
 /// Adds the report on ordinary requests to that on a store, if the input has both.
@@ -76,7 +76,7 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
     report
 }
 
-/// Requests that are no reads.
+/// The report on requests other than Raft reads.
 pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
     let paths = &explained.paths;
     let operation = |it: &&Operation| {
@@ -95,10 +95,10 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
     let renamed = |(name, names): (&str, usize)| json!({"operation": name, "names": names});
     let Reasons { reasons, limits, .. } = paths.reasons();
     let operations = paths.operations();
-    let shown = operations.iter().filter(|it| it.spans > 0).take(top);
+    let shown = operations.iter().filter(|operation| operation.spans > 0).take(top);
     let found = json!({
         "reads": 0,
-        // A database has counted more than were fetched.
+        // A backend may have counted more requests than were fetched.
     "requests": paths.durations().count().max(paths.reasons().requests),
         "slow": paths.reasons().slow,
         "reasons": reasons.iter().take(top).collect::<Vec<_>>(),
@@ -107,7 +107,7 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         "renamed": paths.renamed().into_iter().take(top).map(renamed).collect::<Vec<_>>(),
         "what_if": paths.outcomes().iter().map(outcome).collect::<Vec<_>>(),
     });
-    with_circumstances(with_times(found, paths.durations()), explained)
+    with_diagnostics(with_times(found, paths.durations()), explained)
 }
 
 fn whole(ns: u128) -> u64 {
@@ -138,8 +138,8 @@ fn outcome(it: &Outcome) -> Value {
     })
 }
 
-/// The clocks, and what could not be used as it should.
-fn with_circumstances(mut object: Value, explained: &Explained) -> Value {
+/// Adds clock skew and data quality information.
+fn with_diagnostics(mut object: Value, explained: &Explained) -> Value {
     let pair = |it: &ClockPair| {
         json!({
             "node": it.node, "against": it.against,

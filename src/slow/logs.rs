@@ -1,4 +1,4 @@
-//! What the logs of a store say of slow requests, as lines for a person at a terminal, and as JSON.
+//! Text and JSON reports on slow requests found in store logs.
 
 use std::collections::BTreeSet;
 
@@ -12,18 +12,17 @@ use crate::input_names::to_paste;
 use crate::output::{note, say};
 use crate::slow::json as slow_json;
 
-/// Sentences and places of a group that are told.
+/// Maximum number of verdicts and locations listed per group.
 const MAX_KINDS: usize = 3;
 
-/// Whether logs were read, and no traces.
+/// Whether the input was logs instead of traces.
 pub(crate) fn are_read(explained: &Explained) -> bool {
     let groups = [&explained.reads, &explained.writes].into_iter().flat_map(ReadTotals::groups);
     let mut slowest = groups.filter_map(|(_, group)| group.slowest.first());
-    !explained.reads.logs().is_empty() || slowest.any(|it| it.read.facts.logged.is_some())
+    !explained.reads.logs().is_empty() || slowest.any(|slowest| slowest.read.facts.logged.is_some())
 }
 
-/// The cause that cost most in one line, with what to do; then slow reads and slow writes, each with its
-/// cause.
+/// Prints the costliest cause with its next step, then slow reads and writes by cause.
 pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
     let groups = [&explained.reads, &explained.writes].into_iter().flat_map(ReadTotals::groups);
     let most = groups.max_by_key(|(_, group)| group.total_ns);
@@ -48,14 +47,14 @@ pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
         say!("no slow requests: nothing in these logs says that one took long");
     }
     for (is_write, totals) in [(false, &explained.reads), (true, &explained.writes)] {
-        let what = What::of(totals, is_write);
+        let what = Noun::new(totals, is_write);
         if totals.count() > 0 {
             say!("\n{}, {} failed", what.count(totals.count()), totals.failed());
         }
-        tell_groups(totals, what, inputs, top);
+        print_groups(totals, what, inputs, top);
     }
     if !has_requests {
-        tell_occurrences(&logs.occurrences(), top);
+        print_occurrences(&logs.occurrences(), top);
     }
 }
 
@@ -66,8 +65,8 @@ fn warn(explained: &Explained) {
     }
 }
 
-/// What happened to the nodes, where no request is told that it may have held up.
-fn tell_occurrences(occurrences: &[Occurrence], top: usize) {
+/// Prints node events that may have blocked requests, when no slow request was logged.
+fn print_occurrences(occurrences: &[Occurrence], top: usize) {
     if !occurrences.is_empty() {
         say!("but this happened, and requests may have waited for it:");
     }
@@ -82,23 +81,24 @@ fn tell_occurrences(occurrences: &[Occurrence], top: usize) {
     }
 }
 
-/// What was slow.
+/// Singular and plural noun for the slow items.
 #[derive(Clone, Copy)]
-struct What {
+struct Noun {
     one: &'static str,
     many: &'static str,
 }
 
-impl What {
-    fn of(totals: &ReadTotals, is_write: bool) -> What {
+impl Noun {
+    fn new(totals: &ReadTotals, is_write: bool) -> Noun {
         let groups = totals.groups();
         let first = groups.first().and_then(|(_, group)| group.slowest.first());
         let mut told = groups.iter().flat_map(|(_, group)| &group.slowest);
         let mut of_store = |store: &str| {
-            told.all(|it| it.read.facts.logged.as_ref().is_some_and(|it| *it.store == *store))
-                && first.is_some()
+            told.all(|slowest| {
+                slowest.read.facts.logged.as_ref().is_some_and(|logged| *logged.store == *store)
+            }) && first.is_some()
         };
-        let (one, many) = match first.and_then(|it| it.read.facts.mode.as_deref()) {
+        let (one, many) = match first.and_then(|slowest| slowest.read.facts.mode.as_deref()) {
             Some("apply") => {
                 ("write that a member was slow to apply", "writes that members were slow to apply")
             }
@@ -108,11 +108,11 @@ impl What {
                 "things that took too long, and no requests",
             ),
             _ if is_write => ("slow write", "slow writes"),
-            // A database logs statements, which read and write.
+            // A database logs statements, which may both read and write.
             _ if of_store("TiDB") => ("slow statement", "slow statements"),
             _ => ("slow read", "slow reads"),
         };
-        What { one, many }
+        Noun { one, many }
     }
 
     fn count(self, count: usize) -> String {
@@ -120,19 +120,19 @@ impl What {
     }
 }
 
-fn tell_groups(totals: &ReadTotals, what: What, inputs: &[&str], top: usize) {
+fn print_groups(totals: &ReadTotals, what: Noun, inputs: &[&str], top: usize) {
     let groups = totals.groups();
     for (name, group) in groups.iter().take(top) {
-        tell_group(name, group, what, inputs);
+        print_group(name, group, what, inputs);
     }
     if groups.len() > top {
         say!("\n{} more groups: --top {}", groups.len() - top, groups.len());
     }
 }
 
-fn tell_group(name: &str, group: &Group, what: What, inputs: &[&str]) {
+fn print_group(name: &str, group: &Group, what: Noun, inputs: &[&str]) {
     let Some(first) = group.slowest.first() else { return };
-    // What only happened has no end.
+    // Point events have no duration.
     let time = match group.total_ns {
         0 => String::new(),
         ns => format!(", {} together", write_duration(ns)),
@@ -154,13 +154,13 @@ fn tell_group(name: &str, group: &Group, what: What, inputs: &[&str]) {
         say!("    - {line}");
     }
     say!("  next: {}", first.next_step());
-    // What only happened to a node is no trace of its own.
+    // A node event has no trace.
     if first.read.trace_id != TraceId::default() {
         say!("  see:  raftlens explain {} {}", to_paste(inputs), first.read.trace_id);
     }
 }
 
-/// The same as JSON: reads as those of traces are told, and what there is beside them.
+/// The report as JSON: reads in the same form as for traces, plus log-specific fields.
 pub(crate) fn as_json(explained: &Explained, top: usize) -> Value {
     warn(explained);
     let mut found = slow_json::reads(explained, top);
@@ -172,25 +172,25 @@ pub(crate) fn as_json(explained: &Explained, top: usize) -> Value {
             "name": name,
             "count": group.count,
             "total_ns": group.total_ns,
-            "verdict": first.map(|it| &it.verdict.sentence),
-            "evidence": first.map(|it| &it.verdict.evidence),
-            "next": first.map(|it| it.next_step()),
+            "verdict": first.map(|slowest| &slowest.verdict.sentence),
+            "evidence": first.map(|slowest| &slowest.verdict.evidence),
+            "next": first.map(|slowest| slowest.next_step()),
         })
     });
     let writes: Vec<Value> = writes.collect();
     let occurrences = logs.occurrences();
-    let occurrences = occurrences.iter().take(top).map(|it| {
+    let occurrences = occurrences.iter().take(top).map(|event| {
         json!({
-            "node": &*it.node.name,
-            "what": it.what.as_str(),
-            "count": it.count,
-            "longest_ns": it.longest_ns,
-            "place": it.place,
-            "next": it.next,
+            "node": &*event.node.name,
+            "what": event.what.as_str(),
+            "count": event.count,
+            "longest_ns": event.longest_ns,
+            "place": event.place,
+            "next": event.next,
         })
     });
     if let Value::Object(found) = &mut found {
-        // Whoever asks for the cause finds it at one place, whatever was slow.
+        // Keep causes under `groups` even if only writes were slow.
         if explained.reads.count() == 0 {
             found.insert("groups".to_owned(), writes.clone().into());
         }

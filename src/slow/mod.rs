@@ -1,5 +1,5 @@
-//! What `raftlens slow` found, for people (`text`), for programs (`json`) as charts (`charts`), and
-//! as an exit code (`gate`).
+//! Output of `raftlens slow`: text (`text`), JSON (`json`), charts (`charts`) and exit status
+//! (`gate`).
 
 pub(crate) mod charts;
 pub(crate) mod database;

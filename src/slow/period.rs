@@ -1,4 +1,4 @@
-//! `--since` and `--until`: which requests are explained.
+//! `--since` and `--until`: the time range of the requests to analyse.
 
 use std::ops::Range;
 
@@ -8,30 +8,30 @@ use raftlens_tracer::model::TraceSet;
 const SECOND_NS: u64 = 1_000_000_000;
 const DAY_NS: u64 = 86_400 * SECOND_NS;
 
-/// A moment as somebody types it.
+/// A time given on the command line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Moment {
     /// Nanoseconds since the Unix epoch.
     At(u64),
-    /// Nanoseconds of a day, in UTC: the first time that the input comes by it.
+    /// Nanoseconds since midnight UTC, resolved to the first such time in the input.
     OfDay(u64),
 }
 
 impl Moment {
-    /// In nanoseconds since the Unix epoch, for an input that begins at `first_ns`.
+    /// Resolves to nanoseconds since the Unix epoch, for an input that starts at `first_ns`.
     fn ns(self, first_ns: u64) -> u64 {
         match self {
             Moment::At(ns) => ns,
             Moment::OfDay(of_day_ns) => {
                 let at_ns = first_ns - first_ns % DAY_NS + of_day_ns;
-                // Shortly before the input begins it is the beginning that is meant.
+                // A time shortly before the input's start means that day, not the next.
                 if at_ns + DAY_NS / 2 < first_ns { at_ns + DAY_NS } else { at_ns }
             }
         }
     }
 }
 
-/// Reads `14:02`, `14:02:10.5`, a date with a time, or seconds since 1970.
+/// Parses `14:02`, `14:02:10.5`, a date and time, or seconds since the Unix epoch.
 pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     let wrong = || "a time such as 14:02, 14:02:10 or 2026-03-01T14:02:10Z (UTC)".to_owned();
     if text.contains(['-', '/', 'T']) || !text.contains(':') {
@@ -39,8 +39,8 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     }
     let mut parts = text.split(':');
     let mut number = |below: f64| {
-        let number = parts.next().map_or(Some(0.0), |it| it.parse::<f64>().ok());
-        number.filter(|it| (0.0..below).contains(it)).ok_or_else(wrong)
+        let number = parts.next().map_or(Some(0.0), |part| part.parse::<f64>().ok());
+        number.filter(|value| (0.0..below).contains(value)).ok_or_else(wrong)
     };
     let [hours, minutes, seconds] = [number(24.0)?, number(60.0)?, number(60.0)?];
     if parts.next().is_some() || hours.fract() + minutes.fract() > 0.0 {
@@ -50,14 +50,14 @@ pub(crate) fn parse_moment(text: &str) -> Result<Moment, String> {
     Ok(Moment::OfDay((seconds * SECOND_NS as f64).round() as u64))
 }
 
-/// The period from `since` to `until` in an input that begins with this batch.
+/// Resolves `since` and `until` to a time range, given the input's first batch.
 pub(crate) fn period(
     (since, until): (Option<Moment>, Option<Moment>),
     first: &TraceSet,
 ) -> Range<u64> {
     let first_ns = first.spans.iter().map(|span| span.start_ns).min().unwrap_or(0);
-    let since_ns = since.map_or(0, |it| it.ns(first_ns));
-    since_ns..until.map_or(u64::MAX, |it| it.ns(first_ns.max(since_ns)))
+    let since_ns = since.map_or(0, |moment| moment.ns(first_ns));
+    since_ns..until.map_or(u64::MAX, |moment| moment.ns(first_ns.max(since_ns)))
 }
 
 #[cfg(test)]
@@ -65,7 +65,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_those_of_the_input() {
+    fn times_resolve_relative_to_the_input() {
         let begin = 1_772_373_600 * SECOND_NS; // 2026-03-01T14:00:00Z
         for (text, expected) in [
             ("14:02", Some(120)),
@@ -81,7 +81,7 @@ mod tests {
             ("noon", None),
             ("", None),
         ] {
-            let found = parse_moment(text).ok().map(|it| it.ns(begin));
+            let found = parse_moment(text).ok().map(|moment| moment.ns(begin));
             let expected = expected.map(|it: i64| begin.saturating_add_signed(it * 1_000_000_000));
             assert_eq!(found, expected, "{text}");
         }

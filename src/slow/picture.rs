@@ -1,4 +1,5 @@
-//! `raftlens slow -o why.svg`: who calls whom, with what changed marked, by how much and since when.
+//! `raftlens slow -o why.svg`: a call graph annotated with what changed, by how much and since
+//! when.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,16 +12,16 @@ use raftlens_viz::{Arrow, ArrowKind, FlowBox, FlowGraph, Heat, Provenance};
 use crate::picture::PictureArgs;
 use crate::usage::Usage;
 
-/// A part with less of the extra time of the first one is not marked.
+/// Minimum excess latency for a part to be highlighted, relative to the largest part.
 const PART_MIN: f64 = 0.05;
 
-/// Whether this names a picture, and not a folder for several.
+/// Whether the path is a diagram file instead of a directory.
 pub(crate) fn is_picture(path: &Path) -> bool {
-    let ending = path.extension().and_then(|it| it.to_str()).unwrap_or_default();
+    let ending = path.extension().and_then(|extension| extension.to_str()).unwrap_or_default();
     !path.is_dir() && ["svg", "png", "pdf", "dot", "mmd"].contains(&ending)
 }
 
-/// Draws the calls of an input, with what its first reason says of them.
+/// Draws the input's call graph, annotated with its first finding of a change.
 pub(crate) fn draw(path: &Path, explained: &Explained) -> Result<()> {
     let calls = explained.calls_between();
     if calls.is_empty() {
@@ -28,36 +29,38 @@ pub(crate) fn draw(path: &Path, explained: &Explained) -> Result<()> {
             "-o: no service and no operation calls another one here, so there is nothing to draw";
         return Err(Usage(message.to_owned()).into());
     }
-    let reason = explained.paths.reasons().reasons.iter().find(|it| it.changed.is_some());
+    let reason = explained.paths.reasons().reasons.iter().find(|reason| reason.changed.is_some());
     let graph = graph(&calls, reason);
     PictureArgs::to(&path.to_string_lossy()).write(&graph, Heat::None, None)
 }
 
 fn graph(calls: &[CallsBetween], reason: Option<&Reason>) -> FlowGraph {
-    let changed = reason.and_then(|it| it.changed.as_ref());
-    let when = changed.and_then(|it| it.when()).map(|it| format!(" {it}")).unwrap_or_default();
-    let title = reason.map_or_else(|| "nothing changed".into(), |it| format!("{}{when}", it.what));
+    let changed = reason.and_then(|reason| reason.changed.as_ref());
+    let when =
+        changed.and_then(|change| change.when()).map(|it| format!(" {it}")).unwrap_or_default();
+    let title =
+        reason.map_or_else(|| "nothing changed".into(), |reason| format!("{}{when}", reason.what));
     let mut graph = FlowGraph::new(title);
-    let parts = changed.map_or(&[][..], |it| &it.parts);
+    let parts = changed.map_or(&[][..], |change| &change.parts);
     let all_ns = |it: &ChangedPart| it.more_ns as f64 * it.calls as f64;
     let most_ns = parts.first().map_or(0.0, all_ns);
     let parts: Vec<&ChangedPart> =
-        parts.iter().filter(|it| all_ns(it) >= most_ns * PART_MIN).collect();
+        parts.iter().filter(|part| all_ns(part) >= most_ns * PART_MIN).collect();
     let mut boxes = BTreeMap::new();
-    for name in calls.iter().flat_map(|it| [&it.from, &it.to]) {
+    for name in calls.iter().flat_map(|call| [&call.from, &call.to]) {
         boxes.entry(name.as_str()).or_insert_with(|| {
             let of_it = |it: &&&ChangedPart| {
                 it.to.is_none() && (it.service == *name || it.operation == *name)
             };
-            // A reason without times is about what its service does.
-            let is_reason = reason.is_some_and(|it| {
-                parts.is_empty() && it.what.split(' ').next() == Some(name.as_str())
+            // A finding without timings applies to its service.
+            let is_reason = reason.is_some_and(|reason| {
+                parts.is_empty() && reason.what.split(' ').next() == Some(name.as_str())
             });
             let part = parts.iter().find(of_it);
             let mut shown = FlowBox {
                 identity: name.clone(),
                 title: name.clone(),
-                note: part.map(|it| more(it)).or(is_reason.then(|| "changed".to_owned())),
+                note: part.map(|part| more(part)).or(is_reason.then(|| "changed".to_owned())),
                 ..FlowBox::default()
             };
             if shown.note.is_some() {

@@ -1,4 +1,4 @@
-//! What was found about slow reads, as lines for a person at a terminal.
+//! Text output of `raftlens slow`.
 
 use raftlens_tracer::explain::{
     ClockPair, Clocks, Explained, Group, Operation, Outcome, PathTotals, Reasons, Sketch,
@@ -9,18 +9,18 @@ use raftlens_tracer::write_duration;
 use crate::input_names::to_paste;
 use crate::output::say;
 
-/// Limits that move by more than this factor while an input is read are told.
+/// A threshold that drifts by more than this factor during the input is reported.
 const MOVED: f64 = 1.1;
-/// Work behind the end of requests is told from one of so many parts of their time on.
+/// Async work after the response is reported if it is at least 1/N of the total request time.
 const OUTLASTED_PARTS: u128 = 10;
-/// An operation with this part of all time is where most of it goes.
+/// Minimum share of total time for an operation to be reported as dominant.
 const MOST: f64 = 0.3;
-/// Sentences and places of a group that are told.
+/// Maximum number of verdicts and locations listed per group.
 const MAX_KINDS: usize = 3;
-/// Pairs of clocks that are told one by one.
+/// Maximum number of clock pairs listed.
 const MAX_PAIRS: usize = 10;
 
-/// Reads: how many were slow, why, and what sets them apart.
+/// Prints the report on Raft reads: slow counts, causes and correlated attributes.
 pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_totals: bool) {
     let reads = &explained.reads;
     let (all, failed) = (reads.count(), reads.failed());
@@ -31,7 +31,7 @@ pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_tota
     }
     let groups = reads.groups();
     for (name, group) in groups.iter().take(top) {
-        tell_group(name, group, inputs);
+        print_group(name, group, inputs);
     }
     if groups.len() > top {
         say!("\n{} more groups: --top {}", groups.len() - top, groups.len());
@@ -60,7 +60,7 @@ pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_tota
     outcomes(reads.outcomes());
 }
 
-fn tell_group(name: &str, group: &Group, inputs: &[&str]) {
+fn print_group(name: &str, group: &Group, inputs: &[&str]) {
     let Some(first) = group.slowest.first() else { return };
     let time = write_duration(group.total_ns);
     say!("\n{name}: {} reads, {time} together", group.count);
@@ -80,7 +80,7 @@ fn tell_group(name: &str, group: &Group, inputs: &[&str]) {
     say!("  see:  raftlens explain {} {}", to_paste(inputs), first.read.trace_id);
 }
 
-/// Where the time of all reads went.
+/// Prints the time breakdown of all reads.
 fn totals(explained: &Explained) {
     let reads = &explained.reads;
     let whole = reads.durations();
@@ -97,38 +97,42 @@ fn totals(explained: &Explained) {
     }
 }
 
-/// Requests that are no reads: why some are slow, and what was on their critical paths.
+/// Prints the report on other requests: findings and critical path totals.
 pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_compared: bool) {
     let paths = &explained.paths;
     let found = paths.reasons();
     let whole = paths.durations();
     let slow = if found.slow > 0 { format!(", {} slow", found.slow) } else { String::new() };
     let many = if found.requests == 1 { "" } else { "s" };
-    // The strongest reason is the answer, and is read first.
+    // The strongest finding is the answer, so it comes first.
     reasons(found, inputs, top);
     if found.reasons.is_empty() && !is_compared {
-        paths.operations().first().into_iter().for_each(|it| tell_most(it, paths));
+        paths
+            .operations()
+            .first()
+            .into_iter()
+            .for_each(|operation| print_dominant_operation(operation, paths));
     }
     say!("{} request{many}{slow}", found.requests);
     if explained.reads.count() == 0 {
         clocks(explained);
     }
-    tell_slow(found);
+    print_thresholds(found);
     let together = u64::try_from(whole.sum_ns()).unwrap_or(u64::MAX);
     say!("\ncritical path of {} requests, {} together:", whole.count(), write_duration(together));
     if whole.count() > 1 {
         say!("  each: {}", quantiles(whole));
     }
     let operations = paths.operations();
-    let shown = operations.iter().filter(|it| it.spans > 0);
+    let shown = operations.iter().filter(|operation| operation.spans > 0);
     for operation in shown.take(top) {
-        tell_operation(operation, &operations, whole.sum_ns());
+        print_operation(operation, &operations, whole.sum_ns());
     }
     renamed(paths);
     outcomes(paths.outcomes());
 }
 
-/// Why requests are slow, the strongest reason first.
+/// Prints the findings, strongest first.
 fn reasons(found: &Reasons, inputs: &[&str], top: usize) {
     for reason in found.reasons.iter().take(top) {
         say!("{}", reason.sentence);
@@ -145,11 +149,11 @@ fn reasons(found: &Reasons, inputs: &[&str], top: usize) {
     }
 }
 
-/// From when on requests were slow, by operation.
-fn tell_slow(found: &Reasons) {
+/// Prints the latency threshold of each operation.
+fn print_thresholds(found: &Reasons) {
     if found.slow > 0 {
         say!("\nwhat was slow:");
-        for limit in found.limits.iter().filter(|it| it.slow > 0).take(MAX_KINDS) {
+        for limit in found.limits.iter().filter(|limit| limit.slow > 0).take(MAX_KINDS) {
             say!(
                 "  {}: from {} on, {} of {} (median {})",
                 limit.operation,
@@ -162,8 +166,9 @@ fn tell_slow(found: &Reasons) {
     }
 }
 
-/// Where most of the time goes if requests are alike: only ordinary time tells whether that is more than usual.
-fn tell_most(operation: &Operation, paths: &PathTotals) {
+/// Prints the dominant operation when no request stands out. Only a baseline can show whether its
+/// time is abnormal.
+fn print_dominant_operation(operation: &Operation, paths: &PathTotals) {
     let share = operation.on_path.sum_ns() as f64 / paths.durations().sum_ns().max(1) as f64;
     if let Some(each_ns) = operation.on_path.quantile_ns(0.5).filter(|_| share >= MOST) {
         say!(
@@ -178,7 +183,7 @@ fn tell_most(operation: &Operation, paths: &PathTotals) {
     }
 }
 
-/// Names that stand for several.
+/// Prints the operation names in which IDs were replaced by a wildcard.
 fn renamed(paths: &PathTotals) {
     let renamed = paths.renamed();
     for (name, names) in renamed.iter().take(MAX_KINDS) {
@@ -190,7 +195,7 @@ fn renamed(paths: &PathTotals) {
     }
 }
 
-fn tell_operation(it: &Operation, all: &[&Operation], whole_ns: u128) {
+fn print_operation(it: &Operation, all: &[&Operation], whole_ns: u128) {
     let share = it.on_path.sum_ns() as f64 / whole_ns.max(1) as f64 * 100.0;
     let time = write_duration(u64::try_from(it.on_path.sum_ns()).unwrap_or(u64::MAX));
     let is_alone = all.iter().filter(|other| other.name == it.name).count() == 1;
@@ -239,11 +244,13 @@ fn clocks(explained: &Explained) {
     }
 }
 
-/// Clocks that differ, one line each; those that may agree are not worth one.
+/// One line per pair of skewed clocks; pairs that may be in sync are omitted.
 pub(crate) fn clock_lines(clocks: &Clocks) -> Vec<String> {
     let pairs = clocks.pairs();
-    let differ: Vec<_> = pairs.iter().filter(|it| it.ahead_ns != Some(0) || it.has_moved).collect();
-    let told = differ.iter().take(MAX_PAIRS).map(|pair| format!("clocks: {}", tell_pair(pair)));
+    let differ: Vec<_> =
+        pairs.iter().filter(|pair| pair.ahead_ns != Some(0) || pair.has_moved).collect();
+    let told =
+        differ.iter().take(MAX_PAIRS).map(|pair| format!("clocks: {}", describe_clock_pair(pair)));
     let mut lines: Vec<String> = told.collect();
     if differ.len() > MAX_PAIRS {
         lines.push(format!("clocks: {} more pairs differ", differ.len() - MAX_PAIRS));
@@ -254,7 +261,7 @@ pub(crate) fn clock_lines(clocks: &Clocks) -> Vec<String> {
     lines
 }
 
-fn tell_pair(pair: &ClockPair) -> String {
+fn describe_clock_pair(pair: &ClockPair) -> String {
     let ClockPair { node, against, interval, .. } = pair;
     let signed = |ns: i64| {
         let sign = if ns < 0 { "-" } else { "" };
@@ -281,7 +288,7 @@ fn tell_pair(pair: &ClockPair) -> String {
     )
 }
 
-/// What could not be used as it should, one line each.
+/// Data quality warnings, one line each.
 pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
     let unfit = &explained.unfit;
     let is_whole = explained.whole.is_some();
@@ -309,7 +316,7 @@ pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
         format!("{count} requests begin with a span whose caller is not there: they may be parts"),
     );
     let (count, ns) = explained.paths.outlasted();
-    // A little is there in any service that cleans up behind its answer.
+    // Any service that cleans up after responding has a little of this.
     let is_much = u128::from(ns) * OUTLASTED_PARTS >= explained.paths.durations().sum_ns();
     let time = write_duration(ns);
     add(

@@ -1,5 +1,5 @@
-//! Who may ask for the page. On loopback everybody on this machine, but no other page in their browser;
-//! elsewhere whoever has the token.
+//! Access control for the page. On loopback it allows any local client but not other websites in
+//! the browser; on other addresses it requires a token.
 
 use std::net::SocketAddr;
 
@@ -7,11 +7,11 @@ use hyper::header::HOST;
 use hyper::{HeaderMap, StatusCode, Uri};
 use uuid::Uuid;
 
-/// What a request must have.
+/// The access policy of a server.
 #[derive(Debug)]
 pub(super) struct Guard {
     address: SocketAddr,
-    /// None on loopback.
+    /// `None` on loopback.
     token: Option<String>,
 }
 
@@ -21,7 +21,7 @@ impl Guard {
         Guard { address, token: (!address.ip().is_loopback()).then(token) }
     }
 
-    /// The page's address, for its reader.
+    /// The page's URL, including the token if there is one.
     pub(super) fn url(&self) -> String {
         match &self.token {
             None => format!("http://{}/", self.address),
@@ -30,11 +30,11 @@ impl Guard {
     }
 
     /// # Errors
-    /// What to answer to whoever may not ask.
+    /// The status and message for a denied request.
     pub(super) fn check(&self, uri: &Uri, headers: &HeaderMap) -> Result<(), (StatusCode, String)> {
         let Some(token) = &self.token else {
-            // A page from elsewhere may give its own name this machine's address.
-            let host = headers.get(HOST).and_then(|it| it.to_str().ok()).unwrap_or("");
+            // Check the `Host` header to prevent DNS rebinding.
+            let host = headers.get(HOST).and_then(|value| value.to_str().ok()).unwrap_or("");
             return match is_loopback(host) {
                 true => Ok(()),
                 false => Err((StatusCode::FORBIDDEN, format!("ask for {}", self.url()))),
@@ -42,7 +42,7 @@ impl Guard {
         };
         let given = query(uri, "token").unwrap_or_default();
         let is_same = given.len() == token.len()
-            // All letters are looked at, so that the time says nothing of them.
+            // Constant-time comparison, to avoid a timing side channel.
             && given.bytes().zip(token.bytes()).fold(0, |sum, (a, b)| sum | (a ^ b)) == 0;
         match is_same {
             true => Ok(()),
@@ -63,10 +63,10 @@ fn is_loopback(host: &str) -> bool {
         || name
             .trim_matches(['[', ']'])
             .parse::<std::net::IpAddr>()
-            .is_ok_and(|it| it.is_loopback())
+            .is_ok_and(|ip| ip.is_loopback())
 }
 
-/// A word of the address, decoded.
+/// The decoded value of a query parameter.
 pub(super) fn query(uri: &Uri, key: &str) -> Option<String> {
     let words = uri.query()?.split('&');
     let value = words.filter_map(|word| word.split_once('=')).find(|(name, _)| *name == key)?.1;
@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn on_loopback_only_names_of_this_machine_are_answered() {
+    fn loopback_accepts_only_local_host_headers() {
         let guard = Guard::new("127.0.0.1:7238".parse().unwrap());
         assert_eq!(guard.url(), "http://127.0.0.1:7238/");
         for host in ["127.0.0.1:7238", "localhost:7238", "LOCALHOST", "[::1]:7238", "127.0.0.1"] {
@@ -100,7 +100,7 @@ mod tests {
     }
 
     #[test]
-    fn elsewhere_a_token_is_needed() {
+    fn non_loopback_requires_a_token() {
         let guard = Guard::new("192.0.2.1:7238".parse().unwrap());
         let url = guard.url();
         let (_, query) = url.split_once('?').unwrap();
@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn words_of_addresses_are_decoded() {
+    fn query_parameters_are_decoded() {
         let uri: Uri = "/api/chart?open=GET+%2Fcart%C3%A9&x=%zz".parse().unwrap();
         assert_eq!(query(&uri, "open").unwrap(), "GET /carté");
         assert_eq!(query(&uri, "x").unwrap(), "%zz");

@@ -1,5 +1,5 @@
-//! Fills a page with what programs send: the receiver of the tracer writes a file each second, which is
-//! read and removed here. Requests are shown as far as they are there, and settle when they are whole.
+//! Feeds received spans to a live page. The receiver rotates its file every second, and this module
+//! reads and deletes each one. Partial traces are shown at once and finalized when complete.
 
 use std::fs::{self, File};
 use std::future::pending;
@@ -24,23 +24,23 @@ use crate::output::note;
 use crate::record::watch::tls_hint;
 use crate::redaction;
 
-/// How long the receiver writes to one file.
+/// Rotation interval of the receiver's file.
 const FILE_AGE: Duration = Duration::from_secs(1);
-/// Files that may wait; what is in older ones is counted and dropped.
+/// Maximum backlog of files; the spans of older ones are counted and dropped.
 const MAX_WAITING: usize = 8;
-/// How often files are looked for, and the page is told.
-const TURN: Duration = Duration::from_millis(300);
-/// So many spans of open traces are shown at most.
+/// Interval for polling files and updating the page.
+const POLL_INTERVAL: Duration = Duration::from_millis(300);
+/// Maximum number of spans of incomplete traces shown.
 const MAX_SHOWN_SPANS: usize = 50_000;
 
-/// A receiver that fills a page.
+/// A receiver that feeds a page.
 pub(super) struct Receiving {
     receiver: Receiver,
     page: Shared,
     _folder: TempDir,
 }
 
-/// Takes spans at `listen` into `page`.
+/// Starts receiving spans on `listen` and adding them to `page`.
 pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
     let folder = tempfile::tempdir().context("a folder for what comes")?;
     let mut settings = Settings::new(listen, folder.path().join("live.otlp.jsonl"));
@@ -60,8 +60,8 @@ pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
 }
 
 impl Receiving {
-    /// Says once, here and on the page, what a program needs that speaks TLS; does not come back.
-    pub(super) async fn tell_of_tls(&self) {
+    /// On the first TLS attempt, shows advice on stderr and on the page. Never returns.
+    pub(super) async fn warn_on_tls(&self) {
         while self.receiver.tls_greetings() == 0 {
             tokio::time::sleep(Duration::from_secs(1)).await;
         }
@@ -77,11 +77,11 @@ impl Receiving {
     }
 }
 
-/// The files that are complete, the oldest first.
+/// The completed files, oldest first.
 fn complete_files(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|it| it.path());
+    let entries = fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let mut files: Vec<PathBuf> =
-        entries.filter(|it| it.extension().is_some_and(|ending| ending == "jsonl")).collect();
+        entries.filter(|path| path.extension().is_some_and(|ending| ending == "jsonl")).collect();
     files.order();
     files
 }
@@ -93,11 +93,11 @@ struct Filling {
 }
 
 impl Filling {
-    /// Ends when the folder is gone.
+    /// Runs until the directory is deleted.
     fn run(mut self, folder: &Path) {
-        self.tell(TraceSet::default(), None, None);
+        self.update_page(TraceSet::default(), None, None);
         while folder.exists() {
-            thread::sleep(TURN);
+            thread::sleep(POLL_INTERVAL);
             let files = complete_files(folder);
             let late = files.len().saturating_sub(MAX_WAITING);
             for (number, path) in files.iter().enumerate() {
@@ -111,7 +111,7 @@ impl Filling {
             let is_new = !complete.spans.is_empty() || !files.is_empty();
             if is_new {
                 let (joined, so_far) = (self.open.joined(), self.so_far());
-                self.tell(complete, joined, so_far);
+                self.update_page(complete, joined, so_far);
             }
         }
     }
@@ -122,12 +122,17 @@ impl Filling {
         self.live.dropped += self.open.take(traces, Instant::now());
     }
 
-    /// The open traces; none while there are too many to show them again and again.
+    /// The incomplete traces; `None` while there are too many to refresh repeatedly.
     fn so_far(&self) -> Option<TraceSet> {
         (self.open.span_count() <= MAX_SHOWN_SPANS).then(|| self.open.so_far())
     }
 
-    fn tell(&mut self, complete: TraceSet, joined: Option<Joined>, so_far: Option<TraceSet>) {
+    fn update_page(
+        &mut self,
+        complete: TraceSet,
+        joined: Option<Joined>,
+        so_far: Option<TraceSet>,
+    ) {
         let mut page = self.page.write().unwrap_or_else(PoisonError::into_inner);
         page.set_live(self.live.clone());
         if !complete.spans.is_empty() {
@@ -140,7 +145,7 @@ impl Filling {
     }
 }
 
-/// What the receiver has written, which is whole; the file is removed.
+/// Reads a completed file and deletes it.
 fn read(path: &Path) -> TraceSet {
     let traces =
         File::open(path).ok().map(|file| format::read_partial(BufReader::new(file)).traces);

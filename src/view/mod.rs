@@ -1,6 +1,6 @@
-//! Serves the page of `raftlens view`: `server.rs` answers the browser, `guard.rs` says who may ask,
-//! `live.rs` fills a page with what programs send, `open_traces.rs` waits for the parts of a request, and
-//! `settled_traces.rs` for those that come late.
+//! Serves the page of `raftlens view`. `server.rs` is the HTTP server, `guard.rs` does access
+//! control, `live.rs` feeds in received spans, `open_traces.rs` assembles traces, and
+//! `settled_traces.rs` handles late spans.
 
 mod guard;
 mod live;
@@ -23,17 +23,17 @@ use crate::interrupt::Interrupt;
 use crate::output::{note, say};
 use guard::Guard;
 
-/// The most bytes of a file that can still be mailed.
+/// Maximum size of a standalone page, in bytes: small enough to email.
 pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
 
-/// Where the page is served.
+/// Options for serving the page.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {
     pub(crate) address: SocketAddr,
     pub(crate) opens_browser: bool,
 }
 
-/// A page that is asked for while it may grow.
+/// A page that is served while it is being updated.
 type Shared = Arc<RwLock<Page>>;
 
 /// Serves a page until the program is interrupted.
@@ -42,14 +42,14 @@ pub(crate) fn serve(page: Page, place: &Place) -> Result<()> {
         let interrupt = Interrupt::listen().context("no signals")?;
         let served = open(Arc::new(RwLock::new(page)), place).await?;
         tokio::select! {
-            () = interrupt.come() => {}
+            () = interrupt.wait() => {}
             () = served => {}
         }
         Ok(())
     })
 }
 
-/// Fills a page with what comes in and serves it, until the program is interrupted.
+/// Receives spans into a page and serves it, until the program is interrupted.
 pub(crate) fn listen(listen: Listen, page: Page, place: &Place) -> Result<()> {
     runtime()?.block_on(async {
         let interrupt = Interrupt::listen().context("no signals")?;
@@ -57,9 +57,9 @@ pub(crate) fn listen(listen: Listen, page: Page, place: &Place) -> Result<()> {
         let receiving = live::receive(listen, Arc::clone(&page)).await?;
         let served = open(page, place).await?;
         tokio::select! {
-            () = interrupt.come() => {}
+            () = interrupt.wait() => {}
             () = served => {}
-            () = receiving.tell_of_tls() => {}
+            () = receiving.warn_on_tls() => {}
         }
         receiving.stop().await
     })
@@ -70,7 +70,7 @@ fn runtime() -> Result<Runtime> {
     runtime.enable_all().build().context("no threads can be had")
 }
 
-/// Listens, and says where; the page is served while the result is awaited.
+/// Binds and prints the URL. The returned future serves the page.
 async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
     let listener = bind(place.address).await?;
     let address = listener.local_addr().context("the address of the page")?;
@@ -84,7 +84,7 @@ async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
     Ok(server::serve(listener, page, guard))
 }
 
-/// The address that was asked for, or any free port if another page has it.
+/// Binds the requested address, or any free port if it is in use.
 async fn bind(address: SocketAddr) -> Result<TcpListener> {
     match TcpListener::bind(address).await {
         Err(error) if error.kind() == ErrorKind::AddrInUse => {
@@ -95,11 +95,11 @@ async fn bind(address: SocketAddr) -> Result<TcpListener> {
     .with_context(|| format!("--serve {address}"))
 }
 
-/// On a desktop; elsewhere nothing happens, and the address is there to be copied.
+/// Opens a browser if there is a desktop; otherwise the user copies the printed URL.
 fn open_browser(url: &str) {
     let opener = if cfg!(target_os = "macos") { "open" } else { "xdg-open" };
     let has_desktop = cfg!(target_os = "macos")
-        || ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|it| std::env::var_os(it).is_some());
+        || ["DISPLAY", "WAYLAND_DISPLAY"].iter().any(|name| std::env::var_os(name).is_some());
     if has_desktop {
         let mut command = Command::new(opener);
         let _ = command.arg(url).stdout(Stdio::null()).stderr(Stdio::null()).spawn();

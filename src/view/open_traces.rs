@@ -1,5 +1,5 @@
-//! Traces of which more may come: programs send their part of a request each by itself, by default every 5
-//! seconds. What comes later still joins the trace in `settled_traces.rs`.
+//! Assembles incomplete traces. Each process exports its part of a trace separately, every 5
+//! seconds by default. `settled_traces.rs` handles spans that arrive later still.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -8,16 +8,16 @@ use std::time::{Duration, Instant};
 use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 
-use super::settled_traces::{Fate, Joined, SettledTraces};
+use super::settled_traces::{Admission, Joined, SettledTraces};
 
-/// After so long without a new part a trace is complete: SDKs send every 5 seconds.
+/// Idle time after which a trace is complete; SDKs export every 5 seconds.
 const SETTLE: Duration = Duration::from_secs(6);
-/// The same for one that has no beginning yet, which comes when the request is over.
+/// Idle time for a trace without a root span, which is exported only when the request ends.
 const SETTLE_WITHOUT_ROOT: Duration = Duration::from_secs(60);
-/// Spans that may wait for the rest of their traces; above, the oldest traces are taken as they are.
+/// Maximum number of buffered spans; beyond it the oldest traces are flushed as they are.
 const MAX_SPANS: usize = if cfg!(test) { 4_000 } else { 400_000 };
 
-/// Traces that may not be complete, and those that were.
+/// The incomplete traces, and the recently completed ones.
 #[derive(Debug, Default)]
 pub(super) struct OpenTraces {
     open: HashMap<TraceId, Open>,
@@ -38,7 +38,7 @@ impl Open {
         now.duration_since(self.touched) >= settle
     }
 
-    /// Its spans, each once: exporters send again what nobody has acknowledged in time.
+    /// The deduplicated spans: exporters retry unacknowledged requests.
     fn once(mut self) -> Vec<(Arc<Resource>, Span)> {
         let mut known = HashSet::with_capacity(self.spans.len());
         self.spans.retain(|(_, it)| known.insert(it.span_id));
@@ -47,7 +47,7 @@ impl Open {
 }
 
 impl OpenTraces {
-    /// Takes what came; yields how many spans came too late for their traces.
+    /// Adds received spans and returns the number that arrived too late.
     pub(super) fn take(&mut self, traces: TraceSet, now: Instant) -> u64 {
         let resources: Vec<Arc<Resource>> = traces.resources.into_iter().map(Arc::new).collect();
         let nobody = Arc::new(Resource::default());
@@ -55,9 +55,9 @@ impl OpenTraces {
         for span in traces.spans {
             let resource = resources.get(span.resource as usize).unwrap_or(&nobody);
             let span = match self.settled.take(resource, span) {
-                Fate::Open(span) => span,
-                Fate::Joins => continue,
-                Fate::TooLate => {
+                Admission::Open(span) => span,
+                Admission::Joins => continue,
+                Admission::TooLate => {
                     late += 1;
                     continue;
                 }
@@ -75,7 +75,8 @@ impl OpenTraces {
         late
     }
 
-    /// Takes the complete traces out; more, if too many spans wait.
+    /// Removes and returns the complete traces, plus the oldest incomplete ones if the buffer is
+    /// full.
     pub(super) fn complete(&mut self, now: Instant) -> TraceSet {
         let mut complete = Collected::default();
         for (id, open) in self.open.extract_if(|_, it| it.is_complete(now)) {
@@ -99,34 +100,34 @@ impl OpenTraces {
                 self.settled.add(id, spans, now);
             }
         }
-        self.settled.let_go(now);
+        self.settled.evict(now);
         complete.traces
     }
 
-    /// Complete traces that more spans have joined.
+    /// Completed traces that received late spans.
     pub(super) fn joined(&mut self) -> Option<Joined> {
         self.settled.joined()
     }
 
-    /// How many spans wait for others.
+    /// Number of buffered spans.
     pub(super) fn span_count(&self) -> usize {
         self.spans
     }
 
-    /// What is there of the traces that are open.
+    /// A snapshot of the incomplete traces.
     pub(super) fn so_far(&self) -> TraceSet {
         let mut collected = Collected::default();
-        self.open.values().for_each(|it| collected.add(it.spans.iter().cloned()));
+        self.open.values().for_each(|trace| collected.add(trace.spans.iter().cloned()));
         collected.traces
     }
 }
 
-/// Spans with their resources, each of which is there once.
+/// Builds a trace set with deduplicated resources.
 #[derive(Default)]
 pub(super) struct Collected {
     pub(super) traces: TraceSet,
     places: HashMap<*const Resource, u32>,
-    /// Keeps the addresses taken by which resources are known.
+    /// Keeps the resources alive, so that their addresses stay valid as keys.
     resources: Vec<Arc<Resource>>,
 }
 
@@ -150,7 +151,7 @@ mod tests {
 
     use super::*;
 
-    /// A part of a trace, as one process sends it.
+    /// Part of a trace, as one process exports it.
     fn part(trace: u128, span: u64, parent: Option<u64>) -> TraceSet {
         let span = Span {
             trace_id: TraceId(trace),
@@ -188,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn a_long_request_waits_for_its_beginning() {
+    fn long_request_waits_for_its_root_span() {
         let start = Instant::now();
         let mut traces = OpenTraces::default();
         traces.take(part(1, 2, Some(1)), start);
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded() {
+    fn span_buffer_is_bounded() {
         let start = Instant::now();
         let mut traces = OpenTraces::default();
         for trace in 0..=MAX_SPANS as u128 {

@@ -1,4 +1,4 @@
-//! Answers the browser: the page, and the data that it asks for.
+//! HTTP server for the page and its data API.
 
 use std::convert::Infallible;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -21,7 +21,7 @@ use super::Shared;
 use super::guard::{Guard, query};
 use crate::view::MAX_PAGE_BYTES;
 
-/// Further connections wait until one ends.
+/// Connection limit; further connections wait.
 const MAX_CONNECTIONS: usize = 64;
 const JSON: &str = "application/json";
 const HTML: &str = "text/html; charset=utf-8";
@@ -31,18 +31,18 @@ type Answer = Response<Full<Bytes>>;
 struct Server {
     page: Shared,
     guard: Guard,
-    /// What was last written, by its path and the version of the page.
+    /// Response cache, keyed by path and page version.
     written: Mutex<Vec<(&'static str, u64, Bytes)>>,
 }
 
-/// Serves the page for as long as it is awaited.
+/// Serves the page until cancelled.
 pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
     let server = Arc::new(Server { page, guard, written: Mutex::default() });
     let connections = Arc::new(Semaphore::new(MAX_CONNECTIONS));
     loop {
         let Ok(permit) = Arc::clone(&connections).acquire_owned().await else { return };
         let Ok((stream, _)) = listener.accept().await else {
-            // Such as too many open files: it passes.
+            // A transient error, such as too many open files.
             tokio::time::sleep(Duration::from_millis(50)).await;
             continue;
         };
@@ -51,7 +51,7 @@ pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
             let answer = service_fn(|request| answer(Arc::clone(&server), request));
             let mut http = hyper::server::conn::http1::Builder::new();
             http.timer(TokioTimer::new()).header_read_timeout(Duration::from_secs(30));
-            // Whoever went away in the middle knows.
+            // Ignore clients that disconnect mid-request.
             let _ = http.serve_connection(TokioIo::new(stream), answer).await;
             drop(permit);
         });
@@ -60,7 +60,7 @@ pub(super) async fn serve(listener: TcpListener, page: Shared, guard: Guard) {
 
 async fn answer(server: Arc<Server>, request: Request<Incoming>) -> Result<Answer, Infallible> {
     let respond = move || server.respond(&request);
-    // Writing a large page takes a while, and others may ask meanwhile.
+    // Serializing a large page is slow and must not block other requests.
     let answer = tokio::task::spawn_blocking(respond).await;
     Ok(answer.unwrap_or_else(|_| plain(StatusCode::INTERNAL_SERVER_ERROR, "this failed")))
 }
@@ -83,7 +83,7 @@ impl Server {
             "/api/overview" => self.once("overview", &page, Page::overview),
             "/api/work" => self.once("work", &page, Page::work),
             "/api/values" => self.once("values", &page, Page::values),
-            // Together, since their rows are those of one version.
+            // One response, so that all rows belong to the same version.
             "/api/all" => {
                 let values = if word("values").is_empty() { "null".into() } else { page.values() };
                 let (overview, work) = (page.overview(), page.work());
@@ -106,14 +106,14 @@ impl Server {
         }
     }
 
-    /// What stays the same for as long as nothing comes is written once.
+    /// Serializes a response once per page version.
     fn once(&self, name: &'static str, page: &Page, write: impl Fn(&Page) -> String) -> Answer {
         let mut written = self.written.lock().unwrap_or_else(PoisonError::into_inner);
-        let known = written.iter().find(|it| (it.0, it.1) == (name, page.version()));
+        let known = written.iter().find(|entry| (entry.0, entry.1) == (name, page.version()));
         if let Some((.., known)) = known {
             return body(JSON, known.clone());
         }
-        written.retain(|it| it.0 != name);
+        written.retain(|entry| entry.0 != name);
         let bytes = Bytes::from(write(page));
         written.push((name, page.version(), bytes.clone()));
         body(JSON, bytes)
@@ -135,7 +135,7 @@ fn plain(status: StatusCode, words: &str) -> Answer {
 
 fn body(kind: &'static str, content: impl Into<Bytes>) -> Answer {
     let mut answer = Response::new(Full::new(content.into()));
-    // The page's own policy stands in it; this adds that nobody may put it into a frame.
+    // The page carries its own CSP; this header also forbids framing.
     let headers: [(HeaderName, &str); 5] = [
         (CONTENT_TYPE, kind),
         (CONTENT_SECURITY_POLICY, "frame-ancestors 'none'"),

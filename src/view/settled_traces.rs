@@ -1,4 +1,5 @@
-//! Traces that are shown as whole: spans that come late join them for a while, and are counted after it.
+//! Completed traces. Late spans are merged into them for a limited time, and only counted after
+//! that.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::mem;
@@ -9,29 +10,29 @@ use raftlens_tracer::model::{Resource, Span, TraceId, TraceSet};
 
 use super::open_traces::Collected;
 
-/// So long late spans are waited for: an exporter that found nobody tries again for about a minute.
+/// Time to wait for late spans: an exporter that cannot connect retries for about a minute.
 const KEPT_FOR: Duration = Duration::from_secs(120);
-/// Spans that are kept for it; above, the oldest traces go.
+/// Maximum number of retained spans; beyond it the oldest traces are evicted.
 const MAX_SPANS: usize = if cfg!(test) { 4_000 } else { 200_000 };
-/// Ids of traces that are gone and remembered, twice.
-const MAX_GONE: usize = 200_000;
+/// Capacity of each of the two generations of evicted trace IDs.
+const MAX_EVICTED: usize = 200_000;
 
-/// Traces that spans have joined.
+/// Traces that received late spans.
 #[derive(Debug, Default)]
 pub(super) struct Joined {
-    /// As they were shown.
+    /// The traces as previously shown.
     pub(super) before: TraceSet,
-    /// With all spans.
+    /// The traces including the late spans.
     pub(super) now: TraceSet,
 }
 
-/// What becomes of a span.
+/// The outcome of offering a span to the completed traces.
 #[derive(Debug)]
 #[expect(clippy::large_enum_variant, reason = "most are spans, and none is kept")]
-pub(super) enum Fate {
-    /// Its trace is not shown yet.
+pub(super) enum Admission {
+    /// Its trace is not complete yet.
     Open(Span),
-    /// It joins its trace, or was there already.
+    /// It was merged into its trace, or is a duplicate.
     Joins,
     TooLate,
 }
@@ -39,46 +40,46 @@ pub(super) enum Fate {
 #[derive(Debug, Default)]
 pub(super) struct SettledTraces {
     known: HashMap<TraceId, Settled>,
-    /// The oldest first.
+    /// Traces in order of completion, oldest first.
     order: VecDeque<(Instant, TraceId)>,
     spans: usize,
-    /// Traces that spans have joined since it was asked last.
+    /// Traces that received late spans since the last poll.
     joined: HashSet<TraceId>,
-    /// Traces that are forgotten, the last ones and those before them.
+    /// Evicted trace IDs: the current and the previous generation.
     gone: [HashSet<TraceId>; 2],
 }
 
 #[derive(Debug)]
 struct Settled {
     spans: Vec<(Arc<Resource>, Span)>,
-    /// How many of them are shown.
+    /// Number of spans already shown.
     shown: usize,
 }
 
 impl SettledTraces {
-    /// Keeps a trace that is shown from now on.
+    /// Adds a newly completed trace.
     pub(super) fn add(&mut self, id: TraceId, spans: Vec<(Arc<Resource>, Span)>, now: Instant) {
         self.spans += spans.len();
         self.order.push_back((now, id));
         self.known.insert(id, Settled { shown: spans.len(), spans });
     }
 
-    /// Takes a span, if its trace is shown.
-    pub(super) fn take(&mut self, resource: &Arc<Resource>, span: Span) -> Fate {
+    /// Merges a span if its trace is already complete.
+    pub(super) fn take(&mut self, resource: &Arc<Resource>, span: Span) -> Admission {
         let Some(settled) = self.known.get_mut(&span.trace_id) else {
-            let is_gone = self.gone.iter().any(|it| it.contains(&span.trace_id));
-            return if is_gone { Fate::TooLate } else { Fate::Open(span) };
+            let is_gone = self.gone.iter().any(|generation| generation.contains(&span.trace_id));
+            return if is_gone { Admission::TooLate } else { Admission::Open(span) };
         };
-        // Exporters send again what nobody has acknowledged in time.
+        // Exporters retry unacknowledged requests, so skip duplicates.
         if !settled.spans.iter().any(|(_, it)| it.span_id == span.span_id) {
             self.joined.insert(span.trace_id);
             settled.spans.push((Arc::clone(resource), span));
             self.spans += 1;
         }
-        Fate::Joins
+        Admission::Joins
     }
 
-    /// The traces that spans have joined since the last time.
+    /// The traces that received late spans since the last call.
     pub(super) fn joined(&mut self) -> Option<Joined> {
         let [mut before, mut now] = [(); 2].map(|()| Collected::default());
         for id in mem::take(&mut self.joined) {
@@ -91,8 +92,8 @@ impl SettledTraces {
         (!joined.now.spans.is_empty()).then_some(joined)
     }
 
-    /// Forgets what is too old, or too much.
-    pub(super) fn let_go(&mut self, now: Instant) {
+    /// Evicts traces that exceed the age or size limit.
+    pub(super) fn evict(&mut self, now: Instant) {
         while let Some((since, id)) = self.order.front()
             && (self.spans > MAX_SPANS || now.duration_since(*since) > KEPT_FOR)
         {
@@ -102,7 +103,7 @@ impl SettledTraces {
             self.gone[0].insert(*id);
             self.order.pop_front();
         }
-        if self.gone[0].len() > MAX_GONE {
+        if self.gone[0].len() > MAX_EVICTED {
             self.gone[1] = mem::take(&mut self.gone[0]);
         }
     }

@@ -1,5 +1,5 @@
-//! A documented chart with where the time of slow requests went, as their log tells it: the boxes that it
-//! knows in warm colours, the others as ones that it is silent about.
+//! Overlays a reference chart with the timings of slow requests from a log. Nodes that the log
+//! covers get heat colours; the others are marked as having no data.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -15,7 +15,7 @@ use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 use super::{DrawArgs, HeatArg};
 use crate::output::note;
 
-/// Draws `charts` with what a log tells of them; nothing if `traces` are from no log that does.
+/// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(
     args: &DrawArgs,
     charts: &[Chart],
@@ -32,14 +32,14 @@ pub(super) fn draw(
         charts => format!("{} charts", charts.len()),
     });
     let graph = merge_log(&title, charts, &FlowGraph::from_trace(&told, &Options::default())?);
-    say_what_is_told(&graph, &told);
+    report_log_coverage(&graph, &told);
     let heat = if args.heat == HeatArg::None { Heat::Share } else { args.heat.into() };
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
 }
 
-/// The boxes that the log knows, with their time, and how many it does not.
-fn say_what_is_told(graph: &FlowGraph, told: &TraceSet) {
+/// Prints the time of each node that the log covers, and the number of nodes it does not.
+fn report_log_coverage(graph: &FlowGraph, told: &TraceSet) {
     let mut times: BTreeMap<&str, u64> = BTreeMap::new();
     for span in &told.spans {
         *times.entry(&span.name).or_default() += span.duration_ns();

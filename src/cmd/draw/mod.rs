@@ -23,7 +23,7 @@ use crate::picture::PictureArgs;
 pub(crate) use crate::trace_id::parse as parse_trace_id;
 use crate::{charts, overlay, trace_id};
 
-/// A DOT file with more boxes is folded; with fewer it is drawn as its author wants it.
+/// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const DOT_BOXES_MAX: usize = 400;
 
 /// What `raftlens draw` takes.
@@ -134,7 +134,7 @@ impl DrawArgs {
         self.from.as_deref().unwrap_or(&self.input)
     }
 
-    /// The traces of all inputs, each node of a log as a service of its own.
+    /// Reads all inputs, treating each node in a log as a separate service.
     fn traces(&self) -> Result<TraceSet> {
         let inputs: Vec<&str> =
             std::iter::once(self.input()).chain(self.more.iter().map(String::as_str)).collect();
@@ -188,27 +188,27 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     if let [name] = &args.chart[..] {
         charts::annotate(&mut graph, name)?;
     }
-    // Who names a chart wants its boxes.
+    // An explicit chart is drawn with all of its nodes.
     let boxes_max = if charts.is_empty() { BOXES_MAX } else { usize::MAX };
     let is_chosen = options.trace_id.is_some() || options.root.is_some() || !charts.is_empty();
     if is_chosen || graph.box_count() <= args.most.unwrap_or(boxes_max) {
         return write_picture(args, &fold(args, graph, boxes_max)?);
     }
-    // So many boxes are several things at once: the largest of them is drawn, the others are named.
+    // A graph this large mixes several operations: draw the largest and list the others.
     let graph = operations::largest(args, &traces, options)?.unwrap_or(graph);
     write_picture(args, &fold(args, graph, boxes_max)?)
 }
 
-/// The graph with as many boxes as were asked for, or `boxes_max`; says what became of the others.
+/// Collapses the graph to `--max-nodes`, or `boxes_max` by default, and reports what was collapsed.
 pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> Result<FlowGraph> {
     graph.add_wait_nodes();
     let mut options = FoldOptions::default();
     options.boxes_max = args.most.unwrap_or(boxes_max);
     options.depth_max = args.depth;
     options.open.clone_from(&args.open);
-    // Who asks for a number of boxes, or for one part of the traces, wants what is in it.
+    // With an explicit node limit or filter, do not collapse further for legibility.
     let is_chosen = args.most.is_some() || args.root.is_some() || args.trace_id.is_some();
-    // So does who drew a chart.
+    // The same goes for an authored chart.
     let is_chosen = is_chosen || options.boxes_max == usize::MAX;
     let folded = match is_chosen {
         true => graph.folded(&options),
@@ -235,7 +235,7 @@ fn write_picture(args: &DrawArgs, graph: &FlowGraph) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// The earlier picture in the file at `path`; says so if it is one of something else.
+/// Reads a previous layout from `path`, and warns if it shares no node with `graph`.
 fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let name = path.display();
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
@@ -247,7 +247,7 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     Ok(previous)
 }
 
-/// A chart as its author drew it.
+/// Draws a DOT file as authored.
 fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     let for_traces = [
         ("--trace-id", args.trace_id.is_some()),
@@ -270,7 +270,7 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     write_picture(args, &fold(args, graph, if is_large { BOXES_MAX } else { usize::MAX })?)
 }
 
-/// Charts, with what the source and a run say of them.
+/// Draws charts overlaid with the source and a trace.
 fn draw_merged(args: &DrawArgs) -> Result<ExitCode> {
     let elsewhere = [
         ("an input", !args.input().is_empty()),

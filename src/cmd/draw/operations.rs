@@ -1,4 +1,4 @@
-//! Many traces in charts: one for each operation that requests begin with.
+//! Draws one chart per root operation.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -12,23 +12,23 @@ use super::{DrawArgs, default_title, fold};
 use crate::input_names::source_name;
 use crate::output::note;
 
-/// So many operations are named of those that are not drawn.
+/// Maximum number of undrawn operations listed.
 const NAMED_MAX: usize = 5;
-/// So much of a name is told.
+/// Maximum length of a listed name, in characters.
 const NAME_MAX: usize = 60;
-/// So many charts are written into a folder, those of the most time.
+/// Maximum number of charts written to a directory; operations with the most total time come first.
 const CHARTS_MAX: usize = 100;
-/// The part of a name that a file is called by.
+/// Maximum length of a file name stem, in characters.
 const FILE_NAME_MAX: usize = 80;
 
-/// The chart of the operation that took the most time, if there are several; names the others.
+/// If there are several operations, charts the one with the most total time and lists the others.
 pub(super) fn largest(
     args: &DrawArgs,
     traces: &TraceSet,
     options: Options,
 ) -> Result<Option<FlowGraph>> {
     let mut operations = root_operations(traces);
-    // One that calls nothing has no chart worth drawing, however long it took.
+    // An operation without child spans makes no useful chart, however long it took.
     operations.order_by_key(RootOperation::is_alone);
     let [first, others @ ..] = operations.as_slice() else { return Ok(None) };
     if others.is_empty() || first.is_alone() {
@@ -42,8 +42,9 @@ pub(super) fn largest(
         );
         return chart(args, &run, first, options).map(Some);
     }
-    let all_ns: u128 = operations.iter().map(|it| it.total_ns).sum();
-    let named: Vec<String> = others.iter().take(NAMED_MAX).map(|it| shortened(&it.name)).collect();
+    let all_ns: u128 = operations.iter().map(|operation| operation.total_ns).sum();
+    let named: Vec<String> =
+        others.iter().take(NAMED_MAX).map(|operation| shortened(&operation.name)).collect();
     let more = if others.len() > NAMED_MAX { ", ..." } else { "" };
     note!(
         "requests begin with {} operations; drawn is {}, {:.0} % of their time. The others: \
@@ -56,7 +57,7 @@ pub(super) fn largest(
     chart(args, traces, first, options).map(Some)
 }
 
-/// A name that leaves room for others in a line.
+/// Truncates a name for use in a list.
 fn shortened(name: &str) -> String {
     match name.char_indices().nth(NAME_MAX) {
         Some((at, _)) => format!("{}...", &name[..at]),
@@ -64,7 +65,7 @@ fn shortened(name: &str) -> String {
     }
 }
 
-/// One chart for each operation, in a folder.
+/// Writes one chart per operation to the output directory.
 pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -> Result<ExitCode> {
     let folder = Path::new(&args.picture.output);
     std::fs::create_dir_all(folder)
@@ -103,10 +104,11 @@ fn chart(
         .with_context(|| source_name(args.input()))
 }
 
-/// A name that every file system takes.
+/// Sanitizes a name into a portable file name.
 fn file_name(name: &str) -> String {
     let is_plain = |letter: char| letter.is_alphanumeric() || matches!(letter, '-' | '_');
-    let plain: String = name.chars().map(|it| if is_plain(it) { it } else { '_' }).collect();
+    let plain: String =
+        name.chars().map(|character| if is_plain(character) { character } else { '_' }).collect();
     let parts: Vec<&str> = plain.split('_').filter(|part| !part.is_empty()).collect();
     let short: String = parts.join("_").chars().take(FILE_NAME_MAX).collect();
     if short.is_empty() { "chart".to_owned() } else { short }

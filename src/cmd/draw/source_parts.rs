@@ -1,4 +1,5 @@
-//! Parts of a source and who uses whom, for `raftlens draw --by` and `raftlens check --no-circles`.
+//! Dependency graph of modules, crates or files, for `raftlens draw --by` and
+//! `raftlens check --no-circles`.
 
 use std::process::ExitCode;
 
@@ -11,13 +12,13 @@ use super::{DrawArgs, write_picture};
 use crate::output::note;
 use crate::source;
 
-/// So many parts can still be told apart in one picture.
+/// Maximum number of parts that stay legible in one diagram.
 const PARTS_MAX: usize = 60;
 
-/// With more arrows than this nobody sees what is built on what.
+/// Number of edges above which the layering is no longer legible.
 const USES_MAX: usize = 16;
-/// So many circles are named beside a picture.
-const CIRCLES_MAX: usize = 5;
+/// Maximum number of cycles listed with a diagram.
+const CYCLES_MAX: usize = 5;
 
 /// What a source is divided into.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
@@ -40,7 +41,7 @@ impl PartArg {
     }
 }
 
-/// The parts that were asked for, or those of a source that has too many functions for one picture.
+/// The grouping selected by `--by`, or a default one if there are too many functions to draw.
 pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
     if let Some(by) = args.by {
         return Some(read.parts(by.kind(args.depth)));
@@ -55,7 +56,7 @@ pub(super) fn asked(args: &DrawArgs, read: &SourceGraph) -> Option<Parts> {
         0..=PARTS_MAX => (modules, "module"),
         _ => (read.parts(PartKind::Crate), "crate"),
     };
-    // A source without modules has only its functions to show.
+    // A source without modules can only be drawn by function.
     if parts.uses.is_empty() {
         return None;
     }
@@ -71,10 +72,10 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         crate::output::json(serde_json::to_string_pretty(parts)?);
         return Ok(ExitCode::SUCCESS);
     }
-    for circle in parts.circles.iter().rev().take(CIRCLES_MAX) {
+    for circle in parts.circles.iter().rev().take(CYCLES_MAX) {
         note!("a circle: {}", parts.describe(circle));
     }
-    if let Some(more @ 1..) = parts.circles.len().checked_sub(CIRCLES_MAX) {
+    if let Some(more @ 1..) = parts.circles.len().checked_sub(CYCLES_MAX) {
         note!("{more} more circles are of fewer calls: raftlens check --no-circles names all");
     }
     let title = args.picture.title.clone();

@@ -1,4 +1,4 @@
-//! `raftlens explain`: one trace as a numbered story, with where its time went and why.
+//! `raftlens explain`: explains one trace step by step, with its time breakdown and cause.
 
 mod others;
 mod read;
@@ -42,8 +42,8 @@ pub(crate) struct ExplainArgs {
 }
 
 impl ExplainArgs {
-    /// The id, if there is one, and the inputs. A file may have a name that could be an id, so the last
-    /// word goes first.
+    /// Splits the arguments into an optional trace ID and the inputs. A file name may look like an
+    /// ID, so the last argument is tried first.
     fn parse(&self) -> (Option<&str>, &[String]) {
         let words = self.words.as_slice();
         let ([first, behind @ ..], [before @ .., last]) = (words, words) else {
@@ -87,7 +87,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     };
     let usual = Usual::of(&all).with_logs(Logs::of(&traces));
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
-    let stories: Vec<_> = own.iter().map(|it| (*it, judge(it, &usual))).collect();
+    let stories: Vec<_> = own.iter().map(|read| (*read, judge(read, &usual))).collect();
     let spans = &traces.spans;
     let is_own = |root: &usize| spans.get(*root).is_some_and(|span| span.trace_id == trace_id);
     let is_request = |root: &usize| stories.is_empty() || !is_store_work(&assembly, *root);
@@ -99,9 +99,9 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
         output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));
         return Ok(ExitCode::SUCCESS);
     }
-    requests.tell();
+    requests.print();
     for (read, verdict) in &stories {
-        read::tell(read, verdict);
+        read::print(read, verdict);
     }
     if let Some((read, _)) = stories.first() {
         request::print_path(&assembly, &critical_path(&assembly, read.root));
@@ -109,7 +109,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     for line in text::clock_lines(&clocks) {
         say!("{line}");
     }
-    others::tell(&others);
+    others::print(&others);
     Ok(ExitCode::SUCCESS)
 }
 
@@ -142,8 +142,8 @@ fn as_json(
     json!({
         "trace_id": trace_id.to_string(),
         "reads": stories.iter().map(story).collect::<Vec<_>>(),
-        // Of the longest request, as `critical_path` is.
-        "reasons": requests.first().map_or_else(|| json!([]), |it| it["reasons"].clone()),
+        // For the longest request, like `critical_path`.
+        "reasons": requests.first().map_or_else(|| json!([]), |request| request["reasons"].clone()),
         "critical_path": path.map(|path| request::steps_as_json(assembly, &path)),
         "requests": requests,
         "others": others::as_json(others),

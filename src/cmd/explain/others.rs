@@ -1,4 +1,4 @@
-//! Which trace is meant where none is named: the slowest one. The others are listed.
+//! Picks the slowest trace when no ID is given, and lists the others.
 
 use std::collections::HashMap;
 
@@ -11,17 +11,17 @@ use serde_json::{Value, json};
 
 use crate::output::say;
 
-/// So many others are listed.
+/// Maximum number of other traces listed.
 const LISTED: usize = 5;
 
-/// A trace with how long its longest request took.
+/// A trace with the duration of its longest request.
 pub(super) struct Listed {
     pub(super) id: TraceId,
     name: String,
     duration_ns: u64,
 }
 
-/// All traces, the slowest first. Where there are reads, the other work of stores does not count.
+/// All traces, slowest first. If there are reads, other store work is ignored.
 pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec<Listed> {
     let spans = &assembly.traces().spans;
     let of_read = |read: &Attribution| (read.root, read.duration_ns);
@@ -46,12 +46,12 @@ pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec
         duration_ns,
     };
     let mut all: Vec<Listed> = longest.into_iter().map(listed).collect();
-    all.order_by_key(|it| (std::cmp::Reverse(it.duration_ns), it.id));
+    all.order_by_key(|trace| (std::cmp::Reverse(trace.duration_ns), trace.id));
     all
 }
 
-/// Says which traces were not explained.
-pub(super) fn tell(others: &[Listed]) {
+/// Lists the traces that were not explained.
+pub(super) fn print(others: &[Listed]) {
     if others.is_empty() {
         return;
     }
@@ -64,7 +64,7 @@ pub(super) fn tell(others: &[Listed]) {
     }
 }
 
-/// The same for programs.
+/// The other traces as JSON.
 pub(super) fn as_json(others: &[Listed]) -> Vec<Value> {
     let other = |it: &Listed| json!({"trace_id": it.id.to_string(), "operation": it.name, "duration_ns": it.duration_ns});
     others.iter().map(other).collect()

@@ -1,4 +1,4 @@
-//! One read as a numbered story: its verdict, what its trace answers, and where its time went.
+//! Explains one read: its verdict, the facts from its trace, and its time breakdown.
 
 use raftlens_tracer::explain::{Attribution, Held, Verdict, WaitState};
 use raftlens_tracer::model::ArcStr;
@@ -6,14 +6,14 @@ use raftlens_tracer::write_duration;
 
 use crate::output::say;
 
-pub(super) fn tell(read: &Attribution, verdict: &Verdict) {
+pub(super) fn print(read: &Attribution, verdict: &Verdict) {
     say!("read of trace {}: {}", read.trace_id, write_duration(read.duration_ns));
     say!("verdict: {} ({})", verdict.sentence, verdict.cause.as_str());
     for line in &verdict.evidence {
         say!("  - {line}");
     }
     say!("next: {}\n", read.facts.next_step(verdict.cause));
-    // A log says nothing of the rest.
+    // A log does not contain these facts.
     let answers = if read.facts.logged.is_some() { Vec::new() } else { answers(read) };
     for (at, (question, answer)) in answers.iter().enumerate() {
         say!("{:2}. {question}: {answer}", at + 1);
@@ -26,12 +26,13 @@ pub(super) fn tell(read: &Attribution, verdict: &Verdict) {
     say!("");
 }
 
-/// Nanoseconds of each state that took time.
+/// Time in each wait state, in nanoseconds, omitting zeros.
 pub(super) fn shares(read: &Attribution) -> Vec<(WaitState, u64)> {
     read.by_state().filter(|(_, time)| *time > 0).collect()
 }
 
-/// What a read must answer from its trace alone; what is not recorded is said to be so.
+/// The standard questions about a read, answered from its trace alone. Missing data is marked as
+/// not recorded.
 pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
     let facts = &read.facts;
     let unsaid = || "not recorded".to_owned();
@@ -42,7 +43,7 @@ pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
     let lease = match (&facts.lease, facts.lease_remaining_ns) {
         (None, _) => unsaid(),
         (Some(state), remaining) => {
-            let left = remaining.and_then(|it| u64::try_from(it).ok()).map(write_duration);
+            let left = remaining.and_then(|ns| u64::try_from(ns).ok()).map(write_duration);
             let left = left.map(|it| format!(", {it} left")).unwrap_or_default();
             let by = facts.lease_renewed_by.as_deref();
             let by = by.map(|it| format!(", last renewed by {it}")).unwrap_or_default();
@@ -117,7 +118,8 @@ pub(super) fn answers(read: &Attribution) -> Vec<(&'static str, String)> {
     ]
 }
 
-/// How long the read lay in the mailbox and in its poller's batch, and what the raft thread did then.
+/// Describes the read's wait in the mailbox and the poll batch, and the Raft thread's activity
+/// during it.
 fn mailbox(read: &Attribution) -> String {
     let time = |state| write_duration(read.in_state_ns(state));
     let waits = format!("{}, {}", time(WaitState::Mailbox), time(WaitState::PollBatch));
@@ -130,7 +132,7 @@ fn mailbox(read: &Attribution) -> String {
     )
 }
 
-/// What other requests had to do with its wait.
+/// Describes the other requests that delayed the read.
 fn delayed_by(read: &Attribution) -> String {
     let mut others = Vec::new();
     if let Some((trace, span)) = read.facts.in_front {

@@ -1,4 +1,4 @@
-//! Requests of any service: why each took its time, and its critical path.
+//! Explains requests of any service: latency causes and critical path.
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
@@ -11,35 +11,35 @@ use serde_json::{Value, json};
 
 use crate::output::say;
 
-/// Steps of a critical path that are shown; the shortest are left out.
+/// Maximum number of critical path steps shown; the shortest are omitted.
 const STEPS: usize = 30;
-/// So many beginnings of a trace are told, those with the most time.
-const BEGINNINGS: usize = 5;
-/// Of work that went on behind a request, so many parts are named.
+/// Maximum number of root spans reported per trace, longest first.
+const ROOTS_MAX: usize = 5;
+/// Maximum number of operations listed for async work after the response.
 const LATE_PARTS: usize = 2;
 
-/// The requests of one trace. Most have one; parts whose caller was not recorded are others.
+/// The requests of one trace: usually one, plus one for each orphan span.
 pub(super) struct Requests<'a> {
     assembly: &'a Assembly<'a>,
-    /// With their paths, the longest first.
+    /// Critical paths, longest first, each with its async time after the response in nanoseconds.
     all: Vec<(CriticalPath, u64)>,
 }
 
 impl<'a> Requests<'a> {
-    /// Those that begin at `roots`.
+    /// Computes the critical path of each root span.
     pub(super) fn new(assembly: &'a Assembly<'a>, roots: impl Iterator<Item = usize>) -> Self {
         let mut all: Vec<_> = roots.map(|root| request_path(assembly, root)).collect();
         all.order_by_key(|(path, _)| std::cmp::Reverse(path.duration_ns()));
         Requests { assembly, all }
     }
 
-    /// The longest one.
+    /// The critical path of the longest request.
     pub(super) fn longest(&self) -> Option<&CriticalPath> {
         self.all.first().map(|(path, _)| path)
     }
 
-    /// Tells each with its reasons and its path.
-    pub(super) fn tell(&self) {
+    /// Prints each request with its findings and critical path.
+    pub(super) fn print(&self) {
         let spans = &self.assembly.traces().spans;
         if self.all.len() > 1 {
             let roots = || self.all.iter().filter_map(|(path, _)| spans.get(path.root));
@@ -47,7 +47,7 @@ impl<'a> Requests<'a> {
             let ends = self.all.iter().map(|(path, _)| last_end_ns(self.assembly, path.root));
             let time = write_duration(ends.max().unwrap_or(0).saturating_sub(start_ns));
             say!("the trace took {time} and has {} beginnings:", self.all.len());
-            for span in roots().take(BEGINNINGS) {
+            for span in roots().take(ROOTS_MAX) {
                 let after = write_duration(span.start_ns.saturating_sub(start_ns));
                 let why = match span.parent_span_id {
                     Some(_) => ", whose caller was not recorded",
@@ -56,19 +56,19 @@ impl<'a> Requests<'a> {
                 let time = write_duration(span.duration_ns());
                 say!("  {}, after {after}, for {time}{why}", span.name);
             }
-            let more = self.all.len().saturating_sub(BEGINNINGS);
+            let more = self.all.len().saturating_sub(ROOTS_MAX);
             if more > 0 {
                 say!("  and {more} that took less");
             }
             say!("");
         }
-        for (path, outlasted_ns) in self.all.iter().take(BEGINNINGS) {
-            self.tell_one(path, *outlasted_ns);
+        for (path, outlasted_ns) in self.all.iter().take(ROOTS_MAX) {
+            self.print_request(path, *outlasted_ns);
         }
     }
 
-    /// The reason for most of its time first.
-    fn tell_one(&self, path: &CriticalPath, outlasted_ns: u64) {
+    /// Prints one request, largest time contributor first.
+    fn print_request(&self, path: &CriticalPath, outlasted_ns: u64) {
         let Some(span) = self.assembly.traces().spans.get(path.root) else { return };
         let time = write_duration(path.duration_ns());
         say!("request {} of trace {}: {time}", span.name, span.trace_id);
@@ -101,7 +101,7 @@ impl<'a> Requests<'a> {
         say!("");
     }
 
-    /// Everything for programs.
+    /// All requests as JSON.
     pub(super) fn as_json(&self) -> Vec<Value> {
         let request = |(path, outlasted_ns): &(CriticalPath, u64)| {
             let span = self.assembly.traces().spans.get(path.root);
@@ -119,7 +119,7 @@ impl<'a> Requests<'a> {
     }
 }
 
-/// What went on: the first operation, with the longest ones in it.
+/// Describes async work after the response: its first operation and the longest ones within it.
 fn late_work(assembly: &Assembly<'_>, behind: &CriticalPath) -> String {
     let traces = assembly.traces();
     let ran = || behind.steps.iter().filter(|step| step.doing == Doing::Running);
@@ -143,7 +143,8 @@ fn late_work(assembly: &Assembly<'_>, behind: &CriticalPath) -> String {
         true => String::new(),
         false => format!(" ({} in it)", longest.join(", ")),
     };
-    let service = traces.resources.get(first.resource as usize).and_then(|it| it.service_name());
+    let service =
+        traces.resources.get(first.resource as usize).and_then(|resource| resource.service_name());
     let service = service.map(|service| format!("{service} ")).unwrap_or_default();
     let took = write_duration(first.duration_ns());
     format!(", {service}{} for {took}{inside}", first.name)
@@ -156,7 +157,7 @@ pub(super) fn print_path(assembly: &Assembly<'_>, path: &CriticalPath) {
     let home = spans.get(path.root).and_then(service);
     let name = |span: usize| {
         let Some(span) = spans.get(span) else { return String::new() };
-        match service(span).filter(|it| home.is_some_and(|home| home != *it)) {
+        match service(span).filter(|other| home.is_some_and(|home| home != *other)) {
             Some(service) => format!("{service} {}", span.name),
             None => span.name.to_string(),
         }
@@ -178,7 +179,7 @@ pub(super) fn print_path(assembly: &Assembly<'_>, path: &CriticalPath) {
     }
 }
 
-/// The steps of a path for programs.
+/// The steps of a critical path as JSON.
 pub(super) fn steps_as_json(assembly: &Assembly<'_>, path: &CriticalPath) -> Vec<Value> {
     let spans = &assembly.traces().spans;
     let name = |span: usize| spans.get(span).map(|span| span.name.to_string());

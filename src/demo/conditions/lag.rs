@@ -1,4 +1,4 @@
-//! Reads while a replica has not yet applied what it must show.
+//! Reads under apply lag.
 
 use std::time::Duration;
 
@@ -8,14 +8,14 @@ use tokio::task::JoinSet;
 
 use crate::demo::drive::{Drive, KEY};
 
-/// Mode 3: something is committed that the leader has not applied. The reader's thread may not
-/// answer (rule X1), the raft thread answers under the lease once it is applied.
+/// Mode 3: the leader has committed entries that it has not applied. The local reader must not
+/// serve the read (rule X1); the Raft thread serves it under the lease once they are applied.
 pub(crate) async fn leader_behind(drive: &Drive) -> Result<()> {
     let leader = drive.leader().await?;
     behind(drive, leader, ReadFrom::Leader).await
 }
 
-/// A replica read waits until the replica has applied the index that the leader gave (rule T6).
+/// A replica read waits until the replica has applied the leader's read index (rule T6).
 pub(crate) async fn replica_behind(drive: &Drive) -> Result<()> {
     let follower = drive.follower().await?;
     behind(drive, follower, ReadFrom::Replica(follower)).await

@@ -1,12 +1,12 @@
-//! Reads while the leadership changes.
+//! Reads during leader changes.
 
 use anyhow::Result;
 use raftlens_core::{Action, Error, MessageFilter, MessageKind, ReadFrom, SnapContext, StoreId};
 
 use crate::demo::drive::{Drive, KEY, REGION, expect_error};
 
-/// A new leader has not committed an entry of its term: it may not know yet what its predecessor
-/// has acknowledged, so it answers no read (rules T1, T2, T12).
+/// A new leader that has not committed an entry of its term may not know what its predecessor
+/// acknowledged, so it serves no reads (rules T1, T2, T12).
 pub(crate) async fn before_its_no_op(drive: &Drive) -> Result<()> {
     let old = drive.leader().await?;
     let new = StoreId(old.0 % 3 + 1);
@@ -31,12 +31,13 @@ pub(crate) async fn before_its_no_op(drive: &Drive) -> Result<()> {
         })?;
     }
     drive.cluster.network().remove_filter(held);
-    // A read that begins now is answered as soon as the entry is applied.
+    // A read that starts now is served as soon as the entry is applied.
     drive.read(ReadFrom::Leader).await?;
     Ok(())
 }
 
-/// A replica that is cut off loses its leader; it refuses at once, and asks around (rule P7).
+/// A partitioned replica loses its leader; it rejects reads at once and queries its peers (rule
+/// P7).
 pub(crate) async fn none_known(drive: &Drive) -> Result<()> {
     let follower = drive.follower().await?;
     let cut = drive.cluster.network().isolate(follower);

@@ -1,4 +1,4 @@
-//! Reads while the leader's lease is not to be trusted.
+//! Reads while the leader lease is expired or suspect.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use tokio::task::JoinSet;
 
 use crate::demo::drive::{Drive, KEY, REGION};
 
-/// Holds every acknowledgement on its way to `leader`.
+/// Holds all append and heartbeat responses in transit to `leader`.
 fn hold_acknowledgements(drive: &Drive, leader: StoreId) -> [FilterId; 2] {
     use raft::eraftpb::MessageType::{MsgAppendResponse, MsgHeartbeatResponse};
     [MsgAppendResponse, MsgHeartbeatResponse].map(|kind| {
@@ -24,15 +24,15 @@ fn hold_acknowledgements(drive: &Drive, leader: StoreId) -> [FilterId; 2] {
     })
 }
 
-/// Modes 4, 5 and 7: the lease has run out because no acknowledgement comes; the first read asks
-/// for an index, the others join it, a replica's read waits for the same quorum. Then the
-/// acknowledgements arrive.
+/// Modes 4, 5 and 7: the lease expires because acknowledgements are held. The first read issues a
+/// ReadIndex request, later reads are batched with it, and a replica read waits for the same
+/// quorum. Then the acknowledgements are released.
 pub(crate) async fn expired(drive: &Drive) -> Result<()> {
     for _ in 0..4 {
         let leader = drive.leader().await?;
         let follower = StoreId(leader.0 % 3 + 1);
         let held = hold_acknowledgements(drive, leader);
-        // Longer than the lease, shorter than the leader's own patience with a silent quorum.
+        // Longer than the lease, but shorter than the leader's check-quorum timeout.
         tokio::time::sleep(drive.config.max_leader_lease + Duration::from_millis(10)).await;
         let mut reads = JoinSet::new();
         for from in [ReadFrom::Leader; 6].into_iter().chain([ReadFrom::Replica(follower); 2]) {
@@ -50,8 +50,8 @@ pub(crate) async fn expired(drive: &Drive) -> Result<()> {
     Ok(())
 }
 
-/// The lease under suspicion: the leadership is being handed over, and nobody knows yet whether the
-/// other side has it. Every read asks the quorum, and none joins another (rule B2).
+/// Suspect lease: a leader transfer is in progress and its outcome is unknown. Every read needs a
+/// quorum, and reads are not batched (rule B2).
 pub(crate) async fn suspect(drive: &Drive) -> Result<()> {
     let leader = drive.leader().await?;
     let target = StoreId(leader.0 % 3 + 1);
@@ -61,7 +61,7 @@ pub(crate) async fn suspect(drive: &Drive) -> Result<()> {
         ..MessageFilter::default()
     };
     let dropped = drive.cluster.network().add_filter(timeout_now, Action::Drop);
-    // The leader sends the message only when the other side has the whole log, so ask until it does.
+    // The leader sends `MsgTimeoutNow` only once the target has caught up, so retry.
     drive
         .until("a suspect lease", || async {
             drive.client.transfer_leader(REGION, target).await.ok()?;
@@ -73,8 +73,8 @@ pub(crate) async fn suspect(drive: &Drive) -> Result<()> {
         drive.read(ReadFrom::Leader).await?;
     }
     drive.cluster.network().remove_filter(dropped);
-    // The hand-over is given up after one election timeout; a read then renews the lease by an
-    // entry of its own, and the lease is trusted again (rule L5).
+    // The transfer is aborted after one election timeout. A read then proposes its own entry, which
+    // renews the lease and makes it valid again (rule L5).
     drive
         .until("the end of the suspicion", || async {
             let answer = drive.client.read(KEY, ReadFrom::Leader).await.ok()?;

@@ -1,4 +1,4 @@
-//! The conditions that a read can meet, each brought about on the running cluster.
+//! Read scenarios, each staged on the running cluster.
 
 pub(crate) mod lag;
 pub(crate) mod leader;

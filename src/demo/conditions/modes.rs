@@ -1,11 +1,11 @@
-//! Reads with nothing in their way, in each mode.
+//! Reads on a healthy cluster, in each mode.
 
 use anyhow::Result;
 use raftlens_core::{ReadFrom, SnapContext};
 
 use crate::demo::drive::{Drive, KEY, OTHER_KEY};
 
-/// Mode 1: under the lease, on the reader's thread.
+/// Mode 1: a lease read on the caller's thread.
 pub(crate) async fn lease(drive: &Drive) -> Result<()> {
     for _ in 0..300 {
         drive.read(ReadFrom::Leader).await?;
@@ -29,7 +29,7 @@ pub(crate) async fn shared_snapshot(drive: &Drive) -> Result<()> {
     Ok(())
 }
 
-/// Mode 6, one after the other, and mode 5, many at once on one round.
+/// Mode 6, sequential quorum reads, and mode 5, concurrent reads batched in one heartbeat round.
 pub(crate) async fn quorum(drive: &Drive) -> Result<()> {
     for _ in 0..60 {
         drive.read(ReadFrom::LeaderQuorum).await?;
@@ -47,7 +47,7 @@ pub(crate) async fn quorum(drive: &Drive) -> Result<()> {
     Ok(())
 }
 
-/// Mode 13: only the index, from the leader and from a replica.
+/// Mode 13: ReadIndex without a read, on the leader and on a replica.
 pub(crate) async fn read_index_only(drive: &Drive) -> Result<()> {
     let follower = drive.follower().await?;
     for from in [ReadFrom::Leader, ReadFrom::Replica(follower)] {
@@ -59,7 +59,8 @@ pub(crate) async fn read_index_only(drive: &Drive) -> Result<()> {
     Ok(())
 }
 
-/// Mode 8: on a replica, the leader answers from its lease. Also mode 3 for single keys.
+/// Mode 8: replica reads, whose ReadIndex the leader serves from its lease. Also mode 3 for single
+/// keys.
 pub(crate) async fn replica(drive: &Drive) -> Result<()> {
     let follower = drive.follower().await?;
     for _ in 0..60 {

@@ -1,4 +1,4 @@
-//! Reads that cannot be answered: each gets a typed error, and its trace says which check refused it.
+//! Rejected reads: each gets a typed error, and its trace shows which check rejected it.
 
 use anyhow::Result;
 use raftlens_core::{AdminCommand, Error, PeerId, ReadFrom, RegionId, SnapContext, StoreId};
@@ -54,7 +54,7 @@ pub(crate) async fn wrong_addressee(drive: &Drive) -> Result<()> {
     })
 }
 
-/// A region that is being flashed back lets only flashback requests pass.
+/// A region in flashback accepts only flashback requests.
 pub(crate) async fn flashback(drive: &Drive) -> Result<()> {
     drive.leader().await?;
     let (kv, ctx) = drive.client.context(KEY, ReadFrom::Leader)?;

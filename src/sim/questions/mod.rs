@@ -1,8 +1,8 @@
-//! The questions that the charts of the read path leave open, each answered by a simulated run and
-//! its picture. `dot/QUESTIONS.md` has the words.
+//! The questions that the read path charts leave open, each answered by a simulated run and its
+//! diagram. The text is in `dot/QUESTIONS.md`.
 //!
-//! Each is a script beside this file: its first line is the title of the picture. Where a rule is taken away, or
-//! an assumption broken, the picture has the wrong arrow in red.
+//! Each is a script in this directory, whose first line is the diagram's title. Where a rule is
+//! disabled or an assumption broken, the offending edge is red.
 
 use anyhow::{Context as _, Result, bail, ensure};
 use raftlens_core::Tracer;
@@ -18,7 +18,7 @@ use super::scripted::{Shown, told};
 use super::{explain, words};
 use crate::usage::Usage;
 
-/// A question, by the name of its picture.
+/// A question, named after its diagram.
 #[derive(Clone, Copy)]
 pub(crate) struct Question {
     pub(crate) name: &'static str,
@@ -26,14 +26,14 @@ pub(crate) struct Question {
     shows: Shows,
 }
 
-/// What the picture shows of the run.
+/// The kind of diagram drawn for a run.
 #[derive(Clone, Copy)]
 enum Shows {
-    /// What happened, and the messages of these types.
+    /// A sequence diagram that includes messages of these types.
     Messages(Shown<'static>),
-    /// How often its reads went through these functions and branches.
+    /// Call counts of the reads through these functions and branches.
     Calls(&'static [&'static str]),
-    /// How writes renewed the lease, and when readers were told.
+    /// Lease renewals by writes, and when readers saw them.
     Renewals,
 }
 
@@ -45,7 +45,7 @@ macro_rules! questions {
 
 const ASKING: Shows = Shows::Messages(&["MsgReadIndex", "MsgReadIndexResp"]);
 
-/// All of them, in the order of the page.
+/// All questions, in the order of the document.
 pub(crate) const QUESTIONS: &[Question] = questions! {
     "lease_check_of_the_reader": Shows::Calls(&[
         "LocalReader::propose_raft_command",
@@ -88,7 +88,7 @@ pub(crate) const QUESTIONS: &[Question] = questions! {
 };
 
 impl Question {
-    /// Plays the script, and draws it.
+    /// Runs the script and draws its diagram.
     pub(crate) fn draw(&self) -> Result<FlowGraph> {
         let watch = Watch::default();
         let time = watch.time.clone();
@@ -112,7 +112,7 @@ impl Question {
     }
 }
 
-/// The questions that `name` means: one, or `all`.
+/// Looks up one question by name, or `all`.
 pub(crate) fn find(name: &str) -> Result<Vec<Question>> {
     let all = QUESTIONS.iter().copied();
     let found: Vec<Question> =
@@ -124,7 +124,7 @@ pub(crate) fn find(name: &str) -> Result<Vec<Question>> {
     Ok(found)
 }
 
-/// The traces of the reads that the story has.
+/// The traces of the story's reads.
 fn reads(world: &World, traces: TraceSet) -> TraceSet {
     let story = world.story();
     let called = story.scenes.iter().filter_map(|scene| match &scene.what {
@@ -135,7 +135,7 @@ fn reads(world: &World, traces: TraceSet) -> TraceSet {
     explain::traces_of(traces, &called.filter(is_read).collect())
 }
 
-/// Draws the calls among these functions and branches: how often, not how long, since simulated
+/// Draws call counts for these functions and branches. Latency is omitted, because simulated
 /// functions take no time.
 fn calls(title: &str, boxes: &[&str], traces: &TraceSet) -> Result<FlowGraph> {
     let options = Options {
@@ -145,7 +145,7 @@ fn calls(title: &str, boxes: &[&str], traces: &TraceSet) -> Result<FlowGraph> {
     };
     let timed = FlowGraph::from_trace(traces, &options)?;
     let mut graph = FlowGraph::new(title);
-    // Without lines: a picture that is kept must not change when code above it does.
+    // Omit line numbers, so that committed diagrams do not change when code moves.
     let ids: Vec<BoxId> = timed
         .boxes()
         .map(|(_, it)| FlowBox { latency: Latency::new(), line: None, ..it.clone() })
@@ -158,7 +158,7 @@ fn calls(title: &str, boxes: &[&str], traces: &TraceSet) -> Result<FlowGraph> {
     Ok(graph)
 }
 
-/// Draws writes, each of which renews the lease, and those of which the readers hear.
+/// Draws the writes that renew the lease, and the renewals published to readers.
 fn renewals(title: &str, world: &World) -> FlowGraph {
     let (story, from_ns) = (world.story(), world.story_began_ns());
     let mut picture = Picture::new(&story, from_ns);
@@ -185,7 +185,7 @@ mod tests {
 
     use super::*;
 
-    /// `UPDATE_GOLDENFILES=1` writes down what comes of them today.
+    /// `UPDATE_GOLDENFILES=1` rewrites the expected output.
     #[test]
     fn every_script_plays_as_it_is_written() {
         for question in QUESTIONS {

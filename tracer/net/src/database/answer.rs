@@ -1,40 +1,40 @@
-//! From a sample to reasons with the counts of all requests, whichever database counts.
+//! Backend-independent analysis: explains a sample, then counts each finding over all requests.
 
 use std::collections::HashSet;
 use std::ops::Range;
 
-use super::limits::{SlowFrom, position, slow};
-use super::marks::{Counted, Sample};
-use super::tell::{Found, tell};
+use super::limits::{SlowThreshold, position, slow};
+use super::marks::{LabelledPredicate, Sample};
+use super::tell::{MatchCounts, tell};
 use super::{Asked, FirstLook};
 use raftlens_analysis::explain::{Explained, Explainer, Reason, Settings};
 use raftlens_model::{Span, TraceId, TraceSet};
 
-/// With fewer slow requests in the sample, more are fetched.
+/// Additional slow requests are fetched if the sample is expected to contain fewer than this.
 const SLOW_WANTED: usize = 150;
-/// So many reasons are counted, beside up to eight values.
+/// Maximum number of findings counted, in addition to up to eight attribute values.
 const COUNTED_MAX: usize = 24;
 
-/// A database that knows which of its requests are slow.
+/// A backend that can count requests, given per-operation latency thresholds.
 pub(super) trait Counter {
     type Error;
 
-    /// How many requests there are.
+    /// Total number of requests.
     fn requests(&self) -> u64;
-    /// When they begin, in nanoseconds since the Unix epoch.
+    /// Range of request start times, in nanoseconds since the Unix epoch.
     fn period_ns(&self) -> Range<u64>;
-    fn limits(&self) -> &[SlowFrom];
-    /// The traces of some more slow requests.
+    fn limits(&self) -> &[SlowThreshold];
+    /// Fetches the traces of additional slow requests that are not in `known`.
     fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, Self::Error>;
-    /// Values whose requests seem to be mostly slow.
-    fn contrast(&self) -> Result<Vec<Counted>, Self::Error>;
-    /// How many requests have each mark.
-    fn count(&self, marks: &[&Counted]) -> Result<Vec<Found>, Self::Error>;
+    /// Finds candidate attribute values whose requests are mostly slow.
+    fn contrast(&self) -> Result<Vec<LabelledPredicate>, Self::Error>;
+    /// Counts the requests that match each predicate.
+    fn count(&self, marks: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, Self::Error>;
 }
 
 impl Asked {
-    /// The answer where what was fetched is all that is known.
-    pub(super) fn of_fetched(explained: Explained) -> Asked {
+    /// Builds the result from the fetched traces alone, without backend counts.
+    pub(super) fn from_fetched(explained: Explained) -> Asked {
         let fetched = explained.paths.reasons().requests;
         Asked {
             explained,
@@ -47,12 +47,12 @@ impl Asked {
     }
 }
 
-/// Has all requests counted by what was found in a sample of them.
+/// Has the backend count the sample's findings over all requests.
 pub(super) fn answer<C: Counter>(
     counter: &C,
     mut explained: Explained,
     settings: &Settings,
-    tell_first: &mut dyn FnMut(FirstLook<'_>),
+    on_first_result: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Asked, C::Error> {
     let (requests, limits) = (counter.requests(), counter.limits());
     let mut fetched = explained.paths.reasons().requests;
@@ -60,7 +60,7 @@ pub(super) fn answer<C: Counter>(
     let mut is_told = false;
     let mut look = |reasons: &[Reason], fetched: u64| {
         if let Some(reason) = reasons.first().filter(|_| !is_told) {
-            tell_first(FirstLook { reason, fetched, requests });
+            on_first_result(FirstLook { reason, fetched, requests });
             is_told = true;
         }
     };
@@ -69,7 +69,7 @@ pub(super) fn answer<C: Counter>(
     let all_slow = slow(limits);
     let expected = all_slow as f64 / requests.max(1) as f64 * fetched as f64;
     if all_slow > 0 && expected < SLOW_WANTED as f64 {
-        let known = traces.spans.iter().map(|it| it.trace_id).collect();
+        let known = traces.spans.iter().map(|span| span.trace_id).collect();
         traces.append(counter.fetch_slow(&known)?);
         let with_slow = explain_traces(settings, traces.clone(), limits);
         fetched = with_slow.paths.reasons().requests;
@@ -79,33 +79,33 @@ pub(super) fn answer<C: Counter>(
     let slow_ids = slow_traces(traces, limits);
     let sample = Sample { traces, slow: &slow_ids };
     let mut of_reasons: Vec<_> =
-        reasons.iter().take(COUNTED_MAX).map(|it| sample.counted(it)).collect();
+        reasons.iter().take(COUNTED_MAX).map(|reason| sample.counted(reason)).collect();
     of_reasons.resize(reasons.len(), None);
     let values = if all_slow > 0 { counter.contrast()? } else { Vec::new() };
-    let marks: Vec<&Counted> = of_reasons.iter().flatten().chain(&values).collect();
+    let marks: Vec<&LabelledPredicate> = of_reasons.iter().flatten().chain(&values).collect();
     let counts = if marks.is_empty() { Vec::new() } else { counter.count(&marks)? };
     let found = explained.paths.reasons_mut();
     found.requests = requests;
     found.slow = all_slow;
-    found.limits = limits.iter().map(SlowFrom::told).collect();
+    found.limits = limits.iter().map(SlowThreshold::told).collect();
     found.reasons = tell(reasons, &of_reasons, &values, &counts, &counter.period_ns());
     found.slow_requests = slow_ids.into_iter().collect();
-    Ok(Asked { fetched, ..Asked::of_fetched(explained) })
+    Ok(Asked { fetched, ..Asked::from_fetched(explained) })
 }
 
-/// Explains traces as those of a file; by the limits of all requests, if there are any.
+/// Analyses traces like a file, using the thresholds computed over all requests, if any.
 pub(super) fn explain_traces(
     settings: &Settings,
     traces: TraceSet,
-    limits: &[SlowFrom],
+    limits: &[SlowThreshold],
 ) -> Explained {
-    // What was fetched fits into memory, and is looked at again.
+    // The fetched traces fit in memory and are needed again later.
     let mut explainer =
         Explainer::new(Settings { window_bytes: usize::MAX / 2, ..settings.clone() });
     explainer.keep_requests();
-    let limit = |it: &SlowFrom| ([it.service.clone(), it.operation.clone()], it.limit_ns);
+    let limit = |it: &SlowThreshold| ([it.service.clone(), it.operation.clone()], it.limit_ns);
     if !limits.is_empty() {
-        // More slow requests stand beside the others than there were: at some times alone, it would seem.
+        // Slow requests are oversampled, which would look like a change over time.
         explainer.be_baseline();
         explainer.slow_from(limits.iter().map(limit));
     }
@@ -113,7 +113,7 @@ pub(super) fn explain_traces(
     explainer.finish()
 }
 
-/// The reasons of `first`, then those of `second` that say something else.
+/// Appends to `first` the findings of `second` that it does not already cover.
 fn joined(mut first: Vec<Reason>, second: Vec<Reason>) -> Vec<Reason> {
     for reason in second {
         let is_known = |it: &Reason| {
@@ -128,19 +128,19 @@ fn joined(mut first: Vec<Reason>, second: Vec<Reason>) -> Vec<Reason> {
     first
 }
 
-/// The spans that begin requests, each with its service.
-pub(super) fn first_spans(traces: &TraceSet) -> impl Iterator<Item = (&str, &Span)> {
-    traces.spans.iter().filter(|it| it.parent_span_id.is_none()).map(|span| {
+/// Root spans, each with its service name.
+pub(super) fn root_spans(traces: &TraceSet) -> impl Iterator<Item = (&str, &Span)> {
+    traces.spans.iter().filter(|span| span.parent_span_id.is_none()).map(|span| {
         let resource = traces.resources.get(span.resource as usize);
-        (resource.and_then(|it| it.service_name()).unwrap_or(""), span)
+        (resource.and_then(|resource| resource.service_name()).unwrap_or(""), span)
     })
 }
 
-/// The traces whose request is slow.
-fn slow_traces(traces: &TraceSet, limits: &[SlowFrom]) -> HashSet<TraceId> {
+/// IDs of the traces whose root span is slow.
+fn slow_traces(traces: &TraceSet, limits: &[SlowThreshold]) -> HashSet<TraceId> {
     let is_slow = |(service, span): &(&str, &Span)| {
         position(limits, service, &span.name)
             .is_some_and(|at| span.duration_ns() >= limits[at].limit_ns)
     };
-    first_spans(traces).filter(is_slow).map(|(_, span)| span.trace_id).collect()
+    root_spans(traces).filter(is_slow).map(|(_, span)| span.trace_id).collect()
 }

@@ -1,4 +1,5 @@
-//! Which of all requests are slow, by the counts of the database and the rules for those of a file.
+//! Per-operation latency thresholds, computed from backend histograms by the same rules as for
+//! files.
 
 use std::collections::BTreeMap;
 
@@ -8,18 +9,19 @@ use raftlens_analysis::explain::{CountedOperation, RequestLimit, STEP_LIMITS, li
 use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 
-/// Operations have limits of their own only with so many requests. The others of a service are taken together.
+/// Minimum request count for an operation to get its own threshold. The remaining operations of a
+/// service are pooled.
 const REQUESTS_MIN: u64 = 10;
-/// The same for a name with an id in it, which is seldom an operation of its own.
+/// The same minimum for names that contain an ID, which are rarely distinct operations.
 const WITH_ID_MIN: u64 = 200;
-/// The operation that stands for the others of a service.
+/// Operation name of a service's pooled operations.
 pub(super) const OTHERS: &str = "";
-/// So far below its middle a standard deviation lies.
-const DEVIATION_BELOW: f64 = 0.158_7;
+/// The quantile one standard deviation below the median of a normal distribution.
+const LOW_QUANTILE: f64 = 0.158_7;
 
-/// From which duration on requests are slow that begin with an operation.
+/// Latency threshold at or above which requests of a root operation are slow.
 #[derive(Clone, Debug)]
-pub(super) struct SlowFrom {
+pub(super) struct SlowThreshold {
     pub(super) service: String,
     pub(super) operation: String,
     pub(super) limit_ns: u64,
@@ -28,24 +30,24 @@ pub(super) struct SlowFrom {
     median_ns: u64,
 }
 
-/// The limits of all operations, those with the most slow requests first. The first `own_max` may have one
-/// of their own.
+/// Computes all thresholds, sorted by descending number of slow requests. At most `own_max`
+/// operations get their own.
 pub(super) fn limits(
     all: &[Operation],
     own_max: usize,
     threshold_ns: Option<u64>,
-) -> Vec<SlowFrom> {
-    let operations = &together(all, own_max);
+) -> Vec<SlowThreshold> {
+    let operations = &pool_rare_operations(all, own_max);
     let counted: Vec<CountedOperation> = operations.iter().map(counted).collect();
     let found = match threshold_ns {
         Some(threshold_ns) => vec![Some(threshold_ns); operations.len()],
         None => limits_of_counted(&counted),
     };
     let limit = |(operation, limit_ns): (&Operation, Option<u64>)| {
-        // Counts are exact where the steps of the survey begin; a threshold needs `recount`.
+        // Counts are exact at bucket boundaries; an explicit threshold needs `recount`.
         let limit_ns = threshold_ns.or(limit_ns.map(least_step_ns))?;
         let Operation { service, name, durations, .. } = operation;
-        Some(SlowFrom {
+        Some(SlowThreshold {
             service: service.clone(),
             operation: name.clone(),
             limit_ns,
@@ -54,13 +56,13 @@ pub(super) fn limits(
             median_ns: durations.quantile_ns(0.5),
         })
     };
-    let mut limits: Vec<SlowFrom> = operations.iter().zip(found).filter_map(limit).collect();
-    limits.order_by_key(|it| std::cmp::Reverse((it.slow, it.requests)));
+    let mut limits: Vec<SlowThreshold> = operations.iter().zip(found).filter_map(limit).collect();
+    limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
     limits
 }
 
-/// The operations with many requests, then one for the others of each service.
-fn together(all: &[Operation], own_max: usize) -> Vec<Operation> {
+/// The high-volume operations, followed by one pooled operation per service.
+fn pool_rare_operations(all: &[Operation], own_max: usize) -> Vec<Operation> {
     let mut own = Vec::new();
     let mut others: BTreeMap<&str, Operation> = BTreeMap::new();
     for operation in all {
@@ -84,40 +86,43 @@ fn counted(operation: &Operation) -> CountedOperation {
     for (from, times) in requests_from[1..].iter_mut().zip(STEP_LIMITS) {
         *from = durations.at_least_ns((median_ns as f64 * times) as u64);
     }
-    CountedOperation { median_ns, low_ns: durations.quantile_ns(DEVIATION_BELOW), requests_from }
+    CountedOperation { median_ns, low_ns: durations.quantile_ns(LOW_QUANTILE), requests_from }
 }
 
-/// How many requests are slow.
-pub(super) fn slow(limits: &[SlowFrom]) -> u64 {
-    limits.iter().map(|it| it.slow).sum()
+/// Total number of slow requests.
+pub(super) fn slow(limits: &[SlowThreshold]) -> u64 {
+    limits.iter().map(|limit| limit.slow).sum()
 }
 
-/// Which limit holds for an operation: its own, before that of the others of its service.
-pub(super) fn position(limits: &[SlowFrom], service: &str, operation: &str) -> Option<usize> {
+/// Index of an operation's threshold: its own if it has one, otherwise its service's pooled one.
+pub(super) fn position(limits: &[SlowThreshold], service: &str, operation: &str) -> Option<usize> {
     let all = limits.iter().enumerate().filter(|(_, it)| it.is_of(service, operation));
     all.max_by_key(|(_, it)| it.operation.len()).map(|(at, _)| at)
 }
 
-/// Puts exact counts of slow requests, by service and operation, where a survey knows them by steps.
-pub(super) fn recount(limits: &mut [SlowFrom], slow: impl Iterator<Item = (String, String, u64)>) {
-    limits.iter_mut().for_each(|it| it.slow = 0);
+/// Replaces histogram estimates with exact counts of slow requests by service and operation.
+pub(super) fn recount(
+    limits: &mut [SlowThreshold],
+    slow: impl Iterator<Item = (String, String, u64)>,
+) {
+    limits.iter_mut().for_each(|limit| limit.slow = 0);
     for (service, operation, count) in slow {
         if let Some(at) = position(limits, &service, &operation) {
             limits[at].slow = limits[at].slow.saturating_add(count).min(limits[at].requests);
         }
     }
-    limits.order_by_key(|it| std::cmp::Reverse((it.slow, it.requests)));
+    limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
 }
 
-impl SlowFrom {
-    /// Whether it holds for requests that begin with an operation.
+impl SlowThreshold {
+    /// Whether this threshold applies to a root operation.
     fn is_of(&self, service: &str, operation: &str) -> bool {
         self.service == service && (self.operation == operation || self.operation == OTHERS)
     }
 
-    /// The same as people read it.
+    /// Converts the threshold to its report form.
     pub(super) fn told(&self) -> RequestLimit {
-        let SlowFrom { service, operation, limit_ns, requests, slow, median_ns } = self;
+        let SlowThreshold { service, operation, limit_ns, requests, slow, median_ns } = self;
         let operation = if operation == OTHERS { "(other operations)" } else { operation };
         let operation = match service.is_empty() {
             true => operation.to_owned(),
@@ -134,7 +139,7 @@ mod tests {
     use crate::live::clickhouse::durations::Durations;
 
     #[test]
-    fn operations_with_ids_in_their_names_have_one_limit() {
+    fn operations_with_ids_share_a_threshold() {
         let operation = |number: u64| {
             let mut durations = Durations::default();
             durations.add(if number.is_multiple_of(100) { 176 } else { 128 }, 90);
@@ -161,9 +166,9 @@ mod tests {
     }
 
     #[test]
-    fn limits_are_those_of_each_operation() {
+    fn thresholds_are_per_operation() {
         let mut durations = Durations::default();
-        // 64 µs for most, and 64 times as long for some.
+        // Most take 64 µs, and some 64 times as long.
         durations.add(128, 99_000);
         durations.add(176, 1_000);
         let operation =

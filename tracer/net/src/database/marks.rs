@@ -1,7 +1,7 @@
-//! What a reason says of requests, as a condition that the database counts by.
+//! Converts findings to predicates ("marks") that the backend can count.
 //!
-//! The traces that were fetched tell where it stands: in the first span, or in which spans below it. So the
-//! database looks there alone.
+//! The sample shows whether a predicate matches the root span or particular descendants, so the
+//! backend searches only those spans.
 
 use std::collections::{BTreeMap, HashSet};
 
@@ -11,71 +11,72 @@ use raftlens_model::operation_names::shape;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
-/// Spans with the most requests that have it are looked at, of so many operations.
+/// Maximum number of operations searched: those with the most matching requests.
 const OPERATIONS_MAX: usize = 8;
-/// Where the first spans of so many of the requests have it, the others are not looked at.
-const OF_FIRST_MIN: f64 = 0.9;
-/// A call is a long one if it takes so many times as long as in requests that are not slow.
+/// If the root span matches in this fraction of matching requests, other spans are not searched.
+const ROOT_SHARE_MIN: f64 = 0.9;
+/// Minimum ratio of a call's median duration in slow requests to that in normal requests.
 const LONG_MIN: f64 = 1.5;
 
-/// What is true of a span; each database has its own words for it.
+/// A backend-independent condition on a span.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Condition {
-    /// An attribute has a value.
+    /// The attribute equals the value.
     Is(Key, Value),
-    /// An attribute is this number or more.
+    /// The attribute is greater than or equal to the number.
     From(Key, f64),
-    /// An attribute is less than this number.
+    /// The attribute is less than the number.
     Below(Key, f64),
-    /// An attribute has this text in it.
+    /// The attribute contains the substring.
     Contains(Key, String),
-    /// Its status has this message.
-    Says(String),
-    /// It has one of these services and names.
+    /// The status message equals the string.
+    StatusMessage(String),
+    /// The service and span name are one of these pairs.
     OneOf(Vec<[String; 2]>),
-    /// It takes so many nanoseconds or more.
-    Takes(u64),
+    /// The duration is at least this many nanoseconds.
+    MinDuration(u64),
     Failed,
 }
 
-/// An attribute of a span, or of its resource.
+/// Key of a span attribute or resource attribute.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Key {
     pub(super) name: String,
-    pub(super) is_of_resource: bool,
+    pub(super) is_resource: bool,
 }
 
-/// Conditions that one span meets together, and where it is looked for.
+/// A predicate on a request: conditions that a single span must all meet.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) enum Mark {
-    /// Of the span that begins the request.
-    OfFirst(Condition),
-    /// Of any span of its trace.
-    OfAny(Vec<Condition>),
+pub(super) enum Predicate {
+    /// Matches the root span.
+    OnRoot(Condition),
+    /// Matches any span of the trace.
+    OnAnySpan(Vec<Condition>),
 }
 
-/// A mark with the words for what requests have.
+/// A predicate with its description.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Counted {
-    pub(super) mark: Mark,
+pub(super) struct LabelledPredicate {
+    pub(super) mark: Predicate,
     /// `region=eu-2`, or `a call of stock GET /stock that takes 200 ms or longer`.
     pub(super) words: String,
-    /// Whether it says where requests are slow, and not which ones.
+    /// Whether it identifies where requests are slow, as opposed to which requests are.
     pub(super) is_place: bool,
 }
 
-impl Counted {
-    /// That the first span has a value; none if that is no cause, whoever has it.
-    pub(super) fn of_value(key: Key, value: Value) -> Option<Counted> {
-        let text = as_text(&value).filter(|it| !it.is_empty())?;
+impl LabelledPredicate {
+    /// Predicate for an attribute value on the root span; `None` if the attribute cannot be a
+    /// cause.
+    pub(super) fn from_value(key: Key, value: Value) -> Option<LabelledPredicate> {
+        let text = as_text(&value).filter(|text| !text.is_empty())?;
         let is_cause = !is_symptom(&key.name) && !is_of_time(&key.name);
         let words = format!("{}={text}", key.name);
-        let mark = Mark::OfFirst(Condition::Is(key, value));
-        is_cause.then_some(Counted { mark, words, is_place: false })
+        let mark = Predicate::OnRoot(Condition::Is(key, value));
+        is_cause.then_some(LabelledPredicate { mark, words, is_place: false })
     }
 }
 
-/// A plain value as reasons write it.
+/// Formats a scalar value as findings do.
 pub(super) fn as_text(value: &Value) -> Option<String> {
     match value {
         Value::Str(text) => Some(text.to_string()),
@@ -86,7 +87,7 @@ pub(super) fn as_text(value: &Value) -> Option<String> {
     }
 }
 
-/// What an attribute is compared with.
+/// A comparison applied to an attribute value.
 #[derive(Clone, Debug, PartialEq)]
 enum Test {
     Is(String),
@@ -94,30 +95,32 @@ enum Test {
     Below(f64),
 }
 
-/// The traces that were fetched.
+/// The fetched traces.
 pub(super) struct Sample<'a> {
     pub(super) traces: &'a TraceSet,
-    /// Those of slow requests.
+    /// Trace IDs of the slow requests.
     pub(super) slow: &'a HashSet<TraceId>,
 }
 
 impl Sample<'_> {
-    /// How the database counts what a reason says; none if it cannot.
-    pub(super) fn counted(&self, reason: &Reason) -> Option<Counted> {
-        let same = |mark| Counted { mark, words: reason.what.clone(), is_place: false };
+    /// The predicate for a finding; `None` if the backend cannot count it.
+    pub(super) fn counted(&self, reason: &Reason) -> Option<LabelledPredicate> {
+        let same = |mark| LabelledPredicate { mark, words: reason.what.clone(), is_place: false };
         match reason.kind {
-            ReasonKind::Attribute => self.of_attribute(&reason.what).map(same),
-            ReasonKind::OtherCalls => self.of_calls(&reason.what).map(same),
+            ReasonKind::Attribute => self.attribute_predicate(&reason.what).map(same),
+            ReasonKind::OtherCalls => self.call_predicate(&reason.what).map(same),
             ReasonKind::Failures => {
-                let of_attribute = || self.of_attribute(&reason.what);
+                let attribute_predicate = || self.attribute_predicate(&reason.what);
                 let of_place = || {
                     let operations = self.operations(&reason.what)?;
-                    Some(Mark::OfAny(vec![operations, Condition::Failed]))
+                    Some(Predicate::OnAnySpan(vec![operations, Condition::Failed]))
                 };
-                of_attribute().or_else(of_place).map(same)
+                attribute_predicate().or_else(of_place).map(same)
             }
-            ReasonKind::SlowOperation | ReasonKind::Pattern(_) => self.of_long_calls(&reason.what),
-            // A change has no condition on single requests.
+            ReasonKind::SlowOperation | ReasonKind::Pattern(_) => {
+                self.slow_call_predicate(&reason.what)
+            }
+            // A change over time has no per-request predicate.
             _ => None,
         }
     }
@@ -127,41 +130,44 @@ impl Sample<'_> {
         resource.and_then(Resource::service_name).unwrap_or("")
     }
 
-    fn of_attribute(&self, what: &str) -> Option<Mark> {
+    fn attribute_predicate(&self, what: &str) -> Option<Predicate> {
         let (key, test) = parse(what)?;
         let is_it = |it: &&Attribute| *it.key == *key && test.holds(&it.value);
-        let has = |all: &[Attribute]| all.iter().any(|it| is_it(&it));
+        let has = |all: &[Attribute]| all.iter().any(|attribute| is_it(&attribute));
         let resources: Vec<bool> =
-            self.traces.resources.iter().map(|it| has(&it.attributes)).collect();
+            self.traces.resources.iter().map(|resource| has(&resource.attributes)).collect();
         let of_resource =
             |span: &Span| resources.get(span.resource as usize).is_some_and(|has| *has);
-        let is_of_resource = resources.contains(&true);
-        let named = |name: &str| Key { name: name.to_owned(), is_of_resource };
+        let is_resource = resources.contains(&true);
+        let named = |name: &str| Key { name: name.to_owned(), is_resource };
         match (&*key, &test) {
-            ("error", Test::Is(text)) if !is_of_resource => {
+            ("error", Test::Is(text)) if !is_resource => {
                 let says =
                     |span: &Span| matches!(&span.status, Status::Error(it) if **it == **text);
                 if self.traces.spans.iter().any(says) {
-                    let condition = Condition::Says(text.clone());
+                    let condition = Condition::StatusMessage(text.clone());
                     return self.place(says, condition);
                 }
             }
-            ("host", Test::Is(host)) if !is_of_resource => {
-                // It was cut out of an address.
+            ("host", Test::Is(host)) if !is_resource => {
+                // The host was extracted from a URL.
                 let address = |it: &&Attribute| {
-                    it.value.as_str().is_some_and(|it| it.contains(&format!("://{host}")))
+                    it.value.as_str().is_some_and(|url| url.contains(&format!("://{host}")))
                 };
                 let found =
-                    self.traces.spans.iter().find_map(|it| it.attributes.iter().find(address));
+                    self.traces.spans.iter().find_map(|span| span.attributes.iter().find(address));
                 if let Some(found) = found {
                     let condition = Condition::Contains(named(&found.key), format!("://{host}"));
-                    return self.place(|it| it.attributes.iter().any(|it| address(&it)), condition);
+                    return self.place(
+                        |span| span.attributes.iter().any(|attribute| address(&attribute)),
+                        condition,
+                    );
                 }
             }
             _ => {}
         }
-        let of_resources = self.traces.resources.iter().flat_map(|it| &it.attributes);
-        let of_spans = self.traces.spans.iter().flat_map(|it| &it.attributes);
+        let of_resources = self.traces.resources.iter().flat_map(|resource| &resource.attributes);
+        let of_spans = self.traces.spans.iter().flat_map(|span| &span.attributes);
         let value = &of_resources.chain(of_spans).find(is_it)?.value;
         let condition = match test {
             Test::Is(_) => Condition::Is(named(&key), value.clone()),
@@ -169,16 +175,16 @@ impl Sample<'_> {
             Test::Below(limit) => Condition::Below(named(&key), limit),
         };
         self.place(
-            |span| if is_of_resource { of_resource(span) } else { has(&span.attributes) },
+            |span| if is_resource { of_resource(span) } else { has(&span.attributes) },
             condition,
         )
     }
 
-    /// Where spans stand of which something is true.
-    fn place(&self, is_it: impl Fn(&Span) -> bool, condition: Condition) -> Option<Mark> {
+    /// Restricts a condition to the root span, or to the operations where it matches in the sample.
+    fn place(&self, is_it: impl Fn(&Span) -> bool, condition: Condition) -> Option<Predicate> {
         let mut operations: BTreeMap<(&str, &str), HashSet<TraceId>> = BTreeMap::new();
         let (mut of_first, mut all) = (HashSet::new(), HashSet::new());
-        for span in self.traces.spans.iter().filter(|it| is_it(it)) {
+        for span in self.traces.spans.iter().filter(|span| is_it(span)) {
             all.insert(span.trace_id);
             if span.parent_span_id.is_none() {
                 of_first.insert(span.trace_id);
@@ -189,19 +195,19 @@ impl Sample<'_> {
         if all.is_empty() {
             return None;
         }
-        if of_first.len() as f64 >= all.len() as f64 * OF_FIRST_MIN {
-            return Some(Mark::OfFirst(condition));
+        if of_first.len() as f64 >= all.len() as f64 * ROOT_SHARE_MIN {
+            return Some(Predicate::OnRoot(condition));
         }
         let mut operations: Vec<_> = operations.into_iter().collect();
         operations.order_by_key(|(_, traces)| std::cmp::Reverse(traces.len()));
-        // One that has them all says as much as all of them.
+        // One operation suffices if it covers every matching trace.
         let most = operations.first().map_or(0, |(_, traces)| traces.len());
         let enough = if most == all.len() { 1 } else { OPERATIONS_MAX };
         let names = operations.iter().take(enough).map(|(operation, _)| *operation);
-        Some(Mark::OfAny(vec![in_operations(names), condition]))
+        Some(Predicate::OnAnySpan(vec![in_operations(names), condition]))
     }
 
-    /// The condition that a span is of an operation, as reasons name it.
+    /// Condition that matches the operation with this label, as findings name it.
     fn operations(&self, label: &str) -> Option<Condition> {
         let named = shape(label);
         let is_it = |span: &Span| {
@@ -213,21 +219,22 @@ impl Sample<'_> {
             };
             own == label || named.is_some() && shape(&own) == named
         };
-        let found = self.traces.spans.iter().filter(|it| is_it(it));
-        let mut found: Vec<(&str, &str)> = found.map(|it| (self.service(it), &*it.name)).collect();
+        let found = self.traces.spans.iter().filter(|span| is_it(span));
+        let mut found: Vec<(&str, &str)> =
+            found.map(|span| (self.service(span), &*span.name)).collect();
         found.order();
         found.dedup();
-        // So many names have ids in them, and are not all here.
+        // This many names means that they contain IDs and the sample has only some of them.
         let is_told = !found.is_empty() && found.len() <= OPERATIONS_MAX;
         is_told.then(|| in_operations(found.into_iter()))
     }
 
-    fn of_calls(&self, label: &str) -> Option<Mark> {
-        self.operations(label).map(|it| Mark::OfAny(vec![it]))
+    fn call_predicate(&self, label: &str) -> Option<Predicate> {
+        self.operations(label).map(|condition| Predicate::OnAnySpan(vec![condition]))
     }
 
-    /// That an operation takes longer than it does in requests that are not slow.
-    fn of_long_calls(&self, label: &str) -> Option<Counted> {
+    /// Predicate for calls of an operation that take longer than they do in normal requests.
+    fn slow_call_predicate(&self, label: &str) -> Option<LabelledPredicate> {
         let operations = self.operations(label)?;
         let mut times: [Vec<u64>; 2] = Default::default();
         for span in &self.traces.spans {
@@ -246,8 +253,8 @@ impl Sample<'_> {
         }
         let long_ns = (slow_ns as f64 * others_ns as f64).sqrt() as u64;
         let time = raftlens_model::duration::write_duration(long_ns);
-        Some(Counted {
-            mark: Mark::OfAny(vec![operations, Condition::Takes(long_ns)]),
+        Some(LabelledPredicate {
+            mark: Predicate::OnAnySpan(vec![operations, Condition::MinDuration(long_ns)]),
             words: format!("a call of {label} that takes {time} or longer"),
             is_place: true,
         })
@@ -258,7 +265,7 @@ fn in_operations<'a>(all: impl Iterator<Item = (&'a str, &'a str)>) -> Condition
     Condition::OneOf(all.map(|(service, name)| [service, name].map(str::to_owned)).collect())
 }
 
-/// The key and the test in `region=eu-2`, `items>=64` or `items<3`.
+/// Parses `region=eu-2`, `items>=64` or `items<3` into a key and a comparison.
 fn parse(what: &str) -> Option<(String, Test)> {
     let at = what.find(['=', '<', '>'])?;
     let (key, rest) = what.split_at(at);
@@ -282,9 +289,9 @@ impl Test {
             _ => None,
         };
         match self {
-            Test::Is(text) => as_text(value).is_some_and(|it| it == *text),
-            Test::From(least) => number.is_some_and(|it| it >= *least),
-            Test::Below(limit) => number.is_some_and(|it| it < *limit),
+            Test::Is(text) => as_text(value).is_some_and(|actual| actual == *text),
+            Test::From(least) => number.is_some_and(|actual| actual >= *least),
+            Test::Below(limit) => number.is_some_and(|actual| actual < *limit),
         }
     }
 }
@@ -294,7 +301,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_a_reason_says_is_read_back() {
+    fn attribute_findings_are_parsed() {
         for (what, key, test) in [
             ("region=eu-2", "region", Test::Is("eu-2".to_owned())),
             ("url.full=/a?b>=3", "url.full", Test::Is("/a?b>=3".to_owned())),

@@ -1,5 +1,5 @@
-//! Why requests are slow, asked of a database that holds more traces than anybody fetches: it counts, and what
-//! is in a sample is explained by the code that explains files.
+//! Latency analysis on a backend that holds too many traces to fetch. A sample is analysed like a
+//! file, and the backend counts each finding over all requests.
 //!
 //! ```no_run
 //! use raftlens_tracer::explain::Settings;
@@ -15,16 +15,20 @@
 //! # }
 //! ```
 //!
-//! The way of an answer; from step 4 on it is `answer.rs`, to which `clickhouse/` and `tempo/` are each a `Counter`:
+//! The analysis has six steps. From step 4 on it is in `answer.rs`, for which `clickhouse/` and
+//! `tempo/` each implement `Counter`:
 //!
-//! 1. All requests are counted by their first operation, by time and by duration (`survey.rs`).
-//!    If there are few, all are fetched, and the rest is as with a file.
-//! 2. Twelve short periods are fetched, from ClickHouse whole: a sample in which also what happened at the same time is seen.
-//! 3. `limits.rs` says who is slow. Where few are, some are fetched beside the sample.
-//! 4. [`Explainer`](raftlens_analysis::explain::Explainer) says why.
-//! 5. `contrast.rs` looks among all slow requests for values that the sample cannot have.
-//! 6. `marks.rs` makes a condition of each reason, the database counts all requests by them, and `tell.rs` puts
-//!    the counts into the reasons, with since when (`since.rs`). A reason that does not hold there is left out.
+//! 1. All requests are counted by root operation, time and duration (`survey.rs`). If there are
+//!    few, all are fetched and analysed like a file.
+//! 2. Twelve short time windows are sampled. ClickHouse returns them in full, so the sample
+//!    includes concurrent requests.
+//! 3. `limits.rs` computes latency thresholds. If few requests are slow, additional ones are
+//!    fetched.
+//! 4. [`Explainer`](raftlens_analysis::explain::Explainer) produces findings.
+//! 5. `contrast.rs` searches all slow requests for attribute values too rare for the sample.
+//! 6. `marks.rs` turns each finding into a predicate, the backend counts all matching requests, and
+//!    `tell.rs` adds the counts and the onset time (`since.rs`) to the findings. Findings that the
+//!    counts refute are dropped.
 
 mod answer;
 mod clickhouse;
@@ -41,62 +45,62 @@ use raftlens_analysis::explain::{Explained, Reason, Settings};
 use clickhouse::ask;
 pub use tempo::explain_tempo;
 
-/// What was found, and what it rests on.
+/// The result of a backend analysis, and the data it is based on.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Asked {
-    /// The requests that were fetched, with the counts of all requests in their reasons.
+    /// Analysis of the fetched requests; its findings carry counts over all requests.
     pub explained: Explained,
-    /// How many requests there are.
+    /// Total number of requests.
     pub requests: u64,
-    /// How many were fetched.
+    /// Number of requests fetched.
     pub fetched: u64,
-    /// All requests by when they began and how long they took, if not all were fetched.
+    /// Heatmap of all requests by start time and duration, if only a sample was fetched.
     pub cells: Vec<Cell>,
-    /// How many bytes came over the network.
+    /// Bytes received over the network.
     pub received_bytes: u64,
-    /// Whether the server allowed the limits that the address has; else its own hold.
+    /// Whether the server accepted the URL's query limits; otherwise its own limits apply.
     pub is_bounded: bool,
 }
 
-/// Requests that began within one part of the period and took about as long.
+/// A heatmap cell: the requests in one time bucket and one duration bucket.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Cell {
-    /// When that part begins, in nanoseconds since the Unix epoch.
+    /// Start of the time bucket, in nanoseconds since the Unix epoch.
     pub start_ns: u64,
-    /// About how long they took, in nanoseconds.
+    /// Approximate request duration, in nanoseconds.
     pub took_ns: u64,
-    /// How many there are.
+    /// Number of requests.
     pub requests: u64,
 }
 
-/// What a sample says before all requests are counted, which takes much longer.
+/// A preliminary result from the sample, available long before all requests are counted.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct FirstLook<'a> {
-    /// Its strongest reason. Not all that sets few requests apart holds for all.
+    /// The sample's strongest finding. It may not hold over all requests.
     pub reason: &'a Reason,
-    /// How many requests it has.
+    /// Number of requests in the sample.
     pub fetched: u64,
-    /// How many there are.
+    /// Total number of requests.
     pub requests: u64,
 }
 
-/// Says why requests are slow; the settings are those for a file.
+/// Explains slow requests in ClickHouse, with the same settings as for a file.
 ///
 /// # Errors
 ///
-/// [`ClickHouseError`], also when there are no requests.
+/// [`ClickHouseError`], including when there are no requests.
 pub fn explain(query: &ClickHouseQuery, settings: &Settings) -> Result<Asked, ClickHouseError> {
     explain_and_tell(query, settings, &mut |_| {})
 }
 
-/// The same, and tells what a sample says as soon as that is known.
+/// Like [`explain`], but passes a preliminary result to `tell` as soon as there is one.
 ///
 /// # Errors
 ///
-/// Those of [`explain`].
+/// Same as [`explain`].
 pub fn explain_and_tell(
     query: &ClickHouseQuery,
     settings: &Settings,
@@ -111,12 +115,12 @@ pub fn explain_and_tell(
     })
 }
 
-/// The queries that [`explain`] sends, with made-up values where one depends on the answer to another. Nothing
-/// is sent.
+/// Dry run: returns the queries that [`explain`] would send, with placeholder values where one
+/// depends on the result of another.
 ///
 /// # Errors
 ///
-/// None that the address alone does not have.
+/// Only errors caused by the URL itself.
 pub fn queries(
     query: &ClickHouseQuery,
     settings: &Settings,

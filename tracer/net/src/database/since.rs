@@ -1,23 +1,26 @@
-//! Since when requests are slow for a reason: the part of the period that has nearly all of them.
+//! Onset detection: finds the time interval that contains nearly all slow requests of a finding.
 
 use std::ops::Range;
 
-/// Requests with a reason that lie outside of the part may be so many.
+/// Maximum fraction of matching requests outside the interval.
 const OUTSIDE_MAX: f64 = 0.05;
-/// The part may have so many of all requests, else it says nothing.
+/// Maximum fraction of all requests inside the interval; a wider one is uninformative.
 const PART_MAX: f64 = 0.8;
-/// Fewer requests say nothing.
+/// Minimum number of matching requests.
 const LEAST: u64 = 20;
 
-/// How many requests with a reason began in each slot, and how many in all: the slots that have nearly all of the
-/// first ones, if these are few.
+/// Returns the time buckets that contain nearly all matching requests, if they are a small enough
+/// part of the traffic. `with` and `all` count matching and total requests per bucket.
+///
+/// Each bucket scores its matching requests minus the number expected at the average rate. The
+/// interval is the maximum-sum subarray of the scores, found with Kadane's algorithm.
 pub(super) fn since(with: &[u64], all: &[u64]) -> Option<Range<usize>> {
     let sum = |of: &[u64]| of.iter().sum::<u64>() as f64;
     let (all_with, requests) = (sum(with), sum(all));
     if all_with < LEAST as f64 {
         return None;
     }
-    // The slots in a row that have most above the average (Kadane 1984).
+    // Maximum subarray of the excess over the average rate (Kadane 1984).
     let average = all_with / requests.max(1.0);
     let (mut best, mut found) = (0.0, 0..0);
     let (mut here, mut begin) = (0.0, 0);
@@ -40,14 +43,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_incident_has_a_beginning_and_may_have_an_end() {
+    fn incident_interval_is_detected() {
         let all = [1_000; 10];
         assert_eq!(since(&[0, 0, 1, 0, 0, 0, 90, 80, 95, 90], &all), Some(6..10));
         assert_eq!(since(&[0, 0, 50, 60, 0, 1, 0, 0, 0, 0], &all), Some(2..4));
     }
 
     #[test]
-    fn what_is_there_all_the_time_has_none() {
+    fn constant_rate_has_no_onset() {
         assert_eq!(since(&[10, 12, 9, 11, 10, 8, 12, 10, 9, 11], &[1_000; 10]), None);
         assert_eq!(since(&[0, 0, 3, 0], &[9; 4]), None, "too few");
         assert_eq!(since(&[], &[]), None);

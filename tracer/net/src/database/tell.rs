@@ -1,50 +1,53 @@
-//! Puts the counts of all requests into the reasons that a sample gave.
+//! Updates the sample's findings with counts over all requests.
 
 use std::ops::Range;
 
-use super::marks::Counted;
+use super::marks::LabelledPredicate;
 use crate::live::clickhouse::sql::written;
 use raftlens_analysis::explain::{Counts, Reason, ReasonKind, words};
 
-/// Slow requests must have what a reason says so many times as often as others: what a sample had by chance
-/// does not.
-const TIMES_MIN: f64 = 1.3;
-/// A value that so many slow requests have is told by how many, a rarer one by how many of its requests are slow.
+/// Minimum ratio of a predicate's frequency in slow requests to that in the others. It rejects
+/// findings that were sampling noise.
+const LIFT_MIN: f64 = 1.3;
+/// A value with at least this share of slow requests is reported by that share; a rarer one by the
+/// fraction of its own requests that are slow.
 const COMMON_MIN: f64 = 0.15;
-/// Of the slow requests with a value, so many may have another reason that was told before.
+/// Maximum fraction of a value's slow requests that earlier findings may already explain.
 const KNOWN_MAX: f64 = 0.5;
-/// So many rare values are told.
+/// Maximum number of rare values reported.
 const RARE_MAX: usize = 3;
-/// A value of fewer slow requests says nothing.
+/// Minimum number of slow requests with a value.
 pub(super) const SLOW_MIN: u32 = 10;
-/// A value is told if so many of the requests that have it are slow.
+/// Minimum fraction of a value's requests that must be slow for it to be reported.
 const SLOW_PART_MIN: f64 = 0.5;
-/// And if that is so many times as many as of all.
+/// Minimum ratio of that fraction to the overall fraction of slow requests.
 pub(super) const SLOW_TIMES_MIN: f64 = 5.0;
 
-/// How many requests have something: by those that are slow, and by those that failed.
+/// Counts of the requests that match a predicate, split by slow and by failed.
 #[derive(Clone, Debug)]
-pub(super) struct Found {
+pub(super) struct MatchCounts {
     pub(super) of_slow: Counts,
     pub(super) of_failed: Counts,
-    /// Slow requests that have it, and nothing that was counted before it and says which ones are slow.
+    /// Matching slow requests that match no earlier predicate identifying which requests are slow.
     pub(super) slow_alone: u64,
-    /// When those began that have it, in nanoseconds since the Unix epoch, if not all the time.
+    /// Start times of the matching requests, in nanoseconds since the Unix epoch, if they are
+    /// confined to part of the time range.
     pub(super) began_ns: Option<Range<u64>>,
 }
 
-/// Whether requests with a value are mostly slow, and much more often than the `part` of all that is.
+/// Whether requests with a value are mostly slow, and far more often than the overall slow fraction
+/// `part`.
 pub(super) fn is_mostly_slow(slow_with: f64, others_with: f64, part: f64) -> bool {
     slow_with / (slow_with + others_with).max(1.0) >= SLOW_PART_MIN.max(part * SLOW_TIMES_MIN)
 }
 
-/// The reasons with their counts, and the values that no sample has. `counts` are those of the reasons that can
-/// be counted, then those of the values.
+/// Returns the findings with updated counts, followed by findings for rare values. `counts` has one
+/// entry per countable finding, then one per value.
 pub(super) fn tell(
     reasons: Vec<Reason>,
-    of_reasons: &[Option<Counted>],
-    values: &[Counted],
-    counts: &[Found],
+    of_reasons: &[Option<LabelledPredicate>],
+    values: &[LabelledPredicate],
+    counts: &[MatchCounts],
     period_ns: &Range<u64>,
 ) -> Vec<Reason> {
     let mut told = Vec::new();
@@ -52,7 +55,7 @@ pub(super) fn tell(
     for (mut reason, counted) in reasons.into_iter().zip(of_reasons) {
         let found = counted.as_ref().and_then(|counted| Some((counted, next.next()?)));
         let Some((counted, found)) = found else {
-            reason.evidence.push(OF_FETCHED.to_owned());
+            reason.evidence.push(SAMPLE_ONLY_NOTE.to_owned());
             told.push(reason);
             continue;
         };
@@ -65,16 +68,16 @@ pub(super) fn tell(
             reason.evidence.extend(when(found, period_ns));
             told.push(reason);
         } else if reason.sentence.contains(OF_CALLS) {
-            // A call may be slow in requests that stay below their limit.
-            reason.evidence.push(OF_FETCHED.to_owned());
+            // A call can be slow in requests that stay below their threshold.
+            reason.evidence.push(SAMPLE_ONLY_NOTE.to_owned());
             told.push(reason);
         } else if counted.is_place {
-            // How long a call takes is not all that a pattern says.
+            // A pattern claims more than a call's duration, so these counts cannot refute it.
             told.push(reason);
         }
     }
     let known: Vec<String> =
-        told.iter().flat_map(|it| it.also.iter().chain([&it.what])).cloned().collect();
+        told.iter().flat_map(|reason| reason.also.iter().chain([&reason.what])).cloned().collect();
     let news = values.iter().zip(next).filter(|(value, _)| !known.contains(&value.words));
     let rare = news.filter_map(|(value, found)| {
         let mut reason = rare(value, found)?;
@@ -85,10 +88,10 @@ pub(super) fn tell(
     told
 }
 
-/// When requests began for which it is so, if not all the time.
-fn when(found: &Found, period_ns: &Range<u64>) -> Option<String> {
+/// Describes when the matching requests started, unless they span the whole time range.
+fn when(found: &MatchCounts, period_ns: &Range<u64>) -> Option<String> {
     let Range { start, end } = found.began_ns.as_ref()?;
-    let [from, until] = [start, end].map(|it| written(*it));
+    let [from, until] = [start, end].map(|ns| written(*ns));
     Some(match (*start <= period_ns.start, *end >= period_ns.end) {
         (true, _) => format!("nearly all of them before {until}"),
         (false, true) => format!("nearly all of them since {from}"),
@@ -96,15 +99,15 @@ fn when(found: &Found, period_ns: &Range<u64>) -> Option<String> {
     })
 }
 
-/// Whether slow requests have it more often than others.
+/// Whether the predicate is more frequent in slow requests than in the others.
 fn holds(counts: &Counts) -> bool {
     let part = |with: u64, all: u64| with as f64 / all.max(1) as f64;
     let slow = part(counts.slow_with, counts.slow);
-    slow > 0.0 && slow >= part(counts.others_with, counts.others) * TIMES_MIN
+    slow > 0.0 && slow >= part(counts.others_with, counts.others) * LIFT_MIN
 }
 
-/// Says a reason with the counts of all requests; what the sample said stays as evidence.
-fn put(reason: &mut Reason, counted: &Counted, counts: Counts) {
+/// Rewrites a finding with counts over all requests, keeping the sample's result as evidence.
+fn put(reason: &mut Reason, counted: &LabelledPredicate, counts: Counts) {
     match reason.kind {
         ReasonKind::Attribute | ReasonKind::OtherCalls => {
             let sentence = words::common(reason.kind, &reason.what, &counts);
@@ -133,15 +136,15 @@ fn put(reason: &mut Reason, counted: &Counted, counts: Counts) {
     (reason.others_with, reason.others) = (counts.others_with, counts.others);
 }
 
-/// What is said of a reason that the database has not confirmed.
-const OF_FETCHED: &str = "these are counts of the traces that were fetched";
-/// What stands in each sentence that compares the calls of an operation, and not whole requests.
+/// Note added to a finding that the backend has not confirmed.
+const SAMPLE_ONLY_NOTE: &str = "these are counts of the traces that were fetched";
+/// Substring of every sentence that compares an operation's calls instead of whole requests.
 const OF_CALLS: &str = " requests in which ";
-/// What stands in each sentence about failures.
+/// Substring of every sentence about failures.
 const FAIL: &str = " requests fail";
 
-/// A value that no sample has, if it says something of requests that nothing explains yet.
-fn rare(value: &Counted, found: &Found) -> Option<Reason> {
+/// The finding for a value absent from the sample, if it explains otherwise unexplained requests.
+fn rare(value: &LabelledPredicate, found: &MatchCounts) -> Option<Reason> {
     let Counts { slow_with, slow, others_with, others } = found.of_slow;
     let part = slow as f64 / (slow + others).max(1) as f64;
     if !is_mostly_slow(slow_with as f64, others_with as f64, part)
@@ -167,15 +170,19 @@ fn rare(value: &Counted, found: &Found) -> Option<Reason> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::database::marks::{Condition, Mark};
+    use crate::database::marks::{Condition, Predicate};
 
-    fn found(slow_with: u64, others_with: u64, slow_alone: u64) -> Found {
+    fn found(slow_with: u64, others_with: u64, slow_alone: u64) -> MatchCounts {
         let counts = Counts { slow_with, slow: 1_000, others_with, others: 99_000 };
-        Found { of_slow: counts, of_failed: counts, slow_alone, began_ns: None }
+        MatchCounts { of_slow: counts, of_failed: counts, slow_alone, began_ns: None }
     }
 
-    fn counted(words: &str) -> Counted {
-        Counted { mark: Mark::OfFirst(Condition::Failed), words: words.to_owned(), is_place: false }
+    fn counted(words: &str) -> LabelledPredicate {
+        LabelledPredicate {
+            mark: Predicate::OnRoot(Condition::Failed),
+            words: words.to_owned(),
+            is_place: false,
+        }
     }
 
     fn reason(what: &str, kind: ReasonKind, sentence: &str) -> Reason {
@@ -185,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn reasons_say_what_all_requests_say() {
+    fn findings_use_counts_over_all_requests() {
         let reasons = vec![
             reason("region=eu", ReasonKind::Attribute, "3 of 4 slow requests have region=eu"),
             reason(
@@ -195,10 +202,10 @@ mod tests {
             ),
             reason("by=chance", ReasonKind::Attribute, "4 of 4 slow requests have by=chance"),
         ];
-        let marks = ["region=eu", "shop GET", "by=chance"].map(|it| Some(counted(it)));
+        let marks = ["region=eu", "shop GET", "by=chance"].map(|label| Some(counted(label)));
         let counts = [found(900, 50, 900), found(1_000, 0, 0), found(10, 990, 10)];
         let told = tell(reasons, &marks, &[], &counts, &(0..9));
-        let said: Vec<&str> = told.iter().map(|it| &*it.sentence).collect();
+        let said: Vec<&str> = told.iter().map(|reason| &*reason.sentence).collect();
         assert_eq!(
             said,
             [
@@ -210,19 +217,19 @@ mod tests {
     }
 
     #[test]
-    fn slow_requests_do_not_refute_what_is_said_of_slow_calls() {
+    fn request_counts_do_not_refute_call_findings() {
         let counts = [found(10, 990, 10)];
         let said = words::common_there("stock GET", "port=2", &counts[0].of_slow);
         let reasons = vec![reason("port=2", ReasonKind::Attribute, &said)];
         let told = tell(reasons, &[Some(counted("port=2"))], &[], &counts, &(0..9));
-        assert_eq!(told[0].evidence, [OF_FETCHED]);
+        assert_eq!(told[0].evidence, [SAMPLE_ONLY_NOTE]);
     }
 
     #[test]
-    fn rare_values_are_told_if_nothing_else_explains_them() {
+    fn unexplained_rare_values_are_reported() {
         let values = ["customer=7", "pod=b"].map(counted);
         let began_ns = Some(1_790_000_000_000_000_000..u64::MAX);
-        let counts = [Found { began_ns, ..found(20, 1, 20) }, found(400, 0, 3)];
+        let counts = [MatchCounts { began_ns, ..found(20, 1, 20) }, found(400, 0, 3)];
         let told = tell(Vec::new(), &[], &values, &counts, &(0..u64::MAX));
         let [only] = &told[..] else { panic!("{told:?}") };
         assert_eq!(

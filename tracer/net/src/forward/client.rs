@@ -1,4 +1,4 @@
-//! Sends one request to a backend, over HTTP or gRPC, and reads its answer.
+//! OTLP client: sends one export request over HTTP or gRPC and reads the response.
 
 use std::error::Error;
 use std::io::Write as _;
@@ -18,7 +18,7 @@ use tokio::time::timeout;
 use tonic::Status;
 
 use super::DestinationError;
-use super::answer::{self, Answer};
+use super::answer::{self, ExportOutcome};
 use super::destination::{Destination, Protocol, VARIABLES};
 use crate::receiver::onward::Encoding;
 use crate::tls;
@@ -26,12 +26,12 @@ use raftlens_model::redact;
 
 const AGENT: &str = concat!("raftlens/", env!("CARGO_PKG_VERSION"));
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// More than that of an answer is not read.
-const MAX_ANSWER_BYTES: usize = 1 << 20;
-/// What precedes a message of gRPC: whether it is packed, and its length.
+/// Maximum number of response bytes read.
+const MAX_RESPONSE_BYTES: usize = 1 << 20;
+/// Length of the gRPC frame header: compression flag and message length.
 const FRAME_BYTES: usize = 5;
 
-/// The connections to the backend of one signal.
+/// Connection pool for one signal's backend.
 pub(super) struct Client {
     connections: Connections<HttpsConnector<HttpConnector>, Full<Bytes>>,
     destination: Destination,
@@ -46,17 +46,17 @@ impl Client {
         Ok(Client { connections, destination })
     }
 
-    /// Sends a request and waits for what becomes of it.
-    pub(super) async fn send(&self, body: &Bytes, encoding: Encoding) -> Answer {
+    /// Sends an export request and waits for the outcome.
+    pub(super) async fn send(&self, body: &Bytes, encoding: Encoding) -> ExportOutcome {
         let request = match self.request(body, encoding) {
             Ok(request) => request,
-            Err(why) => return Answer::Refused { why },
+            Err(why) => return ExportOutcome::Refused { why },
         };
         let answered = async {
             let response = self.connections.request(request).await;
             let response = response.map_err(|error| {
                 let why = chain(&error);
-                // One that speaks no TLS may also just close the connection.
+                // A server without TLS may simply close the connection.
                 let is_closed = self.destination.certificates.is_some()
                     && error.is_connect()
                     && tls::was_closed(&error);
@@ -66,24 +66,24 @@ impl Client {
         };
         match timeout(self.destination.timeout, answered).await {
             Ok(Ok(answer)) => answer,
-            Ok(Err(why)) => Answer::Later { after: None, why },
+            Ok(Err(why)) => ExportOutcome::Retry { after: None, why },
             Err(_) => {
                 let why = format!("no answer within {:?}", self.destination.timeout);
-                Answer::Later { after: None, why }
+                ExportOutcome::Retry { after: None, why }
             }
         }
     }
 
     fn request(&self, body: &Bytes, encoding: Encoding) -> Result<Request<Full<Bytes>>, String> {
-        let Destination { uri, protocol, headers, is_packed, .. } = &self.destination;
-        let packed = match is_packed {
-            true => Some(pack(body).map_err(|error| error.to_string())?),
+        let Destination { uri, protocol, headers, is_compressed, .. } = &self.destination;
+        let compressed = match is_compressed {
+            true => Some(compress(body).map_err(|error| error.to_string())?),
             false => None,
         };
-        let bytes = packed.as_ref().unwrap_or(body);
+        let bytes = compressed.as_ref().unwrap_or(body);
         let mut request = Request::new(match protocol {
             Protocol::Http => Full::new(bytes.clone()),
-            Protocol::Grpc => Full::new(framed(bytes, *is_packed)),
+            Protocol::Grpc => Full::new(framed(bytes, *is_compressed)),
         });
         *request.method_mut() = Method::POST;
         *request.uri_mut() = uri.clone();
@@ -102,7 +102,7 @@ impl Client {
         if *protocol == Protocol::Grpc {
             own.insert(TE, HeaderValue::from_static("trailers"));
         }
-        if *is_packed {
+        if *is_compressed {
             let gzip = HeaderValue::from_static("gzip");
             match protocol {
                 Protocol::Http => own.insert(CONTENT_ENCODING, gzip),
@@ -112,13 +112,13 @@ impl Client {
         Ok(request)
     }
 
-    async fn read(&self, response: Response<Incoming>) -> Result<Answer, String> {
+    async fn read(&self, response: Response<Incoming>) -> Result<ExportOutcome, String> {
         let (head, mut body) = response.into_parts();
         let mut bytes = Vec::new();
         let mut trailers = HeaderMap::new();
         while let Some(frame) = body.frame().await {
             match frame.map_err(|error| chain(&error))?.into_data() {
-                Ok(data) if bytes.len() + data.len() > MAX_ANSWER_BYTES => break,
+                Ok(data) if bytes.len() + data.len() > MAX_RESPONSE_BYTES => break,
                 Ok(data) => bytes.extend_from_slice(&data),
                 Err(frame) => trailers.extend(frame.into_trailers().unwrap_or_default()),
             }
@@ -126,7 +126,7 @@ impl Client {
         let sent = || self.destination.headers.values().map(HeaderValue::as_bytes);
         redact::mask_echoes(&mut bytes, sent());
         if self.destination.protocol == Protocol::Http {
-            return Ok(answer::of_http(head.status, &head.headers, &bytes.into()));
+            return Ok(answer::from_http(head.status, &head.headers, &bytes.into()));
         }
         let status = Status::from_header_map(&trailers);
         let status = status.or_else(|| Status::from_header_map(&head.headers));
@@ -136,9 +136,9 @@ impl Client {
             let details = Bytes::copy_from_slice(status.details());
             Status::with_details(status.code(), String::from_utf8_lossy(&message), details)
         });
-        // Nobody packs an answer that was not asked to be.
+        // The response is uncompressed, because no compression was requested.
         let message = bytes.get(FRAME_BYTES..).unwrap_or_default();
-        Ok(answer::of_grpc(head.status, status, message))
+        Ok(answer::from_grpc(head.status, status, message))
     }
 }
 
@@ -155,21 +155,22 @@ fn connector(to: &Destination) -> Result<HttpsConnector<HttpConnector>, Destinat
     })
 }
 
-fn pack(body: &[u8]) -> std::io::Result<Bytes> {
-    let mut packed = GzEncoder::new(Vec::with_capacity(body.len() / 4), Compression::fast());
-    packed.write_all(body)?;
-    Ok(packed.finish()?.into())
+fn compress(body: &[u8]) -> std::io::Result<Bytes> {
+    let mut compressed = GzEncoder::new(Vec::with_capacity(body.len() / 4), Compression::fast());
+    compressed.write_all(body)?;
+    Ok(compressed.finish()?.into())
 }
 
-fn framed(message: &[u8], is_packed: bool) -> Bytes {
+fn framed(message: &[u8], is_compressed: bool) -> Bytes {
     let mut bytes = Vec::with_capacity(FRAME_BYTES + message.len());
-    bytes.push(u8::from(is_packed));
+    bytes.push(u8::from(is_compressed));
     bytes.extend(u32::try_from(message.len()).unwrap_or(u32::MAX).to_be_bytes());
     bytes.extend_from_slice(message);
     bytes.into()
 }
 
-/// An error with what caused it, since the first alone says little, and with what mends it if that is known.
+/// Formats an error with its source chain, since the outermost error says little, and with a fix if
+/// one is known.
 fn chain(error: &(dyn Error + 'static)) -> String {
     let mut text = error.to_string();
     let mut next = error.source();

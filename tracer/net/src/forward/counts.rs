@@ -1,4 +1,4 @@
-//! What became of the requests that were to go on, counted from any thread.
+//! Thread-safe forwarding statistics.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -6,47 +6,46 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use super::causes::Cause;
 use crate::receiver::Signal;
 
-/// Causes that are counted by themselves; further ones are counted together.
+/// Cardinality limit for causes; any further ones share a single counter.
 const MAX_CAUSES: usize = 500;
 
-/// How forwarding goes.
+/// A snapshot of the forwarding statistics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct ForwardCounts {
-    /// What became of each signal that came.
+    /// Statistics per signal.
     pub signals: BTreeMap<Signal, SignalCounts>,
-    /// Requests that were slow or failed, by their causes, if [`Forwarding::explains`] asks for them.
+    /// Slow and failed requests by cause, if [`Forwarding::explains`] is set.
     ///
     /// [`Forwarding::explains`]: super::Forwarding::explains
     pub causes: Vec<CauseCount>,
-    /// What slow requests have in common at the moment, the strongest reason first; asked for in the same
-    /// way.
+    /// Current findings about slow requests, strongest first; enabled by the same setting.
     pub ongoing: Vec<Ongoing>,
-    /// Requests that were let go, by what was asked for, if [`Forwarding::keep`] says so.
+    /// Requests dropped by sampling, per operation, if [`Forwarding::keep`] is set.
     ///
     /// [`Forwarding::keep`]: super::Forwarding::keep
     pub let_go: Vec<LetGoCount>,
 }
 
-/// A reason why requests are slow at the moment.
+/// A currently active cause of slow requests.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Ongoing {
-    /// What it is, in words that stay the same: an operation, or an attribute with its value.
+    /// Stable identifier of the cause: an operation, or an attribute with its value.
     pub cause: String,
-    /// The reason in a sentence, with counts.
+    /// One-sentence description, with counts.
     pub sentence: String,
-    /// When the first of these requests began, in nanoseconds since 1970.
+    /// Start of the first affected request, in nanoseconds since the Unix epoch.
     pub since_ns: u64,
 }
 
-/// Requests for the same thing that were let go.
+/// Requests of one operation that sampling dropped.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub struct LetGoCount {
-    /// A service, and the name of its span.
+    /// Service and span name.
     pub operation: String,
-    /// How many requests.
+    /// Number of requests.
     pub requests: u64,
 }
 
@@ -56,53 +55,53 @@ pub struct LetGoCount {
 pub struct CauseCount {
     /// `slow` or `failed`.
     pub verdict: &'static str,
-    /// What was asked for: a service, and the name of its span.
+    /// Service and name of the root span.
     pub operation: String,
-    /// What made it so: an operation, or an attribute with its value.
+    /// The cause: an operation, or an attribute with its value.
     pub cause: String,
-    /// How many requests.
+    /// Number of requests.
     pub requests: u64,
 }
 
-/// What became of one signal.
+/// Forwarding statistics of one signal.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct SignalCounts {
-    /// Requests that the backend has taken.
+    /// Export requests that the backend accepted.
     pub requests: u64,
-    /// Spans in them.
+    /// Spans in accepted requests.
     pub spans: u64,
-    /// Spans that the backend left out of requests that it took.
+    /// Spans that the backend rejected in partial success responses.
     pub rejected_spans: u64,
-    /// Requests that the backend refused for good.
+    /// Export requests that the backend rejected permanently.
     pub refused_requests: u64,
-    /// Spans in them.
+    /// Spans in permanently rejected requests.
     pub refused_spans: u64,
-    /// Requests that were sent again.
+    /// Number of retries.
     pub retries: u64,
-    /// Spans that wait on disk.
+    /// Spans queued on disk.
     pub waiting_spans: u64,
-    /// What waits on disk, in bytes.
+    /// Bytes queued on disk.
     pub waiting_bytes: u64,
-    /// Bytes on disk that could not be read any more.
+    /// Queued bytes lost to corruption.
     pub damaged_bytes: u64,
-    /// Why the backend takes nothing at the moment, if that is so.
+    /// The error that currently blocks forwarding, if any.
     pub stopped_by: Option<String>,
-    /// What was said of the last request that was refused, or taken in part.
+    /// Message of the latest rejection or partial success.
     pub last_refusal: Option<String>,
 }
 
-/// The counts of one signal while they grow.
+/// Live counters of one signal.
 #[derive(Debug, Default)]
-pub(super) struct Counting(Mutex<SignalCounts>);
+pub(super) struct SignalCounters(Mutex<SignalCounts>);
 
-impl Counting {
+impl SignalCounters {
     pub(super) fn now(&self) -> MutexGuard<'_, SignalCounts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Requests by their causes, while they grow.
+/// Live request counters per cause.
 #[derive(Debug, Default)]
 pub(super) struct CauseCounts(Mutex<BTreeMap<(&'static str, String, String), u64>>);
 
@@ -131,11 +130,11 @@ impl CauseCounts {
     }
 }
 
-/// Requests that were let go, while they grow.
+/// Live counters of requests dropped by sampling.
 #[derive(Debug, Default)]
-pub(super) struct LetGoCounts(Mutex<BTreeMap<String, u64>>);
+pub(super) struct DroppedCounters(Mutex<BTreeMap<String, u64>>);
 
-impl LetGoCounts {
+impl DroppedCounters {
     fn counts(&self) -> MutexGuard<'_, BTreeMap<String, u64>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }

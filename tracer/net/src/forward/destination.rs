@@ -1,5 +1,5 @@
-//! Where requests go on to and how: an address that was given, and the standard variables of
-//! OpenTelemetry's exporters for all that it leaves open.
+//! Resolves the export endpoint and its options from an explicit URL and the standard OpenTelemetry
+//! exporter environment variables.
 
 use std::env;
 use std::time::Duration;
@@ -12,21 +12,21 @@ use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use hyper::http::uri::{Authority, PathAndQuery, Scheme};
 use raftlens_model::redact;
 
-/// What the specification says without a variable.
+/// Default export timeout, from the OpenTelemetry specification.
 const TIMEOUT: Duration = Duration::from_secs(10);
-/// The port at which gRPC is expected everywhere.
+/// The standard OTLP/gRPC port.
 const GRPC_PORT: u16 = 4317;
 
-/// Looks a variable up; an empty one counts as unset.
+/// Looks up an environment variable; an empty one counts as unset.
 pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// An address, or a variable beside it, that cannot work.
+/// An invalid endpoint or exporter environment variable.
 #[derive(Debug, thiserror::Error)]
 #[error("{text:?}: {reason}")]
 pub struct DestinationError {
-    /// What was given, without credentials.
+    /// The offending value, without credentials.
     pub text: String,
-    /// What is wrong with it, and what would not be.
+    /// The problem and the expected form.
     pub reason: String,
 }
 
@@ -36,32 +36,33 @@ impl From<TlsError> for DestinationError {
     }
 }
 
-/// What the names of the variables begin with that hold for all signals.
+/// Prefix of the environment variables that apply to all signals.
 pub(super) const VARIABLES: &str = "OTEL_EXPORTER_OTLP_";
 
-/// How requests travel.
+/// OTLP transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Protocol {
     Http,
     Grpc,
 }
 
-/// Where the requests of one signal go.
+/// Endpoint and options for one signal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Destination {
     pub(super) uri: Uri,
     pub(super) protocol: Protocol,
     pub(super) headers: HeaderMap,
     pub(super) timeout: Duration,
-    /// Whether bodies are sent in gzip.
-    pub(super) is_packed: bool,
-    /// Of an encrypted connection.
+    /// Whether bodies are gzip-compressed.
+    pub(super) is_compressed: bool,
+    /// Certificates, if the connection uses TLS.
     pub(super) certificates: Option<Certificates>,
 }
 
 impl Destination {
-    /// The destination of a signal: `given`, or what the variables say; none if neither says anything.
-    pub(super) fn of(
+    /// Resolves a signal's destination from `given`, or else from the environment; `None` if
+    /// neither has an endpoint.
+    pub(super) fn resolve(
         signal: Signal,
         given: Option<&str>,
         variables: Variables<'_>,
@@ -76,13 +77,13 @@ impl Destination {
             own_endpoint.or_else(|| given.map(str::to_owned)).or_else(|| shared("ENDPOINT"));
         let Some(endpoint) = endpoint else { return Ok(None) };
         let fault = |reason: String| DestinationError { text: redact::endpoint(&endpoint), reason };
-        // Where an address does not say it, this variable may; TLS is what it is about.
-        let is_plain = !said("INSECURE").is_some_and(|it| it.eq_ignore_ascii_case("false"));
+        // This variable decides on TLS for an endpoint without a scheme.
+        let is_plain = !said("INSECURE").is_some_and(|value| value.eq_ignore_ascii_case("false"));
         let address = Address::parse(&endpoint, is_plain).map_err(fault)?;
         let protocol = match said("PROTOCOL").as_deref() {
             _ if address.is_grpc => Protocol::Grpc,
             Some("grpc") => Protocol::Grpc,
-            // JSON is a second form of the same requests; whoever takes it takes protobuf as well.
+            // JSON encodes the same requests, and a server that accepts it also accepts protobuf.
             Some("http/protobuf" | "http/json") => Protocol::Http,
             Some(other) => {
                 let reason = "expected grpc or http/protobuf in OTEL_EXPORTER_OTLP_PROTOCOL";
@@ -107,14 +108,16 @@ impl Destination {
                 }
             },
         };
-        let is_packed = said("COMPRESSION").is_some_and(|it| it.eq_ignore_ascii_case("gzip"));
-        let headers = said("HEADERS").map(|it| headers(&it)).transpose()?.unwrap_or_default();
+        let is_compressed =
+            said("COMPRESSION").is_some_and(|value| value.eq_ignore_ascii_case("gzip"));
+        let headers = said("HEADERS").map(|value| headers(&value)).transpose()?.unwrap_or_default();
         let is_encrypted = uri.scheme() == Some(&Scheme::HTTPS);
-        let certificates = is_encrypted.then(|| Certificates::of(VARIABLES, said)).transpose()?;
-        Ok(Some(Destination { uri, protocol, headers, timeout, is_packed, certificates }))
+        let certificates =
+            is_encrypted.then(|| Certificates::from_env(VARIABLES, said)).transpose()?;
+        Ok(Some(Destination { uri, protocol, headers, timeout, is_compressed, certificates }))
     }
 
-    /// The host and port, for people.
+    /// Host and port, for display.
     pub(super) fn place(&self) -> String {
         self.uri.authority().map(Authority::to_string).unwrap_or_default()
     }
@@ -125,12 +128,12 @@ impl Destination {
     }
 }
 
-/// Where each signal goes; traces at least.
+/// The destination of each signal; always includes traces.
 #[derive(Clone, Debug)]
 pub(super) struct Destinations(pub(super) Vec<(Signal, Destination)>);
 
 impl Destinations {
-    pub(super) fn of(forwarding: &Forwarding) -> Result<Destinations, ForwardError> {
+    pub(super) fn resolve(forwarding: &Forwarding) -> Result<Destinations, ForwardError> {
         let variables = |name: &str| {
             let value = env::var(name).ok()?;
             let value = value.trim();
@@ -138,8 +141,8 @@ impl Destinations {
         };
         let mut found = Vec::new();
         for signal in Signal::ALL {
-            let destination = Destination::of(signal, forwarding.to.as_deref(), &variables)?;
-            found.extend(destination.map(|it| (signal, it)));
+            let destination = Destination::resolve(signal, forwarding.to.as_deref(), &variables)?;
+            found.extend(destination.map(|destination| (signal, destination)));
         }
         match found.first() {
             Some((Signal::Traces, _)) => Ok(Destinations(found)),
@@ -147,7 +150,7 @@ impl Destinations {
         }
     }
 
-    /// The host and port of the backend for traces.
+    /// Host and port of the trace backend.
     pub(super) fn place(&self) -> String {
         self.0.first().map(|(_, it)| it.place()).unwrap_or_default()
     }
@@ -158,7 +161,7 @@ impl Destinations {
         format!("{} by {protocol}", self.place())
     }
 
-    /// The address of the backend for traces, as it can be looked up.
+    /// Host and port of the trace backend, for DNS lookup.
     pub(super) fn host_and_port(&self) -> Option<(String, u16)> {
         let (_, destination) = self.0.first()?;
         let host = destination.uri.host()?.trim_matches(['[', ']']).to_owned();
@@ -166,22 +169,22 @@ impl Destinations {
     }
 }
 
-/// An address in its parts.
+/// A parsed endpoint URL.
 struct Address {
     scheme: Scheme,
     authority: Authority,
     path: String,
-    /// Whether the address itself says so, as `grpc://`.
+    /// Whether the scheme selects gRPC, as `grpc://` does.
     is_grpc: bool,
 }
 
 impl Address {
-    /// Reads an address; `is_plain` is for one that does not say whether it is encrypted.
+    /// Parses an endpoint. `is_plain` selects plaintext if it has no scheme.
     fn parse(text: &str, is_plain: bool) -> Result<Address, String> {
         let example = "like http://127.0.0.1:4318, or http://127.0.0.1:4317 for gRPC";
         // `grpcs` is to `https` what `grpc` is to `http`.
         let of_grpc = text.strip_prefix("grpc");
-        let of_grpc = of_grpc.filter(|it| it.starts_with("://") || it.starts_with("s://"));
+        let of_grpc = of_grpc.filter(|rest| rest.starts_with("://") || rest.starts_with("s://"));
         let whole = match of_grpc {
             Some(rest) => format!("http{rest}"),
             None if text.contains("://") => text.to_owned(),
@@ -204,15 +207,15 @@ impl Address {
                         OTEL_EXPORTER_OTLP_HEADERS, as authorization=..."
                 .to_owned());
         }
-        let path = parts.path_and_query.map(|it| it.as_str().to_owned()).unwrap_or_default();
+        let path = parts.path_and_query.map(|path| path.as_str().to_owned()).unwrap_or_default();
         let path = if path == "/" { String::new() } else { path };
         Ok(Address { scheme, authority, path, is_grpc: of_grpc.is_some() })
     }
 
-    /// The path of a signal below this one, which may be that of a signal already.
+    /// Appends a signal's path to the base path, replacing any signal path already there.
     fn path_for(&self, signal: Signal) -> String {
         let path = self.path.trim_end_matches('/');
-        let base = Signal::ALL.iter().find_map(|it| path.strip_suffix(it.http_path()));
+        let base = Signal::ALL.iter().find_map(|known| path.strip_suffix(known.http_path()));
         format!("{}{}", base.unwrap_or(path), signal.http_path())
     }
 
@@ -224,10 +227,11 @@ impl Address {
     }
 }
 
-/// `key=value,key=value`, with values as in addresses.
+/// Parses `key=value,key=value` with percent-encoded values.
 fn headers(text: &str) -> Result<HeaderMap, DestinationError> {
     let mut headers = HeaderMap::new();
-    for (number, pair) in (1..).zip(text.split(',').map(str::trim).filter(|it| !it.is_empty())) {
+    for (number, pair) in (1..).zip(text.split(',').map(str::trim).filter(|pair| !pair.is_empty()))
+    {
         let name = pair.split('=').next().unwrap_or_default().trim();
         // Any part of a malformed entry may be a secret, so only its position is reported.
         let fault = |reason: &str| DestinationError {
@@ -256,7 +260,7 @@ mod tests {
         given: Option<&str>,
         variables: &[(&str, &str)],
     ) -> Result<Option<Destination>, DestinationError> {
-        Destination::of(signal, given, &|name| {
+        Destination::resolve(signal, given, &|name| {
             let name = name.strip_prefix("OTEL_EXPORTER_OTLP_").unwrap();
             let found = variables.iter().find(|(key, _)| *key == name);
             found.map(|(_, value)| (*value).to_owned())
@@ -270,7 +274,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_is_completed_as_exporters_do_it() {
+    fn endpoint_resolution_matches_exporters() {
         let traces = Signal::Traces;
         let grpc = format!("http://tempo:4317{}", traces.grpc_path());
         goes_to(traces, Some("http://jaeger:4318"), &[], "http://jaeger:4318/v1/traces");
@@ -294,7 +298,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_work_is_said_without_secrets() {
+    fn configuration_errors_omit_secrets() {
         for (given, variables, words) in [
             ("ftp://a", &[][..], "ftp"),
             ("http://", &[], "expected"),
@@ -317,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn headers_are_unescaped_and_own_ones_come_first() {
+    fn headers_are_decoded_and_per_signal_ones_win() {
         let variables =
             [("HEADERS", "authorization=Basic%20YQ==, x-org = 7"), ("LOGS_HEADERS", "x-org=8")];
         let found = destination(Signal::Traces, Some("a:1"), &variables).unwrap().unwrap();

@@ -1,4 +1,4 @@
-//! Forwarding that runs: a queue and a sender for each signal, on a thread of their own.
+//! The running forwarder: one queue and one sender per signal, on a dedicated thread.
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -10,9 +10,9 @@ use tokio::runtime;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 
-use super::causes::{Explained, Judging, Sampler, Verdicts};
+use super::causes::{AnalysisThread, Explained, Sampler, Verdicts};
 use super::client::Client;
-use super::counts::{CauseCounts, Counting, LetGoCounts};
+use super::counts::{CauseCounts, DroppedCounters, SignalCounters};
 use super::destination::Destinations;
 use super::inlet::Inlet;
 use super::queue::{OpenError, Queue};
@@ -21,48 +21,48 @@ use super::{ForwardCounts, ForwardError, Forwarding, SignalCounts, metrics};
 use crate::receiver::Signal;
 use crate::receiver::onward::MoreMetrics;
 
-/// How long what waits has at the end to be sent.
+/// Time allowed to drain the queues on shutdown.
 const GRACE: Duration = Duration::from_secs(5);
 
-/// Forwarding that runs, on a thread of its own.
+/// Handle to a running forwarder thread.
 #[derive(Debug)]
 pub struct Forwarder {
-    /// Where traces go, for people.
+    /// The trace backend, for display.
     place: String,
-    known: Known,
-    /// Says to stop when it changes or is dropped.
+    known: SharedStats,
+    /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
     thread: JoinHandle<()>,
 }
 
-/// What is known from outside.
+/// Statistics shared with other threads.
 #[derive(Clone, Debug)]
-struct Known {
+struct SharedStats {
     lanes: Vec<Lane>,
     causes: Arc<CauseCounts>,
-    let_go: Arc<LetGoCounts>,
+    let_go: Arc<DroppedCounters>,
     verdicts: Option<watch::Receiver<Verdicts>>,
 }
 
-impl Known {
+impl SharedStats {
     fn counts(&self) -> ForwardCounts {
-        let signals = self.lanes.iter().map(|it| (it.signal, it.counts())).collect();
-        let found = self.verdicts.as_ref().map(|it| Arc::clone(&it.borrow().found));
+        let signals = self.lanes.iter().map(|lane| (lane.signal, lane.counts())).collect();
+        let found = self.verdicts.as_ref().map(|verdicts| Arc::clone(&verdicts.borrow().found));
         ForwardCounts {
             signals,
             causes: self.causes.all(),
-            ongoing: found.map(|it| it.ongoing.clone()).unwrap_or_default(),
+            ongoing: found.map(|found| found.ongoing.clone()).unwrap_or_default(),
             let_go: self.let_go.all(),
         }
     }
 }
 
-/// What is known of one signal from outside.
+/// Shared queue and counters of one signal.
 #[derive(Clone, Debug)]
 struct Lane {
     signal: Signal,
     queue: Arc<Queue>,
-    counts: Arc<Counting>,
+    counts: Arc<SignalCounters>,
 }
 
 impl Lane {
@@ -78,7 +78,7 @@ impl Lane {
 }
 
 impl Forwarder {
-    /// Opens the queues, and begins to send what waits in them.
+    /// Opens the queues and starts sending their contents.
     pub(super) fn start(
         forwarding: &Forwarding,
         destinations: Destinations,
@@ -94,41 +94,42 @@ impl Forwarder {
         let disk_fault = |source| ForwardError::Queue { path: forwarding.queue.clone(), source };
         let is_judged = forwarding.explains || forwarding.keep.is_some();
         let causes = Arc::new(CauseCounts::default());
-        let let_go = Arc::new(LetGoCounts::default());
+        let let_go = Arc::new(DroppedCounters::default());
         let mut verdicts = None;
         let (stop, stopped) = watch::channel(false);
         let mut lanes = Vec::new();
         let mut senders = Vec::new();
-        let mut adders = BTreeMap::new();
+        let mut appenders = BTreeMap::new();
         for (signal, destination) in destinations.0 {
             let folder = forwarding.queue.join(signal.name());
-            let (queue, adder) =
+            let (queue, appender) =
                 Queue::open(&folder, forwarding.most_queue_bytes).map_err(fault(folder.clone()))?;
-            let counts = Arc::new(Counting::default());
+            let counts = Arc::new(SignalCounters::default());
             let lane = Lane { signal, queue: Arc::clone(&queue), counts: Arc::clone(&counts) };
             lanes.push(lane);
             let source = match is_judged && signal == Signal::Traces {
                 true => {
-                    let judging = Judging::start(forwarding.settle).map_err(disk_fault)?;
-                    verdicts = Some(judging.watch());
-                    let sampler = forwarding.keep.map(|it| Sampler::new(it, Arc::clone(&let_go)));
+                    let analysis = AnalysisThread::start(forwarding.settle).map_err(disk_fault)?;
+                    verdicts = Some(analysis.watch());
+                    let sampler =
+                        forwarding.keep.map(|keep| Sampler::new(keep, Arc::clone(&let_go)));
                     let timing = (forwarding.settle, stopped.clone());
                     let explained = Explained::new(
                         queue.reader(),
-                        judging,
+                        analysis,
                         sampler,
                         forwarding.redaction,
                         timing,
                     );
                     Source::WithCauses(Box::new(explained), Arc::clone(&causes))
                 }
-                false => Source::AsTheyCame(queue.reader()),
+                false => Source::Passthrough(queue.reader()),
             };
             let client = Client::new(destination)?;
             senders.push((Sender { signal, queue, client, counts }, source));
-            adders.insert(signal, adder);
+            appenders.insert(signal, appender);
         }
-        let known = Known { lanes, causes, let_go, verdicts };
+        let known = SharedStats { lanes, causes, let_go, verdicts };
         let watched = known.lanes.clone();
         let body = move || {
             let Ok(runtime) = runtime::Builder::new_current_thread().enable_all().build() else {
@@ -143,37 +144,37 @@ impl Forwarder {
         };
         let thread = thread::Builder::new().name("raftlens-forward".to_owned()).spawn(body);
         let thread = thread.map_err(disk_fault)?;
-        Ok((Forwarder { place, known, stop, thread }, Inlet::new(adders, is_synced)))
+        Ok((Forwarder { place, known, stop, thread }, Inlet::new(appenders, is_synced)))
     }
 
-    /// The host, port and protocol of the backend, for people.
+    /// Host, port and protocol of the backend, for display.
     pub fn place(&self) -> &str {
         &self.place
     }
 
-    /// What became of what was forwarded so far.
+    /// Returns the current forwarding statistics.
     pub fn counts(&self) -> ForwardCounts {
         self.known.counts()
     }
 
-    /// Writes the counts for `/metrics`, and does not keep forwarding alive.
+    /// Returns a writer for `/metrics` that does not keep the forwarder alive.
     pub(super) fn metrics(&self) -> MoreMetrics {
         let known = self.known.clone();
         Box::new(move |text| metrics::write(text, &known.counts()))
     }
 
-    /// Sends what waits, as far as the backend takes it soon; the rest stays on disk.
+    /// Drains the queues for a short grace period and stops; the remainder stays on disk.
     pub async fn stop(self) -> ForwardCounts {
         let _ = self.stop.send(true);
-        // A panic there is told by the thread itself.
+        // The thread reports its own panic.
         let _ = tokio::task::spawn_blocking(move || self.thread.join()).await;
         self.known.counts()
     }
 }
 
 async fn until_done(mut stopped: watch::Receiver<bool>, lanes: &[Lane]) {
-    // An error is a forwarder that was dropped.
-    let _ = stopped.wait_for(|it| *it).await;
+    // An error means that the forwarder was dropped.
+    let _ = stopped.wait_for(|is_stopped| *is_stopped).await;
     let is_done = |lane: &Lane| {
         let counts = lane.counts();
         counts.waiting_bytes == 0 || counts.stopped_by.is_some()

@@ -1,4 +1,4 @@
-//! Cuts a request for traces in two, for a backend that takes only smaller ones.
+//! Splits a trace export request that exceeds the backend's size limit.
 
 use hyper::body::Bytes;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
@@ -7,7 +7,7 @@ use prost14::Message as _;
 
 use crate::receiver::onward::span_count;
 
-/// The first and the second half of the spans, each with their number; none if there is only one.
+/// Returns both halves with their span counts; `None` if there are fewer than two spans.
 pub(super) fn halves(body: &Bytes) -> Option<[(Bytes, u64); 2]> {
     let mut first = ExportTraceServiceRequest::decode(body.clone()).ok()?;
     let count = span_count(&first);
@@ -27,15 +27,15 @@ pub(super) fn halves(body: &Bytes) -> Option<[(Bytes, u64); 2]> {
                 others.scope_spans.push(ScopeSpans { scope: names, spans, schema_url });
             }
         }
-        resource.scope_spans.retain(|it| !it.spans.is_empty());
+        resource.scope_spans.retain(|scope| !scope.spans.is_empty());
         if !others.scope_spans.is_empty() {
             second.resource_spans.push(others);
         }
     }
-    first.resource_spans.retain(|it| !it.scope_spans.is_empty());
-    Some([first, second].map(|it| {
-        let count = span_count(&it);
-        (it.encode_to_vec().into(), count)
+    first.resource_spans.retain(|resource| !resource.scope_spans.is_empty());
+    Some([first, second].map(|half| {
+        let count = span_count(&half);
+        (half.encode_to_vec().into(), count)
     }))
 }
 
@@ -54,11 +54,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_request_is_cut_until_single_spans_are_left() {
+    fn request_splits_down_to_single_spans() {
         let scope = |names: &[&str]| ScopeSpans {
             spans: names
                 .iter()
-                .map(|it| Span { name: (*it).to_owned(), ..Span::default() })
+                .map(|span_name| Span { name: (*span_name).to_owned(), ..Span::default() })
                 .collect(),
             ..ScopeSpans::default()
         };

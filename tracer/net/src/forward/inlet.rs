@@ -1,33 +1,33 @@
-//! The way of requests into the queues.
+//! Appends received export requests to the forwarding queues.
 
 use std::collections::BTreeMap;
 
-use super::queue::Adder;
+use super::queue::Appender;
 use crate::receiver::Signal;
-use crate::receiver::onward::{Onward, OnwardError, Request};
+use crate::receiver::onward::{ForwardSink, Request, SinkError};
 use raftlens_model::sorting::Order as _;
 
-/// Where requests are handed over; what was taken is on disk.
+/// Write side of the queues; committed requests are on disk.
 #[derive(Debug)]
 pub(super) struct Inlet {
-    adders: BTreeMap<Signal, Adder>,
-    /// What is added next.
+    appenders: BTreeMap<Signal, Appender>,
+    /// Requests staged for the next commit.
     waiting: Vec<(Signal, Request)>,
     bytes: usize,
-    /// Whether each write reaches the disk before it is acknowledged.
+    /// Whether to fsync each write before it is acknowledged.
     is_synced: bool,
 }
 
 impl Inlet {
-    pub(super) fn new(adders: BTreeMap<Signal, Adder>, is_synced: bool) -> Self {
-        Inlet { adders, waiting: Vec::new(), bytes: 0, is_synced }
+    pub(super) fn new(appenders: BTreeMap<Signal, Appender>, is_synced: bool) -> Self {
+        Inlet { appenders, waiting: Vec::new(), bytes: 0, is_synced }
     }
 }
 
-impl Onward for Inlet {
-    /// A signal that goes nowhere is dropped.
+impl ForwardSink for Inlet {
+    /// Drops requests for a signal that has no destination.
     fn put(&mut self, signal: Signal, request: Request) {
-        if self.adders.contains_key(&signal) {
+        if self.appenders.contains_key(&signal) {
             self.bytes += request.body.len();
             self.waiting.push((signal, request));
         }
@@ -37,10 +37,10 @@ impl Onward for Inlet {
         self.bytes
     }
 
-    fn has_room(&self) -> bool {
-        self.adders.iter().all(|(signal, adder)| {
-            let of_signal = self.waiting.iter().filter(|it| it.0 == *signal);
-            adder.has_room(of_signal.map(|it| it.1.body.len() as u64).sum())
+    fn has_capacity(&self) -> bool {
+        self.appenders.iter().all(|(signal, appender)| {
+            let of_signal = self.waiting.iter().filter(|staged| staged.0 == *signal);
+            appender.has_capacity(of_signal.map(|staged| staged.1.body.len() as u64).sum())
         })
     }
 
@@ -49,15 +49,15 @@ impl Onward for Inlet {
         self.bytes = 0;
     }
 
-    fn take(&mut self) -> Result<(), OnwardError> {
+    fn take(&mut self) -> Result<(), SinkError> {
         self.bytes = 0;
         let mut waiting = std::mem::take(&mut self.waiting);
-        waiting.order_by_key(|it| it.0);
+        waiting.order_by_key(|staged| staged.0);
         for of_signal in waiting.chunk_by(|a, b| a.0 == b.0) {
             let Some((signal, _)) = of_signal.first() else { continue };
-            let Some(adder) = self.adders.get_mut(signal) else { continue };
-            let requests: Vec<Request> = of_signal.iter().map(|it| it.1.clone()).collect();
-            adder.add(&requests, self.is_synced)?;
+            let Some(appender) = self.appenders.get_mut(signal) else { continue };
+            let requests: Vec<Request> = of_signal.iter().map(|staged| staged.1.clone()).collect();
+            appender.add(&requests, self.is_synced)?;
         }
         Ok(())
     }

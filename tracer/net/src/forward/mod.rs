@@ -1,5 +1,5 @@
-//! Sends what was received on to the backend that a team already has, and loses nothing on the way: each
-//! request waits on disk until the backend has taken it.
+//! Forwards received OTLP data to an existing backend without loss: each export request stays in an
+//! on-disk queue until the backend accepts it.
 //!
 //! ```no_run
 //! use raftlens_tracer::forward::{Forwarding, Relay};
@@ -21,14 +21,13 @@
 //!                                        \-> causes/ ->/            \- answer.rs: taken, later, refused
 //! ```
 //!
-//! - **Acknowledged waits on disk.** So it outlives a recorder that is killed and a backend that is away,
-//!   for as long as there is room ([`Forwarding::most_queue_bytes`]). Without room, senders are told to
-//!   come again.
-//! - **As it came.** Requests go on in their own bytes, several together, also those with what this
-//!   version has no name for.
-//! - **Again as the protocol says.** What a backend has no room for is sent again when it asks for it, or
-//!   later and later; what it refuses for good is counted and told; an address or credentials that are
-//!   wrong cost nothing but time.
+//! - **Durable queue.** Acknowledged requests survive a killed recorder and a backend outage, up to
+//!   [`Forwarding::most_queue_bytes`]. When the queue is full, exporters are asked to retry.
+//! - **Pass-through.** Requests are batched and forwarded in their original bytes, including fields
+//!   unknown to this version.
+//! - **OTLP retry rules.** Throttled requests are retried after the delay that the backend gives,
+//!   or with exponential backoff. Permanent rejections are counted and reported. A wrong endpoint
+//!   or wrong credentials only delay delivery.
 
 mod answer;
 mod causes;

@@ -1,61 +1,61 @@
-//! A receiver and the forwarding of what it takes, started and ended together.
+//! A receiver and a forwarder that start and stop together.
 
 use std::net::SocketAddr;
 
 use super::destination::Destinations;
 use super::{ForwardCounts, ForwardError, Forwarder, Forwarding};
-use crate::receiver::{Counts, Handing, Listen, Receiver, ReceiverError, Settings};
+use crate::receiver::{Counts, ForwardHooks, Listen, Receiver, ReceiverError, Settings};
 
-/// A receiver whose requests go on to a backend.
+/// A receiver that forwards its requests to a backend.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Relay {
-    /// Takes requests.
+    /// Accepts export requests.
     pub receiver: Receiver,
-    /// Sends them on.
+    /// Sends them to the backend.
     pub forwarder: Forwarder,
 }
 
-/// A relay cannot start.
+/// Failure to start a relay.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// It cannot receive.
+    /// The receiver failed to start.
     #[error(transparent)]
     Receive(#[from] ReceiverError),
-    /// It cannot forward.
+    /// The forwarder failed to start.
     #[error(transparent)]
     Forward(#[from] ForwardError),
 }
 
 impl Relay {
-    /// Takes requests, and sends all of them on: those for metrics and logs as well. What the backend has
-    /// not taken yet waits on disk. Needs a runtime of tokio with input, output and time.
+    /// Starts receiving and forwarding all signals, including metrics and logs. Requests are queued
+    /// on disk until the backend accepts them. Requires a Tokio runtime with I/O and time enabled.
     ///
     /// # Errors
     ///
-    /// [`StartError`]; nothing is left behind then but the folder of the queue.
+    /// [`StartError`]; only the queue directory is left behind.
     pub async fn start(settings: Settings, forwarding: Forwarding) -> Result<Relay, StartError> {
-        let destinations = Destinations::of(&forwarding)?;
+        let destinations = Destinations::resolve(&forwarding)?;
         if is_at(&settings.listen, &destinations).await {
             return Err(ForwardError::Itself(destinations.place()).into());
         }
         let (forwarder, inlet) = Forwarder::start(&forwarding, destinations, settings.is_synced)?;
-        let handing = Handing {
+        let hooks = ForwardHooks {
             onward: Box::new(inlet),
             metrics: forwarder.metrics(),
             is_recorded: forwarding.is_recorded,
         };
-        let receiver = Receiver::start_onward(settings, handing).await?;
+        let receiver = Receiver::start_onward(settings, hooks).await?;
         Ok(Relay { receiver, forwarder })
     }
 
-    /// Takes nothing new, and sends what waits as far as the backend takes it soon; the rest stays on
-    /// disk, for the next relay with the same queue.
+    /// Stops receiving and drains the queue for a short grace period. The remainder stays on disk
+    /// for the next relay that uses the same queue.
     ///
     /// # Errors
     ///
-    /// As [`Receiver::stop`].
+    /// Same as [`Receiver::stop`].
     pub async fn stop(self) -> Result<(Counts, ForwardCounts), ReceiverError> {
         let received = self.receiver.stop().await;
         let forwarded = self.forwarder.stop().await;
@@ -63,18 +63,18 @@ impl Relay {
     }
 }
 
-/// Whether what is forwarded would come back.
+/// Whether the destination is this receiver, which would create a forwarding loop.
 async fn is_at(listen: &Listen, destinations: &Destinations) -> bool {
     let Some((host, port)) = destinations.host_and_port() else { return false };
-    // A name that is not known yet may be later, and is nobody here.
+    // A name that does not resolve yet may do so later, and is not this host.
     let theirs: Vec<SocketAddr> = match tokio::net::lookup_host((host, port)).await {
         Ok(found) => found.collect(),
         Err(_) => return false,
     };
     let is_here = |own: &SocketAddr| {
-        theirs.iter().any(|it| {
-            let is_any = own.ip().is_unspecified() && it.ip().is_loopback();
-            own.port() == it.port() && (own.ip() == it.ip() || is_any)
+        theirs.iter().any(|address| {
+            let is_any = own.ip().is_unspecified() && address.ip().is_loopback();
+            own.port() == address.port() && (own.ip() == address.ip() || is_any)
         })
     };
     [&listen.grpc, &listen.http].into_iter().flatten().any(is_here)

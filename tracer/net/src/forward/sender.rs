@@ -1,5 +1,5 @@
-//! Sends what waits in a queue, in order, for as long as it takes: what the backend does not take now is
-//! sent again, later and later, and what it refuses for good is counted.
+//! Sends queued requests in order. Retryable failures are retried indefinitely with exponential
+//! backoff; permanent rejections are counted.
 
 use std::convert::Infallible;
 use std::hash::{BuildHasher as _, RandomState};
@@ -10,41 +10,41 @@ use std::time::Duration;
 use hyper::body::Bytes;
 use tokio::time::sleep;
 
-use super::answer::Answer;
+use super::answer::ExportOutcome;
 use super::causes::Explained;
 use super::client::Client;
-use super::counts::{CauseCounts, Counting};
+use super::counts::{CauseCounts, SignalCounters};
 use super::halves::halves;
-use super::queue::{Place, Queue, QueueReader, Taken, Waiting};
+use super::queue::{Backlog, Position, Queue, QueueReader, Taken};
 use crate::receiver::Signal;
 use crate::receiver::onward::Encoding;
 
-/// Requests are sent together up to so many bytes; every backend takes that much.
+/// Maximum batch size in bytes, small enough for every backend.
 const BATCH_BYTES: usize = 1 << 20;
-/// How long to wait after the first failure; each further one makes it half as much again.
-const FIRST_WAIT: Duration = Duration::from_millis(500);
-const LONGEST_WAIT: Duration = Duration::from_secs(15);
-/// How long to wait when only a person can help.
-const CLOSED_WAIT: Duration = Duration::from_secs(15);
+/// Initial backoff; each further failure multiplies it by 1.5.
+const INITIAL_BACKOFF: Duration = Duration::from_millis(500);
+const MAX_BACKOFF: Duration = Duration::from_secs(15);
+/// Retry interval for errors that need an operator.
+const MISCONFIGURED_WAIT: Duration = Duration::from_secs(15);
 
 /// Sends the requests of one signal.
 pub(super) struct Sender {
     pub(super) signal: Signal,
     pub(super) queue: Arc<Queue>,
     pub(super) client: Client,
-    pub(super) counts: Arc<Counting>,
+    pub(super) counts: Arc<SignalCounters>,
 }
 
-/// Where the requests come from.
+/// The sender's input: the queue itself, or the queue with causes attached.
 pub(super) enum Source {
-    AsTheyCame(QueueReader),
+    Passthrough(QueueReader),
     WithCauses(Box<Explained>, Arc<CauseCounts>),
 }
 
 impl Source {
     async fn ready(&mut self) -> io::Result<()> {
         match self {
-            Source::AsTheyCame(reader) => {
+            Source::Passthrough(reader) => {
                 reader.ready().await;
                 Ok(())
             }
@@ -52,7 +52,7 @@ impl Source {
         }
     }
 
-    /// Looks for causes while a backend is waited for: an incident may well take that down, too.
+    /// Keeps the analysis running while waiting for the backend, which an incident may also affect.
     async fn watch(&mut self) -> Infallible {
         if let Source::WithCauses(explained, _) = self {
             explained.watch().await;
@@ -60,13 +60,13 @@ impl Source {
         std::future::pending().await
     }
 
-    /// The next request, if it is there and has no more than so many bytes.
+    /// Takes the next request, if there is one of at most `most_bytes`.
     fn take(&mut self, most_bytes: usize) -> io::Result<Option<Taken>> {
         match self {
-            Source::AsTheyCame(reader) => {
+            Source::Passthrough(reader) => {
                 let before = reader.place();
                 let taken = reader.take()?;
-                if taken.as_ref().is_some_and(|it| it.request.body.len() > most_bytes) {
+                if taken.as_ref().is_some_and(|taken| taken.request.body.len() > most_bytes) {
                     reader.return_to(before);
                     return Ok(None);
                 }
@@ -79,15 +79,15 @@ impl Source {
     }
 }
 
-/// Requests that go together.
+/// Requests sent as one export.
 struct Batch {
     taken: Vec<Taken>,
-    behind: Place,
-    waiting: Waiting,
+    behind: Position,
+    waiting: Backlog,
 }
 
 impl Batch {
-    /// As many as fit, of those that are there. JSON cannot be put together, and goes alone.
+    /// Takes as many available requests as fit. JSON cannot be concatenated and is sent alone.
     fn take(source: &mut Source) -> io::Result<Option<Batch>> {
         let Some(first) = source.take(usize::MAX)? else { return Ok(None) };
         let mut left = match first.request.encoding {
@@ -110,31 +110,31 @@ impl Batch {
         Ok(Some(batch))
     }
 
-    /// How many spans go on; those that were let go wait no longer either.
+    /// Number of spans to send; sampled-out spans also leave the backlog.
     fn spans(&self) -> u64 {
-        self.taken.iter().map(|it| u64::from(it.request.spans)).sum()
+        self.taken.iter().map(|taken| u64::from(taken.request.spans)).sum()
     }
 
-    /// One request of them all: messages that follow one another are read as one.
+    /// Merges the requests: concatenated protobuf messages decode as one.
     fn body(&self) -> Bytes {
         match &self.taken[..] {
             [one] => one.request.body.clone(),
             all => {
-                let bodies: Vec<&[u8]> = all.iter().map(|it| &*it.request.body).collect();
+                let bodies: Vec<&[u8]> = all.iter().map(|taken| &*taken.request.body).collect();
                 bodies.concat().into()
             }
         }
     }
 
-    /// Whether they can be sent as one.
+    /// Whether the requests can be merged.
     fn is_of_one_kind(&self) -> bool {
-        self.taken.iter().all(|it| it.request.encoding == Encoding::Protobuf)
+        self.taken.iter().all(|taken| taken.request.encoding == Encoding::Protobuf)
             || self.taken.len() == 1
     }
 }
 
 impl Sender {
-    /// Sends what comes, and does not end by itself.
+    /// Runs the send loop until cancelled.
     pub(super) async fn run(self, mut source: Source) {
         loop {
             let ready = source.ready().await;
@@ -146,28 +146,28 @@ impl Sender {
                 Ok(None) => {}
                 Err(error) => {
                     self.note_failure(format!("the queue on disk: {error}"));
-                    sleep(LONGEST_WAIT).await;
+                    sleep(MAX_BACKOFF).await;
                 }
             }
         }
     }
 
-    /// Sends a batch until something has become of each of its requests.
+    /// Sends a batch until each request is accepted or permanently rejected.
     async fn send(&self, batch: &Batch) {
         let (requests, spans) = (batch.taken.len() as u64, batch.spans());
-        let is_empty = batch.taken.iter().all(|it| it.request.body.is_empty());
+        let is_empty = batch.taken.iter().all(|taken| taken.request.body.is_empty());
         let outcome = match batch.is_of_one_kind() {
             _ if is_empty => Ok(()),
             true => {
                 let encoding =
-                    batch.taken.first().map_or(Encoding::Protobuf, |it| it.request.encoding);
+                    batch.taken.first().map_or(Encoding::Protobuf, |taken| taken.request.encoding);
                 self.deliver(&batch.body(), encoding, requests, spans).await
             }
             false => Err(String::new()),
         };
         match outcome {
             Err(_) if requests > 1 => {
-                // One that is refused must not take the others with it.
+                // Resend individually, so that one rejected request does not fail the others.
                 for Taken { request, .. } in &batch.taken {
                     let spans = u64::from(request.spans);
                     let sent = self.deliver(&request.body, request.encoding, 1, spans);
@@ -196,7 +196,7 @@ impl Sender {
         counts.stopped_by = Some(why);
     }
 
-    /// Sends a body until it is taken, or refused for good.
+    /// Retries a body until it is accepted or permanently rejected.
     async fn deliver(
         &self,
         body: &Bytes,
@@ -204,10 +204,10 @@ impl Sender {
         requests: u64,
         spans: u64,
     ) -> Result<(), String> {
-        let mut wait = FIRST_WAIT;
+        let mut wait = INITIAL_BACKOFF;
         loop {
             let (why, pause) = match self.client.send(body, encoding).await {
-                Answer::Taken { rejected, message } => {
+                ExportOutcome::Accepted { rejected, message } => {
                     let mut counts = self.counts.now();
                     counts.requests += requests;
                     counts.spans += spans.saturating_sub(rejected);
@@ -218,11 +218,11 @@ impl Sender {
                     }
                     return Ok(());
                 }
-                Answer::Refused { why } => {
+                ExportOutcome::Refused { why } => {
                     self.counts.now().stopped_by = None;
                     return Err(why);
                 }
-                Answer::TooLarge { why } => {
+                ExportOutcome::TooLarge { why } => {
                     let parts = (self.signal == Signal::Traces).then(|| halves(body)).flatten();
                     let Some([first, second]) = parts else { return Err(why) };
                     for (part, spans) in [first, second] {
@@ -232,12 +232,14 @@ impl Sender {
                     self.counts.now().requests += requests;
                     return Ok(());
                 }
-                // A backend for traces alone, such as Jaeger, takes nothing else at any time.
-                Answer::Closed { why } if self.signal != Signal::Traces => return Err(why),
-                Answer::Closed { why } => (why, CLOSED_WAIT),
-                Answer::Later { after, why } => {
-                    let pause = after.unwrap_or_else(|| spread(wait));
-                    wait = (wait * 3 / 2).min(LONGEST_WAIT);
+                // A trace-only backend such as Jaeger never accepts other signals.
+                ExportOutcome::Misconfigured { why } if self.signal != Signal::Traces => {
+                    return Err(why);
+                }
+                ExportOutcome::Misconfigured { why } => (why, MISCONFIGURED_WAIT),
+                ExportOutcome::Retry { after, why } => {
+                    let pause = after.unwrap_or_else(|| with_jitter(wait));
+                    wait = (wait * 3 / 2).min(MAX_BACKOFF);
                     (why, pause)
                 }
             };
@@ -247,8 +249,8 @@ impl Sender {
     }
 }
 
-/// Between a half and all of it, so that many who wait do not come back together.
-fn spread(wait: Duration) -> Duration {
+/// Applies jitter, 50% to 100% of `wait`, so that clients do not retry in lockstep.
+fn with_jitter(wait: Duration) -> Duration {
     let part = RandomState::new().hash_one(0) % 512;
     wait / 2 + wait * part as u32 / 1024
 }

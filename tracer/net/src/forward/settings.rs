@@ -1,4 +1,4 @@
-//! How to forward, and why it cannot begin.
+//! Forwarding configuration and startup errors.
 
 use std::io;
 use std::path::PathBuf;
@@ -7,37 +7,37 @@ use std::time::Duration;
 use super::{DestinationError, Keep};
 use raftlens_model::redact::Redaction;
 
-/// Where to forward to, and what may wait meanwhile.
+/// Forwarding configuration: backend, queue and analysis options.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Forwarding {
-    /// The address of the backend, such as `http://127.0.0.1:4318`; port 4317 stands for gRPC. Without it
-    /// `OTEL_EXPORTER_OTLP_ENDPOINT` says where. Headers, timeout, compression and protocol are what the
-    /// variables `OTEL_EXPORTER_OTLP_*` say.
+    /// Backend endpoint, such as `http://127.0.0.1:4318`; port 4317 implies gRPC. Defaults to
+    /// `OTEL_EXPORTER_OTLP_ENDPOINT`. Headers, timeout, compression and protocol come from the
+    /// `OTEL_EXPORTER_OTLP_*` variables.
     pub to: Option<String>,
-    /// The folder for what waits; made if it is not there.
+    /// Queue directory; created if missing.
     pub queue: PathBuf,
-    /// How much of each signal may wait, in bytes; 1 GiB by default.
+    /// Queue size limit per signal, in bytes; 1 GiB by default.
     pub most_queue_bytes: u64,
-    /// Whether requests that were slow or failed get the cause as attributes of their first span:
-    /// `raftlens.cause` and others. Off by default; all spans wait some seconds for it.
+    /// Whether to add `raftlens.cause` and related attributes to the root spans of slow and failed
+    /// requests. Off by default; it delays all spans by several seconds.
     pub explains: bool,
-    /// How long after a part of a request the others are there, so that it can be explained; 6 s by default,
-    /// since SDKs send every 5 s.
+    /// Time allowed for the rest of a trace to arrive before it is analysed; 6 s by default,
+    /// because SDKs export every 5 s.
     pub settle: Duration,
-    /// Which requests go on; all without it. Whole requests are let go, and counted. Those that go on say
-    /// why they were slow or failed, as with [`Forwarding::explains`].
+    /// Tail sampling policy; `None` forwards everything. Traces are dropped whole and counted.
+    /// Forwarded ones get cause attributes, as with [`Forwarding::explains`].
     pub keep: Option<Keep>,
-    /// Whether what comes is written to [`Settings::output`](crate::receiver::Settings::output) as well;
-    /// on by default.
+    /// Whether received spans are also written to
+    /// [`Settings::output`](crate::receiver::Settings::output); on by default.
     pub is_recorded: bool,
-    /// What is removed from causes, which appear in metric labels, [`ForwardCounts`](super::ForwardCounts)
+    /// Redaction of causes, which appear in metric labels, [`ForwardCounts`](super::ForwardCounts)
     /// and the `raftlens.cause` attributes; secrets by default. The forwarded spans keep their data.
     pub redaction: Redaction,
 }
 
 impl Forwarding {
-    /// Forwards to what the environment says, with what waits in this folder.
+    /// Default configuration with this queue directory and the endpoint from the environment.
     pub fn new(queue: impl Into<PathBuf>) -> Self {
         Forwarding {
             to: None,
@@ -52,17 +52,17 @@ impl Forwarding {
     }
 }
 
-/// Forwarding cannot begin.
+/// Failure to start forwarding.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ForwardError {
-    /// Neither an argument nor the environment says where to.
+    /// No endpoint is given, in the settings or in the environment.
     #[error("nothing says where to forward: name an address, or set OTEL_EXPORTER_OTLP_ENDPOINT")]
     Nowhere,
-    /// The address cannot work, or a variable beside it.
+    /// The endpoint or an exporter environment variable is invalid.
     #[error(transparent)]
     Destination(#[from] DestinationError),
-    /// What is forwarded would come back.
+    /// The endpoint is this receiver, which would create a forwarding loop.
     #[error(
         "{0} is where this recorder listens: name the address of the backend, or listen elsewhere"
     )]
@@ -70,12 +70,12 @@ pub enum ForwardError {
     /// Another recorder uses the queue.
     #[error("{} is in use by another recorder: choose another folder", .0.display())]
     QueueInUse(PathBuf),
-    /// The folder of the queue cannot be used.
+    /// The queue directory is unusable.
     #[error("{}: {source}; check that the folder is writable and has room", path.display())]
     Queue {
-        /// Which folder.
+        /// The directory.
         path: PathBuf,
-        /// What the system says.
+        /// The underlying I/O error.
         source: io::Error,
     },
 }

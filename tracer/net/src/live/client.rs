@@ -1,4 +1,5 @@
-//! Asks Jaeger, and tells its kinds of answers apart: traces, none, a refusal, or no Jaeger at all.
+//! Jaeger query client. It distinguishes traces, an empty result, an error, and a server that is
+//! not Jaeger.
 
 use std::collections::HashSet;
 use std::io::{BufRead, BufReader, Read as _};
@@ -14,30 +15,30 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, Status, TraceId, Value as Attribute};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// The clock of whoever made the spans may be ahead of this one.
+/// Allowance for clock skew: the traced host's clock may be ahead of ours.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
-/// How much of a refusal is looked at.
+/// Maximum number of bytes read from an error response.
 const MAX_REFUSAL_BYTES: u64 = 4 << 10;
-/// How much of it is shown.
+/// Maximum number of characters shown from an error response.
 const SHOWN_CHARACTERS: usize = 200;
 
-/// What Jaeger gave.
+/// Traces fetched from Jaeger.
 #[derive(Debug)]
 pub struct Fetched {
-    /// The spans, and what is odd about them. Its `error` is empty.
+    /// The spans and any warnings. Its `error` is `None`.
     pub report: ReadReport,
-    /// The interface that answered.
+    /// The API that responded.
     pub api: Api,
-    /// Whether there are as many traces as were asked for, so that there may be more.
+    /// Whether the trace limit was reached, so that more traces may exist.
     pub is_limit_reached: bool,
 }
 
-/// What one request gave.
+/// Outcome of one HTTP request.
 enum Answer {
     Traces(ReadReport),
-    /// Jaeger answered, and there is nothing.
+    /// Jaeger returned an empty result.
     Nothing,
-    /// This interface is not there.
+    /// The server does not have this API.
     Absent(LiveError),
 }
 
@@ -46,7 +47,7 @@ impl JaegerQuery {
     ///
     /// # Errors
     ///
-    /// [`LiveError`], also when there are no traces.
+    /// [`LiveError`], including when there are no traces.
     pub fn fetch(&self) -> Result<Fetched, LiveError> {
         let client = Client::builder()
             .no_proxy()
@@ -62,7 +63,7 @@ impl JaegerQuery {
         for api in self.apis() {
             match asked.traces(*api)? {
                 Answer::Traces(report) => return Ok(self.fetched(report, *api)),
-                Answer::Nothing => return Err(asked.why_nothing()?),
+                Answer::Nothing => return Err(asked.empty_result_error()?),
                 Answer::Absent(error) => absent = absent.or(Some(error)),
             }
         }
@@ -85,7 +86,7 @@ impl JaegerQuery {
         if error.is_timeout() && !error.is_connect() {
             return LiveError::Timeout { address: self.address(), waited: self.timeout };
         }
-        // The innermost cause is the one that says something: connection refused, no such host.
+        // The innermost error is the informative one: connection refused, no such host.
         let mut cause: &dyn std::error::Error = error;
         while let Some(deeper) = cause.source() {
             cause = deeper;
@@ -94,7 +95,7 @@ impl JaegerQuery {
     }
 }
 
-/// A query with what it is asked through.
+/// A query with its HTTP client.
 struct Asked<'a> {
     query: &'a JaegerQuery,
     client: Client,
@@ -118,7 +119,7 @@ impl Asked<'_> {
             }
             return Ok(answer);
         }
-        // One request a trace: several in one are known to the legacy interface only.
+        // One request per trace: only the legacy API supports several IDs at once.
         let mut all: Option<ReadReport> = None;
         for id in &self.query.trace_ids {
             let (path, raw) = match api {
@@ -191,7 +192,7 @@ impl Asked<'_> {
         url
     }
 
-    /// From when to when a span may have started, in nanoseconds since the epoch.
+    /// Queried range of span start times, in nanoseconds since the Unix epoch.
     fn window_ns(&self) -> (u64, u64) {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let ns = |moment: Duration| u64::try_from(moment.as_nanos()).unwrap_or(u64::MAX);
@@ -211,7 +212,7 @@ impl Asked<'_> {
         let mut body = BufReader::with_capacity(1 << 16, response);
         let start = body.fill_buf().map_err(|error| self.cut(&url, error))?;
         if start.trim_ascii_start().first() != Some(&b'{') {
-            // Jaeger's pages answer for every path that its server does not know.
+            // Jaeger serves its UI for every unknown path.
             let found = shown(&String::from_utf8_lossy(start));
             return Ok(Answer::Absent(LiveError::NotJaeger { url: shown_url(&url), found }));
         }
@@ -224,7 +225,7 @@ impl Asked<'_> {
             report.traces.spans.iter().map(|span| span.trace_id).collect();
         report.traces = enclosed::open(report.traces);
         if self.query.selects_traces() {
-            // A trace has what stores did in the background packed inside, which nobody asked for.
+            // Drop the stores' background traces that were enclosed in the requested ones.
             report.traces.spans.retain(|span| answered.contains(&span.trace_id));
         }
         match report.error.take() {
@@ -235,7 +236,7 @@ impl Asked<'_> {
         }
     }
 
-    /// An answer that ended too early.
+    /// The error for a truncated response.
     fn cut(&self, url: &Url, error: std::io::Error) -> LiveError {
         let waited = self.query.timeout;
         let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<reqwest::Error>());
@@ -256,7 +257,8 @@ impl Asked<'_> {
             .map_err(|error| self.cut(url, error))?;
         let text = String::from_utf8_lossy(&bytes);
         let json: Option<Value> = serde_json::from_str(&text).ok();
-        // Both interfaces say so when they find nothing; a server without them says only 404.
+        // Both APIs return an error message for an empty result; a server without them returns a
+        // bare 404.
         let message = json.as_ref().and_then(|json| {
             let v3 = json.pointer("/error/message");
             v3.or_else(|| json.pointer("/errors/0/msg")).and_then(Value::as_str)
@@ -272,8 +274,8 @@ impl Asked<'_> {
         Err(LiveError::Status { url, status: code, body })
     }
 
-    /// Nothing was found: does the service exist?
-    fn why_nothing(&self) -> Result<LiveError, LiveError> {
+    /// Builds the error for an empty result, checking whether the service exists.
+    fn empty_result_error(&self) -> Result<LiveError, LiveError> {
         if let (Some(service), true) = (&self.query.service, self.query.trace_ids.is_empty()) {
             let services = self.services()?;
             if !services.contains(service) {
@@ -283,7 +285,7 @@ impl Asked<'_> {
         Ok(LiveError::NoTraces { query: self.query.to_string() })
     }
 
-    /// The services that Jaeger knows, by whichever interface has them.
+    /// Lists Jaeger's services, using whichever API is available.
     fn services(&self) -> Result<Vec<String>, LiveError> {
         let mut absent = None;
         for (path, member) in [("/api/v3/services", "services"), ("/api/services", "data")] {
@@ -308,33 +310,33 @@ impl Asked<'_> {
     }
 }
 
-/// Nanoseconds, as both interfaces read them.
+/// Formats a duration in nanoseconds, as both APIs accept it.
 fn in_ns(duration: Duration) -> String {
     format!("{}ns", duration.as_nanos())
 }
 
-/// An address without the name and password that may stand in it.
+/// Formats a URL without its credentials.
 fn shown_url(url: &Url) -> String {
     let mut shown = url.clone();
-    // Neither fails for an address with a host.
+    // Neither call fails for a URL with a host.
     let _ = (shown.set_username(""), shown.set_password(None));
     shown.to_string()
 }
 
-/// Leaves the traces that have a span with all these tags. Jaeger selects them since 2.19; older servers
-/// pass over the question, and answer as if nothing had been asked.
+/// Keeps the traces that have a span with all of the tags. Jaeger filters by tag since 2.19; older
+/// servers silently ignore the parameter.
 ///
-/// As Jaeger has it, a tag may stand with the span, with its process, or in one of its logs.
+/// As in Jaeger, a tag may be on the span, its process, or one of its logs.
 fn keep_tagged(report: &mut ReadReport, tags: &[(String, String)]) {
     let resources = &report.traces.resources;
     let has = |span: &Span, (key, value): &(String, String)| {
         let resource = resources.get(span.resource as usize);
         let lists = [&span.attributes]
             .into_iter()
-            .chain(resource.map(|it| &it.attributes))
-            .chain(span.events.iter().map(|it| &it.attributes));
-        let mut said = lists.flatten().filter(|it| *it.key == **key);
-        said.any(|it| is_text(&it.value, value)) || is_field(span, key, value)
+            .chain(resource.map(|resource| &resource.attributes))
+            .chain(span.events.iter().map(|event| &event.attributes));
+        let mut said = lists.flatten().filter(|attribute| *attribute.key == **key);
+        said.any(|attribute| is_text(&attribute.value, value)) || is_field(span, key, value)
     };
     let spans = &report.traces.spans;
     let tagged = spans.iter().filter(|span| tags.iter().all(|tag| has(span, tag)));
@@ -342,7 +344,7 @@ fn keep_tagged(report: &mut ReadReport, tags: &[(String, String)]) {
     report.traces.spans.retain(|span| kept.contains(&span.trace_id));
 }
 
-/// Whether a value is what a query has as text.
+/// Whether an attribute value equals its string form in a query.
 fn is_text(value: &Attribute, text: &str) -> bool {
     match value {
         Attribute::Str(value) => **value == *text,
@@ -353,7 +355,7 @@ fn is_text(value: &Attribute, text: &str) -> bool {
     }
 }
 
-/// Whether a tag is one that OpenTelemetry has a field for, and the span says so there.
+/// Whether the tag maps to an OpenTelemetry span field with a matching value.
 fn is_field(span: &Span, key: &str, value: &str) -> bool {
     let has_failed = matches!(span.status, Status::Error(_));
     match key {
@@ -365,7 +367,7 @@ fn is_field(span: &Span, key: &str, value: &str) -> bool {
     }
 }
 
-/// The beginning of a text, on one line.
+/// Truncates text and joins it into one line.
 fn shown(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();
     words.join(" ").chars().take(SHOWN_CHARACTERS).collect()

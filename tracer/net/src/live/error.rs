@@ -1,37 +1,37 @@
-//! Why a running Jaeger gave no traces, and what to do about it.
+//! Jaeger errors, with suggested fixes.
 
 use std::time::Duration;
 
 use raftlens_formats::format::FormatError;
 
-/// Traces could not be read from a running Jaeger.
+/// A failed Jaeger query.
 #[derive(Debug, thiserror::Error)]
 pub enum LiveError {
-    /// The address is none.
+    /// The URL is invalid.
     #[error(
         "{address:?} is not the address of a Jaeger: {reason}; expected \
          jaeger:http://HOST:16686?service=NAME"
     )]
     Address {
-        /// What was given.
+        /// The URL as given.
         address: String,
-        /// What is wrong with it.
+        /// The reason it is invalid.
         reason: String,
     },
-    /// There is no parameter of this name.
+    /// A parameter is unknown.
     #[error("there is no parameter {name:?}; there are {}", super::query::PARAMETERS.join(", "))]
     UnknownParameter {
         /// The name.
         name: String,
     },
-    /// The value of a parameter makes no sense.
+    /// A parameter value is invalid.
     #[error("{name}={value}: {reason}")]
     BadParameter {
         /// The parameter.
         name: &'static str,
         /// Its value.
         value: String,
-        /// What was expected.
+        /// The expected form.
         reason: String,
     },
     /// A search needs a service.
@@ -43,7 +43,7 @@ pub enum LiveError {
     /// Jaeger has no traces of such a service.
     #[error("Jaeger knows no service {service:?}; {}", listed(.services))]
     UnknownService {
-        /// The service that was asked for.
+        /// The requested service.
         service: String,
         /// The services that Jaeger knows.
         services: Vec<String>,
@@ -53,58 +53,58 @@ pub enum LiveError {
         "Jaeger has no trace for this query ({query}); widen it, for instance with a longer lookback"
     )]
     NoTraces {
-        /// What was asked for.
+        /// The query.
         query: String,
     },
-    /// Nobody answers.
+    /// The server is unreachable.
     #[error(
         "{address} cannot be reached: {reason}; check that Jaeger runs there and that this is its \
          query port (16686), not a port that takes spans"
     )]
     Unreachable {
-        /// Where.
+        /// The server's address.
         address: String,
-        /// What the connection said.
+        /// The connection error.
         reason: String,
     },
-    /// The answer did not come in time.
+    /// The request timed out.
     #[error(
         "{address} did not answer within {waited:?}; ask for fewer traces (limit=) or wait longer \
          (timeout=)"
     )]
     Timeout {
-        /// Where.
+        /// The server's address.
         address: String,
-        /// How long was waited.
+        /// The timeout that expired.
         waited: Duration,
     },
-    /// Jaeger refused.
+    /// Jaeger returned an error status.
     #[error("{url} answered {status}: {body}")]
     Status {
-        /// What was asked.
+        /// The request URL.
         url: String,
-        /// The status of HTTP.
+        /// The HTTP status code.
         status: u16,
-        /// What it said: the message, or how the body begins.
+        /// The error message, or the start of the body.
         body: String,
     },
-    /// Something answers that is no Jaeger, or not the part of it that was asked for.
+    /// The server is not Jaeger, or lacks the requested API.
     #[error(
         "{url} is not this interface of Jaeger (it begins with {found:?}); check the address, and \
          try api=v3 or api=legacy"
     )]
     NotJaeger {
-        /// What was asked.
+        /// The request URL.
         url: String,
-        /// How the body begins.
+        /// The start of the body.
         found: String,
     },
-    /// The answer is damaged.
+    /// The response is malformed.
     #[error("{url}: {source}")]
     Format {
-        /// What was asked.
+        /// The request URL.
         url: String,
-        /// What is wrong.
+        /// The parse error.
         source: Box<FormatError>,
     },
 }

@@ -18,26 +18,26 @@
 //! | `service` | the service's name; needed unless `traceID` is there | |
 //! | `operation` | the name of a span | any |
 //! | `lookback` | how far back a span may have started, e.g. `90s`, `15m`, `2h`, `3d` | `1h` |
-//! | `limit` | at most so many traces | 1000 |
+//! | `limit` | maximum number of traces | 1000 |
 //! | `minDuration`, `maxDuration` | how long a span took, e.g. `500us`, `20ms` | any |
 //! | `tags` | `key=value` that a span must have; may be repeated | any |
 //! | `traceID` | this trace and no search; may be repeated | |
 //! | `api` | `v3` or `legacy` | `v3` if it is there |
-//! | `timeout` | how long an answer may take | `60s` |
+//! | `timeout` | response timeout | `60s` |
 //!
-//! # The two interfaces of Jaeger
+//! # The two Jaeger APIs
 //!
-//! - `v3` answers with OTLP JSON: nothing of a span is lost that Jaeger has kept. It searches
-//!   by `tags` since Jaeger 2.19, so a query with tags goes to the other one unless `api=v3` is said. (Its documentation calls the limit
-//!   `query.search_depth`, and the servers of the 1.x line read `query.num_traces`; both are sent.)
-//! - `legacy` is what Jaeger's own pages use. It has microseconds, cut off towards zero, for spans and
-//!   events, and leaves out flags, and of links everything but where they lead, so hand-overs lose
-//!   their `link.kind`: unless the span carries raftlens' own tags (see
-//!   [`format`](mod@raftlens_formats::format)). All else comes back as it was sent.
+//! - `v3` returns OTLP JSON, with everything that Jaeger stored. It supports `tags` only since
+//!   Jaeger 2.19, so a query with tags uses `legacy` unless `api=v3` is set. (The limit is
+//!   documented as `query.search_depth`, but 1.x servers read `query.num_traces`; both are sent.)
+//! - `legacy` is the API of the Jaeger UI. It truncates span and event times to microseconds, omits
+//!   flags, and keeps only the target of a link, so `link.kind` is lost unless the span carries
+//!   raftlens' own tags (see [`format`](mod@raftlens_formats::format)). Everything else
+//!   round-trips.
 //!
-//! Both are asked for spans as they were stored, without Jaeger's corrections of clocks.
+//! Both are queried for raw spans, without Jaeger's clock skew adjustment.
 //!
-//! The client blocks, so it must not be used on a thread that drives an asynchronous runtime.
+//! The client is blocking; do not call it from an async runtime thread.
 
 #[cfg(feature = "clickhouse")]
 pub(crate) mod clickhouse;
@@ -57,5 +57,5 @@ pub use query::{Api, JaegerQuery};
 pub use tempo::metrics::TempoMetricsError;
 pub use tempo::{TEMPO_SCHEME, TempoError, TempoFetched, TempoQuery};
 
-/// What an input begins with that is a running Jaeger and not a file.
+/// Prefix that marks an input as a Jaeger URL instead of a file.
 pub const SCHEME: &str = "jaeger:";

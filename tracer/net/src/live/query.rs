@@ -1,4 +1,4 @@
-//! What to ask a running Jaeger for, as written in one address.
+//! Parses a `jaeger:` URL into a query.
 
 use std::fmt;
 use std::str::FromStr;
@@ -9,7 +9,7 @@ use reqwest::Url;
 use super::{LiveError, SCHEME};
 use raftlens_model::{TraceId, redact};
 
-/// The parameters that an address may have.
+/// The supported URL parameters.
 pub(super) const PARAMETERS: [&str; 10] = [
     "service",
     "operation",
@@ -23,12 +23,12 @@ pub(super) const PARAMETERS: [&str; 10] = [
     "timeout",
 ];
 
-/// As many as say what is usual. Jaeger's own page asks for 20, which is enough to look at.
+/// Enough traces for a baseline. The Jaeger UI requests 20, which only suits browsing.
 const DEFAULT_LIMIT: u32 = 1_000;
 const DEFAULT_LOOKBACK: Duration = Duration::from_secs(3_600);
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(60);
 
-/// Which interface of Jaeger to use.
+/// A Jaeger query API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Api {
     /// OTLP JSON, under `/api/v3`.
@@ -43,10 +43,10 @@ impl fmt::Display for Api {
     }
 }
 
-/// An address of a running Jaeger with what is wanted from it; made by [`FromStr`].
+/// A Jaeger endpoint and query parameters, parsed with [`FromStr`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct JaegerQuery {
-    /// Without parameters; its path is where Jaeger's interfaces begin.
+    /// Base URL of Jaeger's APIs, without parameters.
     pub(super) base: Url,
     pub(super) service: Option<String>,
     pub(super) operation: Option<String>,
@@ -61,7 +61,7 @@ pub struct JaegerQuery {
 }
 
 impl JaegerQuery {
-    /// Whether it asks for some traces of a service, and not for all that it did.
+    /// Whether the query filters traces, as opposed to requesting all of a service.
     pub(super) fn selects_traces(&self) -> bool {
         let has_durations = self.min_duration.is_some() || self.max_duration.is_some();
         let has_marks = self.operation.is_some() || !self.tags.is_empty();
@@ -107,19 +107,19 @@ impl FromStr for JaegerQuery {
 }
 
 impl JaegerQuery {
-    /// The same question about what this one leaves out for being fast: what slow traces are compared
-    /// with. `None` if it leaves out nothing for that.
+    /// The baseline query: the traces that this one excludes for being faster than `minDuration`.
+    /// `None` if it excludes none for that reason.
     pub fn faster(&self) -> Option<JaegerQuery> {
         let min = self.min_duration.filter(|_| self.trace_ids.is_empty())?;
         Some(JaegerQuery { min_duration: None, max_duration: Some(min), ..self.clone() })
     }
 
-    /// How many traces are asked for at most.
+    /// Maximum number of traces requested.
     pub fn limit(&self) -> u32 {
         self.limit
     }
 
-    /// The traces that are asked for by their ids.
+    /// The explicitly requested trace IDs.
     pub fn trace_ids(&self) -> &[TraceId] {
         &self.trace_ids
     }
@@ -165,7 +165,7 @@ impl JaegerQuery {
         Ok(())
     }
 
-    /// The interfaces to try, in order.
+    /// The APIs to try, in order.
     pub(super) fn apis(&self) -> &'static [Api] {
         match self.api {
             Some(Api::V3) => &[Api::V3],
@@ -175,7 +175,7 @@ impl JaegerQuery {
         }
     }
 
-    /// The address of one of Jaeger's interfaces.
+    /// The URL of an API path.
     pub(super) fn url(&self, path: &str) -> Url {
         let mut url = self.base.clone();
         url.set_path(&format!("{}{path}", self.base.path().trim_end_matches('/')));
@@ -183,7 +183,7 @@ impl JaegerQuery {
     }
 }
 
-/// The parameters as they would be written, to say what was asked for.
+/// Formats the parameters in URL syntax, for messages.
 impl fmt::Display for JaegerQuery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if !self.trace_ids.is_empty() {
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_says_all_that_is_wanted() {
+    fn url_parameters_are_parsed() {
         let query = parse(
             "jaeger:http://h:1/ui/?service=store%201&operation=read&lookback=2d&limit=7\
              &minDuration=1.5ms&maxDuration=2s&tags=read.mode=lease&tags=a=b=c&timeout=5s",
@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused_with_what_would() {
+    fn invalid_urls_report_the_expected_form() {
         for (text, expected) in [
             ("jaeger:localhost", "jaeger:http://"),
             ("jaeger:file:///x", "not http"),

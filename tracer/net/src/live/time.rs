@@ -1,9 +1,9 @@
-//! Times as Jaeger's interfaces write them.
+//! Timestamp formatting for Jaeger's APIs.
 
 const NS_PER_S: u64 = 1_000_000_000;
 const S_PER_DAY: u64 = 86_400;
 
-/// A moment as RFC 3339 in UTC with nanoseconds.
+/// Formats a timestamp as RFC 3339 in UTC, with nanoseconds.
 pub(super) fn rfc3339(epoch_ns: u64) -> String {
     let (seconds, nanoseconds) = (epoch_ns / NS_PER_S, epoch_ns % NS_PER_S);
     let (days, second) = (seconds / S_PER_DAY, seconds % S_PER_DAY);
@@ -12,7 +12,7 @@ pub(super) fn rfc3339(epoch_ns: u64) -> String {
     format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{nanoseconds:09}Z")
 }
 
-/// Year, month and day, `days` after the first of January 1970.
+/// Converts days since the Unix epoch to year, month and day.
 fn date(mut days: u64) -> (u64, u64, u64) {
     let is_leap = |year: u64| {
         year.is_multiple_of(4) && (!year.is_multiple_of(100) || year.is_multiple_of(400))
@@ -43,7 +43,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_written_as_the_calendar_has_them() {
+    fn timestamps_handle_leap_years() {
         for (epoch_s, expected) in [
             (0, "1970-01-01T00:00:00.000000007Z"),
             (951_782_399, "2000-02-28T23:59:59.000000007Z"),

@@ -1,4 +1,4 @@
-//! Reads and unpacks the bodies of requests, within the limit of one and the memory of all.
+//! Reads and decompresses request bodies, within the request size limit and the memory budget.
 
 use std::io::Read as _;
 use std::time::Duration;
@@ -8,37 +8,37 @@ use http_body_util::BodyExt as _;
 use hyper::body::{Bytes, Incoming};
 use tokio::time::timeout;
 
-use super::budget::Share;
+use super::budget::Reservation;
 use super::refusal::{Reason, Refusal};
 
-/// How long the body of a request may take.
+/// Timeout for reading a request body.
 const BODY_TIMEOUT: Duration = Duration::from_secs(30);
-/// How much is unpacked before more memory is asked for.
-const UNPACKED_STEP: usize = 1 << 16;
+/// Bytes decompressed per memory reservation.
+const DECOMPRESS_CHUNK_BYTES: usize = 1 << 16;
 
-/// How much of a refused body is read, and for how long, so that its sender gets the answer.
+/// Maximum bytes drained from a rejected body so that the client receives the response.
 const MAX_DRAINED_BYTES: usize = 64 << 20;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reads a body, with the length that its sender has stated, if any.
+/// Reads a body. `stated` is its declared length, if any.
 pub(super) async fn read_body(
     body: &mut Incoming,
     stated: Option<usize>,
     most: usize,
-    share: &mut Share,
+    share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     timeout(BODY_TIMEOUT, read_all(body, stated, most, share))
         .await
         .unwrap_or_else(|_| Err(Refusal::new(Reason::Incomplete, "the body did not come in time")))
 }
 
-/// Reads the rest of a body that nobody wants: whoever is still sending would otherwise see a broken
-/// connection, and not why.
+/// Discards the rest of a body. A client that is still sending would otherwise see a connection
+/// reset instead of the error.
 pub(super) async fn drain(body: Incoming) {
-    let _ = timeout(DRAIN_TIMEOUT, read_away(body)).await;
+    let _ = timeout(DRAIN_TIMEOUT, discard(body)).await;
 }
 
-async fn read_away(mut body: Incoming) {
+async fn discard(mut body: Incoming) {
     let mut left = MAX_DRAINED_BYTES;
     while let Some(Ok(frame)) = body.frame().await {
         let length = frame.data_ref().map_or(0, Bytes::len);
@@ -58,16 +58,16 @@ async fn read_all(
     body: &mut Incoming,
     stated: Option<usize>,
     most: usize,
-    share: &mut Share,
+    share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     if let Some(length) = stated {
         if length > most {
             return Err(too_large(most));
         }
-        // At once, so that requests do not each hold a half of what they need.
+        // Reserve it all up front, so that requests do not deadlock on partial reservations.
         share.grow_to(length).await?;
     }
-    // A vector that grows by itself may take twice what it holds.
+    // A growing `Vec` may allocate twice its length.
     let mut bytes = Vec::with_capacity(stated.unwrap_or_default());
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| Refusal::new(Reason::Incomplete, error.to_string()))?;
@@ -82,24 +82,24 @@ async fn read_all(
     Ok(bytes)
 }
 
-/// Unpacks gzip.
-pub(super) async fn unpack(
-    packed: &[u8],
+/// Decompresses gzip.
+pub(super) async fn decompress(
+    compressed: &[u8],
     most: usize,
-    share: &mut Share,
+    share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     let mut bytes = Vec::new();
-    let mut decoder = MultiGzDecoder::new(packed);
+    let mut decoder = MultiGzDecoder::new(compressed);
     loop {
-        share.grow_by(UNPACKED_STEP).await?;
-        let mut step = decoder.by_ref().take(UNPACKED_STEP as u64);
+        share.grow_by(DECOMPRESS_CHUNK_BYTES).await?;
+        let mut step = decoder.by_ref().take(DECOMPRESS_CHUNK_BYTES as u64);
         let read = step
             .read_to_end(&mut bytes)
             .map_err(|error| Refusal::new(Reason::Malformed, format!("gzip: {error}")))?;
         if bytes.len() > most {
             return Err(too_large(most));
         }
-        if read < UNPACKED_STEP {
+        if read < DECOMPRESS_CHUNK_BYTES {
             bytes.shrink_to_fit();
             return Ok(bytes);
         }

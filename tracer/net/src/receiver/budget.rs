@@ -1,5 +1,5 @@
-//! How much memory requests may take while they wait. Whoever wants more than is left waits, and so
-//! reads its connection no further: that is what slows senders down.
+//! Memory budget for pending requests. A request that exceeds it waits and stops reading its
+//! connection, which applies backpressure to the client.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,10 +9,10 @@ use tokio::time::timeout;
 
 use super::refusal::{Reason, Refusal};
 
-/// Bytes are counted in units, since a semaphore has 32-bit permits.
+/// Bytes per permit; the semaphore counts permits in 32 bits.
 const UNIT_BYTES: usize = 1 << 10;
 
-/// The memory that all requests share.
+/// The memory budget shared by all requests.
 #[derive(Clone, Debug)]
 pub(super) struct Budget {
     units: Arc<Semaphore>,
@@ -25,10 +25,10 @@ impl Budget {
         Budget { units: Arc::new(Semaphore::new(units)), patience }
     }
 
-    /// The share of a new request: a unit, so that many empty ones are bounded too.
-    pub(super) async fn begin(&self) -> Result<Share, Refusal> {
+    /// Reserves one unit for a new request, so that the number of empty requests is bounded too.
+    pub(super) async fn begin(&self) -> Result<Reservation, Refusal> {
         let permit = self.take(1).await?;
-        Ok(Share { budget: self.clone(), permit, bytes: 0 })
+        Ok(Reservation { budget: self.clone(), permit, bytes: 0 })
     }
 
     async fn take(&self, units: usize) -> Result<OwnedSemaphorePermit, Refusal> {
@@ -36,7 +36,7 @@ impl Budget {
         let permits = Arc::clone(&self.units).acquire_many_owned(units);
         match timeout(self.patience, permits).await {
             Ok(Ok(permit)) => Ok(permit),
-            // The semaphore is never closed; were it, there would be no room either.
+            // The semaphore is never closed; if it were, no memory would be available either.
             Ok(Err(_)) | Err(_) => Err(Refusal::new(
                 Reason::Overloaded,
                 "more requests are waiting than there is room for; send it again later",
@@ -45,16 +45,16 @@ impl Budget {
     }
 }
 
-/// What one request has taken; given back when dropped.
+/// One request's memory reservation, released on drop.
 #[derive(Debug)]
-pub(super) struct Share {
+pub(super) struct Reservation {
     budget: Budget,
     permit: OwnedSemaphorePermit,
     bytes: usize,
 }
 
-impl Share {
-    /// Takes room for `bytes` in all, unless it has it already.
+impl Reservation {
+    /// Grows the reservation to at least `bytes`.
     pub(super) async fn grow_to(&mut self, bytes: usize) -> Result<(), Refusal> {
         self.bytes = self.bytes.max(bytes);
         let missing = self.bytes.div_ceil(UNIT_BYTES).saturating_sub(self.permit.num_permits());
@@ -64,7 +64,7 @@ impl Share {
         Ok(())
     }
 
-    /// Takes room for `bytes` in all, and gives back what it has beyond that.
+    /// Resizes the reservation to `bytes`, releasing any excess.
     pub(super) async fn set_to(&mut self, bytes: usize) -> Result<(), Refusal> {
         let beyond = self.permit.num_permits().saturating_sub(bytes.div_ceil(UNIT_BYTES).max(1));
         drop(self.permit.split(beyond));
@@ -72,7 +72,7 @@ impl Share {
         self.grow_to(bytes).await
     }
 
-    /// Takes room for `bytes` more.
+    /// Grows the reservation by `bytes`.
     pub(super) async fn grow_by(&mut self, bytes: usize) -> Result<(), Refusal> {
         self.grow_to(self.bytes.saturating_add(bytes)).await
     }
@@ -83,7 +83,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn what_is_used_up_is_refused_until_it_is_given_back() {
+    async fn exhausted_budget_rejects_until_released() {
         let budget = Budget::new(4 * UNIT_BYTES, Duration::ZERO);
         let mut one = budget.begin().await.unwrap();
         one.grow_to(3 * UNIT_BYTES).await.unwrap();

@@ -1,38 +1,37 @@
-//! What the receiver has taken and refused so far.
+//! Receiver statistics.
 
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use super::refusal::Reason;
 
-/// What was received, from the start on.
+/// Cumulative statistics since the receiver started.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Counts {
     /// Requests that were acknowledged.
     pub requests: u64,
     /// Spans that were written.
     pub spans: u64,
-    /// Spans in acknowledged requests that were left out, since they have no ids.
+    /// Spans dropped from acknowledged requests because they have no valid IDs.
     pub rejected_spans: u64,
     /// Bytes that were written, as OTLP JSON.
     pub bytes: u64,
-    /// Requests that were refused, and why; only what has occurred.
+    /// Rejected requests by reason; reasons with a zero count are omitted.
     pub refused: Vec<(Reason, u64)>,
-    /// The complete files, in the order in which they were completed; those that were removed since
-    /// are not among them.
+    /// Completed files in order of completion, excluding those deleted since.
     pub files: Vec<PathBuf>,
-    /// What the last failed write, rename or removal said, if any failed.
+    /// The latest write, rename or delete error, if any.
     pub last_fault: Option<String>,
 }
 
 impl Counts {
-    /// How many requests were refused, whatever the reason.
+    /// Total number of rejected requests.
     pub fn refused_total(&self) -> u64 {
         self.refused.iter().map(|(_, count)| count).sum()
     }
 }
 
-/// Refusals, counted from any thread.
+/// Thread-safe rejection counters.
 #[derive(Debug, Default)]
 pub(super) struct Refusals([AtomicU64; Reason::ALL.len()]);
 

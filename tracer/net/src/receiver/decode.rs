@@ -1,4 +1,4 @@
-//! From the messages of OTLP to the span model.
+//! Converts OTLP messages to the span model.
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::any_value::Value as AnyValue;
@@ -10,7 +10,7 @@ use raftlens_model::{
     Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, TraceSet, Value,
 };
 
-/// The spans of a request, and how many were left out because their ids are wrong.
+/// Returns a request's spans and the number rejected for invalid IDs.
 pub(crate) fn traces(
     request: ExportTraceServiceRequest,
     interner: &mut Interner,
@@ -54,7 +54,7 @@ impl Decoder<'_> {
         for link in from.links {
             match self.link(link) {
                 Some(link) => links.push(link),
-                // A link to nowhere says nothing; the span does.
+                // Drop the invalid link but keep the span.
                 None => dropped_links = dropped_links.saturating_add(1),
             }
         }
@@ -131,13 +131,13 @@ impl Decoder<'_> {
                 list.values.into_iter().map(|any| self.value(any.value)).collect::<Vec<_>>().into()
             }
             Some(AnyValue::KvlistValue(list)) => self.attributes(list.values).into(),
-            // No value, or an index into the tables of a profile; the model has neither.
+            // No value, or an index into a profile's string table; the model supports neither.
             Some(AnyValue::StringValueStrindex(_)) | None => Value::Str(self.interner.text("")),
         }
     }
 }
 
-/// An id that is there: of the right length, and not all zero.
+/// Parses a valid ID: correct length and not all zeros.
 fn trace_id(bytes: &[u8]) -> Option<TraceId> {
     let id = u128::from_be_bytes(bytes.try_into().ok()?);
     (id != 0).then_some(TraceId(id))
@@ -148,7 +148,7 @@ fn span_id(bytes: &[u8]) -> Option<SpanId> {
     (id != 0).then_some(SpanId(id))
 }
 
-/// All zero is a way to say that there is no parent; another length is a mistake.
+/// All zeros means no parent; a wrong length is invalid.
 fn parent_id(bytes: &[u8]) -> Option<Option<SpanId>> {
     let id = u64::from_be_bytes(bytes.try_into().ok()?);
     Some((id != 0).then_some(SpanId(id)))

@@ -1,50 +1,50 @@
-//! Why the receiver cannot start, or could not end well, and what to do about it.
+//! Receiver startup and shutdown errors, with suggested fixes.
 
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// The receiver cannot start, or could not complete its file.
+/// Failure to start the receiver or to finalize its file.
 #[derive(Debug, thiserror::Error)]
 pub enum ReceiverError {
-    /// Somebody listens there already.
+    /// The address is already in use.
     #[error(
         "{address} is taken by another program (perhaps a collector or Jaeger): stop that, or \
          listen elsewhere, e.g. on port 0 for any free one"
     )]
     PortTaken {
-        /// Where it was to listen.
+        /// The listen address.
         address: SocketAddr,
     },
-    /// The address cannot be listened on.
+    /// Binding the address failed.
     #[error("cannot listen on {address}: {source}")]
     Listen {
-        /// Where it was to listen.
+        /// The listen address.
         address: SocketAddr,
-        /// What the system says.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// The file is there already.
+    /// The output file already exists.
     #[error("{} is there already: choose another name, or remove it", .0.display())]
     OutputExists(PathBuf),
     /// Another recorder writes the same file.
     #[error("{} is being written by another recorder: choose another name", .0.display())]
     OutputInUse(PathBuf),
-    /// What a recorder left that was killed.
+    /// A killed recorder left this file behind.
     #[error(
         "{} is left of a recorder that was killed; it can be read as it is: rename or remove it",
         .0.display()
     )]
     OutputLeft(PathBuf),
-    /// The file cannot be written or completed.
+    /// The file cannot be written or finalized.
     #[error("{}: {source}; check that the folder exists, is writable and has room", path.display())]
     Output {
-        /// Which file.
+        /// The file.
         path: PathBuf,
-        /// What the system says.
+        /// The underlying I/O error.
         source: io::Error,
     },
-    /// The thread that writes has ended with a panic, which is a fault of this crate.
+    /// The writer thread panicked, which is a bug in this crate.
     #[error("the writing thread has ended; what was acknowledged before is in the .part file")]
     WriterEnded,
 }

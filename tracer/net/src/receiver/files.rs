@@ -1,6 +1,6 @@
-//! The files that requests are written to: a `.part` that grows, and complete files under their own
-//! names. With rotation these are numbered, so that no name is ever used twice; without, a file that a
-//! recorder wrote before is continued.
+//! Output files and rotation. The active file ends in `.part` and is renamed when complete. Rotated
+//! files are numbered, so names are never reused; without rotation, an earlier recorder's file is
+//! appended to.
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions, TryLockError};
@@ -10,13 +10,13 @@ use std::time::{Duration, Instant};
 
 use super::ReceiverError;
 
-/// Where to write, and when to begin a new file.
+/// Output path and rotation policy.
 #[derive(Clone, Debug)]
 pub(super) struct Plan {
     pub(super) path: PathBuf,
     pub(super) rotate_bytes: Option<u64>,
     pub(super) rotate_after: Option<Duration>,
-    /// How many complete files stay; the oldest go.
+    /// Number of completed files to retain; the oldest are deleted.
     pub(super) most_files: Option<usize>,
     pub(super) is_synced: bool,
 }
@@ -32,7 +32,7 @@ impl Plan {
         PathBuf::from(name)
     }
 
-    /// The name without its ending, and the ending: all from the first dot that does not begin it.
+    /// Splits the file name into stem and extension at the first non-leading dot.
     fn split_name(&self) -> (String, String) {
         let name = self.path.file_name().unwrap_or_default().to_string_lossy().into_owned();
         let dot = name.char_indices().skip(1).find(|(_, letter)| *letter == '.');
@@ -45,25 +45,25 @@ impl Plan {
         self.path.with_file_name(format!("{stem}-{number:06}{ending}"))
     }
 
-    fn folder(&self) -> &Path {
+    fn directory(&self) -> &Path {
         match self.path.parent() {
-            Some(folder) if !folder.as_os_str().is_empty() => folder,
+            Some(directory) if !directory.as_os_str().is_empty() => directory,
             _ => Path::new("."),
         }
     }
 
-    /// The complete files of this plan that are there, oldest first.
+    /// Sequence numbers of the existing completed files, oldest first.
     fn numbers_there(&self) -> io::Result<Vec<u64>> {
         let (stem, ending) = self.split_name();
         let number_of = |name: OsString| -> Option<u64> {
             let name = name.into_string().ok()?;
             let digits = name.strip_prefix(&stem)?.strip_prefix('-')?.strip_suffix(&ending)?;
             let number = digits.parse().ok()?;
-            // Names that only look alike are none of ours.
+            // Ignore names that are similar but not ours.
             (self.numbered(number).file_name()?.to_str()? == name).then_some(number)
         };
         let mut numbers = Vec::new();
-        for entry in fs::read_dir(self.folder())? {
+        for entry in fs::read_dir(self.directory())? {
             numbers.extend(number_of(entry?.file_name()));
         }
         numbers.sort_unstable();
@@ -71,31 +71,31 @@ impl Plan {
     }
 }
 
-/// What every line begins with that a recorder writes.
+/// Prefix of every line that a recorder writes.
 const LINE_START: &[u8] = b"{\"resourceSpans\"";
 
-/// The file that grows, and what became of those before it.
+/// The active file and the list of completed files.
 #[derive(Debug)]
 pub(super) struct Files {
     plan: Plan,
-    /// None after a rotation whose new file could not be made.
+    /// `None` if creating the new file failed after a rotation.
     part: Option<Part>,
     next_number: u64,
     pub(super) completed: Vec<PathBuf>,
-    /// How much an earlier recorder had written to the file, if it is continued.
+    /// Size of the earlier recorder's file in bytes, if it is being appended to.
     pub(super) continued_bytes: Option<u64>,
 }
 
 #[derive(Debug)]
 struct Part {
     file: File,
-    /// How many bytes are whole; behind them there may be a line that failed.
+    /// Length of the complete lines, in bytes; a failed write may follow them.
     bytes: u64,
     first_write: Option<Instant>,
 }
 
 impl Files {
-    /// Makes the first file, or opens the one that an earlier recorder wrote.
+    /// Creates the first file, or opens that of an earlier recorder.
     pub(super) fn open(plan: Plan) -> Result<Self, ReceiverError> {
         let fault = |source| ReceiverError::Output { path: plan.path.clone(), source };
         if plan.path.file_name().is_none() {
@@ -123,14 +123,14 @@ impl Files {
     fn new_part(&mut self) -> io::Result<()> {
         let path = self.plan.part_path();
         let file = OpenOptions::new().append(true).create_new(true).open(path)?;
-        // Tells another recorder that this one lives.
+        // The lock shows other recorders that this one is running.
         file.try_lock()?;
         self.part = Some(Part { file, bytes: 0, first_write: None });
         Ok(())
     }
 
-    /// Takes what a recorder left that was killed, all of it but a line that was cut. With rotation that
-    /// is completed, and without it is continued.
+    /// Recovers a killed recorder's file, dropping a truncated last line. With rotation the file is
+    /// finalized; otherwise it is appended to.
     fn take_over(&mut self) -> Result<(), ReceiverError> {
         let path = self.plan.part_path();
         let fault = |source| ReceiverError::Output { path: path.clone(), source };
@@ -148,16 +148,17 @@ impl Files {
         Ok(())
     }
 
-    /// Continues the complete file of an earlier recorder, which is a `.part` again until this one ends.
+    /// Reopens an earlier recorder's completed file, renaming it to `.part` until shutdown.
     fn reopen(&mut self) -> Result<(), ReceiverError> {
         let (path, part) = (self.plan.path.clone(), self.plan.part_path());
         let fault = |source| ReceiverError::Output { path: path.clone(), source };
         if part.exists() {
-            // Another recorder has begun it, or was killed; which of the two is to go on, nobody knows.
+            // Another recorder is running or was killed, and it is ambiguous which file to
+            // continue.
             drop(open_locked(&part)?);
             return Err(ReceiverError::OutputExists(path));
         }
-        // A device or a pipe is not to be renamed.
+        // Never rename a device or a pipe.
         if !fs::metadata(&path).map_err(fault)?.is_file() {
             return Err(ReceiverError::OutputExists(path));
         }
@@ -173,26 +174,26 @@ impl Files {
         Ok(())
     }
 
-    /// Whether the file that grows is still the one under its name: a person or a program may have moved
-    /// or removed it, and what is written then would be in no file.
+    /// Whether the active file is still at its path. If it was moved or deleted, further writes
+    /// would be lost.
     fn is_in_place(&self) -> bool {
         let Some(part) = &self.part else { return false };
         is_at(&part.file, &self.plan.part_path())
     }
 
-    /// Whether so many bytes more make the file full.
+    /// Whether `more` bytes would reach the rotation size.
     pub(super) fn is_full_with(&self, more: usize) -> bool {
         let bytes = self.part.as_ref().map_or(0, |part| part.bytes) + more as u64;
         self.plan.rotate_bytes.is_some_and(|limit| bytes >= limit)
     }
 
-    /// In what time the file is old enough to be completed.
+    /// Time until age-based rotation is due.
     pub(super) fn due_in(&self) -> Option<Duration> {
         let first_write = self.part.as_ref()?.first_write?;
         Some(self.plan.rotate_after?.saturating_sub(first_write.elapsed()))
     }
 
-    /// Adds whole lines, or nothing. A file that is gone is begun anew, which is told.
+    /// Appends all of the lines, or none. Recreates a missing file and reports that in the result.
     pub(super) fn append(&mut self, lines: &[u8]) -> io::Result<Appended> {
         let mut appended = Appended::ToFile;
         if !self.is_in_place() {
@@ -202,7 +203,7 @@ impl Files {
             self.new_part()?;
         }
         match self.write(lines) {
-            // A limit of the system for one file, and not a full disk.
+            // The system's file size limit, not a full disk.
             Err(error) if error.kind() == io::ErrorKind::FileTooLarge && self.plan.rotates() => {
                 self.complete()?;
                 self.new_part()?;
@@ -226,19 +227,20 @@ impl Files {
                 Ok(())
             }
             Err(error) => {
-                // A full disk takes part of a line; the next one must not be glued to it.
+                // A full disk can cause a partial write; truncate it so that the next line is
+                // intact.
                 part.file.set_len(part.bytes)?;
                 Err(error)
             }
         }
     }
 
-    /// Completes the file if it is full or old enough, and begins a new one.
+    /// Rotates the file if it has reached its size or age limit.
     pub(super) fn rotate_if_due(&mut self) -> io::Result<()> {
         if self.is_full_with(0) || self.due_in().is_some_and(|left| left.is_zero()) {
             let completed = self.complete();
             if let (Err(_), Some(part)) = (&completed, &mut self.part) {
-                // Not at once again, but when it is as old once more.
+                // Retry after another full rotation interval.
                 part.first_write = Some(Instant::now());
             }
             completed?;
@@ -247,7 +249,7 @@ impl Files {
         Ok(())
     }
 
-    /// Completes the last file.
+    /// Finalizes the last file.
     pub(super) fn finish(&mut self) -> Result<(), ReceiverError> {
         if !self.plan.rotates() && self.plan.path.exists() {
             return Err(ReceiverError::OutputExists(self.plan.path.clone()));
@@ -272,8 +274,9 @@ impl Files {
         self.part = None;
         self.next_number += 1;
         self.completed.push(to);
-        // So that the new name outlives a power cut as well; not every system can do this.
-        let _ = File::open(self.plan.folder()).and_then(|folder| folder.sync_all());
+        // Fsync the directory so that the rename survives a power failure; not all systems support
+        // it.
+        let _ = File::open(self.plan.directory()).and_then(|directory| directory.sync_all());
         self.remove_oldest()
     }
 
@@ -289,11 +292,11 @@ impl Files {
     }
 }
 
-/// Where lines were added.
+/// The file that an append went to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Appended {
     ToFile,
-    /// The file was moved or removed while it was written.
+    /// A new file, because the active one was moved or deleted.
     ToNewFile,
 }
 
@@ -313,7 +316,7 @@ pub(crate) fn is_at(file: &File, path: &Path) -> bool {
     }
 }
 
-/// Opens a file that no other recorder writes.
+/// Opens and locks a file, failing if another recorder holds it.
 fn open_locked(path: &Path) -> Result<File, ReceiverError> {
     let fault = |source| ReceiverError::Output { path: path.to_owned(), source };
     let file = OpenOptions::new().read(true).append(true).open(path).map_err(fault)?;
@@ -324,7 +327,7 @@ fn open_locked(path: &Path) -> Result<File, ReceiverError> {
     }
 }
 
-/// Whether a recorder wrote the file, or nobody has written anything.
+/// Whether the file is empty or was written by a recorder.
 fn is_of_recorder(file: &mut File) -> io::Result<bool> {
     let mut start = Vec::new();
     file.seek(SeekFrom::Start(0))?;
@@ -332,7 +335,7 @@ fn is_of_recorder(file: &mut File) -> io::Result<bool> {
     Ok(LINE_START.starts_with(&start))
 }
 
-/// How many bytes the lines take that end with a line break.
+/// Length in bytes up to and including the last newline.
 fn whole_lines(file: &mut File) -> io::Result<u64> {
     let mut end = file.seek(SeekFrom::End(0))?;
     let mut block = vec![0; 1 << 16];

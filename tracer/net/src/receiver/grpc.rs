@@ -1,4 +1,4 @@
-//! The trace service of OTLP over gRPC.
+//! The OTLP/gRPC trace service.
 
 use std::sync::{Arc, Mutex};
 
@@ -20,8 +20,8 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use super::Signal;
-use super::body::{drain, read_body, unpack};
-use super::budget::Share;
+use super::body::{decompress, drain, read_body};
+use super::budget::Reservation;
 use super::onward::Encoding;
 use super::refusal::{Reason, Refusal};
 use super::server::{Intake, RETRY_AFTER};
@@ -29,15 +29,15 @@ use super::writer::{Accepted, Payload};
 
 const TRACES: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
 const ENCODING_HEADER: &str = "grpc-encoding";
-/// How much more memory a message takes that is decoded, by and large: many small strings.
+/// Approximate ratio of decoded to encoded message size, due to many small strings.
 const DECODED_FACTOR: usize = 4;
-/// What precedes a message: whether it is packed, and its length.
+/// Length of the gRPC frame header: compression flag and message length.
 const FRAME_BYTES: usize = 5;
 
-/// Answers one call.
+/// Handles one gRPC call.
 pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
-    let signal = Signal::of_path(request.uri().path());
-    if let Some(signal) = signal.filter(|it| *it != Signal::Traces) {
+    let signal = Signal::from_path(request.uri().path());
+    if let Some(signal) = signal.filter(|signal| *signal != Signal::Traces) {
         return answer_other(&intake, signal, request).await;
     }
     let response = match read(&intake, request).await {
@@ -47,16 +47,16 @@ pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> R
         }
         Err(refusal) => status(refusal).into_http(),
     };
-    // Here, since the library refuses some calls by itself.
+    // Count here, because tonic rejects some calls itself.
     if let Some(status) = Status::from_header_map(response.headers())
         && status.code() != Code::Ok
     {
-        intake.refusals.count(Reason::of_status(&status));
+        intake.refusals.count(Reason::from_status(&status));
     }
     response
 }
 
-/// Answers a call for another signal: it is forwarded, or accepted and not kept.
+/// Handles a call for a signal other than traces: forwards it, or acknowledges and discards it.
 async fn answer_other(
     intake: &Arc<Intake>,
     signal: Signal,
@@ -64,7 +64,7 @@ async fn answer_other(
 ) -> Response<Body> {
     let (mut head, mut body) = request.into_parts();
     if intake.forwards {
-        if let Err(refusal) = hand_on(intake, signal, &head.headers, &mut body).await {
+        if let Err(refusal) = forward(intake, signal, &head.headers, &mut body).await {
             intake.refusals.count(refusal.reason);
             drain(body).await;
             return status(refusal).into_http();
@@ -73,7 +73,7 @@ async fn answer_other(
         intake.refusals.count(Reason::NotTraces);
         drain(body).await;
     }
-    // Empty requests and answers are the same bytes for every signal.
+    // Empty requests and responses have the same encoding for every signal.
     head.uri = Uri::from_static(TRACES);
     head.headers.remove(ENCODING_HEADER);
     let empty = Full::new(Bytes::from_static(&[0; FRAME_BYTES]));
@@ -81,8 +81,8 @@ async fn answer_other(
     response
 }
 
-/// Has the message of a call forwarded.
-async fn hand_on(
+/// Queues a call's message for forwarding.
+async fn forward(
     intake: &Intake,
     signal: Signal,
     headers: &HeaderMap,
@@ -91,13 +91,13 @@ async fn hand_on(
     let mut share = intake.budget.begin().await?;
     let most = intake.most_request_bytes + FRAME_BYTES;
     let framed = Bytes::from(read_body(body, None, most, &mut share).await?);
-    let Some((is_packed, message)) = message(&framed) else {
+    let Some((is_compressed, message)) = message(&framed) else {
         return Err(Refusal::new(Reason::Malformed, "the call has no whole message"));
     };
-    let is_gzip = headers.get(ENCODING_HEADER).is_some_and(|it| it == "gzip");
-    let message = match (is_packed, is_gzip) {
+    let is_gzip = headers.get(ENCODING_HEADER).is_some_and(|encoding| encoding == "gzip");
+    let message = match (is_compressed, is_gzip) {
         (false, _) => message,
-        (true, true) => unpack(&message, intake.most_request_bytes, &mut share).await?.into(),
+        (true, true) => decompress(&message, intake.most_request_bytes, &mut share).await?.into(),
         (true, false) => {
             return Err(Refusal::new(Reason::Encoding, "send messages in gzip, or as they are"));
         }
@@ -106,7 +106,7 @@ async fn hand_on(
     intake.queue.write(payload, share).await.map(drop)
 }
 
-/// The message in its frame, and whether it is packed.
+/// Parses a gRPC frame into its compression flag and message.
 fn message(framed: &Bytes) -> Option<(bool, Bytes)> {
     let (frame, message) = framed.split_at_checked(FRAME_BYTES)?;
     let length = u32::from_be_bytes(frame.get(1..)?.try_into().ok()?) as usize;
@@ -114,7 +114,7 @@ fn message(framed: &Bytes) -> Option<(bool, Bytes)> {
     is_whole.then(|| (frame.first() != Some(&0), framed.slice(FRAME_BYTES..)))
 }
 
-/// Reads the call whole before the library sees it, which would take memory without asking.
+/// Buffers the whole call before passing it to tonic, which would allocate outside the budget.
 async fn read(
     intake: &Intake,
     request: Request<Incoming>,
@@ -125,21 +125,21 @@ async fn read(
     let bytes = read_body(&mut body, None, most, &mut share).await?;
     let encoding = head.headers.get(ENCODING_HEADER);
     if encoding.is_some_and(|encoding| encoding != "identity") {
-        // The library unpacks it; until that is done, it takes what it may become.
+        // Tonic decompresses it; until then, reserve the maximum size.
         share.grow_by(intake.most_request_bytes).await?;
     }
     let bytes = Bytes::from(bytes);
-    let message = message(&bytes).filter(|(is_packed, _)| !is_packed).map(|it| it.1);
+    let message = message(&bytes).filter(|(is_compressed, _)| !is_compressed).map(|frame| frame.1);
     let share = Arc::new(Mutex::new(Some(share)));
-    head.extensions.insert(Handed { share, message });
+    head.extensions.insert(CallContext { share, message });
     Ok(Request::from_parts(head, Full::new(bytes)))
 }
 
-/// What goes beside a call through the library, whose extensions must be cloneable.
+/// State passed through tonic as a request extension, which must be `Clone`.
 #[derive(Clone)]
-struct Handed {
-    share: Arc<Mutex<Option<Share>>>,
-    /// The message as it came, unless it was packed.
+struct CallContext {
+    share: Arc<Mutex<Option<Reservation>>>,
+    /// The original message bytes, unless they were compressed.
     message: Option<Bytes>,
 }
 
@@ -168,9 +168,9 @@ impl Traces {
         &self,
         mut request: tonic::Request<ExportTraceServiceRequest>,
     ) -> Result<Accepted, Refusal> {
-        let handed = request.extensions_mut().remove::<Handed>();
-        let (share, message) = handed.map(|it| (it.share, it.message)).unzip();
-        let share = share.and_then(|it| it.lock().map_or(None, |mut share| share.take()));
+        let handed = request.extensions_mut().remove::<CallContext>();
+        let (share, message) = handed.map(|handed| (handed.share, handed.message)).unzip();
+        let share = share.and_then(|slot| slot.lock().map_or(None, |mut share| share.take()));
         let mut share = match share {
             Some(share) => share,
             None => self.0.budget.begin().await?,
@@ -182,7 +182,7 @@ impl Traces {
     }
 }
 
-/// What is said of a request that was accepted, in both protocols.
+/// The success response, for both protocols.
 pub(super) fn response(accepted: Accepted) -> ExportTraceServiceResponse {
     let rejected_spans = i64::try_from(accepted.rejected_spans).unwrap_or(i64::MAX);
     let partial_success = (rejected_spans > 0).then(|| ExportTracePartialSuccess {

@@ -1,5 +1,5 @@
-//! OTLP over HTTP: `POST /v1/traces` with protobuf or JSON, as it is or in gzip. Browsers may send from
-//! pages that were served on this machine. Other signals are forwarded, or else answered and not kept.
+//! OTLP/HTTP: `POST /v1/traces` with protobuf or JSON, optionally gzip-compressed. CORS allows
+//! localhost origins. Other signals are forwarded, or else acknowledged and discarded.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use prost14::Message as _;
 use serde_json::json;
 use tonic::body::Body;
 
-use super::body::{drain, read_body, unpack};
+use super::body::{decompress, drain, read_body};
 use super::onward::Encoding;
 use super::refusal::{Reason, Refusal};
 use super::server::{Intake, RETRY_AFTER};
@@ -28,28 +28,27 @@ const PATH: &str = "/v1/traces";
 const JSON: &str = "application/json";
 const PROTOBUF: &str = "application/x-protobuf";
 const METRICS: &str = "text/plain; version=0.0.4; charset=utf-8";
-/// The two encodings of a request, and of its answer.
+/// Encoding of a request and its response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Form {
     Protobuf,
     Json,
 }
 
-/// Answers one request.
+/// Handles one HTTP request.
 pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
     let origin = local_origin(request.headers());
     let mut response = answer_any(intake, request).await;
     if let Some(origin) = origin {
         response.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
-        // `sendBeacon`, with which pages send their last spans, always asks with credentials.
+        // `sendBeacon`, which pages use for their last spans, always sends credentials.
         let allowed = HeaderValue::from_static("true");
         response.headers_mut().insert(ACCESS_CONTROL_ALLOW_CREDENTIALS, allowed);
     }
     response
 }
 
-/// The page that a browser sends from, if it was served on this machine: no other page is to write
-/// into files here.
+/// The request's origin, if it is localhost. No other web page may write to local files.
 fn local_origin(headers: &HeaderMap) -> Option<HeaderValue> {
     let origin = headers.get(ORIGIN)?;
     let (_, host) = origin.to_str().ok()?.split_once("://")?;
@@ -57,7 +56,7 @@ fn local_origin(headers: &HeaderMap) -> Option<HeaderValue> {
     matches!(name, Some("localhost" | "127.0.0.1" | "[::1]")).then(|| origin.clone())
 }
 
-/// What a browser asks before it sends.
+/// Responds to a CORS preflight request.
 fn preflight(headers: &HeaderMap) -> Response<Body> {
     let mut response = respond(StatusCode::NO_CONTENT, None, Vec::new());
     let answer = response.headers_mut();
@@ -87,11 +86,11 @@ async fn answer_any(intake: Arc<Intake>, request: Request<Incoming>) -> Response
             _ => {}
         }
     }
-    let signal = Signal::of_path(head.uri.path()).filter(|it| *it != Signal::Traces);
+    let signal = Signal::from_path(head.uri.path()).filter(|signal| *signal != Signal::Traces);
     if head.method == Method::POST && signal.is_some() && !intake.forwards {
         intake.refusals.count(Reason::NotTraces);
         drain(body).await;
-        // An empty answer says the same for every signal.
+        // An empty response is the same for every signal.
         return success(form, Accepted { rejected_spans: 0 });
     }
     if head.uri.path() == PATH && head.method != Method::POST {
@@ -118,7 +117,7 @@ async fn answer_any(intake: Arc<Intake>, request: Request<Incoming>) -> Response
 }
 
 fn form_of(headers: &HeaderMap) -> Option<Form> {
-    // Parameters such as the character set change nothing.
+    // Ignore parameters such as the charset.
     let value = text(headers, &CONTENT_TYPE)?;
     match value.split(';').next().unwrap_or_default().trim() {
         kind if kind.eq_ignore_ascii_case(PROTOBUF) => Some(Form::Protobuf),
@@ -138,7 +137,8 @@ async fn take(
     form: Option<Form>,
 ) -> Result<Accepted, Refusal> {
     let path = head.uri.path();
-    let other = Signal::of_path(path).filter(|it| *it != Signal::Traces && intake.forwards);
+    let other =
+        Signal::from_path(path).filter(|signal| *signal != Signal::Traces && intake.forwards);
     if path != PATH && other.is_none() {
         let message = format!("{path} is not taken; only traces are, at {PATH}");
         return Err(Refusal::new(Reason::NotTraces, message));
@@ -147,7 +147,7 @@ async fn take(
         let message = format!("the content type must be {PROTOBUF} or {JSON}");
         Refusal::new(Reason::ContentType, message)
     })?;
-    let is_packed = match text(&head.headers, &CONTENT_ENCODING).unwrap_or("identity") {
+    let is_compressed = match text(&head.headers, &CONTENT_ENCODING).unwrap_or("identity") {
         "identity" | "" => false,
         name if name.eq_ignore_ascii_case("gzip") => true,
         name => {
@@ -158,8 +158,8 @@ async fn take(
     let mut share = intake.budget.begin().await?;
     let stated = text(&head.headers, &CONTENT_LENGTH).and_then(|length| length.parse().ok());
     let mut body = read_body(body, stated, intake.most_request_bytes, &mut share).await?;
-    if is_packed {
-        body = unpack(&body, intake.most_request_bytes, &mut share).await?;
+    if is_compressed {
+        body = decompress(&body, intake.most_request_bytes, &mut share).await?;
     }
     let body = Bytes::from(body);
     let payload = match (other, form) {
@@ -194,7 +194,7 @@ fn success(form: Option<Form>, accepted: Accepted) -> Response<Body> {
     respond(StatusCode::OK, form, body)
 }
 
-/// A refusal in the form of the request, as the specification wants it: a `google.rpc.Status`.
+/// An error response: a `google.rpc.Status` in the request's encoding, as OTLP specifies.
 fn refused(
     form: Option<Form>,
     status: StatusCode,

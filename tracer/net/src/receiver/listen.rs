@@ -1,35 +1,35 @@
-//! Where to listen, as written in one argument.
+//! Parses listen addresses from a single argument.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, ToSocketAddrs as _};
 use std::str::FromStr;
 
-/// The addresses to listen on; at least one is there.
+/// The listen addresses; at least one is set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Listen {
-    /// Where gRPC is expected.
+    /// The gRPC address.
     pub grpc: Option<SocketAddr>,
-    /// Where HTTP is expected.
+    /// The HTTP address.
     pub http: Option<SocketAddr>,
 }
 
-/// An argument that says no addresses.
+/// An invalid listen argument.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "{text:?}: {reason}; expected HOST:PORT for gRPC and after a comma one for HTTP, like \
      127.0.0.1:4317,4318, or grpc=HOST:PORT, or http=HOST:PORT"
 )]
 pub struct ListenError {
-    /// What was given.
+    /// The argument as given.
     pub text: String,
-    /// What is wrong with it.
+    /// The reason it is invalid.
     pub reason: String,
 }
 
 impl FromStr for Listen {
     type Err = ListenError;
 
-    /// Reads `127.0.0.1:4317,4318`: first gRPC, then HTTP; `grpc=` and `http=` name one alone. A
-    /// port without a host is on the host before it, at first 127.0.0.1.
+    /// Parses `127.0.0.1:4317,4318`: gRPC first, then HTTP, unless prefixed with `grpc=` or
+    /// `http=`. A bare port uses the preceding host, initially 127.0.0.1.
     fn from_str(text: &str) -> Result<Self, ListenError> {
         let fault = |reason: String| ListenError { text: text.to_owned(), reason };
         let mut listen = Listen { grpc: None, http: None };

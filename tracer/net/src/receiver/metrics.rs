@@ -1,20 +1,19 @@
-//! What is seen of a receiver from outside: `/healthz` for whoever keeps it running, and `/metrics` in the
-//! text form that Prometheus reads.
+//! Monitoring endpoints: the `/healthz` health check, and `/metrics` in the Prometheus text format.
 
 use std::fmt::{self, Write as _};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::counts::{Counts, Refusals};
-use super::onward::{MoreMetrics, metric_head};
+use super::onward::{MoreMetrics, write_metric_header};
 use super::writer::Writer;
 
-/// The counts of a receiver, from any of its connections.
+/// Receiver statistics, shared by all connections.
 pub(super) struct Health {
     written: Arc<Mutex<Counts>>,
     fails: Arc<AtomicBool>,
     refusals: Arc<Refusals>,
-    /// What whoever takes requests on counts.
+    /// Additional metrics from the forwarder.
     more: Option<MoreMetrics>,
 }
 
@@ -34,7 +33,7 @@ impl Health {
         Health { written, fails, refusals: Arc::clone(refusals), more }
     }
 
-    /// What to know first, as JSON, and whether requests are written.
+    /// Returns whether writes are succeeding, and the status as JSON.
     pub(super) fn check(&self) -> (bool, String) {
         let fails = self.fails.load(Ordering::Relaxed);
         let status = if fails { "failing" } else { "ok" };
@@ -59,11 +58,11 @@ impl Health {
             ),
             ("written_bytes_total", "bytes that were written to files", written.bytes),
         ] {
-            metric_head(&mut text, name, "counter", meaning);
+            write_metric_header(&mut text, name, "counter", meaning);
             let _ = writeln!(text, "raftlens_{name} {value}");
         }
         let name = "not_taken_requests_total";
-        metric_head(&mut text, name, "counter", "requests that were not taken, by reason");
+        write_metric_header(&mut text, name, "counter", "requests that were not taken, by reason");
         for (reason, count) in self.refusals.snapshot() {
             let _ = writeln!(text, "raftlens_{name}{{reason=\"{}\"}} {count}", reason.name());
         }

@@ -1,5 +1,5 @@
-//! Receives OTLP over gRPC and HTTP, and writes it to files: a collector with one purpose, to have
-//! the spans of any OpenTelemetry program in a file.
+//! OTLP receiver for gRPC and HTTP: a minimal collector that writes the spans of any OpenTelemetry
+//! program to files.
 //!
 //! ```no_run
 //! use raftlens_tracer::receiver::{Receiver, Settings};
@@ -19,21 +19,21 @@
 //! HTTP  -> http.rs  /            <- acknowledged or refused <-
 //! ```
 //!
-//! # What it promises
+//! # Guarantees
 //!
-//! - **Acknowledged is written.** A request is answered with success after its spans were handed to
-//!   the operating system, as one line of OTLP JSON. So they outlive a recorder that is killed. To
-//!   outlive a machine that loses power, [`Settings::is_synced`] has each write reach the disk
-//!   first; a file that is complete always has.
-//! - **A file under its own name is complete.** Until then it ends in `.part`. After a kill, the
-//!   `.part` has every acknowledged span, and at most one cut line behind them.
-//! - **Bounded memory.** Requests that wait take at most [`Settings::most_waiting_bytes`], beside one
-//!   that is being written. When that is used up, requests are read more slowly, and after
-//!   [`Settings::patience`] refused with a hint to come again, which exporters do.
-//! - **A bad request harms nobody else.** It is refused as the protocol says, and counted.
+//! - **Acknowledged means written.** A request succeeds only after its spans were written to the
+//!   operating system as one line of OTLP JSON, so they survive a killed recorder. To survive a
+//!   power failure, [`Settings::is_synced`] fsyncs each write first; completed files are always
+//!   fsynced.
+//! - **A file with its final name is complete.** Until then it ends in `.part`. After a kill, the
+//!   `.part` file has every acknowledged span, followed by at most one truncated line.
+//! - **Bounded memory.** Pending requests use at most [`Settings::most_waiting_bytes`], plus the
+//!   one being written. Beyond that the receiver applies backpressure, and after
+//!   [`Settings::patience`] it returns a retryable error, which exporters retry.
+//! - **Bad requests are isolated.** They are rejected as OTLP specifies, and counted.
 //!
-//! Either port takes either protocol, since the two are easily confused. What the span model has no
-//! place for is not kept: attributes of scopes, and the addresses of schemas.
+//! Both ports accept both protocols, since they are easily confused. Data outside the span model is
+//! dropped: scope attributes and schema URLs.
 
 mod body;
 mod budget;
@@ -55,6 +55,6 @@ pub use counts::Counts;
 pub use error::ReceiverError;
 pub use listen::{Listen, ListenError};
 pub use refusal::Reason;
-pub(crate) use server::Handing;
+pub(crate) use server::ForwardHooks;
 pub use server::{Receiver, Settings};
 pub use signal::Signal;

@@ -1,4 +1,4 @@
-//! The way on for requests that were received: whoever takes them there has them in their own bytes.
+//! The interface through which the receiver passes raw export requests to a forwarder.
 
 use std::fmt::{Debug, Write as _};
 use std::io;
@@ -8,60 +8,60 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 
 use super::Signal;
 
-/// How a request is written.
+/// Encoding of a request body.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Encoding {
     Protobuf,
     Json,
 }
 
-/// A request on its way on.
+/// An export request to forward.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Request {
-    /// When it came, in milliseconds since 1970.
+    /// Arrival time, in milliseconds since the Unix epoch.
     pub(crate) arrived_ms: u64,
-    /// How many spans it has; 0 for other signals.
+    /// Number of spans; 0 for other signals.
     pub(crate) spans: u32,
     pub(crate) encoding: Encoding,
     pub(crate) body: Bytes,
 }
 
-/// Why a request is not taken on.
+/// Failure to queue a request for forwarding.
 #[derive(Debug)]
-pub(crate) enum OnwardError {
-    /// What waits takes all the room that it may.
+pub(crate) enum SinkError {
+    /// The queue is full.
     Full,
     Disk(io::Error),
 }
 
-/// Somebody who takes requests on. They are put down one by one, and taken together.
-pub(crate) trait Onward: Debug + Send {
-    /// Puts a request down.
+/// A sink for requests to forward. They are staged individually and committed together.
+pub(crate) trait ForwardSink: Debug + Send {
+    /// Stages a request.
     fn put(&mut self, signal: Signal, request: Request);
 
-    /// How many bytes were put down.
+    /// Number of bytes staged.
     fn bytes(&self) -> usize;
 
-    /// Whether there is room for what was put down.
-    fn has_room(&self) -> bool;
+    /// Whether the staged requests fit in the queue.
+    fn has_capacity(&self) -> bool;
 
-    /// Forgets what was put down.
+    /// Discards the staged requests.
     fn clear(&mut self);
 
-    /// Takes what was put down; from then on nothing of it is lost.
-    fn take(&mut self) -> Result<(), OnwardError>;
+    /// Commits the staged requests, after which they are durable.
+    fn take(&mut self) -> Result<(), SinkError>;
 }
 
-/// Writes what somebody else counts for `/metrics`.
+/// Callback that appends another component's metrics to `/metrics`.
 pub(crate) type MoreMetrics = Box<dyn Fn(&mut String) + Send + Sync>;
 
-/// Begins a figure in the text form of Prometheus.
-pub(crate) fn metric_head(text: &mut String, name: &str, kind: &str, meaning: &str) {
+/// Writes the `HELP` and `TYPE` lines of a Prometheus metric.
+pub(crate) fn write_metric_header(text: &mut String, name: &str, kind: &str, meaning: &str) {
     let _ = writeln!(text, "# HELP raftlens_{name} {meaning}\n# TYPE raftlens_{name} {kind}");
 }
 
-/// How many spans a request has.
+/// Number of spans in a request.
 pub(crate) fn span_count(request: &ExportTraceServiceRequest) -> u64 {
-    let scopes = request.resource_spans.iter().flat_map(|it| &it.scope_spans);
-    scopes.map(|it| it.spans.len() as u64).sum()
+    let scopes = request.resource_spans.iter().flat_map(|resource| &resource.scope_spans);
+    scopes.map(|scope| scope.spans.len() as u64).sum()
 }

@@ -1,34 +1,34 @@
-//! Why a request was not accepted, and how each protocol says so.
+//! Rejection reasons and their gRPC and HTTP status codes.
 
 use std::fmt;
 
 use hyper::StatusCode;
 use tonic::{Code, Status};
 
-/// Why a request was not accepted.
+/// The reason a request was rejected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Reason {
-    /// It is no trace request, or broken.
+    /// The body is not a valid trace export request.
     Malformed,
     /// Its content type is neither protobuf nor JSON.
     ContentType,
-    /// It is compressed in a way that is not known.
+    /// Its compression is unsupported.
     Encoding,
-    /// It is larger than allowed.
+    /// It exceeds the size limit.
     TooLarge,
-    /// It is for something else than traces. Metrics, logs and profiles are answered with success and
-    /// not kept, since an SDK that sends them would log an error each time.
+    /// It is not for traces. Metrics, logs and profiles are acknowledged and discarded, because an
+    /// SDK would otherwise log an error for each export.
     NotTraces,
-    /// It was sent too slowly, or its sender went away.
+    /// The body timed out, or the client disconnected.
     Incomplete,
-    /// There was no room for it in time.
+    /// No capacity became available in time.
     Overloaded,
     /// The file could not be written.
     NotWritten,
 }
 
 impl Reason {
-    /// All reasons, in the order in which they are told.
+    /// All reasons, in reporting order.
     pub const ALL: [Reason; 8] = [
         Reason::Malformed,
         Reason::ContentType,
@@ -40,7 +40,7 @@ impl Reason {
         Reason::NotWritten,
     ];
 
-    /// A name for programs: lower case, words joined by underscores.
+    /// Machine-readable name in snake case.
     pub fn name(self) -> &'static str {
         match self {
             Reason::Malformed => "malformed",
@@ -64,18 +64,17 @@ impl Reason {
             Reason::Malformed | Reason::ContentType => Code::InvalidArgument,
             Reason::Encoding | Reason::NotTraces => Code::Unimplemented,
             Reason::Incomplete => Code::DeadlineExceeded,
-            // Only with a hint when to come again does the specification have clients do so, and what
-            // is too large would come for ever.
+            // OTLP clients retry this code only with retry info, so oversized requests do not loop.
             Reason::TooLarge | Reason::Overloaded => Code::ResourceExhausted,
             Reason::NotWritten => Code::Unavailable,
         }
     }
 
-    /// What a status of gRPC stands for, whether it came from here or from the library.
-    pub(super) fn of_status(status: &Status) -> Reason {
+    /// Maps a gRPC status, ours or tonic's, to a reason.
+    pub(super) fn from_status(status: &Status) -> Reason {
         match status.code() {
             Code::OutOfRange => Reason::TooLarge,
-            // The library says so of a message that unpacks to too much; ours has a hint.
+            // Tonic returns this for a message too large after decompression; ours has retry info.
             Code::ResourceExhausted if status.details().is_empty() => Reason::TooLarge,
             Code::ResourceExhausted => Reason::Overloaded,
             Code::Unimplemented => Reason::NotTraces,
@@ -91,7 +90,7 @@ impl Reason {
             Reason::ContentType | Reason::Encoding => StatusCode::UNSUPPORTED_MEDIA_TYPE,
             Reason::TooLarge => StatusCode::PAYLOAD_TOO_LARGE,
             Reason::NotTraces => StatusCode::NOT_FOUND,
-            // Of those that exporters send again after.
+            // One of the status codes that exporters retry.
             Reason::Incomplete => StatusCode::GATEWAY_TIMEOUT,
             Reason::Overloaded | Reason::NotWritten => StatusCode::SERVICE_UNAVAILABLE,
         }
@@ -113,11 +112,11 @@ impl fmt::Display for Reason {
     }
 }
 
-/// A request that is not accepted.
+/// A rejected request.
 #[derive(Debug)]
 pub(super) struct Refusal {
     pub(super) reason: Reason,
-    /// For whoever sent it: what was wrong, and what would not be.
+    /// Message for the client: the problem and what is expected.
     pub(super) message: String,
 }
 

@@ -1,5 +1,5 @@
-//! Listens, serves each connection, and ends in order: nothing new is taken, what is under way is
-//! answered, and the last file is completed.
+//! The receiver's server. On graceful shutdown it stops accepting, finishes in-flight requests and
+//! finalizes the last file.
 
 use std::convert::Infallible;
 use std::io;
@@ -26,58 +26,58 @@ use super::budget::Budget;
 use super::counts::{Counts, Refusals};
 use super::files::{Files, Plan};
 use super::metrics::Health;
-use super::onward::{MoreMetrics, Onward};
+use super::onward::{ForwardSink, MoreMetrics};
 use super::writer::{Queue, Writer};
 use super::{Listen, ReceiverError, grpc, http};
 
-/// When a refused request may come again.
+/// Retry delay sent with retryable errors.
 pub(super) const RETRY_AFTER: Duration = Duration::from_secs(1);
-/// How long a connection may be silent before its first request or between two.
+/// Idle timeout of a connection, before its first request or between requests.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(120);
-/// How long requests that are under way have at the end.
+/// Time allowed for in-flight requests on shutdown.
 const GRACE: Duration = Duration::from_secs(5);
-/// How long the answers that are there have to leave at the end. A connection of gRPC is not closed
-/// in order unless its peer joins in, and a peer that only waits does not.
-const LAST_WORDS: Duration = Duration::from_millis(100);
-/// Further connections wait until one ends.
+/// Time allowed to flush responses on shutdown. A graceful gRPC close needs the peer's cooperation,
+/// which an idle peer does not give.
+const FLUSH_TIMEOUT: Duration = Duration::from_millis(100);
+/// Connection limit; further connections wait.
 const MAX_CONNECTIONS: usize = 256;
-/// The first byte of a connection with TLS; requests begin with a letter.
-const TLS_GREETING: [u8; 1] = [0x16];
-/// What is read from one connection before anybody asks for it.
+/// First byte of a TLS handshake; HTTP requests start with a letter.
+const TLS_HANDSHAKE: [u8; 1] = [0x16];
+/// Read buffer size per connection, in bytes.
 const READ_BUFFER_BYTES: usize = 64 << 10;
-/// Requests at once on one connection of gRPC.
+/// Maximum concurrent streams per gRPC connection.
 const MAX_STREAMS: u32 = 32;
 
-/// What to receive, and where to write it.
+/// Receiver configuration.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// Where to listen.
+    /// The listen addresses.
     pub listen: Listen,
-    /// The file to write. With rotation its name gets a number before its ending:
+    /// The output file. Rotation inserts a sequence number before the extension:
     /// `out-000001.otlp.jsonl`.
     pub output: PathBuf,
-    /// Complete the file and begin a new one when it has so many bytes.
+    /// Rotate the file when it reaches this size, in bytes.
     pub rotate_bytes: Option<u64>,
-    /// The same, so long after its first span.
+    /// Rotate the file this long after its first span.
     pub rotate_after: Option<Duration>,
-    /// How many complete files stay, with rotation; the oldest are removed.
+    /// Number of completed files to retain with rotation; the oldest are deleted.
     pub most_files: Option<usize>,
-    /// Whether each write reaches the disk before it is acknowledged. Off by default: then only
-    /// complete files are sure to outlive a power cut.
+    /// Whether to fsync each write before acknowledging it. Off by default, in which case only
+    /// completed files are guaranteed to survive a power failure.
     pub is_synced: bool,
-    /// The receiver is [finished](Receiver::finished) after so many spans.
+    /// Number of spans after which the receiver is [finished](Receiver::finished).
     pub most_spans: Option<u64>,
-    /// The most bytes that a request may have, unpacked; 64 MiB by default.
+    /// Maximum decompressed request size, in bytes; 64 MiB by default.
     pub most_request_bytes: usize,
-    /// The most bytes that requests may take while they wait; 64 MiB by default, and never less than
-    /// four requests.
+    /// Memory budget for pending requests, in bytes; 64 MiB by default, and raised to at least four
+    /// times the maximum request size.
     pub most_waiting_bytes: usize,
-    /// How long a request waits for room before it is refused; 5 s by default.
+    /// Time a request may wait for memory before it is rejected; 5 s by default.
     pub patience: Duration,
 }
 
 impl Settings {
-    /// One file, without rotation.
+    /// Default configuration: one file, without rotation.
     pub fn new(listen: Listen, output: impl Into<PathBuf>) -> Self {
         Settings {
             listen,
@@ -104,28 +104,28 @@ impl Settings {
     }
 }
 
-/// Somebody who takes requests on.
-pub(crate) struct Handing {
-    pub(crate) onward: Box<dyn Onward>,
+/// The receiver's connection to a forwarder.
+pub(crate) struct ForwardHooks {
+    pub(crate) onward: Box<dyn ForwardSink>,
     pub(crate) metrics: MoreMetrics,
     /// Whether requests are written to a file as well.
     pub(crate) is_recorded: bool,
 }
 
-/// What every request goes through.
+/// State shared by all request handlers.
 #[derive(Debug)]
 pub(super) struct Intake {
     pub(super) budget: Budget,
     pub(super) queue: Queue,
     pub(super) refusals: Arc<Refusals>,
     pub(super) most_request_bytes: usize,
-    /// Whether requests go on to somebody, who takes other signals as well.
+    /// Whether requests are forwarded, including those of other signals.
     pub(super) forwards: bool,
     pub(super) health: Health,
     tls_greetings: Arc<AtomicU64>,
 }
 
-/// A receiver that runs. Dropping it ends it too, without waiting for the last file to be complete.
+/// A running receiver. Dropping it stops it without waiting for the last file to be finalized.
 #[derive(Debug)]
 pub struct Receiver {
     grpc: Option<SocketAddr>,
@@ -135,47 +135,48 @@ pub struct Receiver {
     writer: Writer,
     continued_bytes: Option<u64>,
     tls_greetings: Arc<AtomicU64>,
-    /// Says to stop when it changes or is dropped.
+    /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
     listeners: JoinSet<()>,
 }
 
 impl Receiver {
-    /// Listens and makes the file; from here on requests are taken. Needs a runtime of tokio with
-    /// input, output and time.
+    /// Binds the ports, creates the file and starts accepting requests. Requires a Tokio runtime
+    /// with I/O and time enabled.
     ///
     /// # Errors
     ///
-    /// [`ReceiverError`]; nothing is left behind then.
+    /// [`ReceiverError`]; nothing is left behind.
     pub async fn start(settings: Settings) -> Result<Receiver, ReceiverError> {
-        // The ports first: they tell whether another recorder runs, and leave nothing behind.
+        // Bind first: it detects another running recorder and leaves nothing behind on failure.
         let ports = Ports::bind(&settings.listen).await?;
         let files = Files::open(settings.plan())?;
         Receiver::serve(&settings, ports, Some(files), None)
     }
 
-    /// As [`Receiver::start`], for somebody who takes all requests on, those for metrics and logs as well.
+    /// Like [`Receiver::start`], but passes all requests, including metrics and logs, to a
+    /// forwarder.
     pub(crate) async fn start_onward(
         settings: Settings,
-        handing: Handing,
+        hooks: ForwardHooks,
     ) -> Result<Receiver, ReceiverError> {
         let ports = Ports::bind(&settings.listen).await?;
-        let files = match handing.is_recorded {
+        let files = match hooks.is_recorded {
             true => Some(Files::open(settings.plan())?),
             false => None,
         };
-        Receiver::serve(&settings, ports, files, Some(handing))
+        Receiver::serve(&settings, ports, files, Some(hooks))
     }
 
     fn serve(
         settings: &Settings,
         Ports { grpc, http }: Ports,
         files: Option<Files>,
-        handing: Option<Handing>,
+        hooks: Option<ForwardHooks>,
     ) -> Result<Receiver, ReceiverError> {
-        let (onward, metrics) = handing.map(|it| (it.onward, it.metrics)).unzip();
+        let (onward, metrics) = hooks.map(|hooks| (hooks.onward, hooks.metrics)).unzip();
         let forwards = onward.is_some();
-        let continued_bytes = files.as_ref().and_then(|it| it.continued_bytes);
+        let continued_bytes = files.as_ref().and_then(|files| files.continued_bytes);
         let (queue, writer) = Writer::start(files, onward)
             .map_err(|source| ReceiverError::Output { path: settings.output.clone(), source })?;
         let refusals = Arc::new(Refusals::default());
@@ -215,50 +216,50 @@ impl Receiver {
         })
     }
 
-    /// Where gRPC is taken; the port is the real one, also if port 0 was asked for.
+    /// The bound gRPC address, with the actual port if port 0 was requested.
     pub fn grpc(&self) -> Option<SocketAddr> {
         self.grpc
     }
 
-    /// Where HTTP is taken.
+    /// The bound HTTP address.
     pub fn http(&self) -> Option<SocketAddr> {
         self.http
     }
 
-    /// How many bytes of an earlier receiver the file had that this one continues, if it does.
+    /// Initial file size in bytes, if this receiver appends to the file of an earlier one.
     pub fn continued_bytes(&self) -> Option<u64> {
         self.continued_bytes
     }
 
-    /// What was received so far.
+    /// Returns the current statistics.
     pub fn counts(&self) -> Counts {
         Counts { refused: self.refusals.snapshot(), ..self.writer.counts() }
     }
 
-    /// How many connections began with TLS, which is not spoken here; exporters do that by themselves
-    /// when their address says https, or nothing at all.
+    /// Number of connections that attempted a TLS handshake, which is unsupported. Exporters use
+    /// TLS when their endpoint has the scheme https, or no scheme.
     pub fn tls_greetings(&self) -> u64 {
         self.tls_greetings.load(Ordering::Relaxed)
     }
 
-    /// Comes back when [`Settings::most_spans`] are written; never if none are set.
+    /// Waits until [`Settings::most_spans`] spans are written; forever if that is unset.
     pub async fn finished(&self) {
         let mut spans = self.writer.spans.clone();
         let most = self.most_spans.unwrap_or(u64::MAX);
-        // An error means that the writing thread has ended; `stop` tells of it.
+        // An error means that the writer thread has exited; `stop` reports it.
         let _ = spans.wait_for(|count| *count >= most).await;
     }
 
-    /// Takes nothing new, answers what is under way, and completes the file.
+    /// Stops accepting, finishes in-flight requests and finalizes the file.
     ///
     /// # Errors
     ///
-    /// [`ReceiverError`] when the last file could not be completed; its `.part` is there then.
+    /// [`ReceiverError`] if the last file could not be finalized; its `.part` file remains.
     pub async fn stop(mut self) -> Result<Counts, ReceiverError> {
         let _ = self.stop.send(true);
         let ended = timeout(GRACE, async { while self.listeners.join_next().await.is_some() {} });
         if ended.await.is_err() {
-            // Whoever is cut off here has no acknowledgement, and will send again.
+            // Aborted requests were not acknowledged, so their clients will retry.
             self.listeners.shutdown().await;
         }
         drop(self.listeners);
@@ -269,7 +270,7 @@ impl Receiver {
     }
 }
 
-/// Where requests are taken.
+/// The bound listeners.
 struct Ports {
     grpc: Option<TcpListener>,
     http: Option<TcpListener>,
@@ -292,7 +293,7 @@ async fn bind(address: Option<SocketAddr>) -> Result<Option<TcpListener>, Receiv
     }
 }
 
-/// Takes connections until told to stop, then waits for those that are there.
+/// Accepts connections until shutdown, then waits for the open ones.
 async fn accept(
     listener: TcpListener,
     intake: Arc<Intake>,
@@ -316,7 +317,7 @@ async fn accept(
                         drop(permit);
                     });
                 }
-                // Out of descriptors, or a connection that is gone already.
+                // Out of file descriptors, or the connection was already closed.
                 Err(_) => sleep(Duration::from_millis(20)).await,
             },
         }
@@ -326,14 +327,14 @@ async fn accept(
 }
 
 async fn serve(stream: TcpStream, intake: Arc<Intake>, mut stopped: watch::Receiver<bool>) {
-    // Answers are small and waited for.
+    // Responses are small and latency-sensitive.
     let _ = stream.set_nodelay(true);
     let mut first = [0];
     let greeting = timeout(IDLE_TIMEOUT, stream.peek(&mut first));
     tokio::select! {
         greeting = greeting => {
-            if matches!(greeting, Ok(Ok(1))) && first == TLS_GREETING {
-                // Nothing that is said in plain text would be understood.
+            if matches!(greeting, Ok(Ok(1))) && first == TLS_HANDSHAKE {
+                // A TLS client could not read a plaintext error.
                 intake.tls_greetings.fetch_add(1, Ordering::Relaxed);
                 return;
             }
@@ -362,14 +363,14 @@ async fn serve(stream: TcpStream, intake: Arc<Intake>, mut stopped: watch::Recei
         }
     });
     let mut connection = pin!(builder.serve_connection(TokioIo::new(stream), service));
-    // An error is a peer that went away or speaks no HTTP; there is nobody to tell.
+    // An error means that the peer disconnected or does not speak HTTP; there is nobody to notify.
     tokio::select! {
         _ = connection.as_mut() => {}
         _ = stopped.changed() => {
             connection.as_mut().graceful_shutdown();
             let silence = async {
                 let _ = requests.wait_for(|count| *count == 0).await;
-                sleep(LAST_WORDS).await;
+                sleep(FLUSH_TIMEOUT).await;
             };
             tokio::select! {
                 _ = connection => {}
@@ -379,7 +380,7 @@ async fn serve(stream: TcpStream, intake: Arc<Intake>, mut stopped: watch::Recei
     }
 }
 
-/// Counts a request for as long as it is not answered, also when its peer goes away meanwhile.
+/// Guard that counts an in-flight request until it completes or its peer disconnects.
 struct Active(watch::Sender<usize>);
 
 impl Active {
@@ -395,7 +396,7 @@ impl Drop for Active {
     }
 }
 
-/// Answers a request of either protocol, on either port.
+/// Dispatches a request by protocol, on either port.
 async fn answer(
     intake: Arc<Intake>,
     request: Request<Incoming>,

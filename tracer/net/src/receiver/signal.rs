@@ -1,6 +1,6 @@
-//! The signals of OpenTelemetry, and what each is called where it travels.
+//! OpenTelemetry signals and their OTLP paths.
 
-/// What a request is about.
+/// The kind of telemetry in a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Signal {
@@ -18,7 +18,7 @@ impl Signal {
     /// All signals.
     pub const ALL: [Signal; 4] = [Signal::Traces, Signal::Metrics, Signal::Logs, Signal::Profiles];
 
-    /// The name that stands in paths and metrics.
+    /// The name used in paths and metrics.
     pub fn name(self) -> &'static str {
         match self {
             Signal::Traces => "traces",
@@ -28,7 +28,7 @@ impl Signal {
         }
     }
 
-    /// Where it is sent over HTTP.
+    /// The OTLP/HTTP path.
     pub(crate) fn http_path(self) -> &'static str {
         match self {
             Signal::Traces => "/v1/traces",
@@ -38,7 +38,7 @@ impl Signal {
         }
     }
 
-    /// The method that takes it over gRPC.
+    /// The gRPC method path.
     pub(crate) fn grpc_path(self) -> &'static str {
         match self {
             Signal::Traces => "/opentelemetry.proto.collector.trace.v1.TraceService/Export",
@@ -50,12 +50,14 @@ impl Signal {
         }
     }
 
-    /// The signal that a path of either protocol is for.
-    pub(crate) fn of_path(path: &str) -> Option<Signal> {
-        Signal::ALL.into_iter().find(|it| it.http_path() == path || it.grpc_path() == path)
+    /// The signal for an HTTP or gRPC path.
+    pub(crate) fn from_path(path: &str) -> Option<Signal> {
+        Signal::ALL
+            .into_iter()
+            .find(|signal| signal.http_path() == path || signal.grpc_path() == path)
     }
 
-    /// Its name in the variables of exporters.
+    /// The name used in exporter environment variables.
     pub(crate) fn variable(self) -> &'static str {
         match self {
             Signal::Traces => "TRACES",

@@ -1,6 +1,6 @@
-//! The thread that writes: it takes requests from the queue, turns them into lines, hands them on to be
-//! forwarded, and answers each when its line is in the file and its bytes wait on disk. Requests that
-//! come together are written together.
+//! The writer thread. It encodes queued requests as lines, passes them to the forwarder, and
+//! acknowledges each once it is in both the file and the forwarding queue. Concurrent requests are
+//! written as one batch (group commit).
 
 use std::io;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -14,22 +14,22 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use prost14::Message as _;
 use tokio::sync::{oneshot, watch};
 
-use super::budget::Share;
+use super::budget::Reservation;
 use super::counts::Counts;
 use super::files::{Appended, Files};
-use super::onward::{Encoding, Onward, OnwardError, Request, span_count};
+use super::onward::{Encoding, ForwardSink, Request, SinkError, span_count};
 use super::refusal::{Reason, Refusal};
 use super::{ReceiverError, Signal, decode};
 use raftlens_formats::format::{self, Format, Interner, Notice};
 use raftlens_model::TraceSet;
 
-/// How many bytes are written at once at most, but for a single request that is larger.
+/// Maximum batch size in bytes; a single request may exceed it.
 const BATCH_BYTES: usize = 1 << 20;
 
-/// A request as it came.
+/// A received request body.
 #[derive(Debug)]
 pub(super) enum Payload {
-    /// A decoded request, with the bytes that it came in, if they are at hand.
+    /// A decoded request, with its original bytes if available.
     Message(Box<ExportTraceServiceRequest>, Option<Bytes>),
     Protobuf(Bytes),
     Json(Bytes),
@@ -37,7 +37,7 @@ pub(super) enum Payload {
     Other(Signal, Encoding, Bytes),
 }
 
-/// What was accepted of a request.
+/// Result of an accepted request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Accepted {
     pub(super) rejected_spans: u64,
@@ -45,22 +45,22 @@ pub(super) struct Accepted {
 
 type Answer = Result<Accepted, Refusal>;
 
-/// A request that waits to be written.
+/// A request queued for writing.
 #[derive(Debug)]
 struct Job {
     payload: Payload,
     /// Held until the request is written.
-    _share: Share,
+    _share: Reservation,
     answer: oneshot::Sender<Answer>,
 }
 
-/// The way to the thread.
+/// Channel to the writer thread.
 #[derive(Clone, Debug)]
 pub(super) struct Queue(Sender<Job>);
 
 impl Queue {
-    /// Has a request written, and waits for it.
-    pub(super) async fn write(&self, payload: Payload, share: Share) -> Answer {
+    /// Queues a request and waits until it is written.
+    pub(super) async fn write(&self, payload: Payload, share: Reservation) -> Answer {
         let (answer, written) = oneshot::channel();
         let ended = || Refusal::new(Reason::NotWritten, "the recorder is ending");
         self.0.send(Job { payload, _share: share, answer }).map_err(|_| ended())?;
@@ -68,21 +68,21 @@ impl Queue {
     }
 }
 
-/// The thread, and what it has done.
+/// Handle to the writer thread and its statistics.
 #[derive(Debug)]
 pub(super) struct Writer {
     thread: JoinHandle<Result<(), ReceiverError>>,
     counts: Arc<Mutex<Counts>>,
     fails: Arc<AtomicBool>,
-    /// How many spans were written; ends when the thread does.
+    /// Number of spans written; the channel closes when the thread exits.
     pub(super) spans: watch::Receiver<u64>,
 }
 
 impl Writer {
-    /// Writes into files, hands on to be forwarded, or both.
+    /// Starts the thread, which writes to files, forwards, or both.
     pub(super) fn start(
         files: Option<Files>,
-        onward: Option<Box<dyn Onward>>,
+        onward: Option<Box<dyn ForwardSink>>,
     ) -> io::Result<(Queue, Writer)> {
         let (queue, jobs) = channel();
         let counts = Arc::new(Mutex::new(Counts::default()));
@@ -98,7 +98,7 @@ impl Writer {
         Ok((Queue(queue), Writer { thread, counts, fails, spans }))
     }
 
-    /// A way to the counts from other threads, and to whether the last request could not be written.
+    /// Shared handles to the statistics, and to the flag that the last write failed.
     pub(super) fn watch(&self) -> (Arc<Mutex<Counts>>, Arc<AtomicBool>) {
         (Arc::clone(&self.counts), Arc::clone(&self.fails))
     }
@@ -107,8 +107,7 @@ impl Writer {
         self.counts.lock().unwrap_or_else(PoisonError::into_inner).clone()
     }
 
-    /// Waits for the thread, which ends when all ways to it are gone; the last file is complete
-    /// then.
+    /// Waits for the thread, which finalizes the last file and exits once all senders are dropped.
     pub(super) fn join(self) -> Result<Counts, ReceiverError> {
         let Writer { thread, counts, .. } = self;
         thread.join().map_err(|_| ReceiverError::WriterEnded)??;
@@ -119,7 +118,7 @@ impl Writer {
 struct Work {
     /// None if requests are only forwarded.
     files: Option<Files>,
-    onward: Option<Box<dyn Onward>>,
+    onward: Option<Box<dyn ForwardSink>>,
     counts: Arc<Mutex<Counts>>,
     /// Whether the last request could not be written.
     fails: Arc<AtomicBool>,
@@ -129,7 +128,7 @@ struct Work {
 }
 
 /// Requests whose lines are not written yet.
-type Unanswered = Vec<(oneshot::Sender<Answer>, Accepted, u64)>;
+type PendingAcks = Vec<(oneshot::Sender<Answer>, Accepted, u64)>;
 
 impl Work {
     fn run(mut self, jobs: &Receiver<Job>, told: &watch::Sender<u64>) -> Result<(), ReceiverError> {
@@ -154,41 +153,42 @@ impl Work {
         finished
     }
 
-    /// Writes a request, with those that wait behind it; yields how many spans.
+    /// Writes a request together with those queued behind it, and returns the number of spans.
     fn write(&mut self, first: Job, jobs: &Receiver<Job>) -> u64 {
-        let mut unanswered = Unanswered::new();
-        // The shares are held until all is written, since the lines take memory as well.
+        let mut pending_acks = PendingAcks::new();
+        // Hold the reservations until the write, because the lines use memory too.
         let mut shares = Vec::new();
         let mut next = Some(first);
         while let Some(Job { payload, _share: share, answer }) = next {
             match self.take(payload) {
                 Ok((accepted, spans)) => {
-                    unanswered.push((answer, accepted, spans));
+                    pending_acks.push((answer, accepted, spans));
                     shares.push(share);
                 }
-                // Whoever asked may be gone.
+                // The client may have disconnected.
                 Err(refusal) => drop(answer.send(Err(refusal))),
             }
-            let handed = self.onward.as_ref().map_or(0, |it| it.bytes());
+            let handed = self.onward.as_ref().map_or(0, |onward| onward.bytes());
             let is_full = self.lines.len().max(handed) >= BATCH_BYTES;
-            let ends_file = self.files.as_ref().is_some_and(|it| it.is_full_with(self.lines.len()));
+            let ends_file =
+                self.files.as_ref().is_some_and(|files| files.is_full_with(self.lines.len()));
             next = if is_full || ends_file { None } else { jobs.try_recv().ok() };
         }
-        let outcome = self.put_down();
+        let outcome = self.commit();
         let bytes = self.lines.len() as u64;
         self.lines.clear();
         self.lines.shrink_to(2 * BATCH_BYTES);
-        self.answer(unanswered, outcome, bytes)
+        self.answer(pending_acks, outcome, bytes)
     }
 
-    /// Writes the lines, and then has the same requests wait for being forwarded: a request that did not
-    /// get that far is sent again, and a backend is not to have it twice.
-    fn put_down(&mut self) -> Result<(), Refusal> {
+    /// Writes the lines, then commits the requests for forwarding. The order matters: a failed
+    /// request is retried, and the backend must not receive it twice.
+    fn commit(&mut self) -> Result<(), Refusal> {
         if let Some(onward) = &mut self.onward
-            && !onward.has_room()
+            && !onward.has_capacity()
         {
             onward.clear();
-            return Err(no_room());
+            return Err(queue_full());
         }
         let written = match &mut self.files {
             Some(files) if !self.lines.is_empty() => files.append(&self.lines),
@@ -205,52 +205,56 @@ impl Work {
                 counts.last_fault = Some(words.to_owned());
             }
             Err(error) => {
-                self.onward.iter_mut().for_each(|it| it.clear());
+                self.onward.iter_mut().for_each(|onward| onward.clear());
                 return Err(not_written("the file", error));
             }
         }
-        match self.onward.as_mut().map_or(Ok(()), |it| it.take()) {
+        match self.onward.as_mut().map_or(Ok(()), |onward| onward.take()) {
             Ok(()) => Ok(()),
-            Err(OnwardError::Full) => Err(no_room()),
-            Err(OnwardError::Disk(error)) => Err(not_written("the queue", error)),
+            Err(SinkError::Full) => Err(queue_full()),
+            Err(SinkError::Disk(error)) => Err(not_written("the queue", error)),
         }
     }
 
-    fn answer(&mut self, unanswered: Unanswered, outcome: Result<(), Refusal>, bytes: u64) -> u64 {
+    fn answer(
+        &mut self,
+        pending_acks: PendingAcks,
+        outcome: Result<(), Refusal>,
+        bytes: u64,
+    ) -> u64 {
         self.fails.store(outcome.is_err(), Ordering::Relaxed);
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Err(Refusal { reason, message }) = outcome {
             counts.last_fault = Some(message.clone());
-            for (answer, ..) in unanswered {
+            for (answer, ..) in pending_acks {
                 let _ = answer.send(Err(Refusal::new(reason, message.clone())));
             }
             return 0;
         }
-        let spans = unanswered.iter().map(|(.., spans)| spans).sum();
-        counts.requests += unanswered.len() as u64;
+        let spans = pending_acks.iter().map(|(.., spans)| spans).sum();
+        counts.requests += pending_acks.len() as u64;
         counts.spans += spans;
         counts.rejected_spans +=
-            unanswered.iter().map(|(_, accepted, _)| accepted.rejected_spans).sum::<u64>();
+            pending_acks.iter().map(|(_, accepted, _)| accepted.rejected_spans).sum::<u64>();
         counts.bytes += bytes;
         drop(counts);
-        for (answer, accepted, _) in unanswered {
+        for (answer, accepted, _) in pending_acks {
             let _ = answer.send(Ok(accepted));
         }
         spans
     }
 
-    /// Takes a request into the lines, and into what is to be forwarded; yields what of it is accepted,
-    /// and how many spans there are.
+    /// Stages a request for writing and forwarding. Returns the result and the number of spans.
     fn take(&mut self, payload: Payload) -> Result<(Accepted, u64), Refusal> {
         let (request, body) = match payload {
             Payload::Message(request, body) => (*request, body),
             Payload::Protobuf(body) if self.files.is_none() => {
-                // Nothing here has to look into it.
+                // Forwarding alone needs no full decoding.
                 let spans = format::count_spans(&body).map_err(|offset| {
                     let message = format!("it is no request for traces from byte {offset} on");
                     Refusal::new(Reason::Malformed, message)
                 })?;
-                self.hand_on(Signal::Traces, Encoding::Protobuf, body, spans);
+                self.forward(Signal::Traces, Encoding::Protobuf, body, spans);
                 return Ok((Accepted { rejected_spans: 0 }, spans));
             }
             Payload::Protobuf(body) => {
@@ -260,7 +264,7 @@ impl Work {
             }
             Payload::Json(body) => return self.take_json(&body),
             Payload::Other(signal, encoding, body) => {
-                self.hand_on(signal, encoding, body, 0);
+                self.forward(signal, encoding, body, 0);
                 return Ok((Accepted { rejected_spans: 0 }, 0));
             }
         };
@@ -276,13 +280,13 @@ impl Work {
             false => (Accepted { rejected_spans: 0 }, count),
         };
         if let Some(body) = body {
-            self.hand_on(Signal::Traces, Encoding::Protobuf, body, count);
+            self.forward(Signal::Traces, Encoding::Protobuf, body, count);
         }
         Ok(accepted)
     }
 
     fn take_json(&mut self, bytes: &Bytes) -> Result<(Accepted, u64), Refusal> {
-        // A file may be a list of requests; a request is one object.
+        // A file may hold an array of requests, but a request body is one object.
         if bytes.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
             let message = "the body is a JSON list, and a request is an object";
             return Err(Refusal::new(Reason::Malformed, message.to_owned()));
@@ -301,16 +305,16 @@ impl Work {
             self.add_line(&report.traces)?;
         }
         if self.onward.is_some() && spans > 0 {
-            // Not every backend takes JSON, and gRPC has no place for it.
+            // Transcode to protobuf: not every backend accepts JSON, and gRPC cannot carry it.
             let mut body = Vec::new();
             format::write(&report.traces, &mut body, Format::OtlpProtobuf)
                 .map_err(|error| Refusal::new(Reason::Malformed, error.to_string()))?;
-            self.hand_on(Signal::Traces, Encoding::Protobuf, body.into(), spans);
+            self.forward(Signal::Traces, Encoding::Protobuf, body.into(), spans);
         }
         Ok((Accepted { rejected_spans }, spans))
     }
 
-    /// Adds the line of a request; one without spans has none.
+    /// Appends a request's line, unless it has no spans.
     fn add_line(&mut self, traces: &TraceSet) -> Result<(), Refusal> {
         let before = self.lines.len();
         if traces.spans.is_empty() {
@@ -322,7 +326,7 @@ impl Work {
         })
     }
 
-    fn hand_on(&mut self, signal: Signal, encoding: Encoding, body: Bytes, spans: u64) {
+    fn forward(&mut self, signal: Signal, encoding: Encoding, body: Bytes, spans: u64) {
         let arrived = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let arrived_ms = u64::try_from(arrived.as_millis()).unwrap_or(u64::MAX);
         let spans = u32::try_from(spans).unwrap_or(u32::MAX);
@@ -331,7 +335,7 @@ impl Work {
         }
     }
 
-    /// Notes what became of the files.
+    /// Updates the statistics with the completed files and any error.
     fn note(&mut self, outcome: io::Result<()>) {
         let Some(files) = &self.files else { return };
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
@@ -342,7 +346,7 @@ impl Work {
     }
 }
 
-fn no_room() -> Refusal {
+fn queue_full() -> Refusal {
     let message = "the backend takes nothing, and there is no more room for what waits for it";
     Refusal::new(Reason::Overloaded, message)
 }

@@ -1,5 +1,5 @@
-//! TLS to a backend: whom to trust and what to show, as variables name it: those of OpenTelemetry's exporters,
-//! or others of the same form.
+//! TLS client configuration: CA and client certificates, from the OpenTelemetry exporter
+//! environment variables or equivalents with another prefix.
 
 mod trust;
 
@@ -12,25 +12,25 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::{AlertDescription, CertificateError, ClientConfig, RootCertStore};
 
-use trust::Named;
+use trust::PinnedVerifier;
 
-/// Certificates that cannot be used.
+/// An invalid certificate configuration.
 #[derive(Debug)]
 pub(crate) struct TlsError {
-    /// What was given.
+    /// The offending value.
     pub(crate) text: String,
-    /// What is wrong with it, and what would not be.
+    /// The problem and the expected form.
     pub(crate) reason: String,
 }
 
-/// Files with certificates, in PEM form.
+/// Paths of PEM certificate files.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub(crate) struct Certificates {
-    /// What the names of the variables begin with.
+    /// Prefix of the environment variables.
     variables: &'static str,
-    /// Who is trusted; without it, whom the system trusts.
+    /// CA certificates; `None` uses the system trust store.
     trusted: Option<String>,
-    /// What this side shows, if the backend wants to see something.
+    /// Client certificate for mutual TLS.
     own: Option<OwnCertificate>,
 }
 
@@ -45,25 +45,27 @@ fn fault(text: &str, reason: impl Into<String>) -> TlsError {
 }
 
 impl Certificates {
-    /// What the variables say; `said` looks up what is behind the beginning of their names, `variables`.
-    pub(crate) fn of(
+    /// Reads the environment. `lookup` looks up a variable by its name without the prefix
+    /// `variables`.
+    pub(crate) fn from_env(
         variables: &'static str,
-        said: impl Fn(&str) -> Option<String>,
+        lookup: impl Fn(&str) -> Option<String>,
     ) -> Result<Certificates, TlsError> {
         let missing = |known: &str, name: &str| {
             fault(known, format!("its other half is missing: name it in {variables}{name}"))
         };
-        let own = match (said("CLIENT_CERTIFICATE"), said("CLIENT_KEY")) {
+        let own = match (lookup("CLIENT_CERTIFICATE"), lookup("CLIENT_KEY")) {
             (Some(certificate), Some(key)) => Some(OwnCertificate { certificate, key }),
             (Some(certificate), None) => return Err(missing(&certificate, "CLIENT_KEY")),
             (None, Some(key)) => return Err(missing(&key, "CLIENT_CERTIFICATE")),
             (None, None) => None,
         };
-        Ok(Certificates { variables, trusted: said("CERTIFICATE"), own })
+        Ok(Certificates { variables, trusted: lookup("CERTIFICATE"), own })
     }
 }
 
-/// Reads the files; without certificates nobody is trusted, and only plain connections work.
+/// Loads the certificate files. With `None` the trust store is empty, so only plaintext connections
+/// work.
 pub(crate) fn config(with: Option<&Certificates>) -> Result<ClientConfig, TlsError> {
     #[expect(deprecated, reason = "the other provider takes four times as long to compile")]
     let provider = Arc::new(ring::default_provider());
@@ -74,7 +76,7 @@ pub(crate) fn config(with: Option<&Certificates>) -> Result<ClientConfig, TlsErr
         return Ok(config.with_root_certificates(RootCertStore::empty()).with_no_client_auth());
     };
     let config = match trusted {
-        None => config.with_root_certificates(of_system(variables)?),
+        None => config.with_root_certificates(system_roots(variables)?),
         Some(path) => {
             let named = named(path, provider)?;
             config.dangerous().with_custom_certificate_verifier(Arc::new(named))
@@ -88,7 +90,7 @@ pub(crate) fn config(with: Option<&Certificates>) -> Result<ClientConfig, TlsErr
         .map_err(|error| fault(&own.certificate, format!("with its key: {error}")))
 }
 
-fn of_system(variables: &str) -> Result<RootCertStore, TlsError> {
+fn system_roots(variables: &str) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let reason = format!(
@@ -97,13 +99,14 @@ fn of_system(variables: &str) -> Result<RootCertStore, TlsError> {
     if roots.is_empty() { Err(fault("trusted certificates", reason)) } else { Ok(roots) }
 }
 
-fn named(path: &str, provider: Arc<CryptoProvider>) -> Result<Named, TlsError> {
+fn named(path: &str, provider: Arc<CryptoProvider>) -> Result<PinnedVerifier, TlsError> {
     let certificates = read(path)?;
     let mut roots = RootCertStore::empty();
     for certificate in &certificates {
         roots.add(certificate.clone()).map_err(|error| fault(path, error.to_string()))?;
     }
-    Named::new(certificates, roots, provider).map_err(|error| fault(path, error.to_string()))
+    PinnedVerifier::new(certificates, roots, provider)
+        .map_err(|error| fault(path, error.to_string()))
 }
 
 fn read(path: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
@@ -117,33 +120,33 @@ fn read(path: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     Ok(found)
 }
 
-/// What mends a connection whose other end did not speak TLS.
+/// Advice for a peer that does not speak TLS.
 pub(crate) const NO_TLS: &str = "does it speak TLS? if not, say http://";
 
-/// Whether the other end closed the connection and said nothing.
+/// Whether the peer closed the connection without responding.
 pub(crate) fn was_closed(error: &(dyn Error + 'static)) -> bool {
     use io::ErrorKind::{BrokenPipe, ConnectionAborted, ConnectionReset, UnexpectedEof};
     let mut next = Some(error);
     while let Some(error) = next {
-        // An error of the system has others inside that it does not name as its source.
+        // `io::Error` wraps inner errors that `source` does not return.
         let mut inner = error.downcast_ref::<io::Error>();
         while let Some(error) = inner {
             let kind = error.kind();
             if matches!(kind, BrokenPipe | ConnectionAborted | ConnectionReset | UnexpectedEof) {
                 return true;
             }
-            inner = error.get_ref().and_then(|it| it.downcast_ref());
+            inner = error.get_ref().and_then(|source| source.downcast_ref());
         }
         next = error.source();
     }
     false
 }
 
-/// What mends a connection that failed for its encryption, by variables whose names begin with `variables`.
+/// Suggests a fix for a TLS error, naming environment variables with the prefix `variables`.
 pub(crate) fn remedy(error: &(dyn Error + 'static), variables: &str) -> Option<String> {
     let mut next = Some(error);
     while let Some(mut error) = next {
-        // An error of the system has others inside that it does not name as its source.
+        // `io::Error` wraps inner errors that `source` does not return.
         while let Some(inner) = error.downcast_ref::<io::Error>().and_then(io::Error::get_ref) {
             error = inner;
         }
@@ -158,7 +161,7 @@ pub(crate) fn remedy(error: &(dyn Error + 'static), variables: &str) -> Option<S
 fn remedy_of(error: &rustls::Error, variables: &str) -> Option<String> {
     use AlertDescription::{BadCertificate, CertificateRequired, HandshakeFailure, UnknownCA};
     match error {
-        // The second is a certificate that vouches for itself.
+        // `Other` covers a self-signed certificate.
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::Other(_),
         ) => Some(format!("name the certificate of its issuer in {variables}CERTIFICATE")),

@@ -1,7 +1,8 @@
-//! Whom to trust when certificates are named: their issuers as usual, and the very certificate that is named.
+//! Server certificate verification that trusts the configured certificates both as CAs and as
+//! pinned server certificates.
 //!
-//! One that a person makes with `openssl req -x509` for a server vouches for itself. By the rules such a
-//! certificate may only vouch for others, so the library refuses it from a server; other exporters take it.
+//! A self-signed server certificate from `openssl req -x509` is a CA certificate. The library
+//! therefore rejects it as an end-entity certificate, although other exporters accept it.
 
 use std::sync::Arc;
 
@@ -12,30 +13,31 @@ use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::server::{ParsedCertificate, VerifierBuilderError};
 use rustls::{DigitallySignedStruct, Error, RootCertStore, SignatureScheme};
 
-/// Trusts certificates that somebody has named.
+/// Verifier that trusts explicitly configured certificates.
 #[derive(Debug)]
-pub(super) struct Named {
+pub(super) struct PinnedVerifier {
     by_issuer: Arc<WebPkiServerVerifier>,
     certificates: Vec<CertificateDer<'static>>,
 }
 
-impl Named {
+impl PinnedVerifier {
     pub(super) fn new(
         certificates: Vec<CertificateDer<'static>>,
         roots: RootCertStore,
         provider: Arc<CryptoProvider>,
-    ) -> Result<Named, VerifierBuilderError> {
+    ) -> Result<PinnedVerifier, VerifierBuilderError> {
         let by_issuer = WebPkiServerVerifier::builder_with_provider(roots.into(), provider);
-        Ok(Named { by_issuer: by_issuer.build()?, certificates })
+        Ok(PinnedVerifier { by_issuer: by_issuer.build()?, certificates })
     }
 }
 
-/// Whether nothing is wrong but that a server shows what vouches for others. The dates are looked at first.
+/// Whether the only problem is a CA certificate used as a server certificate. The validity period
+/// is checked before that.
 fn is_issuer(error: &Error) -> bool {
     format!("{error:?}").contains("CaUsedAsEndEntity")
 }
 
-impl ServerCertVerifier for Named {
+impl ServerCertVerifier for PinnedVerifier {
     fn verify_server_cert(
         &self,
         shown: &CertificateDer<'_>,

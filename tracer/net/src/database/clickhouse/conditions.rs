@@ -1,16 +1,16 @@
-//! What requests are counted by, in SQL.
+//! Translates request predicates to SQL.
 
-use crate::database::limits::{OTHERS, SlowFrom};
+use crate::database::limits::{OTHERS, SlowThreshold};
 use crate::database::marks::{Condition, Key, as_text};
 use crate::live::clickhouse::sql;
 use crate::live::clickhouse::survey::FAILED;
 use crate::live::clickhouse::table::Table;
 use raftlens_model::sorting::Order as _;
 
-/// That a span meets a condition. The table has all attributes as texts.
+/// SQL expression for a span condition. The table stores all attribute values as strings.
 pub(super) fn meets(table: &Table, condition: &Condition) -> String {
     let column = |key: &Key| {
-        let column = if key.is_of_resource { "ResourceAttributes" } else { "SpanAttributes" };
+        let column = if key.is_resource { "ResourceAttributes" } else { "SpanAttributes" };
         table.attribute(column, &key.name)
     };
     match condition {
@@ -26,29 +26,30 @@ pub(super) fn meets(table: &Table, condition: &Condition) -> String {
         Condition::Contains(key, text) => {
             format!("position({}, {}) > 0", column(key), sql::text(text))
         }
-        Condition::Says(text) => format!("StatusMessage = {}", sql::text(text)),
+        Condition::StatusMessage(text) => format!("StatusMessage = {}", sql::text(text)),
         Condition::OneOf(all) => {
-            let each: Vec<String> = all.iter().map(|it| format!("({})", sql::texts(it))).collect();
+            let each: Vec<String> =
+                all.iter().map(|pair| format!("({})", sql::texts(pair))).collect();
             format!("(ServiceName, SpanName) IN ({})", each.join(", "))
         }
-        Condition::Takes(least_ns) => format!("toInt64(Duration) >= {least_ns}"),
+        Condition::MinDuration(least_ns) => format!("toInt64(Duration) >= {least_ns}"),
         Condition::Failed => FAILED.to_owned(),
     }
 }
 
-/// The condition that a request is slow.
-pub(in crate::database) fn is_slow(limits: &[SlowFrom]) -> String {
-    let mut services: Vec<&str> = limits.iter().map(|it| &*it.service).collect();
+/// SQL expression that is true for slow requests.
+pub(in crate::database) fn is_slow(limits: &[SlowThreshold]) -> String {
+    let mut services: Vec<&str> = limits.iter().map(|limit| &*limit.service).collect();
     services.order();
     services.dedup();
-    // Names are looked up once for each block of the table, and not for each row.
+    // Names are looked up once per block instead of once per row.
     let of_service = |service: &&str| {
-        let of_service = || limits.iter().filter(|it| it.service == **service);
-        let others = of_service().find(|it| it.operation == OTHERS);
-        let others = others.map_or_else(|| NEVER.to_owned(), |it| it.limit_ns.to_string());
-        let own = || of_service().filter(|it| it.operation != OTHERS);
-        let names = sql::texts(own().map(|it| &it.operation));
-        let from: Vec<String> = own().map(|it| it.limit_ns.to_string()).collect();
+        let of_service = || limits.iter().filter(|limit| limit.service == **service);
+        let others = of_service().find(|limit| limit.operation == OTHERS);
+        let others = others.map_or_else(|| NEVER.to_owned(), |limit| limit.limit_ns.to_string());
+        let own = || of_service().filter(|limit| limit.operation != OTHERS);
+        let names = sql::texts(own().map(|limit| &limit.operation));
+        let from: Vec<String> = own().map(|limit| limit.limit_ns.to_string()).collect();
         if from.is_empty() {
             return format!("ServiceName = {}, {others}", sql::text(service));
         }
@@ -65,5 +66,5 @@ pub(in crate::database) fn is_slow(limits: &[SlowFrom]) -> String {
     }
 }
 
-/// No request takes so long.
+/// A threshold that no request reaches, in nanoseconds.
 const NEVER: &str = "9000000000000000000";

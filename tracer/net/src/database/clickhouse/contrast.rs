@@ -1,26 +1,26 @@
-//! Looks among all slow requests for values of attributes that others do not have: one customer of fifty
-//! thousand is in no sample.
+//! Searches all slow requests for correlated attribute values. A sample misses rare values, such as
+//! one customer in 50,000.
 
 use serde::Deserialize;
 
 use super::conditions::is_slow;
-use crate::database::limits::{SlowFrom, slow};
-use crate::database::marks::{Counted, Key};
+use crate::database::limits::{SlowThreshold, slow};
+use crate::database::marks::{Key, LabelledPredicate};
 use crate::database::tell::{SLOW_MIN, is_mostly_slow};
 use crate::live::clickhouse::ClickHouseError;
-use crate::live::clickhouse::question::{Question, rows};
+use crate::live::clickhouse::question::{SqlQuery, rows};
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
 use crate::live::clickhouse::survey::Survey;
 use raftlens_model::Value;
 
-/// So many requests are compared, from so many parts of the period.
+/// Maximum number of requests compared, drawn from `PARTS` time windows.
 const REQUESTS_MAX: u64 = 500_000;
 const PARTS: u64 = 16;
-/// Values that so many slow requests have are compared, the most frequent ones.
+/// Maximum number of values compared: those most frequent among slow requests.
 const VALUES_MAX: u32 = 2_000;
-/// So many values are counted over all requests.
-const TOLD_MAX: usize = 8;
+/// Maximum number of values that are then counted over all requests.
+const REPORTED_MAX: usize = 8;
 
 #[derive(Deserialize)]
 struct Row {
@@ -33,12 +33,12 @@ struct Row {
     is_of_resource: u8,
 }
 
-/// Values whose requests are mostly slow, the most frequent first.
+/// Attribute values whose requests are mostly slow, most frequent first.
 pub(super) fn contrast(
     source: &Source<'_>,
     survey: &Survey,
-    limits: &[SlowFrom],
-) -> Result<Vec<Counted>, ClickHouseError> {
+    limits: &[SlowThreshold],
+) -> Result<Vec<LabelledPredicate>, ClickHouseError> {
     let Some([of_span, of_resource]) = source.table.pairs() else { return Ok(Vec::new()) };
     let is_slow = is_slow(limits);
     let windows = sql::begins_in_one(&survey.windows(REQUESTS_MAX, PARTS));
@@ -60,13 +60,13 @@ pub(super) fn contrast(
         pairs(" AND is_slow")
     );
     let example = "[\"customer.id\", \"c-4711\", 400, 3, 0]";
-    let question = Question::new("which values slow requests have and others do not", sql, example);
+    let question = SqlQuery::new("which values slow requests have and others do not", sql, example);
     let part = slow(limits) as f64 / survey.requests().max(1) as f64;
     let is_told = |row: &Row| is_mostly_slow(row.slow_with as f64, row.others_with as f64, part);
     let found: Vec<Row> = rows(source.database, &question)?;
     let counted = |row: Row| {
-        let key = Key { name: row.key, is_of_resource: row.is_of_resource == 1 };
-        Counted::of_value(key, Value::Str(row.value.into()))
+        let key = Key { name: row.key, is_resource: row.is_of_resource == 1 };
+        LabelledPredicate::from_value(key, Value::Str(row.value.into()))
     };
-    Ok(found.into_iter().filter(is_told).filter_map(counted).take(TOLD_MAX).collect())
+    Ok(found.into_iter().filter(is_told).filter_map(counted).take(REPORTED_MAX).collect())
 }

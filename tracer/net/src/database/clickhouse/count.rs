@@ -1,29 +1,29 @@
-//! Counts, over all requests of the period, how many have what a reason says, and when these began.
+//! Counts the requests of the time range that match each finding, and locates them in time.
 
 use std::ops::Range;
 
 use serde::Deserialize;
 
 use super::conditions::{is_slow, meets};
-use crate::database::limits::{SlowFrom, recount};
-use crate::database::marks::{Counted, Mark};
+use crate::database::limits::{SlowThreshold, recount};
+use crate::database::marks::{LabelledPredicate, Predicate};
 use crate::database::since::since;
-use crate::database::tell::Found;
+use crate::database::tell::MatchCounts;
 use crate::live::clickhouse::ClickHouseError;
-use crate::live::clickhouse::question::{Question, rows};
+use crate::live::clickhouse::question::{SqlQuery, rows};
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
 use crate::live::clickhouse::survey::{FAILED, ROWS_MAX};
 use crate::live::clickhouse::table::START;
 use raftlens_analysis::explain::Counts;
 
-/// A trace may go on for so long behind the period in which its request began.
+/// Allowance for spans that start after the end of the time range, in nanoseconds.
 const AFTER_NS: u64 = 60_000_000_000;
 
-/// Into so many parts the period is divided to tell since when.
+/// Number of time buckets used to find the onset of a finding.
 const SLOTS: u64 = 256;
 
-/// Which marks a group of requests has: a bit for each.
+/// A group of requests, with one bit in `marks` per matching predicate.
 #[derive(Deserialize)]
 struct Row {
     is_slow: u8,
@@ -34,10 +34,10 @@ struct Row {
     requests: i64,
 }
 
-/// Counts the slow requests of each operation, for limits that lie within a step of the survey.
+/// Counts slow requests per operation exactly, for thresholds inside a histogram bucket.
 pub(super) fn count_slow(
     source: &Source<'_>,
-    limits: &mut [SlowFrom],
+    limits: &mut [SlowThreshold],
 ) -> Result<(), ClickHouseError> {
     let sql = format!(
         "SELECT ServiceName, SpanName, toFloat64(count()) AS slow\nFROM {}\nWHERE {} AND {}\n\
@@ -47,29 +47,32 @@ pub(super) fn count_slow(
         is_slow(limits)
     );
     let question =
-        Question::new("how many requests are slow", sql, r#"["SERVICE", "OPERATION", 10000]"#);
+        SqlQuery::new("how many requests are slow", sql, r#"["SERVICE", "OPERATION", 10000]"#);
     let found: Vec<(String, String, f64)> = rows(source.database, &question)?;
     recount(limits, found.into_iter().map(|(service, name, slow)| (service, name, slow as u64)));
     Ok(())
 }
 
-/// Counts all marks in one pass; there are no more than 32.
+/// Counts all predicates, at most 32, in one query.
 pub(super) fn count(
     source: &Source<'_>,
-    limits: &[SlowFrom],
-    marks: &[&Counted],
-) -> Result<Vec<Found>, ClickHouseError> {
+    limits: &[SlowThreshold],
+    marks: &[&LabelledPredicate],
+) -> Result<Vec<MatchCounts>, ClickHouseError> {
     let mut period = source.period_ns.clone();
     period.end = period.end.saturating_add(AFTER_NS);
-    let bit = |(place, counted): (usize, &&Counted)| {
+    let bit = |(place, counted): (usize, &&LabelledPredicate)| {
         let condition = match &counted.mark {
-            Mark::OfFirst(condition) => meets(&source.table, condition),
-            // A number stands for the id of a trace: a third of the memory.
-            Mark::OfAny(all) => format!(
+            Predicate::OnRoot(condition) => meets(&source.table, condition),
+            // Hashing the trace ID cuts memory use to a third.
+            Predicate::OnAnySpan(all) => format!(
                 "cityHash64(TraceId) GLOBAL IN (SELECT cityHash64(TraceId) FROM {} WHERE {} AND {})",
                 source.table.name,
                 sql::begins_in(&period),
-                all.iter().map(|it| meets(&source.table, it)).collect::<Vec<_>>().join(" AND ")
+                all.iter()
+                    .map(|condition| meets(&source.table, condition))
+                    .collect::<Vec<_>>()
+                    .join(" AND ")
             ),
         };
         format!("if({condition}, {}, 0)", 1_u32 << place)
@@ -87,7 +90,7 @@ pub(super) fn count(
         source.requests()
     );
     let question =
-        Question::new("how many requests each reason is about", sql, "[1, 0, 1, 0, 10000]");
+        SqlQuery::new("how many requests each reason is about", sql, "[1, 0, 1, 0, 10000]");
     let all: Vec<Row> = rows(source.database, &question)?;
     let which = marks.iter().enumerate().filter(|(_, it)| !it.is_place);
     let which: u32 = which.map(|(place, _)| 1 << place).sum();
@@ -98,7 +101,8 @@ pub(super) fn count(
     }
     let of_mark = |place: usize| {
         let none = Counts { slow_with: 0, slow: 0, others_with: 0, others: 0 };
-        let mut found = Found { of_slow: none, of_failed: none, slow_alone: 0, began_ns: None };
+        let mut found =
+            MatchCounts { of_slow: none, of_failed: none, slow_alone: 0, began_ns: None };
         let mut slots = vec![0; SLOTS as usize + 1];
         let before = which & ((1 << place) - 1);
         for row in &all {
@@ -119,8 +123,8 @@ pub(super) fn count(
                 *with += if has { requests } else { 0 };
             }
         }
-        found.began_ns = since(&slots, &of_all).map(|it| {
-            start + it.start as u64 * slot_ns..(start + it.end as u64 * slot_ns).min(end)
+        found.began_ns = since(&slots, &of_all).map(|slots| {
+            start + slots.start as u64 * slot_ns..(start + slots.end as u64 * slot_ns).min(end)
         });
         found
     };

@@ -1,4 +1,4 @@
-//! ClickHouse as the database that counts.
+//! The ClickHouse implementation of backend-side counting.
 
 pub(super) mod conditions;
 mod contrast;
@@ -8,9 +8,9 @@ use std::collections::HashSet;
 use std::ops::Range;
 
 use super::answer::{Counter, answer, explain_traces};
-use super::limits::{SlowFrom, limits, slow};
-use super::marks::Counted;
-use super::tell::Found;
+use super::limits::{SlowThreshold, limits, slow};
+use super::marks::LabelledPredicate;
+use super::tell::MatchCounts;
 use super::{Asked, Cell, FirstLook};
 use crate::live::clickhouse::durations::Durations;
 use crate::live::clickhouse::now_ns;
@@ -21,12 +21,12 @@ use crate::live::{ClickHouseError, ClickHouseQuery};
 use raftlens_analysis::explain::Settings;
 use raftlens_model::{TraceId, TraceSet};
 
-/// So many operations have limits of their own.
+/// Maximum number of operations with their own threshold.
 const OPERATIONS_MAX: usize = 500;
-/// So many slow requests are fetched where a sample has few.
+/// Number of slow requests fetched when the sample has too few.
 const SLOW_FETCHED: usize = 300;
 
-/// They come from so many parts of the period, in which there are so many times as many.
+/// Number of time windows they are drawn from, sized to hold `SLOW_SPARE` times as many.
 const SLOW_PARTS: u64 = 12;
 const SLOW_SPARE: usize = 2;
 
@@ -39,10 +39,10 @@ pub(super) fn ask(
     let source = Source::open(database, query, now_ns())?;
     let Fetched { traces, of } = source.fetch()?;
     let mut explained = explain_traces(settings, traces, &[]);
-    // Reads of a Raft store are judged by rules of their own.
+    // Raft reads have their own analysis.
     let Some(survey) = of.filter(|_| explained.reads.count() == 0) else {
         explained.explain_few();
-        return Ok(Asked::of_fetched(explained));
+        return Ok(Asked::from_fetched(explained));
     };
     let mut limits = limits(&survey.operations, OPERATIONS_MAX, settings.threshold_ns);
     if settings.threshold_ns.is_some() {
@@ -66,7 +66,7 @@ fn cells(survey: &Survey) -> Vec<Cell> {
 struct ClickHouse<'a> {
     source: Source<'a>,
     survey: Survey,
-    limits: Vec<SlowFrom>,
+    limits: Vec<SlowThreshold>,
 }
 
 impl Counter for ClickHouse<'_> {
@@ -80,14 +80,14 @@ impl Counter for ClickHouse<'_> {
         self.survey.period_ns.clone()
     }
 
-    fn limits(&self) -> &[SlowFrom] {
+    fn limits(&self) -> &[SlowThreshold] {
         &self.limits
     }
 
     fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, ClickHouseError> {
         let ClickHouse { source, survey, limits } = self;
         let (is_slow, all_slow) = (conditions::is_slow(limits), slow(limits));
-        // Some parts of the period have enough of them, unless all came at once.
+        // A few windows contain enough slow requests, unless they all arrived in one burst.
         let wanted =
             survey.requests() as f64 / all_slow as f64 * (SLOW_FETCHED * SLOW_SPARE) as f64;
         let parts = survey.windows(wanted as u64, SLOW_PARTS);
@@ -96,15 +96,15 @@ impl Counter for ClickHouse<'_> {
             let whole = [source.period_ns.clone()];
             more = source.requests_in(&whole, Some(&is_slow), SLOW_FETCHED)?;
         }
-        more.retain(|it| it.id().is_none_or(|id| !known.contains(&id)));
+        more.retain(|request| request.id().is_none_or(|id| !known.contains(&id)));
         source.traces_of(&more)
     }
 
-    fn contrast(&self) -> Result<Vec<Counted>, ClickHouseError> {
+    fn contrast(&self) -> Result<Vec<LabelledPredicate>, ClickHouseError> {
         contrast::contrast(&self.source, &self.survey, &self.limits)
     }
 
-    fn count(&self, marks: &[&Counted]) -> Result<Vec<Found>, ClickHouseError> {
+    fn count(&self, marks: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, ClickHouseError> {
         count::count(&self.source, &self.limits, marks)
     }
 }

@@ -1,31 +1,33 @@
-//! Values that slow requests have and others do not, by Tempo's `compare()`.
+//! Finds attribute values correlated with slow requests, using Tempo's `compare()`.
 
 use super::trace_ql::key;
-use crate::database::marks::{Counted, Key};
+use crate::database::marks::{Key, LabelledPredicate};
 use crate::database::tell::{SLOW_MIN, SLOW_TIMES_MIN};
 use crate::live::tempo::metrics::Series;
 use raftlens_model::Value;
 use raftlens_model::sorting::Order as _;
 
-/// Tempo names so many values of each attribute on either side, the most frequent ones.
+/// Number of most frequent values that Tempo returns per attribute, for selection and baseline.
 pub(super) const VALUES: usize = 10;
-/// So many are counted afterwards, by some queries each.
+/// Maximum number of values counted afterwards; each costs several queries.
 const COUNTED_MAX: usize = 4;
 
-/// The values that are worth counting, the most frequent first; `part` of all requests are slow.
-pub(super) fn values(compared: &[Series], part: f64) -> Vec<Counted> {
+/// Values worth counting, most frequent first. `part` is the overall fraction of slow requests.
+pub(super) fn values(compared: &[Series], part: f64) -> Vec<LabelledPredicate> {
     let others = side(compared, "baseline");
     let mut found = side(compared, "selection");
     found.retain(|(key, value, slow_with)| {
-        let named: Vec<_> = others.iter().filter(|it| it.0 == *key).collect();
-        // One that is not named is at most as frequent as the last that is.
-        let last = named.iter().min_by_key(|it| it.2).filter(|_| named.len() >= VALUES);
-        let others_with = named.iter().find(|it| it.1 == *value).or(last).map_or(0, |it| it.2);
+        let named: Vec<_> = others.iter().filter(|entry| entry.0 == *key).collect();
+        // An unlisted value is at most as frequent as the rarest listed one.
+        let last = named.iter().min_by_key(|entry| entry.2).filter(|_| named.len() >= VALUES);
+        let others_with =
+            named.iter().find(|entry| entry.1 == *value).or(last).map_or(0, |entry| entry.2);
         let expected = (slow_with + others_with) as f64 * part;
         *slow_with as f64 >= f64::from(SLOW_MIN).max(expected * SLOW_TIMES_MIN)
     });
-    found.order_by_key(|it| std::cmp::Reverse(it.2));
-    let counted = found.into_iter().filter_map(|(key, value, _)| Counted::of_value(key, value));
+    found.order_by_key(|entry| std::cmp::Reverse(entry.2));
+    let counted =
+        found.into_iter().filter_map(|(key, value, _)| LabelledPredicate::from_value(key, value));
     counted.take(COUNTED_MAX).collect()
 }
 
@@ -34,5 +36,5 @@ fn side(compared: &[Series], name: &str) -> Vec<(Key, Value, u64)> {
         let mut labels = series.labels().filter(|(_, value)| value.as_str() != Some("nil"));
         labels.find_map(|(label, value)| Some((key(label)?, value, series.count())))
     };
-    compared.iter().filter(|it| it.text("__meta_type") == name).filter_map(value).collect()
+    compared.iter().filter(|series| series.text("__meta_type") == name).filter_map(value).collect()
 }

@@ -1,4 +1,4 @@
-//! Tempo as the database that counts, by TraceQL metrics.
+//! The Tempo implementation of backend-side counting, using TraceQL metrics.
 
 mod contrast;
 mod survey;
@@ -8,10 +8,10 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
 use super::answer::{Counter, answer, explain_traces};
-use super::limits::{SlowFrom, limits, recount, slow};
-use super::marks::{Counted, Mark};
+use super::limits::{SlowThreshold, limits, recount, slow};
+use super::marks::{LabelledPredicate, Predicate};
 use super::since::since;
-use super::tell::Found;
+use super::tell::MatchCounts;
 use super::{Asked, FirstLook};
 use crate::live::tempo::metrics::{Metrics, Series};
 use crate::live::{TempoMetricsError, TempoQuery};
@@ -19,28 +19,29 @@ use raftlens_analysis::explain::{Counts, Settings};
 use raftlens_model::{TraceId, TraceSet};
 use trace_ql::{FAILED, Requests, SERVICE, is_slow, only};
 
-/// So many operations have limits of their own: all limits stand in the address of a query.
+/// Maximum number of operations with their own threshold; all thresholds go into one query URL.
 const OPERATIONS_MAX: usize = 100;
-/// Traces come from so many parts of the period.
+/// Number of time windows sampled.
 const PARTS: u64 = 12;
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// Says why requests are slow with the counts of a Tempo, and tells what a sample says as soon as that is known.
-/// `minDuration` is the threshold where the settings have none.
+/// Explains slow requests using Tempo's counts, and passes a preliminary result to `tell` as soon
+/// as there is one. `minDuration` is the threshold unless the settings have one.
 ///
-/// `None` where [`TempoQuery::fetch`] says as much: the address has `q`, `traceID` or `maxDuration`, there are no
-/// more requests than its `limit`, or they are reads of a Raft store.
+/// Returns `None` if [`TempoQuery::fetch`] is just as informative: the URL has `q`, `traceID` or
+/// `maxDuration`, there are at most `limit` requests, or they are Raft reads.
 ///
 /// # Errors
 ///
-/// [`TempoMetricsError`]; [`TempoQuery::fetch`] may work all the same.
+/// [`TempoMetricsError`]; [`TempoQuery::fetch`] may still succeed.
 pub fn explain_tempo(
     query: &TempoQuery,
     settings: &Settings,
     tell: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Option<Asked>, TempoMetricsError> {
     let Some(metrics) = Metrics::open(query)? else { return Ok(None) };
-    let least_ns = query.min_duration.map(|it| u64::try_from(it.as_nanos()).unwrap_or(u64::MAX));
+    let least_ns =
+        query.min_duration.map(|duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
     let settings =
         &Settings { threshold_ns: settings.threshold_ns.or(least_ns), ..settings.clone() };
     let which = Requests { service: query.service.as_deref() };
@@ -68,14 +69,17 @@ pub fn explain_tempo(
     let is_slow = is_slow(&limits);
     let slow = only(&all, &is_slow);
     let slow = metrics.series(&format!("{slow} | count_over_time() by ({SERVICE}, name)"))?;
-    recount(&mut limits, slow.iter().map(|it| (it.text(SERVICE), it.text("name"), it.count())));
+    recount(
+        &mut limits,
+        slow.iter().map(|series| (series.text(SERVICE), series.text("name"), series.count())),
+    );
     let tempo = Tempo { metrics, which, requests, by_step, limits, is_slow, limit };
     let asked = answer(&tempo, explained, settings, tell)?;
     Ok(Some(Asked { received_bytes: tempo.metrics.connection.received_bytes.get(), ..asked }))
 }
 
-/// About so many traces with such spans, spread over the period as these are: one search would give those that
-/// Tempo finds first.
+/// Fetches about `limit` traces with matching spans, stratified by time. A single search would be
+/// biased towards the traces that Tempo finds first.
 fn fetch(
     metrics: &Metrics<'_>,
     spans: &str,
@@ -90,10 +94,11 @@ fn fetch(
     }
     ids.retain(|id| u128::from_str_radix(id, 16).is_ok_and(|id| !known.contains(&TraceId(id))));
     let (report, _) = metrics.connection.traces(&Vec::from_iter(ids))?;
-    Ok(report.map(|it| it.traces).unwrap_or_default())
+    Ok(report.map(|report| report.traces).unwrap_or_default())
 }
 
-/// The steps that hold the middle of each twelfth of all, `wanted` together, and for how many twelfths they do.
+/// Step ranges around the middle of each twelfth of the requests, holding `wanted` requests in
+/// total, each with the number of twelfths it represents.
 fn parts(by_step: &[u64], wanted: u64) -> impl Iterator<Item = (Range<usize>, usize)> {
     let mut all = 0;
     let mut until = Vec::new();
@@ -105,8 +110,8 @@ fn parts(by_step: &[u64], wanted: u64) -> impl Iterator<Item = (Range<usize>, us
     let mut found = BTreeMap::new();
     for part in 0..PARTS {
         let from = (all * part + (all - wanted) / 2) / PARTS;
-        let first = until.partition_point(|it| *it <= from);
-        let last = until.partition_point(|it| *it < from + wanted.div_ceil(PARTS));
+        let first = until.partition_point(|cumulative| *cumulative <= from);
+        let last = until.partition_point(|cumulative| *cumulative < from + wanted.div_ceil(PARTS));
         *found.entry((first, last + 1)).or_default() += 1;
     }
     found.into_iter().map(|((first, end), parts)| (first..end, parts))
@@ -116,30 +121,35 @@ struct Tempo<'a> {
     metrics: Metrics<'a>,
     which: Requests<'a>,
     requests: u64,
-    /// All requests by when they began.
+    /// Request counts per time step.
     by_step: Vec<u64>,
-    limits: Vec<SlowFrom>,
+    limits: Vec<SlowThreshold>,
     is_slow: String,
-    /// So many traces are fetched at once.
+    /// Number of traces per fetch.
     limit: usize,
 }
 
 impl Tempo<'_> {
-    /// How many slow requests have any of these marks.
-    fn slow_with(&self, marks: &[&Mark]) -> Result<u64, TempoMetricsError> {
+    /// Number of slow requests that match any of the predicates.
+    fn slow_with(&self, marks: &[&Predicate]) -> Result<u64, TempoMetricsError> {
         match marks {
             [] => Ok(0),
             _ => self.metrics.count(&only(&self.which.with(marks), &self.is_slow)),
         }
     }
 
-    /// The counts of a mark; the marks `before` it say already which requests are slow.
-    fn found(&self, mark: &Mark, before: &[&Mark]) -> Result<Found, TempoMetricsError> {
+    /// Counts a predicate. `before` holds the earlier predicates that identify which requests are
+    /// slow.
+    fn found(
+        &self,
+        mark: &Predicate,
+        before: &[&Predicate],
+    ) -> Result<MatchCounts, TempoMetricsError> {
         let Tempo { metrics, which, .. } = self;
         let marked = which.with(&[mark]);
         let with = metrics.count(&marked)?;
         if with == 0 {
-            // It was seen, and must not be left out as one that does not hold.
+            // It matched in the sample, so a zero count must not be taken as a refutation.
             return Err(TempoMetricsError::Mismatch);
         }
         // Spans may arrive between two queries.
@@ -152,11 +162,11 @@ impl Tempo<'_> {
         let failed_with = if failed > 0 { metrics.count(&only(&marked, FAILED))? } else { 0 };
         let with_any = self.slow_with(&[before, &[mark]].concat())?;
         let by_step = metrics.by_step(&only(&marked, &self.is_slow))?;
-        Ok(Found {
+        Ok(MatchCounts {
             of_slow: counts(self.slow_with(&[mark])?, slow(&self.limits)),
             of_failed: counts(failed_with, failed),
             slow_alone: with_any.saturating_sub(self.slow_with(before)?),
-            began_ns: since(&by_step, &self.by_step).map(|it| in_ns(&metrics.time_s(it))),
+            began_ns: since(&by_step, &self.by_step).map(|steps| in_ns(&metrics.time_s(steps))),
         })
     }
 }
@@ -176,7 +186,7 @@ impl Counter for Tempo<'_> {
         in_ns(&self.metrics.period_s)
     }
 
-    fn limits(&self) -> &[SlowFrom] {
+    fn limits(&self) -> &[SlowThreshold] {
         &self.limits
     }
 
@@ -185,14 +195,14 @@ impl Counter for Tempo<'_> {
         fetch(&self.metrics, &slow, &self.metrics.by_step(&slow)?, self.limit.div_ceil(2), known)
     }
 
-    fn contrast(&self) -> Result<Vec<Counted>, TempoMetricsError> {
+    fn contrast(&self) -> Result<Vec<LabelledPredicate>, TempoMetricsError> {
         let (all, is_slow) = (self.which.all(), &self.is_slow);
         let query = format!("{all} | compare({{ {is_slow} }}, {})", contrast::VALUES);
         let part = slow(&self.limits) as f64 / self.requests as f64;
         Ok(contrast::values(&self.metrics.some_series(&query)?, part))
     }
 
-    fn count(&self, marks: &[&Counted]) -> Result<Vec<Found>, TempoMetricsError> {
+    fn count(&self, marks: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, TempoMetricsError> {
         let (mut all, mut before) = (Vec::new(), Vec::new());
         for counted in marks {
             all.push(self.found(&counted.mark, &before)?);
@@ -207,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn searches_are_where_the_requests_are() {
+    fn searches_follow_traffic() {
         let found: Vec<_> = parts(&[0, 3_000, 0, 0, 9_000], 120).collect();
         assert_eq!(found, [(1..2, 3), (4..5, 9)]);
         let of_few = parts(&[1; 24], 100).flat_map(|(steps, _)| steps);

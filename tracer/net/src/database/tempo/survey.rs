@@ -1,25 +1,26 @@
-//! How long the requests of each operation take, from Tempo's histogram.
+//! Per-operation latency distributions, from Tempo's histogram.
 //!
-//! Its buckets double, and `quantile_over_time` knows no more than they do. That is too coarse for limits such as
-//! one and a half times the median, so the sample says where in a bucket its requests lie.
+//! Tempo's buckets are powers of two, and `quantile_over_time` has the same resolution. That is too
+//! coarse for thresholds such as 1.5 times the median, so the sample supplies the distribution
+//! within each bucket.
 
 use std::collections::BTreeMap;
 
 use super::trace_ql::SERVICE;
-use crate::database::answer::first_spans;
+use crate::database::answer::root_spans;
 use crate::live::clickhouse::durations::step_of;
 use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::Series;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceSet, Value};
 
-/// With fewer of the sample in a bucket, its requests are spread evenly.
+/// With fewer sampled requests in a bucket, its requests are spread evenly.
 const SAMPLED_MIN: usize = 5;
 
-/// The operations, those with the most requests first.
+/// The operations, by descending request count.
 pub(super) fn operations(buckets: &[Series], sample: &TraceSet) -> Vec<Operation> {
     let mut sampled: BTreeMap<[String; 2], Vec<i16>> = BTreeMap::new();
-    for (service, span) in first_spans(sample) {
+    for (service, span) in root_spans(sample) {
         let names = [service.to_owned(), span.name.to_string()];
         sampled.entry(names).or_default().push(step_of(span.duration_ns()));
     }
@@ -28,20 +29,20 @@ pub(super) fn operations(buckets: &[Series], sample: &TraceSet) -> Vec<Operation
         let Some(Value::Double(most_s)) = bucket.label("__bucket") else { continue };
         let most_ns = (most_s * 1e9).round() as u64;
         let within = step_of(most_ns / 2)..step_of(most_ns);
-        let names = [SERVICE, "name"].map(|it| bucket.text(it));
+        let names = [SERVICE, "name"].map(|label| bucket.text(label));
         let mut steps = sampled.get(&names).cloned().unwrap_or_default();
-        steps.retain(|it| within.contains(it));
+        steps.retain(|step| within.contains(step));
         if steps.len() < SAMPLED_MIN {
             steps = within.collect();
         }
         let durations = &mut all.entry(names).or_default().durations;
         for (at, step) in (0..).zip(&steps) {
-            // These parts add up to the count.
+            // The quotients sum to the bucket's count.
             durations.add(*step, (bucket.count() + at) / steps.len() as u64);
         }
     }
     let named = |([service, name], it): ([String; 2], Operation)| Operation { service, name, ..it };
     let mut all: Vec<Operation> = all.into_iter().map(named).collect();
-    all.order_by_key(|it| std::cmp::Reverse(it.durations.count()));
+    all.order_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
     all
 }

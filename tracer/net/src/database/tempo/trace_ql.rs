@@ -1,41 +1,41 @@
-//! What requests are counted by, in TraceQL. A request is the first span of a trace.
+//! Translates request predicates to TraceQL. A request is the root span of a trace.
 
-use crate::database::limits::{OTHERS, SlowFrom};
-use crate::database::marks::{Condition, Key, Mark, as_text};
+use crate::database::limits::{OTHERS, SlowThreshold};
+use crate::database::marks::{Condition, Key, Predicate, as_text};
 use raftlens_model::Value;
 
 pub(super) const SERVICE: &str = "resource.service.name";
 pub(super) const FAILED: &str = "status = error";
-/// That a span has no parent.
+/// Matches root spans.
 const IS_FIRST: &str = "nestedSetParent < 0";
 
-/// The requests that are asked about: all, or those in which a service takes part.
+/// The requests under analysis: all of them, or those that involve a service.
 pub(super) struct Requests<'a> {
     pub(super) service: Option<&'a str>,
 }
 
 impl Requests<'_> {
     pub(super) fn all(&self) -> String {
-        self.first_spans("")
+        self.root_spans("")
     }
 
-    /// Those that have any of these marks.
-    pub(super) fn with(&self, marks: &[&Mark]) -> String {
-        let with = |mark: &&Mark| match mark {
-            Mark::OfFirst(condition) => self.first_spans(&format!(" && {}", meets(condition))),
-            Mark::OfAny(all) => {
+    /// Selects the requests that match any of the predicates.
+    pub(super) fn with(&self, marks: &[&Predicate]) -> String {
+        let with = |mark: &&Predicate| match mark {
+            Predicate::OnRoot(condition) => self.root_spans(&format!(" && {}", meets(condition))),
+            Predicate::OnAnySpan(all) => {
                 let all = all.iter().map(meets).collect::<Vec<_>>().join(" && ");
-                // `<<` gives the ancestors, each once, and no span is its own.
-                let own = self.first_spans(&format!(" && {all}"));
+                // `<<` returns each ancestor once, and a span is not its own ancestor.
+                let own = self.root_spans(&format!(" && {all}"));
                 format!("({own} || ({{ {all} }} << {}))", self.all())
             }
         };
         marks.iter().map(with).collect::<Vec<_>>().join(" || ")
     }
 
-    fn first_spans(&self, more: &str) -> String {
+    fn root_spans(&self, more: &str) -> String {
         let first = format!("{IS_FIRST}{more}");
-        match self.service.map(|it| format!("{SERVICE} = {}", text(it))) {
+        match self.service.map(|service| format!("{SERVICE} = {}", text(service))) {
             None => format!("{{ {first} }}"),
             Some(of_it) => {
                 format!("({{ {first} && {of_it} }} || ({{ {of_it} }} << {{ {first} }}))")
@@ -44,19 +44,20 @@ impl Requests<'_> {
     }
 }
 
-/// Those of some spans that meet a condition.
+/// Filters a spanset by a condition.
 pub(super) fn only(spans: &str, condition: &str) -> String {
     format!("{spans} | {{ {condition} }}")
 }
 
-/// The condition that a request is slow.
-pub(super) fn is_slow(limits: &[SlowFrom]) -> String {
-    let from = |limit: &SlowFrom| {
+/// TraceQL condition that is true for slow requests.
+pub(super) fn is_slow(limits: &[SlowThreshold]) -> String {
+    let from = |limit: &SlowThreshold| {
         let mut all = vec![format!("{SERVICE} = {}", text(&limit.service))];
         if limit.operation == OTHERS {
-            let own =
-                limits.iter().filter(|it| it.service == limit.service && it.operation != OTHERS);
-            all.extend(own.map(|it| format!("name != {}", text(&it.operation))));
+            let own = limits
+                .iter()
+                .filter(|other| other.service == limit.service && other.operation != OTHERS);
+            all.extend(own.map(|other| format!("name != {}", text(&other.operation))));
         } else {
             all.push(format!("name = {}", text(&limit.operation)));
         }
@@ -76,14 +77,14 @@ fn meets(condition: &Condition) -> String {
         Condition::Contains(key, part) => {
             format!("{} =~ {}", attribute(key), text(&format!(r".*\Q{part}\E.*")))
         }
-        Condition::Says(message) => format!("statusMessage = {}", text(message)),
+        Condition::StatusMessage(message) => format!("statusMessage = {}", text(message)),
         Condition::OneOf(all) => {
             let is = |[service, name]: &[String; 2]| {
                 format!("({SERVICE} = {} && name = {})", text(service), text(name))
             };
             format!("({})", all.iter().map(is).collect::<Vec<_>>().join(" || "))
         }
-        Condition::Takes(least_ns) => format!("duration >= {least_ns}ns"),
+        Condition::MinDuration(least_ns) => format!("duration >= {least_ns}ns"),
         Condition::Failed => FAILED.to_owned(),
     }
 }
@@ -98,17 +99,17 @@ fn literal(value: &Value) -> String {
 }
 
 fn attribute(key: &Key) -> String {
-    format!("{}.{}", if key.is_of_resource { "resource" } else { "span" }, text(&key.name))
+    format!("{}.{}", if key.is_resource { "resource" } else { "span" }, text(&key.name))
 }
 
-/// The attribute that a label of a series names; none for what every span has, such as its kind.
+/// The attribute that a series label refers to; `None` for intrinsics such as the span kind.
 pub(super) fn key(label: &str) -> Option<Key> {
     let (scope @ ("span" | "resource"), name) = label.split_once('.')? else { return None };
     let name = serde_json::from_str(name).unwrap_or_else(|_| name.to_owned());
-    Some(Key { name, is_of_resource: scope == "resource" })
+    Some(Key { name, is_resource: scope == "resource" })
 }
 
-/// A text of TraceQL escapes as one of JSON does.
+/// Quotes a TraceQL string, which uses JSON escaping.
 fn text(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
@@ -118,7 +119,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_keep_their_type_and_texts_stay_texts() {
+    fn literals_are_typed_and_escaped() {
         for (label, value, expected) in [
             ("span.a.b", Value::Int(7), r#"span."a.b" = 7"#),
             ("span.a", Value::Double(7.0), r#"span."a" = 7.0"#),

@@ -1,4 +1,4 @@
-//! Writes causes into the spans that requests begin with, and leaves all else as it came.
+//! Adds cause attributes to root spans, leaving everything else unchanged.
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::any_value::Value;
@@ -11,11 +11,11 @@ use super::{Cause, Sampler};
 use crate::receiver::onward::{Request, span_count};
 use raftlens_model::SpanId;
 
-/// Spans that may be the first of their request: by their ids, those without a parent in sight.
+/// IDs of candidate root spans: those without a known parent.
 pub(super) type Roots = Vec<SpanId>;
 
-/// Writes the causes of its spans into a request, and takes out what is let go; the bytes stay the same if
-/// nothing changes.
+/// Adds causes to an export request and removes sampled-out spans. If nothing changes, the bytes
+/// stay the same.
 pub(super) fn finish(
     taken: &mut Request,
     roots: &Roots,
@@ -23,17 +23,17 @@ pub(super) fn finish(
     sampler: Option<&mut Sampler>,
     mut told: impl FnMut(&Cause),
 ) {
-    let has_causes = roots.iter().any(|it| found.causes.contains_key(it));
+    let has_causes = roots.iter().any(|root| found.causes.contains_key(root));
     if !has_causes && sampler.is_none() {
         return;
     }
     let Ok(mut request) = ExportTraceServiceRequest::decode(taken.body.clone()) else { return };
     if let Some(sampler) = sampler {
-        sampler.thin_out(&mut request, found);
+        sampler.sample(&mut request, found);
         taken.spans = u32::try_from(span_count(&request)).unwrap_or(u32::MAX);
     }
-    let scopes = request.resource_spans.iter_mut().flat_map(|it| &mut it.scope_spans);
-    for span in scopes.flat_map(|it| &mut it.spans) {
+    let scopes = request.resource_spans.iter_mut().flat_map(|resource| &mut resource.scope_spans);
+    for span in scopes.flat_map(|scope| &mut scope.spans) {
         let id = span.span_id.as_slice().try_into().map(u64::from_be_bytes).unwrap_or_default();
         if let Some(cause) = found.causes.get(&SpanId(id)) {
             attach(span, cause);
@@ -60,7 +60,7 @@ fn attach(span: &mut Span, cause: &Cause) {
         add("raftlens.cause.service", text(&cause.service));
     }
     if !cause.evidence.is_empty() {
-        let values = cause.evidence.iter().map(|it| text(it)).collect();
+        let values = cause.evidence.iter().map(|line| text(line)).collect();
         let value = Some(Value::ArrayValue(ArrayValue { values }));
         add("raftlens.cause.evidence", AnyValue { value });
     }

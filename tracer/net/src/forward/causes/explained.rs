@@ -1,5 +1,5 @@
-//! Requests on their way from the queue to the backend, held back until the others of their time are
-//! there and all of them are explained.
+//! Buffers export requests between the queue and the backend until their traces are complete and
+//! analysed.
 
 use std::collections::VecDeque;
 use std::io;
@@ -14,36 +14,36 @@ use super::super::queue::{QueueReader, Taken};
 use super::attach::{self, Roots};
 use super::judge::Verdicts;
 use super::window::MAX_SPANS;
-use super::{Cause, Judging, Sampler, in_ms};
+use super::{AnalysisThread, Cause, Sampler, in_ms};
 use crate::receiver::decode;
 use raftlens_analysis::explain::is_read;
 use raftlens_formats::format::{Interner, enclosed};
 use raftlens_model::redact::Redaction;
 use raftlens_model::{SpanKind, TraceSet};
 
-/// So many spans are held at most, all of which are still in the judge's window, and so many bytes; the rest
-/// stays on disk.
+/// Maximum spans buffered, all of which are still in the analysis window. Anything beyond this or
+/// `MAX_HELD_BYTES` stays on disk.
 const MAX_HELD_SPANS: usize = MAX_SPANS - 20_000;
 const MAX_HELD_BYTES: usize = 64 << 20;
-/// What is complete goes on with the clock, also when nothing comes.
-const LOOK_EVERY: Duration = Duration::from_millis(500);
+/// Polling interval, so that traces become complete even when nothing arrives.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
-/// The requests of a queue, in order, with their causes.
+/// Yields a queue's export requests in order, annotated with causes.
 pub(in crate::forward) struct Explained {
     reader: QueueReader,
-    judging: Judging,
-    /// Lets usual requests go; without it all go on.
+    analysis: AnalysisThread,
+    /// Tail sampler for normal requests; `None` forwards everything.
     sampler: Option<Sampler>,
     held: VecDeque<Held>,
     held_bytes: usize,
     held_spans: usize,
-    /// Shares the texts that come again and again.
+    /// Interns repeated strings.
     interner: Interner,
     /// Applied to the copy of the spans that is analysed.
     redaction: Redaction,
-    /// How long after one part of a request the others are there.
+    /// Time allowed for the rest of a trace to arrive after its first part.
     settle: Duration,
-    /// Whether nothing more comes, so that nothing is to be waited for.
+    /// Set on shutdown, when there is no more input to wait for.
     is_stopping: watch::Receiver<bool>,
 }
 
@@ -51,23 +51,23 @@ pub(in crate::forward) struct Explained {
 struct Held {
     taken: Taken,
     roots: Roots,
-    /// How many spans the window has of it.
+    /// Number of spans it added to the window.
     spans: usize,
-    /// Its number in the window.
+    /// Its batch number in the window.
     number: u64,
 }
 
 impl Explained {
     pub(in crate::forward) fn new(
         reader: QueueReader,
-        judging: Judging,
+        analysis: AnalysisThread,
         sampler: Option<Sampler>,
         redaction: Redaction,
         (settle, is_stopping): (Duration, watch::Receiver<bool>),
     ) -> Explained {
         Explained {
             reader,
-            judging,
+            analysis,
             sampler,
             held: VecDeque::new(),
             held_bytes: 0,
@@ -79,7 +79,7 @@ impl Explained {
         }
     }
 
-    /// Waits until a request is explained.
+    /// Waits until an export request has been analysed.
     pub(in crate::forward) async fn ready(&mut self) -> io::Result<()> {
         loop {
             let is_at_end = self.look_ahead()?;
@@ -88,30 +88,31 @@ impl Explained {
             }
             tokio::select! {
                 () = self.reader.ready(), if is_at_end => {}
-                () = self.judging.changed() => {}
-                () = sleep(LOOK_EVERY) => {}
+                () = self.analysis.changed() => {}
+                () = sleep(POLL_INTERVAL) => {}
             }
         }
     }
 
-    /// Shows the judge what comes while nothing is taken, until no more may be held. A fault of the queue is
-    /// left for [`ready`](Self::ready) to meet.
+    /// Keeps feeding the analysis while nothing is being sent, until the buffer is full. Queue
+    /// errors are left for [`ready`](Self::ready) to report.
     pub(in crate::forward) async fn watch(&mut self) {
-        sleep(LOOK_EVERY).await;
+        sleep(POLL_INTERVAL).await;
         while self.look_ahead().is_ok_and(|is_at_end| is_at_end) {
-            sleep(LOOK_EVERY).await;
+            sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// The first request, if it waits no longer.
+    /// The oldest export request, if it is ready to send.
     fn settled(&self) -> Option<(&Held, Verdicts)> {
         let first = self.held.front()?;
-        let verdicts = self.judging.verdicts();
-        let is_settled = verdicts.whole_to >= first.number;
-        (is_settled || self.judging.has_ended()).then_some((first, verdicts))
+        let verdicts = self.analysis.verdicts();
+        let is_settled = verdicts.complete_to >= first.number;
+        (is_settled || self.analysis.has_ended()).then_some((first, verdicts))
     }
 
-    /// The next request if it is explained and has no more than so many bytes; `told` hears each cause.
+    /// Takes the next export request if it is analysed and at most `most_bytes` long. Calls `told`
+    /// for each cause.
     pub(in crate::forward) fn take(
         &mut self,
         most_bytes: usize,
@@ -129,26 +130,27 @@ impl Explained {
         Some(taken)
     }
 
-    /// Reads what is there, as far as it may be held, and shows it to the judge; whether nothing is left.
+    /// Reads from the queue into the analysis window until the buffer is full. Returns whether the
+    /// queue was exhausted.
     fn look_ahead(&mut self) -> io::Result<bool> {
         while self.held_bytes < MAX_HELD_BYTES && self.held_spans < MAX_HELD_SPANS {
             let Some(taken) = self.reader.take()? else {
                 let is_all = *self.is_stopping.borrow();
-                let mut window = self.judging.window();
+                let mut window = self.analysis.window();
                 window.is_complete_to(if is_all { u64::MAX } else { now_ms() });
                 window.is_urgent = is_all;
                 return Ok(true);
             };
             let arrived_ms = taken.request.arrived_ms;
-            // What the receiver has taken can be decoded.
+            // Anything the receiver accepted can be decoded.
             let request = ExportTraceServiceRequest::decode(taken.request.body.clone());
             let (traces, _) = decode::traces(request.unwrap_or_default(), &mut self.interner);
             let roots = roots(&traces);
-            // Programs send reads as people open them, with what was recorded inside.
+            // Programs export reads with other recorded spans enclosed; unpack those.
             let mut traces = enclosed::open(traces);
             self.redaction.apply(&mut traces);
             let spans = traces.spans.len();
-            let mut window = self.judging.window();
+            let mut window = self.analysis.window();
             let number = window.add(traces, arrived_ms);
             window.is_complete_to(arrived_ms);
             drop(window);
@@ -156,10 +158,10 @@ impl Explained {
             self.held_spans += spans;
             self.held.push_back(Held { taken, roots, spans, number });
         }
-        // There is no room to wait for the parts of all of them: the older half goes.
+        // The buffer is too full to wait for every trace to complete: release the older half.
         let middle = self.held.get(self.held.len() / 2);
-        let arrived_ms = middle.map_or(u64::MAX, |it| it.taken.request.arrived_ms);
-        let mut window = self.judging.window();
+        let arrived_ms = middle.map_or(u64::MAX, |held| held.taken.request.arrived_ms);
+        let mut window = self.analysis.window();
         window.is_complete_to(arrived_ms.saturating_add(in_ms(self.settle)));
         window.is_urgent = true;
         Ok(false)
@@ -169,8 +171,9 @@ impl Explained {
 fn roots(traces: &TraceSet) -> Roots {
     let is_root = |kind: SpanKind| matches!(kind, SpanKind::Server | SpanKind::Consumer);
     let spans = traces.spans.iter();
-    let spans = spans.filter(|it| it.parent_span_id.is_none() || is_root(it.kind) || is_read(*it));
-    spans.map(|it| it.span_id).collect()
+    let spans =
+        spans.filter(|span| span.parent_span_id.is_none() || is_root(span.kind) || is_read(*span));
+    spans.map(|span| span.span_id).collect()
 }
 
 fn now_ms() -> u64 {

@@ -1,5 +1,5 @@
-//! Explains the last requests again and again, on a thread of its own, and keeps what it found for whoever
-//! sends them on.
+//! A background thread that periodically analyses recent requests and publishes the results to the
+//! sender.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use foldhash::fast::RandomState;
 use tokio::sync::watch;
 
-use super::reads::{self, Divided};
+use super::reads::{self, Partitioned};
 use super::window::Window;
 use crate::forward::Ongoing;
 use raftlens_analysis::explain::{
@@ -18,64 +18,64 @@ use raftlens_analysis::explain::{
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{ArcStr, Span, SpanId, Status, TraceId, TraceSet};
 
-/// A reason that no slow request has had for so long is over.
-pub(super) const OVER_AFTER_NS: u64 = 60_000_000_000;
-/// How long to rest after a look, at least.
-const REST: Duration = Duration::from_millis(1_000);
-/// The rest is so many times as long as the look, so that explaining takes a fourth of a processor.
-const REST_TIMES: u32 = 3;
-/// On a busy machine a look takes long by itself, and what waits for the next one adds up.
-const LONGEST_REST: Duration = Duration::from_secs(5);
-/// The least rest while as much as can be held waits for the next look.
-const SHORT_REST: Duration = Duration::from_millis(100);
+/// A finding is resolved when no slow request has had it for this long, in nanoseconds.
+pub(super) const RESOLVED_AFTER_NS: u64 = 60_000_000_000;
+/// Minimum sleep between analysis passes.
+const MIN_SLEEP: Duration = Duration::from_millis(1_000);
+/// Ratio of sleep time to pass duration, which limits the analysis to 25% of one core.
+const SLEEP_RATIO: u32 = 3;
+/// Maximum sleep: on a busy machine passes are slow anyway, and the backlog grows.
+const MAX_SLEEP: Duration = Duration::from_secs(5);
+/// Minimum sleep while the buffer is full and waiting for the next pass.
+const URGENT_SLEEP: Duration = Duration::from_millis(100);
 
-/// Why a request was slow, or failed.
+/// The cause of a slow or failed request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(in crate::forward) struct Cause {
     /// `slow` or `failed`.
     pub(in crate::forward) verdict: &'static str,
-    /// The service and name of what the request asked for.
+    /// Service and name of the request's root span.
     pub(in crate::forward) operation: String,
-    /// What it is, in words that stay the same: an operation, or an attribute with its value.
+    /// Stable identifier of the cause: an operation, or an attribute with its value.
     pub(in crate::forward) what: String,
-    /// The kind of it, for programs.
+    /// Machine-readable kind of cause.
     pub(in crate::forward) kind: &'static str,
     pub(in crate::forward) sentence: String,
     pub(in crate::forward) evidence: Vec<String>,
-    /// The service in which the time went, or the fault began.
+    /// The service where the time was spent or the failure originated.
     pub(in crate::forward) service: String,
 }
 
 pub(super) type ByTrace<T> = HashMap<TraceId, T, RandomState>;
 
-/// How far the last look went, and what it found.
+/// Progress and results of the latest analysis pass.
 #[derive(Clone, Debug, Default)]
 pub(in crate::forward) struct Verdicts {
-    /// Up to this batch of the window the requests were whole, and were looked at.
-    pub(super) whole_to: u64,
+    /// Number of the last batch whose traces were complete and analysed.
+    pub(super) complete_to: u64,
     pub(in crate::forward) found: Arc<Found>,
 }
 
-/// What was found of the last requests.
+/// Analysis results for recent requests.
 #[derive(Debug, Default)]
 pub(in crate::forward) struct Found {
-    /// By the first span of a request; most requests have none.
+    /// Causes by root span ID; most requests have none.
     pub(super) causes: HashMap<SpanId, Arc<Cause>, RandomState>,
-    /// Requests with a beginning.
+    /// Requests whose root span was seen.
     pub(super) requests: ByTrace<Judged>,
-    /// What slow requests have in common now, the strongest reason first.
+    /// Current findings about slow requests, strongest first.
     pub(in crate::forward) ongoing: Vec<Ongoing>,
 }
 
-/// What was found of a request.
+/// Classification of one request.
 #[derive(Clone, Debug)]
 pub(super) struct Judged {
     pub(super) verdict: Verdict,
-    /// The service and the name of what was asked for.
+    /// Service and name of the root span.
     pub(super) operation: Arc<str>,
 }
 
-/// How a request went.
+/// Outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
     Usual,
@@ -93,27 +93,27 @@ impl Verdict {
     }
 }
 
-/// The requests that are looked at, and what was found.
+/// Handle to the analysis thread's window and results.
 #[derive(Clone, Debug)]
-pub(in crate::forward) struct Judging {
+pub(in crate::forward) struct AnalysisThread {
     window: Arc<Mutex<Window>>,
     verdicts: watch::Receiver<Verdicts>,
 }
 
-impl Judging {
-    /// Looks until all that know of it are gone.
+impl AnalysisThread {
+    /// Starts the analysis thread, which runs until the handle is dropped.
     ///
-    /// `settle` is how long after the first part of a request the others are there.
-    pub(in crate::forward) fn start(settle: Duration) -> std::io::Result<Judging> {
+    /// `settle` is the time allowed for the rest of a trace to arrive after its first part.
+    pub(in crate::forward) fn start(settle: Duration) -> std::io::Result<AnalysisThread> {
         let window = Arc::new(Mutex::new(Window::new(settle)));
         let (told, verdicts) = watch::channel(Verdicts::default());
         let looked_at = Arc::downgrade(&window);
         let look = move || look(&looked_at, &told);
         thread::Builder::new().name("raftlens-explain".to_owned()).spawn(look)?;
-        Ok(Judging { window, verdicts })
+        Ok(AnalysisThread { window, verdicts })
     }
 
-    /// A way to what is found that does not keep the thread going.
+    /// Subscribes to the results without keeping the thread alive.
     pub(in crate::forward) fn watch(&self) -> watch::Receiver<Verdicts> {
         self.verdicts.clone()
     }
@@ -126,12 +126,12 @@ impl Judging {
         self.verdicts.borrow().clone()
     }
 
-    /// Whether nothing more will be found, since the thread has ended with a panic.
+    /// Whether the thread has panicked, so that no more results will come.
     pub(super) fn has_ended(&self) -> bool {
         self.verdicts.has_changed().is_err()
     }
 
-    /// Comes back when there are new verdicts.
+    /// Waits for new results.
     pub(super) async fn changed(&mut self) {
         if self.verdicts.changed().await.is_err() {
             std::future::pending::<()>().await;
@@ -143,45 +143,45 @@ fn look(window: &Weak<Mutex<Window>>, told: &watch::Sender<Verdicts>) {
     while let Some(window) = window.upgrade() {
         let start = Instant::now();
         let now = window.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_new = now.whole_to() != told.borrow().whole_to;
+        let is_new = now.complete_to() != told.borrow().complete_to;
         let view = is_new.then(|| now.view());
-        let (whole_to, is_urgent) = (now.whole_to(), now.is_urgent);
+        let (complete_to, is_urgent) = (now.complete_to(), now.is_urgent);
         drop(now);
         drop(window);
         if let Some(view) = view {
             let found = Arc::new(judge(view.whole()));
-            told.send_replace(Verdicts { whole_to, found });
+            told.send_replace(Verdicts { complete_to, found });
         }
         let took = start.elapsed();
         thread::sleep(match is_urgent {
-            true => SHORT_REST.max(took),
-            false => (took * REST_TIMES).clamp(REST, LONGEST_REST),
+            true => URGENT_SLEEP.max(took),
+            false => (took * SLEEP_RATIO).clamp(MIN_SLEEP, MAX_SLEEP),
         });
     }
 }
 
-/// Explains the requests of some batches.
+/// Analyses the requests in `batches`.
 fn judge(batches: Vec<TraceSet>) -> Found {
-    let Divided { stores, others } = Divided::of(batches);
+    let Partitioned { stores, others } = Partitioned::new(batches);
     let mut found = requests(others);
     reads::explain(stores, &mut found);
     found
 }
 
-/// Explains what services were asked for.
+/// Analyses ordinary service requests.
 fn requests(batches: Vec<TraceSet>) -> Found {
-    // They are in memory already, so the explainer may keep them whole.
+    // They are already in memory, so the explainer can keep them in full.
     let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
     let mut explainer = Explainer::new(settings);
     explainer.keep_requests();
-    batches.into_iter().for_each(|it| explainer.add(it));
+    batches.into_iter().for_each(|batch| explainer.add(batch));
     let explained = explainer.finish();
     let Some(traces) = explained.whole else { return Found::default() };
     let reasons = explained.paths.reasons();
     let slow: HashSet<TraceId, RandomState> = reasons.slow_requests.iter().copied().collect();
     let mut reason_of: ByTrace<&Reason> = ByTrace::default();
     for reason in &reasons.reasons {
-        for request in reason.requests.iter().filter(|it| slow.contains(it)) {
+        for request in reason.requests.iter().filter(|id| slow.contains(id)) {
             // The strongest reason comes first.
             reason_of.entry(*request).or_insert(reason);
         }
@@ -203,9 +203,9 @@ fn requests(batches: Vec<TraceSet>) -> Found {
         let cause = match verdict {
             Verdict::Failed => {
                 let failed = failed.get(&span.trace_id).map_or(&[][..], Vec::as_slice);
-                Some(of_failure(&traces, root, failed))
+                Some(failure_cause(&traces, root, failed))
             }
-            Verdict::Slow => of_slowness(&assembly, root, reason_of.get(&span.trace_id).copied()),
+            Verdict::Slow => latency_cause(&assembly, root, reason_of.get(&span.trace_id).copied()),
             Verdict::Usual => None,
         };
         let start = starts.entry(span.trace_id).or_insert(span.start_ns);
@@ -226,8 +226,8 @@ fn requests(batches: Vec<TraceSet>) -> Found {
     found
 }
 
-/// The reasons that slow requests still have, as seen from the last request. What most requests of a
-/// stronger reason have as well is the same seen from elsewhere, and not told again.
+/// Findings that are still active as of the latest request. A finding whose requests are mostly
+/// covered by a stronger one is a duplicate and is skipped.
 fn ongoing(
     reasons: &[Reason],
     slow: &HashSet<TraceId, RandomState>,
@@ -236,19 +236,19 @@ fn ongoing(
     let Some(now_ns) = starts.values().max() else { return Vec::new() };
     let mut told: HashSet<TraceId, RandomState> = HashSet::default();
     let mut since = |reason: &Reason| {
-        let requests = reason.requests.iter().filter(|it| slow.contains(it));
-        let known = requests.clone().filter(|it| told.contains(it)).count();
+        let requests = reason.requests.iter().filter(|id| slow.contains(id));
+        let known = requests.clone().filter(|id| told.contains(id)).count();
         let is_known = known * 2 > requests.clone().count();
-        let starts = requests.clone().filter_map(|it| starts.get(it));
+        let starts = requests.clone().filter_map(|id| starts.get(id));
         let (first, last) = (starts.clone().min()?, starts.max()?);
-        if is_known || now_ns.saturating_sub(*last) > OVER_AFTER_NS {
+        if is_known || now_ns.saturating_sub(*last) > RESOLVED_AFTER_NS {
             return None;
         }
         told.extend(requests);
-        // Since when is said by whoever tells it.
+        // The consumer formats the onset time itself.
         let when = reason.changed.as_ref().and_then(Changed::when);
         let rest = when.and_then(|it| reason.sentence.strip_prefix(&format!("{it}, ")));
-        let since_ns = reason.changed.as_ref().and_then(|it| it.since_ns);
+        let since_ns = reason.changed.as_ref().and_then(|change| change.since_ns);
         Some(Ongoing {
             cause: reason.what.clone(),
             sentence: rest.unwrap_or(&reason.sentence).to_owned(),
@@ -258,7 +258,7 @@ fn ongoing(
     reasons.iter().filter_map(&mut since).collect()
 }
 
-/// The spans of each trace that failed.
+/// Indices of the failed spans of each trace.
 fn failed_spans(traces: &TraceSet) -> ByTrace<Vec<usize>> {
     let mut places: ByTrace<Vec<usize>> = ByTrace::default();
     for (at, span) in traces.spans.iter().enumerate() {
@@ -271,7 +271,7 @@ fn failed_spans(traces: &TraceSet) -> ByTrace<Vec<usize>> {
 
 pub(super) fn service_of<'a>(traces: &'a TraceSet, span: &Span) -> &'a str {
     let resource = traces.resources.get(span.resource as usize);
-    resource.and_then(|it| it.service_name()).unwrap_or("")
+    resource.and_then(|resource| resource.service_name()).unwrap_or("")
 }
 
 /// The service and the name of a span.
@@ -279,8 +279,9 @@ pub(super) fn operation_of(traces: &TraceSet, span: &Span) -> String {
     format!("{} {}", service_of(traces, span), span.name).trim_start().to_owned()
 }
 
-/// What the request shares with other slow ones, or else what most of its own time went to.
-fn of_slowness(
+/// The cause of a slow request: the finding it shares with other slow requests, or else its own
+/// largest time contributor.
+fn latency_cause(
     assembly: &Assembly<'_, TraceSet>,
     root: usize,
     reason: Option<&Reason>,
@@ -288,15 +289,17 @@ fn of_slowness(
     let traces = assembly.traces();
     let operation = operation_of(traces, traces.spans.get(root)?);
     let own = time_reasons(assembly, root).into_iter().next();
-    let place = own.as_ref().and_then(|it| traces.spans.get(it.span));
-    // These name their service, wherever this one request spent most.
+    let place = own.as_ref().and_then(|own| traces.spans.get(own.span));
+    // These findings name their service, regardless of where this request spent most time.
     let is_service = |it: &&Reason| {
         matches!(it.kind, ReasonKind::Changed | ReasonKind::Pattern(Pattern::Standstill))
     };
-    let named = reason.filter(is_service).map(|it| &*it.what);
-    let named =
-        named.filter(|name| traces.resources.iter().any(|it| it.service_name() == Some(name)));
-    let service = named.or(place.map(|it| service_of(traces, it))).unwrap_or_default().to_owned();
+    let named = reason.filter(is_service).map(|reason| &*reason.what);
+    let named = named.filter(|name| {
+        traces.resources.iter().any(|resource| resource.service_name() == Some(name))
+    });
+    let service =
+        named.or(place.map(|span| service_of(traces, span))).unwrap_or_default().to_owned();
     let (kind, what, sentence, mut evidence) = match (reason, &own) {
         (Some(it), _) => (it.kind, &it.what, &it.sentence, it.evidence.clone()),
         (None, Some(it)) => (it.kind, &it.what, &it.sentence, it.evidence.clone()),
@@ -316,13 +319,13 @@ fn of_slowness(
     })
 }
 
-/// The span that failed first made the others fail: of those that ended together, the last to begin.
-fn of_failure(traces: &TraceSet, root: usize, failed: &[usize]) -> Cause {
+/// Blames the failed span that ended first; on a tie, the one that started last.
+fn failure_cause(traces: &TraceSet, root: usize, failed: &[usize]) -> Cause {
     let spans = failed.iter().filter_map(|at| traces.spans.get(*at));
-    let first = spans.min_by_key(|it| (it.end_ns, u64::MAX - it.start_ns));
+    let first = spans.min_by_key(|span| (span.end_ns, u64::MAX - span.start_ns));
     let operation = |span: &Span| operation_of(traces, span);
     let what = first.map(operation).unwrap_or_default();
-    let message = match first.map(|it| &it.status) {
+    let message = match first.map(|span| &span.status) {
         Some(Status::Error(message)) if !message.is_empty() => format!(": {message}"),
         _ => String::new(),
     };
@@ -333,6 +336,6 @@ fn of_failure(traces: &TraceSet, root: usize, failed: &[usize]) -> Cause {
         what,
         kind: "failure",
         evidence: Vec::new(),
-        service: first.map(|it| service_of(traces, it).to_owned()).unwrap_or_default(),
+        service: first.map(|span| service_of(traces, span).to_owned()).unwrap_or_default(),
     }
 }

@@ -1,8 +1,9 @@
-//! Says of each request that is forwarded why it was slow or failed, before it goes on.
+//! Annotates slow and failed requests with their cause before they are forwarded.
 //!
-//! `window.rs` keeps the last requests, `judge.rs` explains them all again every few seconds, as
-//! `raftlens slow` would, with `reads.rs` for those of Raft stores; `explained.rs` holds back what waits until that is done, and `attach.rs` writes
-//! the cause into the span that the request begins with. `sampling.rs` lets usual requests go.
+//! `window.rs` keeps recent requests. `judge.rs` reanalyses them every few seconds, as
+//! `raftlens slow` would, using `reads.rs` for Raft reads. `explained.rs` buffers export requests
+//! until then, and `attach.rs` writes the cause to the root span. `sampling.rs` tail-samples normal
+//! requests.
 
 mod attach;
 mod explained;
@@ -14,7 +15,7 @@ mod window;
 use std::time::Duration;
 
 pub(super) use explained::Explained;
-pub(super) use judge::{Cause, Judging, Verdicts};
+pub(super) use judge::{AnalysisThread, Cause, Verdicts};
 pub(super) use sampling::Sampler;
 pub use sampling::{Keep, KeepError};
 

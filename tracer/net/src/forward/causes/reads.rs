@@ -1,9 +1,9 @@
-//! Reads of Raft stores: each slow or failed one gets the cause that `raftlens slow` gives it.
+//! Assigns each slow or failed Raft read the same cause as `raftlens slow`.
 
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use super::judge::{Cause, Found, Judged, OVER_AFTER_NS, Verdict, operation_of, service_of};
+use super::judge::{Cause, Found, Judged, RESOLVED_AFTER_NS, Verdict, operation_of, service_of};
 use crate::forward::Ongoing;
 use raftlens_analysis::explain::logged::Logs;
 use raftlens_analysis::explain::verdict::Usual;
@@ -14,23 +14,23 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Resource, Span, Status, TraceId, TraceSet};
 
-/// A cause is one of the moment if so many reads have it.
-const ENOUGH: usize = 3;
+/// Minimum number of reads for a cause to count as ongoing.
+const MIN_ONGOING_READS: usize = 3;
 
-/// The spans that stores recorded of their own work, and all others.
+/// Spans partitioned into those of Raft stores and all others.
 #[derive(Debug, Default)]
-pub(super) struct Divided {
+pub(super) struct Partitioned {
     pub(super) stores: TraceSet,
     pub(super) others: Vec<TraceSet>,
 }
 
-impl Divided {
-    pub(super) fn of(mut batches: Vec<TraceSet>) -> Divided {
+impl Partitioned {
+    pub(super) fn new(mut batches: Vec<TraceSet>) -> Partitioned {
         let mut serving: Vec<Resource> = Vec::new();
         for batch in &batches {
-            for span in batch.spans.iter().filter(|it| is_read(*it)) {
+            for span in batch.spans.iter().filter(|span| is_read(*span)) {
                 let resource = batch.resources.get(span.resource as usize);
-                serving.extend(resource.filter(|it| !serving.contains(it)).cloned());
+                serving.extend(resource.filter(|resource| !serving.contains(resource)).cloned());
             }
         }
         // A process with an embedded store serves ordinary requests too.
@@ -43,19 +43,19 @@ impl Divided {
             let place = |it: &Resource| serving.iter().position(|known| known == it);
             let places: Vec<Option<usize>> = batch.resources.iter().map(place).collect();
             let place = |it: &Span| places.get(it.resource as usize).copied().flatten();
-            let of_stores = batch
-                .spans
-                .extract_if(.., |it| place(it).is_some() && store_traces.contains(&it.trace_id));
-            spans.extend(of_stores.map(|it| {
-                let resource = place(&it).unwrap_or_default() as u32;
-                Span { resource, ..it }
+            let of_stores = batch.spans.extract_if(.., |span| {
+                place(span).is_some() && store_traces.contains(&span.trace_id)
+            });
+            spans.extend(of_stores.map(|span| {
+                let resource = place(&span).unwrap_or_default() as u32;
+                Span { resource, ..span }
             }));
         }
-        Divided { stores: TraceSet { resources: serving, spans }, others: batches }
+        Partitioned { stores: TraceSet { resources: serving, spans }, others: batches }
     }
 }
 
-/// Judges what stores did, and adds it to what was found of others.
+/// Analyses the stores' spans and adds the results to `found`.
 pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     if stores.spans.is_empty() {
         return;
@@ -63,7 +63,7 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     clocks::correct(&mut stores);
     let assembly = Assembly::new(&stores);
     let all: Vec<Attribution> =
-        reads(&assembly).into_iter().filter_map(|it| attribute(&assembly, it)).collect();
+        reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
     let usual = Usual::of(&all).with_logs(Logs::of(&stores));
     let limits_ns = slow_from_ns(&all);
     let mut common = Common::default();
@@ -100,8 +100,8 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
         common.add(&cause, read.start_ns);
         found.causes.insert(span.span_id, Arc::new(cause));
     }
-    // Writes, and what raft threads do by themselves.
-    for span in assembly.roots().filter_map(|it| stores.spans.get(it)) {
+    // Writes, and background work of Raft threads.
+    for span in assembly.roots().filter_map(|root| stores.spans.get(root)) {
         let has_failed = matches!(span.status, Status::Error(_));
         let verdict = if has_failed { Verdict::Failed } else { Verdict::Usual };
         let judged = || Judged { verdict, operation: operation_of(&stores, span).into() };
@@ -110,12 +110,12 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     found.ongoing.extend(common.ongoing());
 }
 
-/// Slow and failed reads by their cause.
+/// Slow and failed reads, grouped by cause.
 #[derive(Default)]
 struct Common {
     causes: BTreeMap<String, Group>,
     reads: usize,
-    /// When the last read began.
+    /// Start of the latest read, in nanoseconds since the Unix epoch.
     last_ns: u64,
 }
 
@@ -140,13 +140,14 @@ impl Common {
         group.until_ns = group.until_ns.max(start_ns);
     }
 
-    /// The causes that slow reads still have, that of most reads first.
+    /// Causes that are still active, by descending number of reads.
     fn ongoing(self) -> impl Iterator<Item = Ongoing> {
         let Common { causes, reads, last_ns } = self;
         let mut causes: Vec<(String, Group)> = causes.into_iter().collect();
         causes.order_by_key(|(_, it)| std::cmp::Reverse(it.reads));
         let is_there = move |it: &Group| {
-            it.reads >= ENOUGH && last_ns.saturating_sub(it.until_ns) <= OVER_AFTER_NS
+            it.reads >= MIN_ONGOING_READS
+                && last_ns.saturating_sub(it.until_ns) <= RESOLVED_AFTER_NS
         };
         causes.into_iter().filter(move |(_, it)| is_there(it)).map(move |(cause, it)| Ongoing {
             sentence: format!("{} of {reads} slow reads: {}", it.reads, it.sentence),
@@ -163,7 +164,7 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// Reads of a store, each tenth of which takes 40 ms, and a request of a shop.
+    /// Store reads, every tenth of which takes 40 ms, and one request to a shop service.
     fn batch() -> TraceSet {
         let span = |name: &str, id: u64, resource: u32| Span {
             trace_id: TraceId(id.into()),
@@ -179,7 +180,8 @@ mod tests {
             key: "service.name".into(),
             value: raftlens_model::Value::Str(name.into()),
         };
-        let resources = ["shop", "store"].map(|it| Resource { attributes: vec![name(it)] });
+        let resources =
+            ["shop", "store"].map(|service| Resource { attributes: vec![name(service)] });
         TraceSet {
             resources: resources.into(),
             spans: reads.chain([span("GET /", 61, 0)]).collect(),
@@ -190,18 +192,18 @@ mod tests {
     fn an_ordinary_request_in_the_process_of_a_store_stays_with_the_others() {
         let mut batch = batch();
         batch.spans.iter_mut().for_each(|span| span.resource = 1);
-        let Divided { stores, others } = Divided::of(vec![batch]);
+        let Partitioned { stores, others } = Partitioned::new(vec![batch]);
         assert_eq!((stores.spans.len(), others[0].spans.len()), (60, 1));
     }
 
     #[test]
     fn slow_reads_have_causes_and_other_requests_stay_apart() {
-        let Divided { stores, others } = Divided::of(vec![batch(), batch()]);
+        let Partitioned { stores, others } = Partitioned::new(vec![batch(), batch()]);
         assert_eq!((stores.spans.len(), others[0].spans.len()), (120, 1));
-        let stores = Divided::of(vec![batch()]).stores;
+        let stores = Partitioned::new(vec![batch()]).stores;
         let mut found = Found::default();
         explain(stores, &mut found);
-        let mut slow: Vec<u64> = found.causes.keys().map(|it| it.0).collect();
+        let mut slow: Vec<u64> = found.causes.keys().map(|id| id.0).collect();
         slow.sort_unstable();
         assert_eq!(slow, [10, 20, 30, 40, 50, 60]);
         let cause = &found.causes[&SpanId(10)];

@@ -1,4 +1,4 @@
-//! Lets the usual requests go, all spans of a request alike, and counts them.
+//! Tail sampling: drops normal requests, always whole traces, and counts them.
 
 use std::fmt;
 use std::mem;
@@ -9,27 +9,27 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::trace::v1::Span;
 
 use super::judge::{ByTrace, Found, Verdict};
-use crate::forward::counts::LetGoCounts;
+use crate::forward::counts::DroppedCounters;
 use raftlens_model::TraceId;
 
-/// Decisions that are remembered, twice.
+/// Capacity of each of the two generations of cached decisions.
 const MAX_DECIDED: usize = 200_000;
-/// Sampling by the trace's id, as OpenTelemetry has it, looks at so many bits of it.
+/// Number of trace ID bits that OpenTelemetry's probability sampling uses.
 const RANDOM_BITS: u32 = 56;
 
-/// Which requests are forwarded.
+/// Tail sampling policy: the requests to forward.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Keep {
-    /// Slow ones, all of them.
+    /// Keep all slow requests.
     pub slow: bool,
-    /// Failed ones, all of them.
+    /// Keep all failed requests.
     pub failed: bool,
-    /// The part of all others, from 0 to 1.
+    /// Sampling rate for all other requests, from 0 to 1.
     pub others: f64,
 }
 
-/// A text that does not say which requests to keep.
+/// An invalid sampling policy.
 #[derive(Debug, thiserror::Error)]
 #[error("{0:?} says no requests: expected slow, failed and a part such as 5%, with commas between")]
 pub struct KeepError(pub String);
@@ -37,7 +37,7 @@ pub struct KeepError(pub String);
 impl FromStr for Keep {
     type Err = KeepError;
 
-    /// Reads `slow,failed,5%`.
+    /// Parses a policy such as `slow,failed,5%`.
     fn from_str(text: &str) -> Result<Self, KeepError> {
         let mut keep = Keep { slow: false, failed: false, others: 0.0 };
         let fault = || KeepError(text.to_owned());
@@ -46,8 +46,10 @@ impl FromStr for Keep {
                 "slow" => keep.slow = true,
                 "failed" => keep.failed = true,
                 _ => {
-                    let part = word.strip_suffix('%').and_then(|it| it.trim().parse::<f64>().ok());
-                    let part = part.filter(|it| (0.0..=100.0).contains(it));
+                    let part = word
+                        .strip_suffix('%')
+                        .and_then(|percent| percent.trim().parse::<f64>().ok());
+                    let part = part.filter(|percent| (0.0..=100.0).contains(percent));
                     keep.others = part.ok_or_else(fault)? / 100.0;
                 }
             }
@@ -59,33 +61,33 @@ impl FromStr for Keep {
 impl fmt::Display for Keep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let words = [(self.slow, "slow"), (self.failed, "failed")];
-        for (_, word) in words.iter().filter(|it| it.0) {
+        for (_, word) in words.iter().filter(|entry| entry.0) {
             write!(f, "{word},")?;
         }
         write!(f, "{}%", self.others * 100.0)
     }
 }
 
-/// Decides on each request once.
+/// Makes one sampling decision per trace.
 #[derive(Debug)]
 pub(in crate::forward) struct Sampler {
     keep: Keep,
-    /// From which number in its id on a usual trace is kept.
+    /// Rejection threshold: a normal trace is kept if the random bits of its ID are at least this.
     threshold: u64,
-    /// What was decided last, and before.
+    /// Cached decisions: the current and the previous generation.
     decided: [ByTrace<bool>; 2],
-    counts: Arc<LetGoCounts>,
+    counts: Arc<DroppedCounters>,
 }
 
 impl Sampler {
-    pub(in crate::forward) fn new(keep: Keep, counts: Arc<LetGoCounts>) -> Sampler {
+    pub(in crate::forward) fn new(keep: Keep, counts: Arc<DroppedCounters>) -> Sampler {
         let all = (1_u64 << RANDOM_BITS) as f64;
         let threshold = ((1.0 - keep.others) * all) as u64;
         Sampler { keep, threshold, decided: <[ByTrace<bool>; 2]>::default(), counts }
     }
 
-    /// Takes the spans out whose requests are let go.
-    pub(super) fn thin_out(&mut self, request: &mut ExportTraceServiceRequest, found: &Found) {
+    /// Removes the spans of dropped traces.
+    pub(super) fn sample(&mut self, request: &mut ExportTraceServiceRequest, found: &Found) {
         for resource in &mut request.resource_spans {
             for scope in &mut resource.scope_spans {
                 scope.spans.retain_mut(|span| {
@@ -98,17 +100,17 @@ impl Sampler {
                     stays
                 });
             }
-            resource.scope_spans.retain(|it| !it.spans.is_empty());
+            resource.scope_spans.retain(|scope| !scope.spans.is_empty());
         }
-        request.resource_spans.retain(|it| !it.scope_spans.is_empty());
+        request.resource_spans.retain(|resource| !resource.scope_spans.is_empty());
     }
 
     fn stays(&mut self, id: TraceId, found: &Found) -> bool {
-        if let Some(decided) = self.decided.iter().find_map(|it| it.get(&id)) {
+        if let Some(decided) = self.decided.iter().find_map(|generation| generation.get(&id)) {
             return *decided;
         }
         let stays = match found.requests.get(&id) {
-            // It runs for longer than others, or began where nobody records.
+            // No root span: the request is still running, or began in an uninstrumented service.
             None => true,
             Some(request) => {
                 let stays = match request.verdict {
@@ -130,19 +132,19 @@ impl Sampler {
         stays
     }
 
-    /// Whether a request that stays stands for others that do not.
+    /// Whether a kept request was sampled probabilistically, and so represents dropped ones.
     fn is_of_part(&self, id: TraceId, found: &Found) -> bool {
         self.threshold > 0
-            && found.requests.get(&id).is_some_and(|it| match it.verdict {
+            && found.requests.get(&id).is_some_and(|request| match request.verdict {
                 Verdict::Slow => !self.keep.slow,
                 Verdict::Failed => !self.keep.failed,
                 Verdict::Usual => true,
             })
     }
 
-    /// Says in the span how many it stands for, in the way that OpenTelemetry has for it.
+    /// Records the sampling threshold in the span's trace state, as OpenTelemetry's `ot=th:`.
     fn mark(&self, span: &mut Span) {
-        let is_marked = span.trace_state.split(',').any(|it| it.trim().starts_with("ot="));
+        let is_marked = span.trace_state.split(',').any(|entry| entry.trim().starts_with("ot="));
         if is_marked {
             return;
         }
@@ -155,7 +157,7 @@ impl Sampler {
     }
 }
 
-/// The bits of an id that are random.
+/// The random bits of a trace ID.
 fn random_part(id: TraceId) -> u64 {
     (id.0 as u64) & ((1 << RANDOM_BITS) - 1)
 }
@@ -168,7 +170,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_kept_is_read_and_written() {
+    fn sampling_policy_round_trips() {
         for (text, slow, failed, others) in [
             ("slow,failed,5%", true, true, 0.05),
             ("failed", false, true, 0.0),
@@ -184,9 +186,9 @@ mod tests {
     }
 
     #[test]
-    fn all_parts_of_a_request_share_its_fate() {
+    fn sampling_decision_covers_the_whole_trace() {
         let verdicts = [Verdict::Slow, Verdict::Failed, Verdict::Usual];
-        // Of 1,000 usual requests, whose ids are spread evenly.
+        // 1,000 normal requests with evenly spread IDs.
         let id = |at: u64| TraceId(u128::from(at * ((1 << RANDOM_BITS) / 1_000)) | 1 << 100);
         let mut found = Found::default();
         for at in 0..1_000 {
@@ -203,18 +205,19 @@ mod tests {
             let resource_spans = vec![ResourceSpans { scope_spans, ..ResourceSpans::default() }];
             ExportTraceServiceRequest { resource_spans }
         };
-        let counts = Arc::new(LetGoCounts::default());
+        let counts = Arc::new(DroppedCounters::default());
         let mut sampler = Sampler::new("slow,failed,5%".parse().unwrap(), Arc::clone(&counts));
         let (mut first, mut second) = (part("a"), part("b"));
-        sampler.thin_out(&mut first, &found);
-        // More is known later, which does not tear apart what was decided.
-        sampler.thin_out(&mut second, &Found::default());
+        sampler.sample(&mut first, &found);
+        // Later results must not change a decision and split a trace.
+        sampler.sample(&mut second, &Found::default());
         let spans =
             |it: &ExportTraceServiceRequest| it.resource_spans[0].scope_spans[0].spans.clone();
         let (first, second) = (spans(&first), spans(&second));
-        let ids = |spans: &[Span]| spans.iter().map(|it| it.trace_id.clone()).collect::<Vec<_>>();
+        let ids =
+            |spans: &[Span]| spans.iter().map(|span| span.trace_id.clone()).collect::<Vec<_>>();
         assert_eq!(ids(&first), ids(&second));
-        // The slow one, the failed one, 49 of the usual ones, and one whose beginning nobody knows.
+        // The slow one, the failed one, 49 normal ones, and one without a known root span.
         assert_eq!(first.len(), 52);
         assert_eq!(first[0].trace_state, "");
         assert_eq!(first[10].trace_state, "ot=th:f333333333333");

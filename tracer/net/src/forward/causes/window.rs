@@ -1,7 +1,7 @@
-//! The last requests, as far as they fit: what is usual is told by them.
+//! A bounded sliding window of recent requests, which provides the baseline.
 //!
-//! A request comes in parts, since each process sends its own. Whoever looks sees only requests that are
-//! whole: in a part of one, calls seem to be missing, and to come back in the next one.
+//! A trace arrives in parts, because each process exports its own spans. The analysis sees only
+//! complete traces: in a partial one, calls would seem to disappear and then return.
 
 use std::collections::{HashSet, VecDeque};
 use std::mem;
@@ -14,35 +14,35 @@ use super::in_ms;
 use super::judge::ByTrace;
 use raftlens_model::{Span, TraceId, TraceSet};
 
-/// So many spans are kept; older ones go.
+/// Capacity of the window, in spans; older ones are evicted.
 pub(super) const MAX_SPANS: usize = 120_000;
-/// Of so many traces it is remembered when they began, twice.
+/// Capacity of each of the two generations of the map from trace to first batch.
 const MAX_BEGUN: usize = 100_000;
 
-/// What came in one request of an exporter.
+/// The spans of one export request.
 #[derive(Debug)]
 struct Batch {
     number: u64,
     arrived_ms: u64,
     traces: TraceSet,
-    /// By span, the number of the batch with the first part of its trace.
+    /// For each span, the number of the batch in which its trace first appeared.
     begun: Vec<u64>,
 }
 
-/// Spans in the order in which they came.
+/// Recent spans in arrival order.
 #[derive(Debug, Default)]
 pub(super) struct Window {
     batches: VecDeque<Arc<Batch>>,
     spans: usize,
     /// The number of the last batch.
     last: u64,
-    /// The last batch whose traces are whole.
-    whole_to: u64,
-    /// By trace, the batch with its first part: the last ones and those before them.
+    /// Number of the last batch whose traces are complete.
+    complete_to: u64,
+    /// First batch of each trace: the current and the previous generation.
     begun: [ByTrace<u64>; 2],
-    /// How long after the first part of a trace the others are there.
+    /// Time allowed for the rest of a trace to arrive after its first part.
     settle: Duration,
-    /// Whether somebody waits who has no room for more.
+    /// Whether the consumer's buffer is full and waiting for results.
     pub(super) is_urgent: bool,
 }
 
@@ -51,21 +51,21 @@ impl Window {
         Window { settle, ..Window::default() }
     }
 
-    /// Takes what came at a moment; yields its number.
+    /// Adds a batch and returns its number.
     pub(super) fn add(&mut self, traces: TraceSet, arrived_ms: u64) -> u64 {
         self.last += 1;
         self.spans += traces.spans.len();
-        let begun = traces.spans.iter().map(|it| self.begun(it.trace_id)).collect();
+        let begun = traces.spans.iter().map(|span| self.begun(span.trace_id)).collect();
         self.batches.push_back(Arc::new(Batch { number: self.last, arrived_ms, traces, begun }));
         while self.spans > MAX_SPANS && self.batches.len() > 1 {
             let oldest = self.batches.pop_front();
-            self.spans -= oldest.map_or(0, |it| it.traces.spans.len());
+            self.spans -= oldest.map_or(0, |batch| batch.traces.spans.len());
         }
         self.last
     }
 
     fn begun(&mut self, trace: TraceId) -> u64 {
-        if let Some(known) = self.begun.iter().find_map(|it| it.get(&trace)) {
+        if let Some(known) = self.begun.iter().find_map(|generation| generation.get(&trace)) {
             return *known;
         }
         if self.begun[0].len() >= MAX_BEGUN {
@@ -75,48 +75,49 @@ impl Window {
         self.last
     }
 
-    /// Notes that all that had arrived up to a moment is here, in milliseconds since 1970.
+    /// Advances the watermark: everything that arrived up to `moment_ms`, in milliseconds since the
+    /// Unix epoch, has been added.
     pub(super) fn is_complete_to(&mut self, moment_ms: u64) {
         let settle_ms = in_ms(self.settle);
         let is_whole = |it: &&Arc<Batch>| it.arrived_ms.saturating_add(settle_ms) <= moment_ms;
-        let last = self.batches.iter().rev().find(is_whole).map_or(0, |it| it.number);
-        self.whole_to = self.whole_to.max(last);
+        let last = self.batches.iter().rev().find(is_whole).map_or(0, |batch| batch.number);
+        self.complete_to = self.complete_to.max(last);
     }
 
-    /// The last batch whose traces are whole.
-    pub(super) fn whole_to(&self) -> u64 {
-        self.whole_to
+    /// Number of the last batch whose traces are complete.
+    pub(super) fn complete_to(&self) -> u64 {
+        self.complete_to
     }
 
-    /// What there is to look at.
+    /// Takes a snapshot for analysis.
     pub(super) fn view(&self) -> View {
         let batches = self.batches.iter().cloned().collect();
-        View { batches, whole_to: self.whole_to, settle: self.settle }
+        View { batches, complete_to: self.complete_to, settle: self.settle }
     }
 }
 
-/// The window at a moment.
+/// A snapshot of the window.
 #[derive(Debug)]
 pub(super) struct View {
     batches: Vec<Arc<Batch>>,
-    whole_to: u64,
+    complete_to: u64,
     settle: Duration,
 }
 
 impl View {
-    /// The traces that are whole, and long ones of which only the end is still here.
+    /// The complete traces, plus long traces whose earlier spans were evicted.
     pub(super) fn whole(&self) -> Vec<TraceSet> {
-        let spans = self.batches.iter().flat_map(|it| &it.traces.spans);
+        let spans = self.batches.iter().flat_map(|batch| &batch.traces.spans);
         let is_long = |it: &&Span| {
             it.parent_span_id.is_none() && u128::from(it.duration_ns()) >= self.settle.as_nanos()
         };
         let long: HashSet<TraceId, RandomState> =
-            spans.filter(is_long).map(|it| it.trace_id).collect();
-        let first = self.batches.first().map_or(0, |it| it.number);
+            spans.filter(is_long).map(|span| span.trace_id).collect();
+        let first = self.batches.first().map_or(0, |batch| batch.number);
         let whole = |batch: &Arc<Batch>| {
             let Batch { traces: TraceSet { resources, spans }, begun, .. } = &**batch;
             let is_whole = |(span, begun): &(&Span, &u64)| {
-                **begun <= self.whole_to && (**begun >= first || long.contains(&span.trace_id))
+                **begun <= self.complete_to && (**begun >= first || long.contains(&span.trace_id))
             };
             let spans = spans.iter().zip(begun).filter(is_whole).map(|(it, _)| it.clone());
             TraceSet { resources: resources.clone(), spans: spans.collect() }
@@ -142,24 +143,24 @@ mod tests {
 
     fn seen(window: &Window) -> Vec<u128> {
         let view = window.view().whole();
-        view.iter().flat_map(|it| &it.spans).map(|it| it.trace_id.0).collect()
+        view.iter().flat_map(|batch| &batch.spans).map(|span| span.trace_id.0).collect()
     }
 
     #[test]
-    fn only_whole_traces_are_looked_at() {
+    fn only_complete_traces_are_analysed() {
         let mut window = Window::new(Duration::from_secs(6));
         window.add(part(&[1, 2], 0), 1_000);
         window.add(part(&[2, 3], 0), 3_000);
         window.is_complete_to(6_999);
         assert!(seen(&window).is_empty());
         window.is_complete_to(7_000);
-        assert_eq!((seen(&window), window.whole_to()), (vec![1, 2, 2], 1));
+        assert_eq!((seen(&window), window.complete_to()), (vec![1, 2, 2], 1));
         window.is_complete_to(9_000);
         assert_eq!(seen(&window), [1, 2, 2, 3]);
     }
 
     #[test]
-    fn what_is_left_of_a_trace_is_looked_at_if_it_was_long() {
+    fn partly_evicted_trace_is_analysed_if_long() {
         let mut window = Window::new(Duration::from_secs(6));
         let all: Vec<u128> = (10..10 + MAX_SPANS as u128).collect();
         window.add(part(&[1, 2], 0), 1_000);

@@ -1,9 +1,8 @@
-//! What waits to be forwarded, on disk: requests in numbered files, added at the end and read from the
-//! front, by several readers if need be. It outlives a kill, and what is done with is removed.
+//! On-disk FIFO queue of export requests, in numbered segment files. It supports several readers,
+//! survives a process kill, and deletes consumed segments.
 //!
-//! `record.rs` is how a request lies there, `recover.rs` finds what an earlier process left. The file
-//! `position` says up to where all is done; without it, or if it is damaged, requests are read again
-//! rather than lost.
+//! `record.rs` defines the record format, and `recover.rs` does crash recovery. The file `position`
+//! is the checkpoint; if it is missing or corrupt, requests are replayed rather than lost.
 
 mod record;
 mod recover;
@@ -16,49 +15,49 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::Notify;
 
 use crate::receiver::files::is_at;
-use crate::receiver::onward::{OnwardError, Request};
-use record::{HEAD_BYTES, Head, disk_bytes};
+use crate::receiver::onward::{Request, SinkError};
+use record::{HEADER_BYTES, Header, disk_bytes};
 
-/// A new file begins when one has so many bytes.
-const FILE_BYTES: u64 = 16 << 20;
+/// Segment size at which a new file is started, in bytes.
+const SEGMENT_BYTES: u64 = 16 << 20;
 
-/// A place in the queue: a file, and a byte in it.
+/// A queue position: segment number and byte offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Default)]
-pub(crate) struct Place {
+pub(crate) struct Position {
     file: u64,
     byte: u64,
 }
 
-/// What waits.
+/// Size of a backlog, in bytes and spans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub(crate) struct Waiting {
+pub(crate) struct Backlog {
     pub(crate) bytes: u64,
     pub(crate) spans: u64,
 }
 
-/// The queue, as its writer and its readers know it.
+/// Queue state shared by the writer and the readers.
 #[derive(Debug)]
 pub(crate) struct Queue {
     folder: PathBuf,
     state: Mutex<State>,
     added: Notify,
-    /// Tells other processes that the queue is in use.
+    /// Lock file that excludes other processes.
     lock: Mutex<File>,
 }
 
 #[derive(Debug)]
 struct State {
-    /// All before it is done.
-    first: Place,
-    /// Behind the last request.
-    end: Place,
-    waiting: Waiting,
-    /// Bytes that could not be read any more.
+    /// The checkpoint: everything before it is consumed.
+    first: Position,
+    /// Position after the last record.
+    end: Position,
+    waiting: Backlog,
+    /// Bytes lost to corruption.
     damaged_bytes: u64,
     position: File,
 }
 
-/// Why a queue cannot be opened.
+/// Failure to open a queue.
 #[derive(Debug)]
 pub(crate) enum OpenError {
     InUse,
@@ -71,7 +70,7 @@ impl From<io::Error> for OpenError {
     }
 }
 
-/// Locks a folder for this process; none if another one uses it.
+/// Locks a directory for this process; `None` if another process holds the lock.
 fn lock(folder: &Path) -> io::Result<Option<File>> {
     let file = open_end(&folder.join("lock"))?;
     match file.try_lock() {
@@ -90,8 +89,11 @@ fn file_path(folder: &Path, number: u64) -> PathBuf {
 }
 
 impl Queue {
-    /// Opens the queue in a folder, with what an earlier process left there.
-    pub(crate) fn open(folder: &Path, most_bytes: u64) -> Result<(Arc<Queue>, Adder), OpenError> {
+    /// Opens the queue in a directory, recovering any records of an earlier process.
+    pub(crate) fn open(
+        folder: &Path,
+        most_bytes: u64,
+    ) -> Result<(Arc<Queue>, Appender), OpenError> {
         fs::create_dir_all(folder)?;
         let Some(lock) = lock(folder)? else { return Err(OpenError::InUse) };
         let found = recover::recover(folder)?;
@@ -110,12 +112,12 @@ impl Queue {
             added: Notify::new(),
             lock: Mutex::new(lock),
         });
-        let adder = Adder { queue: Arc::clone(&queue), file, most_bytes, bytes: Vec::new() };
-        Ok((queue, adder))
+        let appender = Appender { queue: Arc::clone(&queue), file, most_bytes, bytes: Vec::new() };
+        Ok((queue, appender))
     }
 
-    /// Makes a folder anew that was removed, unless another process has done so meanwhile.
-    fn come_back(&self) -> io::Result<()> {
+    /// Recreates and relocks a deleted directory, unless another process got there first.
+    fn recreate_directory(&self) -> io::Result<()> {
         fs::create_dir_all(&self.folder)?;
         let mut known = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
         if !is_at(&known, &self.folder.join("lock")) {
@@ -129,29 +131,30 @@ impl Queue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn waiting(&self) -> Waiting {
+    pub(crate) fn waiting(&self) -> Backlog {
         self.state().waiting
     }
 
-    /// How many bytes could not be read any more, since a disk or a person changed them.
+    /// Bytes lost to disk corruption or external modification.
     pub(crate) fn damaged_bytes(&self) -> u64 {
         self.state().damaged_bytes
     }
 
-    /// A reader at the first request that is not done.
+    /// Creates a reader at the first unconsumed request.
     pub(crate) fn reader(self: &Arc<Self>) -> QueueReader {
         QueueReader { queue: Arc::clone(self), at: self.state().first, file: None }
     }
 
-    /// Notes that all before a place is done, of which so much was waiting; it is not read again.
-    pub(crate) fn done(&self, place: Place, done: Waiting) -> io::Result<()> {
+    /// Advances the checkpoint to `place` and subtracts `done` from the backlog. Earlier records
+    /// are not read again.
+    pub(crate) fn done(&self, place: Position, done: Backlog) -> io::Result<()> {
         let mut state = self.state();
         let before = std::mem::replace(&mut state.first, place);
         state.waiting.bytes = state.waiting.bytes.saturating_sub(done.bytes);
         state.waiting.spans = state.waiting.spans.saturating_sub(done.spans);
         if place == state.end {
-            // Damage may have been counted as waiting.
-            state.waiting = Waiting::default();
+            // The backlog may have included corrupt bytes.
+            state.waiting = Backlog::default();
         }
         recover::write_position(&mut state.position, place)?;
         drop(state);
@@ -165,58 +168,59 @@ impl Queue {
     }
 }
 
-/// The end at which requests are added.
+/// Write side of the queue.
 #[derive(Debug)]
-pub(crate) struct Adder {
+pub(crate) struct Appender {
     queue: Arc<Queue>,
     file: File,
     most_bytes: u64,
-    /// Room for what is written next.
+    /// Reusable write buffer.
     bytes: Vec<u8>,
 }
 
-impl Adder {
-    /// Whether there is room for so much more.
-    pub(crate) fn has_room(&self, bytes: u64) -> bool {
+impl Appender {
+    /// Whether `bytes` more fit within the size limit.
+    pub(crate) fn has_capacity(&self, bytes: u64) -> bool {
         self.queue.waiting().bytes.saturating_add(bytes) <= self.most_bytes
     }
 
-    /// Adds all of the requests, or none.
-    pub(crate) fn add(&mut self, requests: &[Request], is_synced: bool) -> Result<(), OnwardError> {
-        let added = Waiting {
+    /// Appends all of the requests, or none.
+    pub(crate) fn add(&mut self, requests: &[Request], is_synced: bool) -> Result<(), SinkError> {
+        let added = Backlog {
             bytes: requests.iter().map(disk_bytes).sum(),
-            spans: requests.iter().map(|it| u64::from(it.spans)).sum(),
+            spans: requests.iter().map(|request| u64::from(request.spans)).sum(),
         };
-        if !self.has_room(added.bytes) {
-            return Err(OnwardError::Full);
+        if !self.has_capacity(added.bytes) {
+            return Err(SinkError::Full);
         }
         let mut end = self.queue.state().end;
-        // What is written to a file that somebody has removed would never be read.
+        // Data written to a deleted file would never be read.
         let is_gone = !is_at(&self.file, &file_path(&self.queue.folder, end.file));
-        if end.byte >= FILE_BYTES || is_gone {
-            let next = Place { file: end.file + 1, byte: 0 };
+        if end.byte >= SEGMENT_BYTES || is_gone {
+            let next = Position { file: end.file + 1, byte: 0 };
             if is_gone {
-                self.queue.come_back().map_err(OnwardError::Disk)?;
+                self.queue.recreate_directory().map_err(SinkError::Disk)?;
             }
             let path = file_path(&self.queue.folder, next.file);
-            self.file = open_end(&path).map_err(OnwardError::Disk)?;
-            self.file.set_len(0).map_err(OnwardError::Disk)?;
+            self.file = open_end(&path).map_err(SinkError::Disk)?;
+            self.file.set_len(0).map_err(SinkError::Disk)?;
             end = next;
         }
         self.bytes.clear();
-        requests.iter().for_each(|it| record::write(it, &mut self.bytes));
+        requests.iter().for_each(|request| record::write(request, &mut self.bytes));
         let mut outcome = self.file.write_all(&self.bytes);
         if is_synced {
             outcome = outcome.and_then(|()| self.file.sync_data());
         }
         self.bytes.shrink_to(1 << 20);
         if let Err(error) = outcome {
-            // A full disk takes a part; the next request must not stand behind it.
-            self.file.set_len(end.byte).map_err(OnwardError::Disk)?;
-            return Err(OnwardError::Disk(error));
+            // A full disk can cause a partial write; truncate it so that the next record is
+            // readable.
+            self.file.set_len(end.byte).map_err(SinkError::Disk)?;
+            return Err(SinkError::Disk(error));
         }
         let mut state = self.queue.state();
-        state.end = Place { byte: end.byte + added.bytes, ..end };
+        state.end = Position { byte: end.byte + added.bytes, ..end };
         state.waiting.bytes += added.bytes;
         state.waiting.spans += added.spans;
         drop(state);
@@ -225,11 +229,11 @@ impl Adder {
     }
 }
 
-/// One that reads what waits, from the front to the end; what it has read stays until it is done.
+/// Sequential queue reader. Records stay on disk until the checkpoint passes them.
 #[derive(Debug)]
 pub(crate) struct QueueReader {
     queue: Arc<Queue>,
-    at: Place,
+    at: Position,
     file: Option<OpenFile>,
 }
 
@@ -237,17 +241,17 @@ pub(crate) struct QueueReader {
 struct OpenFile {
     number: u64,
     file: File,
-    /// Where the next read begins.
+    /// Current file offset.
     byte: u64,
 }
 
-/// A request that was read, and the place behind it.
+/// A request read from the queue, and the position after it.
 #[derive(Debug)]
 pub(crate) struct Taken {
     pub(crate) request: Request,
-    pub(crate) behind: Place,
-    /// What it is on disk, also if the request was changed since.
-    pub(crate) waiting: Waiting,
+    pub(crate) behind: Position,
+    /// Its size in the queue, even if the request was modified since.
+    pub(crate) waiting: Backlog,
 }
 
 impl QueueReader {
@@ -262,16 +266,16 @@ impl QueueReader {
         }
     }
 
-    /// Goes back to a place, so that what follows is read again.
-    pub(crate) fn return_to(&mut self, place: Place) {
+    /// Rewinds to `place`.
+    pub(crate) fn return_to(&mut self, place: Position) {
         self.at = place;
     }
 
-    pub(crate) fn place(&self) -> Place {
+    pub(crate) fn place(&self) -> Position {
         self.at
     }
 
-    /// The next request; none at the end. What is damaged is passed over, up to the next file.
+    /// Returns the next request, or `None` at the end. Corruption skips the rest of the segment.
     pub(crate) fn take(&mut self) -> io::Result<Option<Taken>> {
         loop {
             let end = self.queue.state().end;
@@ -282,15 +286,15 @@ impl QueueReader {
             match self.read(limit) {
                 Ok(Some(request)) => {
                     let waiting =
-                        Waiting { bytes: disk_bytes(&request), spans: u64::from(request.spans) };
+                        Backlog { bytes: disk_bytes(&request), spans: u64::from(request.spans) };
                     self.at.byte += waiting.bytes;
                     return Ok(Some(Taken { request, behind: self.at, waiting }));
                 }
-                Ok(None) => self.at = Place { file: self.at.file + 1, byte: 0 },
+                Ok(None) => self.at = Position { file: self.at.file + 1, byte: 0 },
                 Err(error) if is_damage(&error) => {
-                    let next = Place { file: self.at.file + 1, byte: 0 };
+                    let next = Position { file: self.at.file + 1, byte: 0 };
                     let length = fs::metadata(file_path(&self.queue.folder, self.at.file));
-                    let length = length.map_or(self.at.byte, |it| it.len());
+                    let length = length.map_or(self.at.byte, |metadata| metadata.len());
                     self.queue.state().damaged_bytes += length.saturating_sub(self.at.byte);
                     self.at = next.min(end);
                 }
@@ -299,10 +303,10 @@ impl QueueReader {
         }
     }
 
-    /// Reads the request at hand; none if its file ends before it.
+    /// Reads the record at the current position; `None` at the end of the segment.
     fn read(&mut self, limit: Option<u64>) -> io::Result<Option<Request>> {
         let damaged = || io::Error::from(io::ErrorKind::InvalidData);
-        if self.file.as_ref().is_none_or(|it| it.number != self.at.file) {
+        if self.file.as_ref().is_none_or(|open| open.number != self.at.file) {
             let file = File::open(file_path(&self.queue.folder, self.at.file))?;
             self.file = Some(OpenFile { number: self.at.file, file, byte: 0 });
         }
@@ -318,11 +322,11 @@ impl QueueReader {
         if self.at.byte == length {
             return Ok(None);
         }
-        let mut head = [0; HEAD_BYTES];
-        // Until both reads are through, the place in the file is not known.
+        let mut head = [0; HEADER_BYTES];
+        // The file offset is unknown until both reads succeed.
         open.byte = u64::MAX;
         open.file.read_exact(&mut head)?;
-        let head = Head::read(&head);
+        let head = Header::read(&head);
         if self.at.byte + head.disk_bytes() > length {
             return Err(damaged());
         }

@@ -1,13 +1,13 @@
-//! How a request lies on disk: a head of fixed length with a checksum, and the request as it came.
+//! Queue record format: a fixed-size header with a CRC-32, followed by the request as received.
 
 use crate::receiver::onward::{Encoding, Request};
 
-/// The length of a head: length, checksum, arrival, spans, encoding.
-pub(super) const HEAD_BYTES: usize = 4 + 4 + 8 + 4 + 1;
+/// Header size: body length, checksum, arrival time, span count and encoding.
+pub(super) const HEADER_BYTES: usize = 4 + 4 + 8 + 4 + 1;
 
-/// What the head of a request says.
+/// A decoded record header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Head {
+pub(super) struct Header {
     pub(super) body_bytes: u32,
     checksum: u32,
     arrived_ms: u64,
@@ -15,19 +15,19 @@ pub(super) struct Head {
     encoding: u8,
 }
 
-/// How many bytes a request takes on disk.
+/// Size of a request's record, in bytes.
 pub(super) fn disk_bytes(request: &Request) -> u64 {
-    (HEAD_BYTES + request.body.len()) as u64
+    (HEADER_BYTES + request.body.len()) as u64
 }
 
-/// Writes a request with its head.
+/// Encodes a request with its header.
 pub(super) fn write(request: &Request, into: &mut Vec<u8>) {
     let Request { arrived_ms, spans, encoding, body } = request;
     let encoding = match encoding {
         Encoding::Protobuf => 0,
         Encoding::Json => 1,
     };
-    // A request is far smaller than that: the receiver has a limit.
+    // The receiver's size limit keeps requests far below `u32::MAX`.
     let body_bytes = u32::try_from(body.len()).unwrap_or(u32::MAX);
     let checksum = checksum(*arrived_ms, *spans, encoding, body);
     into.extend(body_bytes.to_le_bytes());
@@ -47,15 +47,15 @@ fn checksum(arrived_ms: u64, spans: u32, encoding: u8, body: &[u8]) -> u32 {
     hasher.finalize()
 }
 
-impl Head {
-    pub(super) fn read(bytes: &[u8; HEAD_BYTES]) -> Head {
+impl Header {
+    pub(super) fn read(bytes: &[u8; HEADER_BYTES]) -> Header {
         let mut rest = &bytes[..];
         let mut take = |count: usize| {
             let (first, others) = rest.split_at(count);
             rest = others;
             first.iter().rev().fold(0_u64, |sum, byte| sum << 8 | u64::from(*byte))
         };
-        Head {
+        Header {
             body_bytes: take(4) as u32,
             checksum: take(4) as u32,
             arrived_ms: take(8),
@@ -64,12 +64,12 @@ impl Head {
         }
     }
 
-    /// How many bytes the request takes on disk.
+    /// Size of the record, in bytes.
     pub(super) fn disk_bytes(&self) -> u64 {
-        HEAD_BYTES as u64 + u64::from(self.body_bytes)
+        HEADER_BYTES as u64 + u64::from(self.body_bytes)
     }
 
-    /// The request, if its bytes are those that were written.
+    /// Builds the request if the checksum matches.
     pub(super) fn with(self, body: Vec<u8>) -> Option<Request> {
         let encoding = match self.encoding {
             0 => Encoding::Protobuf,

@@ -1,4 +1,4 @@
-//! What is asked of a ClickHouse, as written in one address.
+//! Parses a `clickhouse:` URL into a query.
 
 use std::fmt;
 use std::ops::Range;
@@ -13,37 +13,37 @@ use raftlens_formats::logs::moment_ns;
 use raftlens_model::TraceId;
 use raftlens_model::duration::write_duration;
 
-/// What an input begins with that is a ClickHouse and not a file.
+/// Prefix that marks an input as a ClickHouse URL instead of a file.
 pub const CLICKHOUSE_SCHEME: &str = "clickhouse:";
 
-/// What the OpenTelemetry Collector calls its table of spans, and what it appends for the other one that says
-/// when each trace was.
+/// The OpenTelemetry Collector's default span table. `TIMES_OF_TRACES` is the suffix of its table
+/// of trace time ranges.
 const TABLE: &str = "otel_traces";
 const TIMES_OF_TRACES: &str = "_trace_id_ts";
 const PARAMETERS: &str = "service, operation, since, until, lookback, limit, traceID, table, timeout, maxRows \
                           and maxMemory";
 
-/// A moment that is given in one of two ways.
+/// A relative or absolute time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Moment {
-    /// So long ago.
+    /// Relative to now.
     Ago(Duration),
     /// In nanoseconds since the Unix epoch.
     At(u64),
 }
 
-/// Which traces are fetched.
+/// Selects the traces to fetch.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Wanted {
-    /// Some of all.
+    /// A sample of all traces.
     Some,
     Traces(Vec<TraceId>),
-    /// Those whose ids begin with these digits.
-    Beginning(String),
+    /// Traces whose ID has this prefix.
+    Prefix(String),
     Slowest,
 }
 
-/// What each query may cost; ClickHouse itself stops those that go beyond.
+/// Per-query resource limits, enforced by ClickHouse.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Bounds {
     pub(super) time: Duration,
@@ -52,7 +52,7 @@ pub(super) struct Bounds {
 }
 
 impl Bounds {
-    /// The settings that say so, for the end of a query.
+    /// The `SETTINGS` clause that applies the limits.
     pub(super) fn settings(&self) -> String {
         let Bounds { time, rows, memory_bytes } = self;
         let seconds = time.as_secs().max(1);
@@ -63,7 +63,7 @@ impl Bounds {
     }
 }
 
-/// An address of a ClickHouse with what is wanted from it; made by [`FromStr`].
+/// A ClickHouse endpoint and query parameters, parsed with [`FromStr`].
 #[derive(Clone, PartialEq)]
 pub struct ClickHouseQuery {
     pub(super) base: Url,
@@ -89,7 +89,7 @@ impl FromStr for ClickHouseQuery {
             .filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host())
             .ok_or_else(|| fault("not an address with http:// or https://"))?;
         if !base.username().is_empty() || base.password().is_some() {
-            // Whoever lists the programs of a machine sees what they were called with.
+            // Command-line arguments are visible in the process list.
             return Err(fault(
                 "a user and a password do not belong into an address: set CLICKHOUSE_USER and \
                  CLICKHOUSE_PASSWORD",
@@ -98,8 +98,8 @@ impl FromStr for ClickHouseQuery {
         let pairs: Vec<(String, String)> = base.query_pairs().into_owned().collect();
         let mut path: Vec<String> =
             base.path_segments().into_iter().flatten().map(decoded).collect();
-        path.retain(|it| !it.is_empty());
-        // Behind a proxy there may be more in front of the database.
+        path.retain(|segment| !segment.is_empty());
+        // Behind a proxy, a path prefix may precede the database name.
         let database = path.pop();
         base.set_path(&path.join("/"));
         base.set_query(None);
@@ -128,14 +128,13 @@ impl FromStr for ClickHouseQuery {
 }
 
 impl ClickHouseQuery {
-    /// The same table, asked for the trace whose id begins with these hexadecimal digits; for several, if their
-    /// ids do.
+    /// Returns a query on the same table for the traces whose ID has this hexadecimal prefix.
     pub fn beginning(&self, digits: &str) -> ClickHouseQuery {
         let digits = digits.to_ascii_lowercase();
-        ClickHouseQuery { wanted: Wanted::Beginning(digits), ..self.clone() }
+        ClickHouseQuery { wanted: Wanted::Prefix(digits), ..self.clone() }
     }
 
-    /// The same question, asked for the slowest requests.
+    /// Returns the same query restricted to the slowest requests.
     pub fn slowest(&self) -> ClickHouseQuery {
         let wanted = match &self.wanted {
             Wanted::Some => Wanted::Slowest,
@@ -148,7 +147,7 @@ impl ClickHouseQuery {
         let bad = |expected: &str| {
             ClickHouseError::Address(format!("{name}={value}: expected {expected}"))
         };
-        let number = || value.parse().ok().filter(|it| *it > 0);
+        let number = || value.parse().ok().filter(|number| *number > 0);
         match name {
             "service" => self.service = Some(value),
             "operation" => self.operation = Some(value),
@@ -161,7 +160,8 @@ impl ClickHouseQuery {
                 self.limit = usize::try_from(limit).unwrap_or(usize::MAX);
             }
             "traceID" => {
-                let digits = value.len() <= 32 && value.bytes().all(|it| it.is_ascii_hexdigit());
+                let digits =
+                    value.len() <= 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
                 let id = u128::from_str_radix(&value, 16).ok().filter(|id| digits && *id > 0);
                 let id = id.ok_or_else(|| bad("up to 32 hexadecimal digits"))?;
                 match &mut self.wanted {
@@ -171,8 +171,8 @@ impl ClickHouseQuery {
             }
             "table" if !value.is_empty() => self.table = value,
             "timeout" => {
-                let time =
-                    raftlens_model::duration::parse_duration(&value).filter(|it| it.as_secs() > 0);
+                let time = raftlens_model::duration::parse_duration(&value)
+                    .filter(|duration| duration.as_secs() > 0);
                 self.bounds.time = time.ok_or_else(|| bad("a time from 1s on, such as 2m"))?;
             }
             "maxRows" => self.bounds.rows = number().ok_or_else(|| bad("a number of rows"))?,
@@ -188,7 +188,7 @@ impl ClickHouseQuery {
         Ok(())
     }
 
-    /// When the spans begin that are asked about, in nanoseconds since the Unix epoch.
+    /// Queried range of span start times, in nanoseconds since the Unix epoch.
     pub(super) fn period_ns(&self, now_ns: u64) -> Range<u64> {
         let at = |moment: Moment| match moment {
             Moment::At(ns) => ns,
@@ -200,12 +200,12 @@ impl ClickHouseQuery {
         since_ns..self.until.map_or(now_ns, at).max(since_ns)
     }
 
-    /// The table of spans, as it stands in a query.
+    /// Quoted name of the span table.
     pub(super) fn spans(&self) -> String {
         self.table_named(&self.table)
     }
 
-    /// The table that says when each trace was.
+    /// Quoted name of the table of trace time ranges.
     pub(super) fn times_of_traces(&self) -> String {
         self.table_named(&format!("{}{TIMES_OF_TRACES}", self.table))
     }
@@ -226,10 +226,11 @@ impl ClickHouseQuery {
 const MOMENTS: &str =
     "how long ago, such as 90s, 15m or 7d, or a moment such as 2026-03-01T14:02:10Z";
 
-/// `1h` for an hour ago, or a date with a time.
+/// Parses a relative time such as `1h`, or a timestamp.
 fn moment(text: &str) -> Option<Moment> {
-    let ago =
-        raftlens_model::duration::parse_duration(text).filter(|it| !it.is_zero()).map(Moment::Ago);
+    let ago = raftlens_model::duration::parse_duration(text)
+        .filter(|duration| !duration.is_zero())
+        .map(Moment::Ago);
     ago.or_else(|| text.contains(['-', 'T']).then(|| moment_ns(text))?.map(Moment::At))
 }
 
@@ -237,7 +238,7 @@ fn decoded(segment: &str) -> String {
     percent_encoding::percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
-/// What is asked for, for messages.
+/// Describes the query for messages.
 impl fmt::Display for ClickHouseQuery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.wanted {
@@ -245,7 +246,7 @@ impl fmt::Display for ClickHouseQuery {
                 let ids: Vec<String> = ids.iter().map(|id| format!("traceID={id}")).collect();
                 return f.write_str(&ids.join("&"));
             }
-            Wanted::Beginning(digits) => return write!(f, "traceID={digits}..."),
+            Wanted::Prefix(digits) => return write!(f, "traceID={digits}..."),
             Wanted::Some | Wanted::Slowest => {}
         }
         let since = match self.since {
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn an_address_says_all_that_is_wanted() {
+    fn url_parameters_are_parsed() {
         let query = parse(
             "clickhouse:http://h:8123/otel?service=cart&since=2h&until=1h&limit=7&timeout=5s&maxRows=9",
         )
@@ -291,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn tables_and_moments_may_be_named_otherwise() {
+    fn custom_tables_and_absolute_times_are_parsed() {
         let query =
             parse("clickhouse:https://h/a/otel?table=traces&since=2026-09-21T14:13:20Z").unwrap();
         assert_eq!((query.spans().as_str(), query.base.path()), ("`otel`.`traces`", "/a"));
@@ -301,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn what_makes_no_sense_is_refused_with_what_would() {
+    fn invalid_urls_report_the_expected_form() {
         for (text, expected) in [
             ("clickhouse:localhost:8123", "http://"),
             ("clickhouse:http://h/otel?servise=x", "operation"),

@@ -1,4 +1,4 @@
-//! What was done for requests to one service, cut out of the traces that they are in.
+//! Extracts the subtrees of one service's requests from their traces.
 
 use std::collections::{HashMap, HashSet};
 
@@ -6,7 +6,7 @@ use raftlens_model::{SpanId, TraceId, TraceSet};
 
 type Id = (TraceId, SpanId);
 
-/// The spans that begin requests, what they called, and what was handed over from there.
+/// Keeps the entry spans in `begins`, their descendants, and spans linked to any of those.
 pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
     let mut caused: HashMap<Id, Vec<usize>> = HashMap::new();
     let mut open = Vec::new();
@@ -29,9 +29,9 @@ pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
     }
     let mut is_kept = is_kept.into_iter();
     traces.spans.retain(|_| is_kept.next().unwrap_or(false));
-    let kept: HashSet<Id> = traces.spans.iter().map(|it| (it.trace_id, it.span_id)).collect();
+    let kept: HashSet<Id> = traces.spans.iter().map(|span| (span.trace_id, span.span_id)).collect();
     for span in &mut traces.spans {
-        // Its caller is left out on purpose, and not missing.
+        // The parent was removed deliberately, so this is not an orphan span.
         let is_outside = |id: &SpanId| !kept.contains(&(span.trace_id, *id));
         if begins.contains(&(span.trace_id, span.span_id))
             && span.parent_span_id.as_ref().is_some_and(is_outside)
@@ -48,14 +48,14 @@ mod tests {
     use raftlens_model::Span;
 
     #[test]
-    fn only_what_a_service_was_called_for_is_left() {
+    fn only_the_service_subtree_is_kept() {
         let span = |id: u64, parent: Option<u64>| Span {
             trace_id: TraceId(7),
             span_id: SpanId(id),
             parent_span_id: parent.map(SpanId),
             ..Span::default()
         };
-        // The service has the spans 2 and 4, of which the second is below the first.
+        // Spans 2 and 4 belong to the service; 4 is a descendant of 2.
         let spans = vec![
             span(1, None),
             span(2, Some(1)),
@@ -66,7 +66,7 @@ mod tests {
         let traces = TraceSet { spans, ..TraceSet::default() };
         let begins = [2, 4].map(|id| (TraceId(7), SpanId(id))).into();
         let left = below(traces, &begins).spans;
-        let left: Vec<_> = left.iter().map(|it| (it.span_id.0, it.parent_span_id)).collect();
+        let left: Vec<_> = left.iter().map(|span| (span.span_id.0, span.parent_span_id)).collect();
         assert_eq!(left, [(2, None), (3, Some(SpanId(2))), (4, Some(SpanId(3)))]);
     }
 }

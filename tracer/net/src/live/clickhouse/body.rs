@@ -1,4 +1,4 @@
-//! The body of an answer, for whoever reads and waits.
+//! Blocking reader for an HTTP response body.
 
 use std::io::{self, Read};
 use std::time::Duration;
@@ -8,11 +8,11 @@ use hyper::body::{Bytes, Incoming};
 use tokio::runtime::Runtime;
 use tokio::time::timeout;
 
-/// Reads what comes, and fails when nothing does for long.
+/// A response body with an idle timeout.
 pub(super) struct Body<'a> {
     runtime: &'a Runtime,
     incoming: Incoming,
-    /// What came and was not read yet.
+    /// Received bytes not yet read.
     piece: Bytes,
     wait: Duration,
 }

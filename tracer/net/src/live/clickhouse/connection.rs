@@ -1,4 +1,4 @@
-//! Asks a server over HTTP, with the user, the password and the headers that the environment has.
+//! ClickHouse HTTP client, with credentials and headers from the environment.
 
 use std::cell::Cell;
 use std::env;
@@ -19,26 +19,26 @@ use tokio::runtime::{Builder, Runtime};
 use super::address::Bounds;
 use super::body::Body;
 use super::error::refusal;
-use super::question::{Database, Question, TakeRow};
+use super::question::{Database, SqlQuery, TakeRow};
 use super::{ClickHouseError, ClickHouseQuery};
 use crate::live::headers;
 use crate::tls::{self, Certificates};
 use raftlens_model::redact::mask_echoes;
 
-/// What the variables are called that ClickHouse's own client reads, too.
+/// Credential variables, shared with ClickHouse's own client.
 const USER: &str = "CLICKHOUSE_USER";
 const PASSWORD: &str = "CLICKHOUSE_PASSWORD";
-/// What the names of all others begin with.
+/// Prefix of all other environment variables.
 const VARIABLES: &str = "RAFTLENS_CLICKHOUSE_";
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
-/// A server that stops a query in time says so somewhat later.
+/// Extra time for the server to report its own query timeout.
 const GRACE: Duration = Duration::from_secs(10);
-/// How much of a refusal is read.
+/// Maximum number of bytes read from an error response.
 const REFUSAL_BYTES: u64 = 4 << 10;
-/// What a row cannot begin with, but an error can that comes in the middle of an answer.
+/// Marks an error in the middle of a response, on a line that is not a row.
 const EXCEPTION: &str = "DB::Exception";
 
-/// A server, and how it is asked.
+/// A connection to a ClickHouse server.
 pub(crate) struct Connection {
     runtime: Runtime,
     client: Client<HttpsConnector<HttpConnector>, Full<Bytes>>,
@@ -46,23 +46,25 @@ pub(crate) struct Connection {
     headers: HeaderMap,
     place: String,
     bounds: Bounds,
-    /// Whether the server lets this user set limits.
+    /// Whether the server allows this user to set query limits.
     has_settings: Cell<bool>,
     received_bytes: Cell<u64>,
 }
 
 impl Connection {
-    /// Prepares to ask; nothing is sent yet.
+    /// Creates the client without sending anything.
     pub(crate) fn new(query: &ClickHouseQuery) -> Result<Connection, ClickHouseError> {
         let place = query.place();
         let unreachable =
             |reason: String| ClickHouseError::Unreachable { address: place.clone(), reason };
         let said = |name: &str| variable(&format!("{VARIABLES}{name}"));
         let is_encrypted = query.base.scheme() == "https";
-        let certificates = is_encrypted.then(|| Certificates::of(VARIABLES, said)).transpose();
-        let config = certificates.and_then(|it| tls::config(it.as_ref())).map_err(|error| {
-            ClickHouseError::Variable(format!("{}: {}", error.text, error.reason))
-        })?;
+        let certificates =
+            is_encrypted.then(|| Certificates::from_env(VARIABLES, said)).transpose();
+        let config =
+            certificates.and_then(|certificates| tls::config(certificates.as_ref())).map_err(
+                |error| ClickHouseError::Variable(format!("{}: {}", error.text, error.reason)),
+            )?;
         let mut plain = HttpConnector::new();
         plain.set_connect_timeout(Some(CONNECT_TIMEOUT));
         plain.enforce_http(false);
@@ -86,31 +88,31 @@ impl Connection {
         })
     }
 
-    /// How many bytes of answers came over the network.
+    /// Response bytes received over the network.
     pub(crate) fn received_bytes(&self) -> u64 {
         self.received_bytes.get()
     }
 
-    /// Whether the limits of this side held, and not only those of the server.
+    /// Whether the client's query limits applied, in addition to the server's.
     pub(crate) fn has_settings(&self) -> bool {
         self.has_settings.get()
     }
 
-    fn once(&self, question: &Question, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
+    fn once(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
         let mut sql = question.sql.clone();
         if self.has_settings.get() {
             sql = format!("{sql}\n{}", self.bounds.settings());
         }
         let response = self.send(sql)?;
-        let is_packed = response.headers().contains_key(CONTENT_ENCODING);
+        let is_compressed = response.headers().contains_key(CONTENT_ENCODING);
         let status = response.status();
         let body = Body::new(&self.runtime, response.into_body(), self.wait());
         let counted = Counted { body, bytes: &self.received_bytes };
         let mut answer: Box<dyn Read + '_> =
-            if is_packed { Box::new(GzDecoder::new(counted)) } else { Box::new(counted) };
+            if is_compressed { Box::new(GzDecoder::new(counted)) } else { Box::new(counted) };
         if !status.is_success() {
             let mut bytes = Vec::new();
-            answer.take(REFUSAL_BYTES).read_to_end(&mut bytes).map_err(|it| self.cut(&it))?;
+            answer.take(REFUSAL_BYTES).read_to_end(&mut bytes).map_err(|error| self.cut(&error))?;
             let secrets = self.headers.iter().filter(|(name, _)| *name != "x-clickhouse-user");
             mask_echoes(&mut bytes, secrets.map(|(_, value)| value.as_bytes()));
             let said = String::from_utf8_lossy(&bytes);
@@ -126,12 +128,12 @@ impl Connection {
             if lines.read_until(b'\n', &mut line).map_err(|error| self.cut(&error))? == 0 {
                 return Ok(());
             }
-            // ClickHouse's texts may be any bytes.
+            // ClickHouse strings may contain arbitrary bytes.
             let row = String::from_utf8_lossy(line.trim_ascii());
             match row.as_bytes().first() {
                 None => {}
                 Some(b'[') => take(&row)?,
-                // Whatever comes behind it says the same.
+                // The remaining lines only repeat the error.
                 Some(_) if row.contains(EXCEPTION) => return Err(refusal(&row)),
                 Some(_) => {
                     let begin: String = row.chars().take(100).collect();
@@ -152,7 +154,7 @@ impl Connection {
         let (scheme, authority) = (self.uri.scheme_str(), self.uri.authority());
         let uri = Uri::builder()
             .scheme(scheme.unwrap_or("http"))
-            .authority(authority.map_or("", |it| it.as_str()))
+            .authority(authority.map_or("", |authority| authority.as_str()))
             .path_and_query(format!("{path}/?{parameters}"));
         *request.uri_mut() =
             uri.build().map_err(|error| ClickHouseError::Address(error.to_string()))?;
@@ -166,7 +168,7 @@ impl Connection {
         }
     }
 
-    /// How long to wait before nobody is taken to answer.
+    /// Client-side response timeout.
     fn wait(&self) -> Duration {
         self.bounds.time + GRACE
     }
@@ -176,7 +178,7 @@ impl Connection {
     }
 
     fn unreachable(&self, error: &(dyn std::error::Error + 'static)) -> ClickHouseError {
-        // The innermost cause is the one that says something: connection refused, no such host.
+        // The innermost error is the informative one: connection refused, no such host.
         let mut cause = error;
         while let Some(deeper) = cause.source() {
             cause = deeper;
@@ -188,7 +190,7 @@ impl Connection {
         ClickHouseError::Unreachable { address: self.place.clone(), reason }
     }
 
-    /// An answer that ended too early.
+    /// The error for a truncated response.
     fn cut(&self, error: &std::io::Error) -> ClickHouseError {
         match error.kind() {
             std::io::ErrorKind::TimedOut => self.late(),
@@ -201,9 +203,9 @@ impl Connection {
 }
 
 impl Database for Connection {
-    fn ask(&self, question: &Question, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
+    fn ask(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
         match self.once(question, take) {
-            // Such a user reads and sets nothing: then what the server allows is the limit.
+            // A read-only user cannot change settings; fall back to the server's limits.
             Err(error) if self.has_settings.get() && error.is_about_settings() => {
                 self.has_settings.set(false);
                 self.once(question, take)
@@ -213,7 +215,7 @@ impl Database for Connection {
     }
 }
 
-/// Counts what comes.
+/// Counts the bytes read.
 struct Counted<'a> {
     body: Body<'a>,
     bytes: &'a Cell<u64>,
@@ -231,7 +233,7 @@ fn variable(name: &str) -> Option<String> {
     env::var(name).ok().filter(|value| !value.trim().is_empty())
 }
 
-/// Who asks. None of it is ever printed.
+/// Authentication and custom headers. They are never printed.
 fn headers() -> Result<HeaderMap, ClickHouseError> {
     let name = format!("{VARIABLES}HEADERS");
     let mut headers = headers::headers(variable(&name).as_deref()).map_err(|_| {

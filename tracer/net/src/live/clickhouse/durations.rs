@@ -1,15 +1,15 @@
-//! How long many requests took, as counts by steps of an eighth of a doubling: what one query gives for any
-//! number of them.
+//! Log-scale latency histogram with eight buckets ("steps") per doubling, which one query can
+//! compute for any number of requests.
 
 use std::collections::BTreeMap;
 
-/// So many steps double a duration.
-const STEPS_OF_DOUBLING: f64 = 8.0;
+/// Buckets per doubling of the duration.
+const STEPS_PER_DOUBLING: f64 = 8.0;
 
-/// The step of a column with nanoseconds, in the language of the database.
+/// SQL expression for the bucket of the `Duration` column, which is in nanoseconds.
 pub(crate) const STEP: &str = "toInt16(floor(log2(greatest(toInt64(Duration), 1)) * 8))";
 
-/// Counts by step.
+/// Request counts per duration bucket.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Durations {
     steps: BTreeMap<i16, u64>,
@@ -30,7 +30,7 @@ impl Durations {
         self.count
     }
 
-    /// The duration that this part of all does not exceed.
+    /// Duration at quantile `share`, in nanoseconds.
     pub(crate) fn quantile_ns(&self, share: f64) -> u64 {
         let wanted = self.count as f64 * share;
         let mut below = 0.0;
@@ -44,40 +44,40 @@ impl Durations {
         0
     }
 
-    /// How many took so long or longer, as exactly as the steps tell.
+    /// Estimated number of requests that took at least `limit_ns`, interpolated within its bucket.
     pub(crate) fn at_least_ns(&self, limit_ns: u64) -> f64 {
-        let limit = (limit_ns.max(1) as f64).log2() * STEPS_OF_DOUBLING;
+        let limit = (limit_ns.max(1) as f64).log2() * STEPS_PER_DOUBLING;
         let part = |(step, count): (&i16, &u64)| {
             *count as f64 * (f64::from(*step) + 1.0 - limit).clamp(0.0, 1.0)
         };
         self.steps.iter().map(part).sum()
     }
 
-    /// How many are in the step that begins nearest to a duration, or in a later one.
+    /// Number of requests at or above the bucket boundary nearest to `ns`.
     pub(crate) fn at_least_step(&self, ns: u64) -> u64 {
-        let first = ((ns.max(1) as f64).log2() * STEPS_OF_DOUBLING).round() as i16;
+        let first = ((ns.max(1) as f64).log2() * STEPS_PER_DOUBLING).round() as i16;
         self.steps.range(first..).map(|(_, count)| count).sum()
     }
 
-    /// The middle of each step with its count.
+    /// Midpoint in nanoseconds and count of each bucket.
     pub(crate) fn each(&self) -> impl Iterator<Item = (u64, u64)> {
         self.steps.iter().map(|(step, count)| (least_ns(f64::from(*step) + 0.5), *count))
     }
 }
 
-/// The step of a duration.
+/// Bucket index of a duration.
 pub(crate) fn step_of(ns: u64) -> i16 {
-    ((ns.max(1) as f64).log2() * STEPS_OF_DOUBLING) as i16
+    ((ns.max(1) as f64).log2() * STEPS_PER_DOUBLING) as i16
 }
 
-/// The least duration of a step.
+/// Lower bound of a bucket, in nanoseconds.
 fn least_ns(step: f64) -> u64 {
-    (step / STEPS_OF_DOUBLING).exp2().ceil() as u64
+    (step / STEPS_PER_DOUBLING).exp2().ceil() as u64
 }
 
-/// The least duration of the step that begins nearest to a duration.
+/// The bucket boundary nearest to a duration, in nanoseconds.
 pub(crate) fn least_step_ns(ns: u64) -> u64 {
-    least_ns(((ns.max(1) as f64).log2() * STEPS_OF_DOUBLING).round())
+    least_ns(((ns.max(1) as f64).log2() * STEPS_PER_DOUBLING).round())
 }
 
 #[cfg(test)]
@@ -88,7 +88,7 @@ mod tests {
     fn quantiles_lie_within_a_step() {
         let mut durations = Durations::default();
         for ms in 1..=1_000_u64 {
-            let step = ((ms as f64 * 1e6).log2() * STEPS_OF_DOUBLING).floor();
+            let step = ((ms as f64 * 1e6).log2() * STEPS_PER_DOUBLING).floor();
             durations.add(step as i16, 1);
         }
         for (share, expected) in [(0.5, 500e6), (0.9, 900e6), (0.1, 100e6)] {

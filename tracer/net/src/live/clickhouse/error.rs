@@ -1,58 +1,58 @@
-//! Why ClickHouse gave no answer, and what to do about it.
+//! ClickHouse errors, with suggested fixes.
 
 use std::time::Duration;
 
-/// An answer could not be had from ClickHouse.
+/// A failed ClickHouse query.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum ClickHouseError {
-    /// The address or one of its parameters makes no sense.
+    /// The URL or one of its parameters is invalid.
     #[error("{0}; expected clickhouse:http://HOST:8123/DATABASE?service=NAME&since=1h")]
     Address(String),
-    /// A variable cannot be read.
+    /// An environment variable is invalid.
     #[error("{0}")]
     Variable(String),
-    /// Nobody answers.
+    /// The server is unreachable.
     #[error(
         "ClickHouse at {address} cannot be reached: {reason}; it answers over HTTP, usually at port 8123, \
          or 8443 with https"
     )]
     Unreachable {
-        /// Where.
+        /// The server's address.
         address: String,
-        /// What the connection said.
+        /// The connection error.
         reason: String,
     },
-    /// No answer came in time, not even that there will be none.
+    /// No response, not even an error, arrived in time.
     #[error("ClickHouse at {address} did not answer within {waited:?}; {LESS}")]
     Timeout {
-        /// Where.
+        /// The server's address.
         address: String,
-        /// How long was waited.
+        /// The timeout that expired.
         waited: Duration,
     },
-    /// ClickHouse refused.
+    /// ClickHouse returned an error.
     #[error("ClickHouse: {message}{}", advice(*.code))]
     Refused {
-        /// ClickHouse's own number for the reason; zero if there was none.
+        /// ClickHouse error code; zero if there was none.
         code: u32,
-        /// What it said, shortened.
+        /// The error message, truncated.
         message: String,
     },
-    /// The answer has another form than what was asked for.
+    /// The response has an unexpected format.
     #[error("ClickHouse's answer cannot be read: {0}")]
     Answer(String),
-    /// There are no spans like that.
+    /// No spans match.
     #[error("ClickHouse has {0}; look further back with since=, such as since=1d")]
     NoSpans(String),
 }
 
-/// How a question costs less, or may cost more.
+/// Advice for a query that exceeds its resource limits.
 const LESS: &str =
     "ask about less (since=15m, service=NAME) or allow more (timeout=, maxRows=, maxMemory=)";
 
 impl ClickHouseError {
-    /// ClickHouse's own number for a reason.
+    /// The ClickHouse error code, if any.
     pub(crate) fn code(&self) -> Option<u32> {
         match self {
             ClickHouseError::Refused { code, .. } => Some(*code),
@@ -60,12 +60,12 @@ impl ClickHouseError {
         }
     }
 
-    /// Whether the server lets this user change no settings, or not this far.
+    /// Whether the user may not change settings, or not to these values.
     pub(super) fn is_about_settings(&self) -> bool {
         matches!(self.code(), Some(READONLY | SETTING_CONSTRAINT))
     }
 
-    /// Whether a table is not there, or not for this user.
+    /// Whether a table is missing or access to it is denied.
     pub(super) fn is_about_table(&self) -> bool {
         matches!(self.code(), Some(UNKNOWN_TABLE | ACCESS_DENIED))
     }
@@ -76,7 +76,7 @@ const READONLY: u32 = 164;
 const SETTING_CONSTRAINT: u32 = 452;
 const ACCESS_DENIED: u32 = 497;
 
-/// What mends a refusal, by its number.
+/// Suggested fix for an error code.
 fn advice(code: u32) -> String {
     let advice = match code {
         UNKNOWN_TABLE => "the table is named by table=NAME",
@@ -89,9 +89,9 @@ fn advice(code: u32) -> String {
     format!("; {advice}")
 }
 
-/// The refusal that a text is, as ClickHouse writes it: `Code: 60. DB::Exception: ...`.
+/// Parses a ClickHouse error message: `Code: 60. DB::Exception: ...`.
 pub(super) fn refusal(text: &str) -> ClickHouseError {
-    /// How much of it is shown: the beginning says what it is, and the query comes after it.
+    /// Characters shown: the message starts with the error and continues with the query.
     const SHOWN: usize = 300;
     let begin = text.find("Code: ").unwrap_or(0);
     let said = &text[begin..];
@@ -110,7 +110,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_says_what_mends_it() {
+    fn server_error_suggests_a_fix() {
         let text = "Code: 516. DB::Exception: ann: Authentication failed: password is incorrect. \
                     (AUTHENTICATION_FAILED)";
         let error = refusal(text);

@@ -1,4 +1,4 @@
-//! Reads traces from a ClickHouse, as the OpenTelemetry Collector's exporter stores them there.
+//! Reads traces from ClickHouse, in the schema of the OpenTelemetry Collector's exporter.
 //!
 //! ```no_run
 //! use raftlens_tracer::live::ClickHouseQuery;
@@ -13,21 +13,21 @@
 //! | parameter | meaning | default |
 //! |---|---|---|
 //! | the path | the database | `default` |
-//! | `service` | requests to this service; without it, those that nobody of the table called | all |
-//! | `operation` | the name of their first span | any |
-//! | `since`, `until` | when they began: `15m` ago, or `2026-03-01T14:02:10Z` | `1h`, now |
-//! | `limit` | so many requests are fetched, from twelve parts of the period | 1500 |
+//! | `service` | requests to this service; without it, root spans | all |
+//! | `operation` | the name of their root span | any |
+//! | `since`, `until` | range of start times: `15m` ago, or `2026-03-01T14:02:10Z` | `1h`, now |
+//! | `limit` | number of requests fetched, from twelve time windows | 1500 |
 //! | `traceID` | this trace and no search; may be repeated | |
 //! | `table` | the table of spans, also in another database: `shop.spans` | `otel_traces` |
-//! | `timeout`, `maxRows`, `maxMemory` | what each query may cost | `60s`, 20 billion, 8 GiB |
+//! | `timeout`, `maxRows`, `maxMemory` | resource limits per query | `60s`, 20 billion, 8 GiB |
 //!
 //! User, password, headers and certificates are taken from the environment and never printed:
 //! `CLICKHOUSE_USER`, `CLICKHOUSE_PASSWORD`, `RAFTLENS_CLICKHOUSE_HEADERS`, `RAFTLENS_CLICKHOUSE_CERTIFICATE`.
 //!
-//! The way of an answer: [`source`] asks through whoever is a `Database` (`question.rs`), which is a
-//! [`connection`] or, for a dry run, nobody; `spans.rs` makes spans of rows.
+//! [`source`] sends queries through a `Database` (`question.rs`), which is either a [`connection`]
+//! or a dry run. `spans.rs` converts the rows to spans.
 //!
-//! The client blocks, so it must not be used on a thread that drives an asynchronous runtime.
+//! The client is blocking; do not call it from an async runtime thread.
 
 mod address;
 mod below;
@@ -54,22 +54,22 @@ pub(crate) use spans::number;
 pub use address::{CLICKHOUSE_SCHEME, ClickHouseQuery};
 pub use error::ClickHouseError;
 
-/// What ClickHouse gave.
+/// Traces fetched from ClickHouse.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct ClickHouseFetched {
-    /// The spans, and what is odd about them. Its `error` is empty.
+    /// The spans and any warnings. Its `error` is `None`.
     pub report: ReadReport,
-    /// How many requests there are, if these are the traces of some of them.
+    /// Total number of requests, if these traces are a sample.
     pub of_requests: Option<u64>,
 }
 
 impl ClickHouseQuery {
-    /// Fetches the traces: all, if there are few, else those of some parts of the period.
+    /// Fetches all traces if there are few, otherwise a sample from several time windows.
     ///
     /// # Errors
     ///
-    /// [`ClickHouseError`], also when there are no traces.
+    /// [`ClickHouseError`], including when there are no traces.
     pub fn fetch(&self) -> Result<ClickHouseFetched, ClickHouseError> {
         let connection = Connection::new(self)?;
         let fetched = Source::open(&connection, self, now_ns())?.fetch()?;
@@ -78,31 +78,31 @@ impl ClickHouseQuery {
         }
         let warnings = oddities(&fetched.traces);
         let report = ReadReport { traces: fetched.traces, format: None, warnings, error: None };
-        Ok(ClickHouseFetched { report, of_requests: fetched.of.map(|it| it.requests()) })
+        Ok(ClickHouseFetched { report, of_requests: fetched.of.map(|survey| survey.requests()) })
     }
 
-    /// The queries that [`fetch`](Self::fetch) sends, with made-up values where one depends on the answer to
-    /// another. Nothing is sent.
+    /// Dry run: returns the queries that [`fetch`](Self::fetch) would send, with placeholder values
+    /// where one depends on the result of another.
     ///
     /// # Errors
     ///
-    /// None that the address alone does not have.
+    /// Only errors caused by the URL itself.
     pub fn queries(&self) -> Result<Vec<String>, ClickHouseError> {
         self.dry_run(|database| Source::open(database, self, now_ns())?.fetch().map(drop))
     }
 
-    /// The queries that `asks` would send.
+    /// Records the queries that `asks` would send.
     pub(crate) fn dry_run(
         &self,
         asks: impl FnOnce(&dyn Database) -> Result<(), ClickHouseError>,
     ) -> Result<Vec<String>, ClickHouseError> {
         let nobody = DryRun::default();
         match asks(&nobody) {
-            // Nobody has spans.
+            // A dry run returns no spans.
             Ok(()) | Err(ClickHouseError::NoSpans(_)) => {}
             Err(error) => return Err(error),
         }
-        let written = |it: question::Question| {
+        let written = |it: question::SqlQuery| {
             format!("-- {}\n{}\n{};", it.what, it.sql, self.bounds.settings())
         };
         Ok(nobody.asked().into_iter().map(written).collect())

@@ -1,4 +1,4 @@
-//! Questions to the database, in its own language, and whoever answers them.
+//! SQL queries, and the trait that executes them.
 
 use std::cell::RefCell;
 
@@ -7,36 +7,35 @@ use serde::de::DeserializeOwned;
 
 use super::ClickHouseError;
 
-/// A query, with what it is for.
+/// An SQL query with a description.
 #[derive(Clone, Debug)]
-pub(crate) struct Question {
-    /// What it finds out, in a few words.
+pub(crate) struct SqlQuery {
+    /// Short description of its purpose.
     pub(crate) what: &'static str,
     pub(crate) sql: String,
-    /// An answer as it may come, a JSON list for each row: what follows from it can then be told without
-    /// asking anybody.
+    /// Example result, one JSON array per row, from which a dry run derives the later queries.
     pub(crate) example: String,
 }
 
-impl Question {
-    pub(crate) fn new(what: &'static str, sql: String, example: impl Into<String>) -> Question {
-        Question { what, sql, example: example.into() }
+impl SqlQuery {
+    pub(crate) fn new(what: &'static str, sql: String, example: impl Into<String>) -> SqlQuery {
+        SqlQuery { what, sql, example: example.into() }
     }
 }
 
-/// Takes a row of an answer.
+/// Callback for one result row.
 pub(crate) type TakeRow<'a> = &'a mut dyn FnMut(&str) -> Result<(), ClickHouseError>;
 
-/// Who answers questions: a server, or nobody.
+/// A query executor: a server connection or a dry run.
 pub(crate) trait Database {
-    /// Gives each row of the answer to `take`, as a JSON list.
-    fn ask(&self, question: &Question, take: TakeRow<'_>) -> Result<(), ClickHouseError>;
+    /// Runs the query and passes each row to `take` as a JSON array.
+    fn ask(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError>;
 }
 
-/// The rows of an answer.
+/// Runs a query and deserializes all rows.
 pub(crate) fn rows<T: DeserializeOwned>(
     database: &dyn Database,
-    question: &Question,
+    question: &SqlQuery,
 ) -> Result<Vec<T>, ClickHouseError> {
     let mut rows = Vec::new();
     database.ask(question, &mut |row| {
@@ -46,7 +45,7 @@ pub(crate) fn rows<T: DeserializeOwned>(
     Ok(rows)
 }
 
-/// A row as what it is meant to be.
+/// Deserializes one row.
 pub(crate) fn read_row<'a, T: Deserialize<'a>>(row: &'a str) -> Result<T, ClickHouseError> {
     serde_json::from_str(row).map_err(|error| {
         let begin: String = row.chars().take(100).collect();
@@ -54,20 +53,20 @@ pub(crate) fn read_row<'a, T: Deserialize<'a>>(row: &'a str) -> Result<T, ClickH
     })
 }
 
-/// Asks nobody: keeps the questions, and answers with their examples.
+/// Records queries instead of sending them, and returns their example results.
 #[derive(Default)]
 pub(crate) struct DryRun {
-    asked: RefCell<Vec<Question>>,
+    asked: RefCell<Vec<SqlQuery>>,
 }
 
 impl DryRun {
-    pub(crate) fn asked(self) -> Vec<Question> {
+    pub(crate) fn asked(self) -> Vec<SqlQuery> {
         self.asked.into_inner()
     }
 }
 
 impl Database for DryRun {
-    fn ask(&self, question: &Question, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
+    fn ask(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
         self.asked.borrow_mut().push(question.clone());
         question.example.lines().try_for_each(take)
     }

@@ -1,4 +1,4 @@
-//! A table that is asked: which of its spans are requests, and the whole traces of some of them.
+//! Selects requests from the span table and fetches their complete traces.
 
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
@@ -6,7 +6,7 @@ use std::ops::Range;
 use serde::Deserialize;
 
 use super::address::Wanted;
-use super::question::{Database, Question, rows};
+use super::question::{Database, SqlQuery, rows};
 use super::spans::{self, number};
 use super::survey::Survey;
 use super::table::{START, Table};
@@ -16,31 +16,32 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId, TraceSet};
 
 const SECOND_NS: u64 = 1_000_000_000;
-/// Where it is not known when a trace was: work may go on behind a request, and clocks differ.
-const AROUND_NS: u64 = 60 * SECOND_NS;
-/// So many spans are fetched whole, whatever they are.
-const SPANS_OF_ALL: u64 = 60_000;
-/// More spans are not fetched.
+/// Margin for a trace with an unknown time range, in nanoseconds: async work may outlast the
+/// request, and clocks are skewed.
+const MARGIN_NS: u64 = 60 * SECOND_NS;
+/// Up to this many spans are fetched in full, without sampling.
+const UNSAMPLED_SPANS_MAX: u64 = 60_000;
+/// Maximum number of spans fetched.
 const SPANS_MAX: usize = 150_000;
-/// So many traces are asked for at once.
-const TRACES_AT_ONCE: usize = 500;
-/// So many traces are looked at whose ids begin as somebody has typed it.
+/// Number of trace IDs per query.
+const TRACES_PER_QUERY: usize = 500;
+/// Maximum number of traces matched by an ID prefix.
 const BEGIN_SO_MAX: u32 = 6;
-/// So many of the slowest requests are fetched.
+/// Number of requests fetched when the slowest are wanted.
 const SLOWEST: u32 = 20;
-/// Requests come from so many parts of the period.
+/// Number of time windows sampled.
 const WINDOWS: u64 = 12;
 
-/// A table, and what is asked of it.
+/// A span table and the query to run on it.
 pub(crate) struct Source<'a> {
     pub(crate) database: &'a dyn Database,
     pub(crate) query: &'a ClickHouseQuery,
     pub(crate) table: Table,
-    /// When the requests begin, in nanoseconds since the Unix epoch.
+    /// Range of request start times, in nanoseconds since the Unix epoch.
     pub(crate) period_ns: Range<u64>,
 }
 
-/// A request, as its first span tells it.
+/// The root span of a request.
 #[derive(Clone, Debug, Deserialize)]
 pub(crate) struct RequestRow {
     pub(crate) trace_id: String,
@@ -52,7 +53,7 @@ pub(crate) struct RequestRow {
 }
 
 impl RequestRow {
-    /// The trace that it is.
+    /// The parsed trace ID.
     pub(crate) fn id(&self) -> Option<TraceId> {
         u128::from_str_radix(&self.trace_id, 16).ok().map(TraceId)
     }
@@ -73,10 +74,10 @@ struct CountRow {
     count: i64,
 }
 
-/// What was fetched.
+/// The fetched traces.
 pub(crate) struct Fetched {
     pub(crate) traces: TraceSet,
-    /// All requests that there are, if these are some of them.
+    /// Statistics of all requests, if the traces are a sample.
     pub(crate) of: Option<Survey>,
 }
 
@@ -90,14 +91,20 @@ impl<'a> Source<'a> {
         Ok(Source { database, query, table, period_ns: query.period_ns(now_ns) })
     }
 
-    /// The condition that a span begins a request that is asked about.
+    /// SQL condition that matches the root spans of the queried requests.
     pub(crate) fn requests(&self) -> String {
         let mut all = vec![sql::begins_in(&self.period_ns), self.is_request()];
-        all.extend(self.query.operation.iter().map(|it| format!("SpanName = {}", sql::text(it))));
+        all.extend(
+            self.query
+                .operation
+                .iter()
+                .map(|operation| format!("SpanName = {}", sql::text(operation))),
+        );
         all.join(" AND ")
     }
 
-    /// A request of a service is what it was called for; without one, what nobody called.
+    /// With a service filter, requests are that service's entry spans; otherwise they are root
+    /// spans.
     fn is_request(&self) -> String {
         match &self.query.service {
             None => "ParentSpanId = ''".to_owned(),
@@ -109,12 +116,12 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// The traces that the address asks for: all, if there are few, else those of some periods.
+    /// Fetches the queried traces: all if there are few, otherwise a sample of time windows.
     pub(crate) fn fetch(&self) -> Result<Fetched, ClickHouseError> {
         let ids: Option<Vec<String>> = match &self.query.wanted {
             Wanted::Some => None,
             Wanted::Traces(ids) => Some(ids.iter().map(ToString::to_string).collect()),
-            Wanted::Beginning(digits) => Some(self.ids_that_begin(digits)?),
+            Wanted::Prefix(digits) => Some(self.ids_with_prefix(digits)?),
             Wanted::Slowest => {
                 let requests = self.slowest()?;
                 return Ok(Fetched { traces: self.traces_of(&requests)?, of: None });
@@ -126,7 +133,7 @@ impl<'a> Source<'a> {
             return Ok(Fetched { traces, of: None });
         }
         let selects = self.query.service.is_some() || self.query.operation.is_some();
-        if !selects && self.count_spans()? <= SPANS_OF_ALL {
+        if !selects && self.count_spans()? <= UNSAMPLED_SPANS_MAX {
             return Ok(Fetched { traces: self.all_spans()?, of: None });
         }
         let survey = Survey::take(self)?;
@@ -135,29 +142,29 @@ impl<'a> Source<'a> {
         }
         let windows = survey.windows(self.query.limit as u64, WINDOWS);
         let is_all = windows == [self.period_ns.clone()];
-        // Where they are not spread as evenly as was thought, there are more.
+        // Leave headroom: uneven traffic puts more requests in the windows than estimated.
         let requests = self.requests_in(&windows, None, self.query.limit * 3 / 2)?;
         let traces = self.traces_of(&requests)?;
         Ok(Fetched { traces, of: (!is_all).then_some(survey) })
     }
 
     fn count_spans(&self) -> Result<u64, ClickHouseError> {
-        // It is enough to know that there are more.
+        // Stop counting once the limit is exceeded.
         let sql = format!(
             "SELECT count() FROM (SELECT 1 FROM {} WHERE {} LIMIT {})",
             self.table.name,
             sql::begins_in(&self.period_ns),
-            SPANS_OF_ALL + 1
+            UNSAMPLED_SPANS_MAX + 1
         );
-        let question = Question::new("whether there are few spans", sql, "[60001]");
+        let question = SqlQuery::new("whether there are few spans", sql, "[60001]");
         let found: Vec<CountRow> = rows(self.database, &question)?;
-        Ok(found.first().map_or(0, |it| u64::try_from(it.count).unwrap_or(0)))
+        Ok(found.first().map_or(0, |row| u64::try_from(row.count).unwrap_or(0)))
     }
 
-    /// All traces of the period, whole also where they began before it or ended after it.
+    /// Fetches all traces of the time range, including their spans just outside it.
     fn all_spans(&self) -> Result<TraceSet, ClickHouseError> {
         let Range { start, end } = self.period_ns;
-        let around = start.saturating_sub(AROUND_NS)..end.saturating_add(AROUND_NS);
+        let around = start.saturating_sub(MARGIN_NS)..end.saturating_add(MARGIN_NS);
         let condition = format!(
             "{} AND TraceId GLOBAL IN (SELECT TraceId FROM {} WHERE {})",
             sql::begins_in(&around),
@@ -172,7 +179,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// Why there is no request: is there any span, and of whom?
+    /// Builds the error for an empty result, listing the services that do have spans.
     fn no_requests(&self) -> Result<ClickHouseError, ClickHouseError> {
         #[derive(Deserialize)]
         struct ServiceRow {
@@ -183,9 +190,9 @@ impl<'a> Source<'a> {
             self.table.name,
             sql::begins_in(&self.period_ns)
         );
-        let question = Question::new("which services there are", sql, "[\"SERVICE\"]");
+        let question = SqlQuery::new("which services there are", sql, "[\"SERVICE\"]");
         let found: Vec<ServiceRow> = rows(self.database, &question)?;
-        let names: Vec<String> = found.into_iter().map(|it| it.service).collect();
+        let names: Vec<String> = found.into_iter().map(|row| row.service).collect();
         let names = match names.as_slice() {
             [] => "it has no spans there".to_owned(),
             _ => format!("service=NAME asks about one of {}", names.join(", ")),
@@ -193,15 +200,15 @@ impl<'a> Source<'a> {
         Ok(ClickHouseError::NoSpans(format!("no request there ({}): {names}", self.query)))
     }
 
-    /// The traces whose ids begin with some digits.
-    fn ids_that_begin(&self, digits: &str) -> Result<Vec<String>, ClickHouseError> {
+    /// Trace IDs with this prefix.
+    fn ids_with_prefix(&self, digits: &str) -> Result<Vec<String>, ClickHouseError> {
         let ids = |table: &str| -> Result<Vec<String>, ClickHouseError> {
             let sql = format!(
                 "SELECT TraceId FROM {table} WHERE TraceId LIKE {} GROUP BY TraceId LIMIT {BEGIN_SO_MAX}",
                 sql::text(&format!("{digits}%"))
             );
             let example = format!("[\"{digits:0<32}\"]");
-            let question = Question::new("which traces are meant", sql, example);
+            let question = SqlQuery::new("which traces are meant", sql, example);
             let found: Vec<[String; 1]> = rows(self.database, &question)?;
             Ok(found.into_iter().flatten().collect())
         };
@@ -211,7 +218,7 @@ impl<'a> Source<'a> {
         }
     }
 
-    /// The requests that took longest.
+    /// The slowest requests.
     fn slowest(&self) -> Result<Vec<RequestRow>, ClickHouseError> {
         let sql = format!(
             "SELECT TraceId, SpanId, {START}, Duration\nFROM {}\nWHERE {}\n\
@@ -219,7 +226,7 @@ impl<'a> Source<'a> {
             self.table.name,
             self.requests()
         );
-        let question = Question::new("the slowest requests", sql, self.example_request());
+        let question = SqlQuery::new("the slowest requests", sql, self.example_request());
         let found: Vec<RequestRow> = rows(self.database, &question)?;
         if found.is_empty() { Err(self.no_requests()?) } else { Ok(found) }
     }
@@ -228,7 +235,7 @@ impl<'a> Source<'a> {
         format!("[\"{:032x}\", \"{:016x}\", {}, 1000000]", 1, 1, self.period_ns.start)
     }
 
-    /// Requests that begin in some periods, and of which `more` holds; so many at most.
+    /// Up to `most` requests that start in `periods_ns` and meet the SQL condition `more`.
     pub(crate) fn requests_in(
         &self,
         periods_ns: &[Range<u64>],
@@ -246,13 +253,13 @@ impl<'a> Source<'a> {
         let example = self.example_request();
         let what =
             if more.is_empty() { "the requests of some periods" } else { "some slow requests" };
-        let question = Question::new(what, sql, example);
+        let question = SqlQuery::new(what, sql, example);
         rows(self.database, &question)
     }
 
-    /// The traces of requests; of a service that was called, what it did for them.
+    /// Fetches the requests' traces; with a service filter, only that service's subtrees.
     pub(crate) fn traces_of(&self, requests: &[RequestRow]) -> Result<TraceSet, ClickHouseError> {
-        let ids: HashSet<&str> = requests.iter().map(|it| &*it.trace_id).collect();
+        let ids: HashSet<&str> = requests.iter().map(|request| &*request.trace_id).collect();
         let mut ids: Vec<String> = ids.into_iter().map(str::to_owned).collect();
         ids.order();
         let mut periods = self.times_of(&ids)?;
@@ -260,7 +267,7 @@ impl<'a> Source<'a> {
             let start_ns = u64::try_from(it.start_ns).unwrap_or(0);
             let end_ns = start_ns.saturating_add(u64::try_from(it.duration_ns).unwrap_or(0));
             periods.entry(it.trace_id.clone()).or_insert_with(|| {
-                start_ns.saturating_sub(AROUND_NS)..end_ns.saturating_add(AROUND_NS)
+                start_ns.saturating_sub(MARGIN_NS)..end_ns.saturating_add(MARGIN_NS)
             });
         }
         let traces = self.spans_of(&ids, &periods)?;
@@ -272,10 +279,10 @@ impl<'a> Source<'a> {
         Ok(super::below::below(traces, &requests.iter().filter_map(begins).collect()))
     }
 
-    /// When traces were, as the exporter keeps it in a table of its own; empty if there is none.
+    /// Time range of each trace, from the exporter's lookup table; empty if there is no such table.
     fn times_of(&self, ids: &[String]) -> Result<BTreeMap<String, Range<u64>>, ClickHouseError> {
         let mut times = BTreeMap::new();
-        for ids in ids.chunks(TRACES_AT_ONCE * 4) {
+        for ids in ids.chunks(TRACES_PER_QUERY * 4) {
             let sql = format!(
                 "SELECT TraceId, toUnixTimestamp(min(Start)), toUnixTimestamp(max(End))\nFROM {}\n\
                  WHERE TraceId IN ({}) GROUP BY TraceId",
@@ -284,31 +291,32 @@ impl<'a> Source<'a> {
             );
             let at_s = self.period_ns.start / SECOND_NS;
             let example = format!("[\"{:032x}\", {at_s}, {at_s}]", 1);
-            let question = Question::new("when these traces were", sql, example);
+            let question = SqlQuery::new("when these traces were", sql, example);
             let found: Vec<TimesRow> = match rows(self.database, &question) {
                 Err(error) if error.is_about_table() => return Ok(times),
                 found => found?,
             };
             for TimesRow { trace_id, start_s, end_s } in found {
-                let [start_s, end_s] = [start_s, end_s].map(|it| u64::try_from(it).unwrap_or(0));
-                // They are whole seconds.
+                let [start_s, end_s] =
+                    [start_s, end_s].map(|seconds| u64::try_from(seconds).unwrap_or(0));
+                // The table has one-second resolution.
                 times.insert(trace_id, start_s * SECOND_NS..(end_s + 1) * SECOND_NS);
             }
         }
         Ok(times)
     }
 
-    /// The spans of traces, as many as fit.
+    /// Fetches the traces' spans, up to `SPANS_MAX`.
     fn spans_of(
         &self,
         ids: &[String],
         periods: &BTreeMap<String, Range<u64>>,
     ) -> Result<TraceSet, ClickHouseError> {
         let mut builder = Builder::default();
-        // Those that were at the same time stand near each other in the table.
+        // Traces close in time are stored close together.
         let mut ids: Vec<&String> = ids.iter().collect();
-        ids.order_by_key(|id| periods.get(*id).map(|it| it.start));
-        for ids in ids.chunks(TRACES_AT_ONCE) {
+        ids.order_by_key(|id| periods.get(*id).map(|period| period.start));
+        for ids in ids.chunks(TRACES_PER_QUERY) {
             let known: Vec<Range<u64>> =
                 ids.iter().filter_map(|id| periods.get(*id)).cloned().collect();
             let mut condition = format!("TraceId IN ({})", sql::texts(ids));
@@ -330,12 +338,12 @@ impl<'a> Source<'a> {
             self.table.columns_of_spans(),
             self.table.name
         );
-        let question = Question::new("the spans of these traces", sql, "");
+        let question = SqlQuery::new("the spans of these traces", sql, "");
         self.database.ask(&question, &mut |row| spans::add(row, builder))
     }
 }
 
-/// By time, as programs write them; the table has them by service.
+/// Sorts spans by start time, as programs write them; the table is sorted by service.
 fn in_order(mut traces: TraceSet) -> TraceSet {
     traces.spans.order_by_key(|span| (span.start_ns, span.span_id));
     traces

@@ -1,4 +1,4 @@
-//! Rows of the table as spans.
+//! Converts table rows to spans.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -55,7 +55,7 @@ pub(super) struct SpanRow<'a> {
     link_attributes: Vec<Entries>,
 }
 
-/// The entries of an object in their order, which is that in which they were recorded.
+/// The entries of a JSON object, in recorded order.
 #[derive(Debug, Default)]
 struct Entries(Vec<(String, Json)>);
 
@@ -81,8 +81,8 @@ impl<'de> Deserialize<'de> for Entries {
     }
 }
 
-/// Numbers of 64 bits stand in quotes where a server is set up to write them so. What was below zero may
-/// have been stored without its sign.
+/// Parses a 64-bit integer, which a server may be configured to quote. Negative values may have
+/// been stored as unsigned.
 fn as_number(value: &Json) -> Option<i64> {
     match value {
         Json::Number(number) => number.as_i64().or_else(|| number.as_u64().map(u64::cast_signed)),
@@ -93,7 +93,7 @@ fn as_number(value: &Json) -> Option<i64> {
     }
 }
 
-/// A number, in quotes or not.
+/// Deserializes a quoted or unquoted integer.
 pub(crate) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     let value = Json::deserialize(from)?;
     as_number(&value).ok_or_else(|| serde::de::Error::custom(format!("{value} is no number")))
@@ -116,8 +116,11 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
     let start_ns = u64::try_from(row.start_ns).unwrap_or(0);
     let events = row.event_times.iter().enumerate().map(|(at, time_ns)| SpanEvent {
         time_ns: u64::try_from(*time_ns).unwrap_or(0),
-        name: row.event_names.get(at).map_or_else(ArcStr::new, |it| texts.text(it)),
-        attributes: row.event_attributes.get(at).map_or_else(Vec::new, |it| attributes(it, texts)),
+        name: row.event_names.get(at).map_or_else(ArcStr::new, |name| texts.text(name)),
+        attributes: row
+            .event_attributes
+            .get(at)
+            .map_or_else(Vec::new, |entries| attributes(entries, texts)),
         dropped_attributes: 0,
     });
     let events = events.collect();
@@ -125,8 +128,14 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
     let links = ids.map(|(at, (trace_id, span_id))| Link {
         trace_id: TraceId(u128::from_str_radix(trace_id, 16).unwrap_or(0)),
         span_id: SpanId(u64::from_str_radix(span_id, 16).unwrap_or(0)),
-        trace_state: row.link_trace_states.get(at).map_or_else(ArcStr::new, |it| texts.text(it)),
-        attributes: row.link_attributes.get(at).map_or_else(Vec::new, |it| attributes(it, texts)),
+        trace_state: row
+            .link_trace_states
+            .get(at)
+            .map_or_else(ArcStr::new, |state| texts.text(state)),
+        attributes: row
+            .link_attributes
+            .get(at)
+            .map_or_else(Vec::new, |entries| attributes(entries, texts)),
         dropped_attributes: 0,
         flags: 0,
     });
@@ -142,7 +151,7 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
         name: texts.text(&row.name),
         kind: kind(&row.kind),
         start_ns,
-        // Clocks went backwards during some.
+        // The duration is negative if the clock went backwards.
         end_ns: start_ns.saturating_add(u64::try_from(row.duration_ns).unwrap_or(0)),
         scope_name: texts.text(&row.scope_name),
         scope_version: texts.text(&row.scope_version),
@@ -163,7 +172,7 @@ pub(super) fn add(row: &str, builder: &mut Builder) -> Result<(), ClickHouseErro
     Ok(())
 }
 
-/// `Server` in `SPAN_KIND_SERVER`, which older exporters wrote.
+/// Strips the prefix that older exporters wrote, as in `SPAN_KIND_SERVER`.
 fn last_word(text: &str) -> &str {
     text.rsplit('_').next().unwrap_or(text)
 }
@@ -185,7 +194,7 @@ fn attributes(Entries(all): &Entries, texts: &mut Interner) -> Vec<Attribute> {
     found
 }
 
-/// Adds an attribute. Columns of JSON have one with dots in its key as objects in objects.
+/// Adds an attribute, flattening the nested objects that JSON columns use for dotted keys.
 fn add_attribute(key: &str, value: &Json, texts: &mut Interner, into: &mut Vec<Attribute>) {
     match value {
         Json::Object(inner) => {
@@ -204,7 +213,7 @@ fn add_attribute(key: &str, value: &Json, texts: &mut Interner, into: &mut Vec<A
     }
 }
 
-/// The value that was stored as a text: the exporter writes all attributes so.
+/// Infers the type of a value; the exporter stores all attributes as strings.
 fn typed(key: &str, text: &str, texts: &mut Interner) -> Value {
     match text.as_bytes().first() {
         Some(b't' | b'f') => match text {
@@ -213,12 +222,14 @@ fn typed(key: &str, text: &str, texts: &mut Interner) -> Value {
             _ => {}
         },
         Some(b'0'..=b'9' | b'-') => {
-            if let Some(number) = text.parse::<i64>().ok().filter(|it| it.to_string() == text) {
+            if let Some(number) =
+                text.parse::<i64>().ok().filter(|number| number.to_string() == text)
+            {
                 return Value::Int(number);
             }
-            // The version 1.2 is no number.
+            // Version 1.2 is not a number.
             let is_version = key.to_ascii_lowercase().ends_with("version");
-            let number = text.parse::<f64>().ok().filter(|it| it.to_string() == text);
+            let number = text.parse::<f64>().ok().filter(|number| number.to_string() == text);
             if let Some(number) = number.filter(|_| !is_version) {
                 return Value::Double(number);
             }
@@ -233,7 +244,7 @@ fn typed(key: &str, text: &str, texts: &mut Interner) -> Value {
     Value::Str(texts.text(text))
 }
 
-/// A value as JSON has it.
+/// Converts a JSON value without type inference.
 fn plain(value: &Json, texts: &mut Interner) -> Value {
     match value {
         Json::Null => Value::Str(ArcStr::new()),
@@ -244,7 +255,7 @@ fn plain(value: &Json, texts: &mut Interner) -> Value {
         },
         Json::String(text) => Value::Str(texts.text(text)),
         Json::Array(values) => {
-            values.iter().map(|it| plain(it, texts)).collect::<Vec<Value>>().into()
+            values.iter().map(|item| plain(item, texts)).collect::<Vec<Value>>().into()
         }
         Json::Object(inner) => {
             let mut found = Vec::new();

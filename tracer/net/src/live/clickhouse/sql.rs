@@ -1,4 +1,4 @@
-//! What stands in queries: texts, names and times as ClickHouse writes them.
+//! Builds ClickHouse SQL fragments: string literals, identifiers and time conditions.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -6,51 +6,51 @@ use std::ops::Range;
 use crate::live::time::rfc3339;
 use raftlens_model::sorting::Order as _;
 
-/// A text in quotes.
+/// Quotes a string literal.
 pub(crate) fn text(text: &str) -> String {
     format!("'{}'", text.replace('\\', r"\\").replace('\'', r"\'"))
 }
 
-/// The name of a table or column in quotes.
+/// Quotes a table or column name.
 pub(super) fn name(name: &str) -> String {
     format!("`{}`", name.replace('\\', r"\\").replace('`', r"\`"))
 }
 
-/// Several texts, separated by commas.
+/// A comma-separated list of string literals.
 pub(crate) fn texts<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
-    all.into_iter().map(|it| text(it.as_ref())).collect::<Vec<_>>().join(", ")
+    all.into_iter().map(|item| text(item.as_ref())).collect::<Vec<_>>().join(", ")
 }
 
-/// A moment, in nanoseconds since the Unix epoch.
+/// A `DateTime64` expression for a time in nanoseconds since the Unix epoch.
 pub(crate) fn moment(epoch_ns: u64) -> String {
     let written = rfc3339(epoch_ns).replace('T', " ");
     format!("toDateTime64('{}', 9, 'UTC')", written.trim_end_matches('Z'))
 }
 
-/// A moment for people, to the second.
+/// Formats a timestamp for display, to the second.
 pub(crate) fn written(epoch_ns: u64) -> String {
     let written = rfc3339(epoch_ns).replace('T', " ");
     format!("{} UTC", written.split('.').next().unwrap_or(&written))
 }
 
-/// That spans begin in a period.
+/// Condition that a span starts in the time range.
 pub(crate) fn begins_in(period_ns: &Range<u64>) -> String {
     let [from, until] = [period_ns.start, period_ns.end].map(moment);
     format!("Timestamp >= {from} AND Timestamp < {until}")
 }
 
-/// That spans begin in one of several periods.
+/// Condition that a span starts in any of the time ranges.
 pub(crate) fn begins_in_one(periods_ns: &[Range<u64>]) -> String {
     let each: Vec<String> = periods_ns.iter().map(begins_in).collect();
     if each.is_empty() { "0".to_owned() } else { format!("({})", each.join(" OR ")) }
 }
 
-/// More seconds are not listed one by one, and more periods are not told apart.
+/// Maximum number of seconds listed individually; beyond it, ranges are merged to `PERIODS_MAX`.
 const SECONDS_MAX: usize = 5_000;
 const PERIODS_MAX: usize = 24;
 
-/// That spans begin in the seconds of many periods, in the way that the table is sorted by: looked up, and not
-/// compared with each of them.
+/// Condition that a span starts in any second of many time ranges. It matches the table's sort key,
+/// so it is a lookup instead of one comparison per range.
 pub(super) fn begins_about(periods_ns: &[Range<u64>]) -> String {
     let mut seconds = BTreeSet::new();
     for period in periods_ns {
@@ -66,10 +66,10 @@ pub(super) fn begins_about(periods_ns: &[Range<u64>]) -> String {
 
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// Few periods with all of these in them: what lies closest together becomes one.
+/// Covers the ranges with fewer ranges by merging across the smallest gaps.
 fn joined(periods: &[Range<u64>]) -> Vec<Range<u64>> {
     let mut periods = periods.to_vec();
-    periods.order_by_key(|it| it.start);
+    periods.order_by_key(|period| period.start);
     let mut gaps: Vec<u64> =
         periods.windows(2).map(|two| two[1].start.saturating_sub(two[0].end)).collect();
     gaps.order_by(|a, b| b.cmp(a));
@@ -91,26 +91,27 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_stay_texts() {
+    fn literals_and_identifiers_are_escaped() {
         assert_eq!(text(r"it's \' OR 1"), r"'it\'s \\\' OR 1'");
         assert_eq!(name("a`b"), r"`a\`b`");
         assert_eq!(texts(["a", "b"]), "'a', 'b'");
     }
 
     #[test]
-    fn many_periods_are_looked_up_or_become_few() {
+    fn many_time_ranges_are_listed_or_merged() {
         let seconds = |from: u64, until: u64| from * SECOND_NS..until * SECOND_NS;
         let found = begins_about(&[seconds(5, 7), seconds(6, 8)]);
         assert_eq!(found, "toDateTime(Timestamp) IN (5, 6, 7)");
-        let long: Vec<_> = (0..100).map(|it| seconds(it * 1_000, it * 1_000 + 500 + it)).collect();
+        let long: Vec<_> =
+            (0..100).map(|index| seconds(index * 1_000, index * 1_000 + 500 + index)).collect();
         let condition = begins_about(&long);
         assert!(condition.matches(" OR ").count() < PERIODS_MAX, "{condition}");
-        assert!(joined(&long).iter().any(|it| it.contains(&(50_400 * SECOND_NS))));
+        assert!(joined(&long).iter().any(|period| period.contains(&(50_400 * SECOND_NS))));
         assert_eq!(begins_in_one(&[]), "0");
     }
 
     #[test]
-    fn moments_have_nanoseconds() {
+    fn timestamps_have_nanoseconds() {
         let at_ns = 1_790_000_000_000_000_001;
         assert_eq!(moment(at_ns), "toDateTime64('2026-09-21 14:13:20.000000001', 9, 'UTC')");
     }

@@ -1,4 +1,4 @@
-//! All requests of a period, counted: by operation and by time, each by how long they took.
+//! Latency histograms of all requests in a time range, per operation and per time bucket.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -7,18 +7,18 @@ use serde::Deserialize;
 
 use super::ClickHouseError;
 use super::durations::{Durations, STEP};
-use super::question::{Question, rows};
+use super::question::{SqlQuery, rows};
 use super::source::Source;
 use super::spans::number;
 use super::table::START;
 use raftlens_model::sorting::Order as _;
 
-/// Into so many parts the period is divided.
+/// Number of time buckets.
 pub(crate) const SLOTS: u64 = 512;
-/// More rows than this are not looked at: the rarest are left out.
+/// Maximum number of result rows; the rarest groups are omitted.
 pub(crate) const ROWS_MAX: u32 = 200_000;
 
-/// Requests that begin with one operation.
+/// Statistics of one root operation.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Operation {
     pub(crate) service: String,
@@ -27,12 +27,12 @@ pub(crate) struct Operation {
     pub(crate) failed: u64,
 }
 
-/// What was counted.
+/// Statistics of all requests in a time range.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Survey {
-    /// Those with the most requests first.
+    /// Sorted by descending request count.
     pub(crate) operations: Vec<Operation>,
-    /// How long the requests took that begin in each part of the period.
+    /// Latency histogram of the requests that start in each time bucket.
     pub(crate) slots: Vec<Durations>,
     pub(crate) period_ns: Range<u64>,
 }
@@ -53,7 +53,7 @@ struct Row {
 }
 
 impl Survey {
-    /// How long a part of the period is.
+    /// Width of a time bucket, in nanoseconds.
     pub(crate) fn slot_ns(period_ns: &Range<u64>) -> u64 {
         ((period_ns.end - period_ns.start) / SLOTS).max(1)
     }
@@ -76,7 +76,7 @@ impl Survey {
                        [1, \"SERVICE\", \"OPERATION\", 0, 230, 10000, 0]\n\
                        [0, \"\", \"\", 100, 200, 1010000, 0]";
         let question =
-            Question::new("how many requests there are, and how long they took", sql, example);
+            SqlQuery::new("how many requests there are, and how long they took", sql, example);
         let mut survey = Survey { period_ns, ..Survey::default() };
         survey.slots.resize(SLOTS as usize + 1, Durations::default());
         let mut operations: BTreeMap<(String, String), Operation> = BTreeMap::new();
@@ -97,17 +97,17 @@ impl Survey {
             ..it
         };
         survey.operations = operations.into_iter().map(named).collect();
-        survey.operations.order_by_key(|it| std::cmp::Reverse(it.durations.count()));
+        survey.operations.order_by_key(|operation| std::cmp::Reverse(operation.durations.count()));
         Ok(survey)
     }
 
-    /// How many requests there are.
+    /// Total number of requests.
     pub(crate) fn requests(&self) -> u64 {
         self.slots.iter().map(Durations::count).sum()
     }
 
-    /// Periods with so many requests together, `parts` of them, spread as the requests are: within each, all
-    /// that happened at the same time can be seen.
+    /// Chooses `parts` time windows that hold `requests` requests in total, at evenly spaced
+    /// quantiles of the traffic. Sampling whole windows keeps concurrent requests together.
     pub(crate) fn windows(&self, requests: u64, parts: u64) -> Vec<Range<u64>> {
         let all = self.requests();
         if all <= requests {
@@ -127,7 +127,7 @@ impl Survey {
         windows
     }
 
-    /// When so many requests had begun, as if they came evenly within each part of the period.
+    /// Time by which `requests` requests had started, interpolated linearly within a time bucket.
     fn time_ns(&self, mut requests: f64) -> u64 {
         let slot_ns = Survey::slot_ns(&self.period_ns);
         for (slot, durations) in (0..).zip(&self.slots) {
@@ -142,7 +142,7 @@ impl Survey {
     }
 }
 
-/// That a span failed; older exporters wrote it in the second way.
+/// Condition for a failed span; older exporters wrote the second value.
 pub(crate) const FAILED: &str = "StatusCode IN ('Error', 'STATUS_CODE_ERROR')";
 
 #[cfg(test)]
@@ -156,14 +156,14 @@ mod tests {
     }
 
     #[test]
-    fn windows_are_where_the_requests_are() {
+    fn windows_follow_traffic() {
         let mut counts = [0; SLOTS as usize];
         (counts[10], counts[400]) = (1_000, 3_000);
         let windows = survey(&counts).windows(400, 4);
-        let all_ns: u64 = windows.iter().map(|it| it.end - it.start).sum();
+        let all_ns: u64 = windows.iter().map(|window| window.end - window.start).sum();
         assert_eq!(windows.len(), 4, "{windows:?}");
         assert!(windows[0].start >= 2_000 && windows[0].end <= 2_100, "{windows:?}");
-        assert!(windows[1..].iter().all(|it| it.start >= 41_000 && it.end <= 41_100));
+        assert!(windows[1..].iter().all(|window| window.start >= 41_000 && window.end <= 41_100));
         // 100 of 1,000 in the first one, 300 of 3,000 in the others.
         assert_eq!(all_ns, 10 + 10);
     }

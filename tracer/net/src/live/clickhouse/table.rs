@@ -1,29 +1,29 @@
-//! The table of spans as it stands in this database: the collector's exporter has made several forms of it.
+//! Schema detection for the span table; the Collector's exporter has used several schemas.
 
 use std::collections::BTreeMap;
 
-use super::question::{Database, Question, rows};
+use super::question::{Database, SqlQuery, rows};
 use super::{ClickHouseError, sql};
 
 /// A table with one row for each span.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
-    /// As it stands in a query.
+    /// Quoted table name.
     pub(crate) name: String,
-    /// The types of its columns.
+    /// Column types by column name.
     columns: BTreeMap<String, String>,
 }
 
-/// What the exporter's default form has, as far as somebody asks for it.
+/// The relevant column types of the exporter's default schema.
 const EXAMPLE: [[&str; 2]; 3] = [
     ["Timestamp", "DateTime64(9)"],
     ["SpanAttributes", "Map(LowCardinality(String), String)"],
     ["ResourceAttributes", "Map(LowCardinality(String), String)"],
 ];
-/// Without these nothing can be told.
+/// Required columns.
 const NEEDED: [&str; 6] = ["Timestamp", "Duration", "TraceId", "SpanId", "SpanName", "ServiceName"];
-/// Columns of spans in the order in which a [`SpanRow`](super::spans::SpanRow) has them, with what stands for one
-/// that is missing.
+/// Span columns in the field order of [`SpanRow`](super::spans::SpanRow), each with a default for
+/// when it is missing.
 const OF_SPANS: [(&str, &str); 21] = [
     ("TraceId", "''"),
     ("SpanId", "''"),
@@ -49,20 +49,20 @@ const OF_SPANS: [(&str, &str); 21] = [
 ];
 
 impl Table {
-    /// Asks which columns there are.
+    /// Queries the table's columns.
     pub(crate) fn look_up(database: &dyn Database, name: String) -> Result<Table, ClickHouseError> {
-        let of_form = EXAMPLE.iter().map(|it| (it[0], it[1]));
+        let of_form = EXAMPLE.iter().map(|column| (column[0], column[1]));
         let others = OF_SPANS.iter().map(|(column, _)| (*column, "String"));
         let known: BTreeMap<&str, &str> = others.chain(of_form).collect();
         let example: Vec<String> =
             known.iter().map(|(column, kind)| format!("[\"{column}\", \"{kind}\"]")).collect();
-        let question = Question::new(
+        let question = SqlQuery::new(
             "the columns of the table",
-            // Which needs no right but to read the table.
+            // This needs only read access to the table.
             format!("DESCRIBE TABLE {name}"),
             example.join("\n"),
         );
-        // The name of each, its type, and more.
+        // Each row has the column's name, its type, and further fields.
         let columns: Vec<Vec<String>> = rows(database, &question)?;
         let columns: BTreeMap<String, String> = columns
             .into_iter()
@@ -83,31 +83,31 @@ impl Table {
         Ok(Table { name, columns })
     }
 
-    /// The value of an attribute as text; empty if a span has none. `column` is that of spans, or of their
-    /// resources.
+    /// SQL expression for an attribute value as a string, empty if absent. `column` holds either
+    /// span or resource attributes.
     pub(crate) fn attribute(&self, column: &str, key: &str) -> String {
         let kind = self.columns.get(column).map_or("", String::as_str);
         if kind.starts_with("JSON") || kind.starts_with("Object") {
-            // A key with dots in it is a path.
+            // A dotted key is a JSON path.
             let path: Vec<String> = key.split('.').map(sql::name).collect();
             return format!("ifNull(toString({column}.{}), '')", path.join("."));
         }
         format!("{column}[{}]", sql::text(key))
     }
 
-    /// The attributes of a span and of its resource as lists of keys with their values; none where a column
-    /// cannot be taken apart.
+    /// SQL expressions for the span and resource attributes as arrays of key-value pairs; `None`
+    /// unless both columns are maps.
     pub(crate) fn pairs(&self) -> Option<[String; 2]> {
         let columns = ["SpanAttributes", "ResourceAttributes"];
         let is_map =
-            |column: &&str| self.columns.get(*column).is_some_and(|it| it.starts_with("Map"));
+            |column: &&str| self.columns.get(*column).is_some_and(|kind| kind.starts_with("Map"));
         columns
             .iter()
             .all(is_map)
             .then(|| columns.map(|it| format!("CAST({it}, 'Array(Tuple(String, String))')")))
     }
 
-    /// The columns of whole spans.
+    /// The `SELECT` list for complete spans.
     pub(super) fn columns_of_spans(&self) -> String {
         let column = |(name, otherwise): &(&str, &str)| match self.columns.contains_key(*name) {
             true if *name == "Events.Timestamp" => {
@@ -122,5 +122,5 @@ impl Table {
     }
 }
 
-/// When a span began, in nanoseconds since the Unix epoch.
+/// SQL expression for a span's start time, in nanoseconds since the Unix epoch.
 pub(crate) const START: &str = "toUnixTimestamp64Nano(toDateTime64(Timestamp, 9))";

@@ -1,4 +1,4 @@
-//! The address of a running Tempo, with what is wanted from it.
+//! Parses a `tempo:` URL into a query.
 
 use std::str::FromStr;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use serde_json::Value;
 use super::{TEMPO_SCHEME, TempoError};
 use raftlens_model::TraceId;
 
-/// An address of a running Tempo with what is wanted from it; made by [`FromStr`].
+/// A Tempo endpoint and query parameters, parsed with [`FromStr`].
 #[derive(Clone, Debug, PartialEq)]
 pub struct TempoQuery {
     pub(super) base: Url,
@@ -69,12 +69,12 @@ impl FromStr for TempoQuery {
 }
 
 impl TempoQuery {
-    /// What is asked for, in TraceQL.
+    /// The query in TraceQL.
     pub(super) fn trace_ql(&self) -> String {
         if let Some(query) = &self.query {
             return query.clone();
         }
-        // A text of TraceQL escapes as one of JSON does.
+        // TraceQL strings use JSON escaping.
         let service = self
             .service
             .as_ref()
@@ -86,20 +86,20 @@ impl TempoQuery {
         format!("{{ {} }}", all.into_iter().flatten().collect::<Vec<_>>().join(" && "))
     }
 
-    /// The same question about what this one leaves out for being fast; `None` if it leaves out nothing for
-    /// that.
+    /// The baseline query: the traces that this one excludes for being faster than `minDuration`.
+    /// `None` if it excludes none for that reason.
     pub fn faster(&self) -> Option<TempoQuery> {
         let is_search = self.trace_ids.is_empty() && self.query.is_none();
         let min = self.min_duration.filter(|_| is_search)?;
         Some(TempoQuery { min_duration: None, max_duration: Some(min), ..self.clone() })
     }
 
-    /// The question about one trace, to the same Tempo.
+    /// Returns a query for one trace on the same server.
     pub fn of_trace(&self, id: TraceId) -> TempoQuery {
         TempoQuery { trace_ids: vec![id], ..self.clone() }
     }
 
-    /// How many traces are asked for at most.
+    /// Maximum number of traces requested.
     pub fn limit(&self) -> usize {
         self.limit
     }

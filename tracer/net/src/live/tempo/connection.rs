@@ -1,4 +1,4 @@
-//! Asks a running Tempo over HTTP: for the ids of traces, and for their spans.
+//! Tempo HTTP client: searches for trace IDs and fetches their spans.
 
 use std::cell::Cell;
 use std::ops::Range;
@@ -13,12 +13,12 @@ use raftlens_formats::format::{FormatError, ReadReport, read_partial};
 use raftlens_model::duration::write_duration;
 use raftlens_model::redact::mask_echoes;
 
-/// The longest time that Tempo searches at once, unless it is told otherwise: a week.
-const MOST_SEARCHED_S: u64 = 168 * 3_600;
-/// Where a trace is, by its id.
+/// Tempo's default maximum search range, one week, in seconds.
+const MAX_SEARCH_RANGE_S: u64 = 168 * 3_600;
+/// Path prefix for fetching a trace by ID.
 const TRACES: &str = "/api/traces/";
 
-/// A Tempo that is asked.
+/// A connection to a Tempo server.
 pub(crate) struct Connection<'a> {
     client: Client,
     headers: HeaderMap,
@@ -36,7 +36,7 @@ impl<'a> Connection<'a> {
         Ok(Connection { client, headers, query, received_bytes: Cell::new(0) })
     }
 
-    /// The spans of traces, if any is there, and the ids of those that are not.
+    /// Fetches traces by ID. Returns their spans, if any were found, and the missing IDs.
     pub(crate) fn traces(
         &self,
         ids: &[String],
@@ -48,7 +48,7 @@ impl<'a> Connection<'a> {
                     bytes.extend(answer);
                     bytes.push(b'\n');
                 }
-                // It was there when Tempo selected it, and Tempo forgets.
+                // The trace may have expired since the search.
                 None => missing.push(id.clone()),
             }
         }
@@ -62,7 +62,7 @@ impl<'a> Connection<'a> {
         }
     }
 
-    /// The ids of the traces that Tempo selects, the latest first.
+    /// Searches for trace IDs, newest first.
     pub(crate) fn search(
         &self,
         trace_ql: &str,
@@ -70,7 +70,7 @@ impl<'a> Connection<'a> {
         limit: usize,
     ) -> Result<Vec<String>, TempoError> {
         let Range { start: first_s, end: mut end_s } = period_s;
-        let mut most_s = MOST_SEARCHED_S;
+        let mut most_s = MAX_SEARCH_RANGE_S;
         let mut ids: Vec<String> = Vec::new();
         while end_s > first_s && ids.len() < limit {
             let start_s = first_s.max(end_s.saturating_sub(most_s));
@@ -83,8 +83,8 @@ impl<'a> Connection<'a> {
             let text = match self.get("/api/search", &parameters) {
                 Ok(answer) => answer.unwrap_or_default(),
                 Err(TempoError::Status { status: 400, body }) => {
-                    // Operators may allow less, and Tempo says how much.
-                    match most_allowed_s(&body).filter(|allowed| *allowed < most_s) {
+                    // The operator may have set a lower maximum, which the error states.
+                    match max_allowed_s(&body).filter(|allowed| *allowed < most_s) {
                         Some(allowed) => {
                             most_s = allowed;
                             continue;
@@ -96,7 +96,7 @@ impl<'a> Connection<'a> {
             };
             let found: Value = serde_json::from_slice(&text).unwrap_or_default();
             let traces = found.get("traces").and_then(Value::as_array).into_iter().flatten();
-            for id in traces.filter_map(|it| it.get("traceID")?.as_str()) {
+            for id in traces.filter_map(|trace| trace.get("traceID")?.as_str()) {
                 if !ids.iter().any(|known| known == id) {
                     ids.push(id.to_owned());
                 }
@@ -106,7 +106,7 @@ impl<'a> Connection<'a> {
         Ok(ids)
     }
 
-    /// What Tempo answers; `None` for a trace that is not there.
+    /// Sends a GET request and returns the body; `None` if the trace is not found.
     pub(super) fn get(
         &self,
         path: &str,
@@ -138,7 +138,7 @@ impl<'a> Connection<'a> {
 
 impl TempoQuery {
     fn unreachable(&self, error: &reqwest::Error) -> TempoError {
-        // Not the whole address, which may have a password.
+        // Omit the full URL, which may contain a password.
         let host = self.base.host_str().unwrap_or_default();
         let address = format!("{host}:{}", self.base.port_or_known_default().unwrap_or_default());
         let reason = match error.is_timeout() {
@@ -149,7 +149,7 @@ impl TempoQuery {
     }
 }
 
-/// An answer is an object; pages that ask for a login are not, whatever their status.
+/// Rejects a body that is not a JSON object, such as a login page, regardless of its status.
 fn must_be_json(answer: &[u8]) -> Result<(), TempoError> {
     match answer.trim_ascii_start().first() {
         Some(b'{') | None => Ok(()),
@@ -161,8 +161,9 @@ fn must_be_json(answer: &[u8]) -> Result<(), TempoError> {
     }
 }
 
-/// The seconds in `range specified by start and end exceeds 24h0m0s. received ...`.
-fn most_allowed_s(refusal: &str) -> Option<u64> {
+/// Parses the limit, in seconds, from `range specified by start and end exceeds 24h0m0s. received
+/// ...`.
+fn max_allowed_s(refusal: &str) -> Option<u64> {
     let (_, rest) = refusal.split_once("exceeds ")?;
     let mut sum_s = 0;
     let mut number = 0_u64;

@@ -1,37 +1,37 @@
-//! Why a running Tempo gave no traces, and what to do about it.
+//! Tempo errors, with suggested fixes.
 
 use super::HEADERS;
 use raftlens_formats::format::FormatError;
 
-/// Traces could not be read from a running Tempo.
+/// A failed Tempo query.
 #[derive(Debug, thiserror::Error)]
 pub enum TempoError {
-    /// The address or one of its parameters makes no sense.
+    /// The URL or one of its parameters is invalid.
     #[error("{0}; expected tempo:http://HOST:3200?service=NAME&minDuration=500ms")]
     Address(String),
-    /// The variable with headers cannot be read.
+    /// The headers environment variable is malformed.
     #[error("{HEADERS} is not a list of name=value, separated by commas")]
     Headers,
-    /// Nobody answers, or not in time.
+    /// The server is unreachable or timed out.
     #[error("Tempo at {address} cannot be reached: {reason}")]
     Unreachable {
-        /// Where.
+        /// The server's address.
         address: String,
-        /// What the connection said.
+        /// The connection error.
         reason: String,
     },
-    /// Tempo refused.
+    /// Tempo returned an error status.
     #[error("Tempo answered {status}: {body}")]
     Status {
-        /// The status of HTTP.
+        /// The HTTP status code.
         status: u16,
-        /// How the body begins.
+        /// The start of the body.
         body: String,
     },
     /// Nothing matches.
     #[error("Tempo has no trace for {0}; widen the query, for instance with a longer lookback")]
     NoTraces(String),
-    /// The answer is damaged.
+    /// The response is malformed.
     #[error("Tempo's answer: {0}")]
     Format(#[from] FormatError),
 }

@@ -1,4 +1,4 @@
-//! Tempo's own aggregation, TraceQL metrics: series of counts over one period.
+//! TraceQL metrics client: series of span counts over one time range.
 
 use std::cell::RefCell;
 use std::collections::HashMap;
@@ -11,31 +11,32 @@ use super::{Connection, TempoError, TempoQuery, now_s};
 use crate::live::clickhouse::number;
 use raftlens_model::Value;
 
-/// Tempo leaves out the latest spans, so a period that ends later grows from one query to the next.
+/// Seconds by which the range ends before now. Tempo omits the latest spans, so counts for a later
+/// range would grow between queries.
 const RECENT_S: u64 = 30;
-/// Into so many steps the period is divided.
+/// Number of steps in the time range.
 const STEPS: u64 = 120;
 
-/// Tempo did not count the requests. Its traces may be fetched all the same.
+/// A failed TraceQL metrics query. Fetching traces may still work.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TempoMetricsError {
-    /// It does not know the path.
+    /// The server has no metrics endpoint.
     #[error("Tempo has no TraceQL metrics")]
     Absent,
-    /// The period is longer than its operator allows, which is this, in Tempo's words.
+    /// The time range exceeds the configured maximum, given here as Tempo reported it.
     #[error("Tempo counts over no longer a lookback than {0}")]
     TooLong(String),
-    /// It gave a part of the series.
+    /// Tempo returned only some of the series.
     #[error("Tempo has more series than it answers with")]
     Partial,
-    /// It counts none of what it has traces of, or the other way round.
+    /// Tempo counts no spans although it has matching traces, or vice versa.
     #[error("Tempo's metrics do not match its traces")]
     Mismatch,
-    /// The answer has another form.
+    /// The response has an unexpected format.
     #[error("Tempo's metrics cannot be read ({0})")]
     Answer(#[from] serde_json::Error),
-    /// It refused, or did not answer.
+    /// The request was rejected or got no response.
     #[error("TraceQL metrics failed ({})", .0.to_string().lines().next().unwrap_or_default())]
     Failed(#[from] TempoError),
 }
@@ -47,7 +48,7 @@ struct Answer {
     status: Json,
 }
 
-/// The spans with the same labels. What is zero is left out of an answer.
+/// The counts for one label set. Responses omit zero values.
 #[derive(Default, Deserialize)]
 #[serde(default)]
 pub(crate) struct Series {
@@ -71,9 +72,9 @@ struct Sample {
     value: Json,
 }
 
-/// `"NaN"` stands for none. Sums of counts have to fit, whatever is answered.
+/// Converts a value to a count: `"NaN"` is zero, and the cap keeps sums from overflowing.
 fn as_count(value: &Json) -> u64 {
-    value.as_f64().map_or(0, |it| it.round().min(1e12) as u64)
+    value.as_f64().map_or(0, |count| count.round().min(1e12) as u64)
 }
 
 impl Series {
@@ -81,7 +82,7 @@ impl Series {
         as_count(&self.value)
     }
 
-    /// Its labels that have a plain value.
+    /// The labels with scalar values.
     pub(crate) fn labels(&self) -> impl Iterator<Item = (&str, Value)> {
         self.labels.iter().filter_map(|label| {
             let (kind, value) = label.value.as_object()?.iter().next()?;
@@ -100,24 +101,24 @@ impl Series {
         self.labels().find(|(it, _)| *it == key).map(|(_, value)| value)
     }
 
-    /// The text of a label; empty if there is none.
+    /// String value of a label; empty if absent.
     pub(crate) fn text(&self, key: &str) -> String {
         self.label(key).as_ref().and_then(Value::as_str).unwrap_or_default().to_owned()
     }
 }
 
-/// A Tempo that is asked about one period.
+/// A metrics client for one time range.
 pub(crate) struct Metrics<'a> {
     pub(crate) connection: Connection<'a>,
     /// In seconds since the Unix epoch.
     pub(crate) period_s: Range<u64>,
     step_s: u64,
-    /// Each query reads the whole period, so none is sent twice.
+    /// Cached counts, because every query scans the whole time range.
     counted: RefCell<HashMap<String, u64>>,
 }
 
 impl<'a> Metrics<'a> {
-    /// None if the address selects traces in a way of its own, so that it is not about all requests.
+    /// Returns `None` if the URL has its own trace filter and so does not cover all requests.
     pub(crate) fn open(query: &'a TempoQuery) -> Result<Option<Self>, TempoError> {
         if query.query.is_some() || query.max_duration.is_some() || !query.trace_ids.is_empty() {
             return Ok(None);
@@ -132,17 +133,17 @@ impl<'a> Metrics<'a> {
         }))
     }
 
-    /// All series of a query, each with one value.
+    /// Runs an instant query and returns all series.
     pub(crate) fn series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
         self.ask("query", query, &[])?.whole()
     }
 
-    /// As many of them as Tempo gives.
+    /// Runs an instant query, accepting a partial result.
     pub(crate) fn some_series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
         Ok(self.ask("query", query, &[])?.series)
     }
 
-    /// How many such spans there are.
+    /// Counts the matching spans.
     pub(crate) fn count(&self, spans: &str) -> Result<u64, TempoMetricsError> {
         if let Some(count) = self.counted.borrow().get(spans) {
             return Ok(*count);
@@ -153,14 +154,14 @@ impl<'a> Metrics<'a> {
         Ok(count)
     }
 
-    /// How many began in each step of the period.
+    /// Counts the matching spans that start in each step.
     pub(crate) fn by_step(&self, spans: &str) -> Result<Vec<u64>, TempoMetricsError> {
         let more = [("step", format!("{}s", self.step_s))];
         let all =
             self.ask("query_range", &format!("{spans} | count_over_time()"), &more)?.whole()?;
-        // Tempo widens the period to multiples of the step.
+        // Tempo aligns the range to multiples of the step.
         let mut steps = vec![0; STEPS as usize + 2];
-        for sample in all.iter().flat_map(|it| &it.samples) {
+        for sample in all.iter().flat_map(|series| &series.samples) {
             let at_s = u64::try_from(sample.timestamp_ms / 1_000).unwrap_or(0);
             let step = (at_s / self.step_s).saturating_sub(self.period_s.start / self.step_s);
             steps[step.min(STEPS + 1) as usize] += as_count(&sample.value);
@@ -168,7 +169,8 @@ impl<'a> Metrics<'a> {
         Ok(steps)
     }
 
-    /// When these steps were, whether the time of a sample is the beginning of its step or the end.
+    /// Time range of the steps, in seconds. It is wide enough whether a sample's timestamp marks
+    /// the start or the end of its step.
     pub(crate) fn time_s(&self, steps: Range<usize>) -> Range<u64> {
         let Range { start, end } = self.period_s;
         let at_s = |step: usize| (start / self.step_s + step as u64) * self.step_s;
@@ -203,7 +205,7 @@ fn refusal(error: TempoError) -> TempoMetricsError {
         TempoError::Status { status: 400, body } if body.contains("range") => {
             let (_, rest) = body.split_once("exceeds ").unwrap_or_default();
             let mut words = rest.split([' ', '.', '\n']);
-            match words.find(|it| it.starts_with(|first: char| first.is_ascii_digit())) {
+            match words.find(|word| word.starts_with(|first: char| first.is_ascii_digit())) {
                 Some(allowed) => TempoMetricsError::TooLong(allowed.to_owned()),
                 None => error.into(),
             }

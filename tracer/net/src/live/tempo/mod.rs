@@ -1,5 +1,4 @@
-//! Reads traces from a running Grafana Tempo. Tempo selects, by TraceQL; what it selected is fetched
-//! trace by trace.
+//! Reads traces from Grafana Tempo: runs a TraceQL search, then fetches each trace by ID.
 //!
 //! ```no_run
 //! use raftlens_tracer::live::TempoQuery;
@@ -15,20 +14,20 @@
 //! |---|---|---|
 //! | `service` | the service of a span in the trace | any |
 //! | `minDuration`, `maxDuration` | how long the trace took, e.g. `500ms` | any |
-//! | `q` | a query of TraceQL, instead of these three | |
+//! | `q` | a TraceQL query, instead of these three | |
 //! | `lookback` | how far back, e.g. `15m`, `3d` | `1h` |
-//! | `limit` | at most so many traces | 200 |
+//! | `limit` | maximum number of traces | 200 |
 //! | `traceID` | this trace and no search; may be repeated | |
-//! | `timeout` | how long an answer may take | `60s` |
+//! | `timeout` | response timeout | `60s` |
 //!
-//! Headers, for a tenant or a token, are taken from the variable `RAFTLENS_TEMPO_HEADERS`, such as
+//! Headers for a tenant or token come from `RAFTLENS_TEMPO_HEADERS`, such as
 //! `X-Scope-OrgID=team-a,Authorization=Bearer%20...`; they are never printed.
 //!
-//! Tempo searches no more than a week at a time, or whatever its operator has set; a longer `lookback`
-//! becomes several searches, the latest first.
+//! Tempo limits a search to one week, or to its configured maximum. A longer `lookback` is split
+//! into several searches, newest first.
 //!
-//! This follows Tempo's documented interface, and was tried against its documented answers, not against
-//! a running Tempo.
+//! The client follows Tempo's documented API. It was tested against the documented responses, not
+//! against a running Tempo.
 
 mod address;
 mod connection;
@@ -46,23 +45,23 @@ use raftlens_formats::format::ReadReport;
 pub use address::TempoQuery;
 pub use error::TempoError;
 
-/// What an input begins with that is a running Tempo and not a file.
+/// Prefix that marks an input as a Tempo URL instead of a file.
 pub const TEMPO_SCHEME: &str = "tempo:";
-/// Headers that go with each request.
+/// Environment variable with headers for every request.
 const HEADERS: &str = "RAFTLENS_TEMPO_HEADERS";
 
-/// The clock of whoever made the spans may be ahead of this one.
+/// Allowance for clock skew, in seconds: the traced host's clock may be ahead of ours.
 const CLOCK_TOLERANCE_S: u64 = 60;
 
-/// What Tempo gave.
+/// Traces fetched from Tempo.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct TempoFetched {
-    /// The spans, and what is odd about them. Its `error` is empty.
+    /// The spans and any warnings. Its `error` is `None`.
     pub report: ReadReport,
-    /// The ids of traces that were asked for, or selected, and are not there.
+    /// IDs of traces that were requested or matched by the search, but not found.
     pub missing: Vec<String>,
-    /// Whether there are as many traces as were asked for, so that there may be more.
+    /// Whether the trace limit was reached, so that more traces may exist.
     pub is_limit_reached: bool,
 }
 
@@ -71,16 +70,16 @@ impl TempoQuery {
     ///
     /// # Errors
     ///
-    /// [`TempoError`], also when there are no traces.
+    /// [`TempoError`], including when there are no traces.
     pub fn fetch(&self) -> Result<ReadReport, TempoError> {
         self.fetch_told().map(|fetched| fetched.report)
     }
 
-    /// Fetches the traces, and says what of them is not there.
+    /// Fetches the traces and reports which are missing.
     ///
     /// # Errors
     ///
-    /// [`TempoError`], also when there are no traces.
+    /// [`TempoError`], including when there are no traces.
     pub fn fetch_told(&self) -> Result<TempoFetched, TempoError> {
         let connection = Connection::new(self)?;
         let now_s = now_s();

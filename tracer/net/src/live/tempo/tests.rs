@@ -1,4 +1,4 @@
-//! Searches and traces, against answers as Tempo documents them.
+//! Tests of search and fetch against Tempo's documented responses.
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
@@ -14,7 +14,7 @@ const TRACE: &str = r#"{"batches":[{"resource":{"attributes":[{"key":"service.na
     "scopeSpans":[{"spans":[{"traceId":"AAAAAAAAAAAAAAAAAAAAoQ==","spanId":"AAAAAAAAAAE=","name":"GET /cart",
     "startTimeUnixNano":"1790000000000000000","endTimeUnixNano":"1790000000557000000"}]}]}]}"#;
 
-/// Answers one request after the other, each with a status and a body; gives what was asked for.
+/// Mock server that sends the given statuses and bodies in order, and returns the request lines.
 fn serve(answers: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
@@ -41,7 +41,7 @@ fn serve(answers: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<S
 }
 
 #[test]
-fn what_tempo_selects_is_fetched() {
+fn search_results_are_fetched() {
     let (address, server) = serve(vec![(200, FOUND), (200, TRACE)]);
     let query: TempoQuery =
         format!("tempo:http://{address}?service=shop&minDuration=500ms").parse().unwrap();
@@ -59,7 +59,7 @@ fn what_tempo_selects_is_fetched() {
 }
 
 #[test]
-fn a_trace_that_is_gone_costs_no_other() {
+fn missing_trace_does_not_fail_the_fetch() {
     let two = r#"{"traces":[{"traceID":"a2"},{"traceID":"a1"}]}"#;
     let (address, server) = serve(vec![(200, two), (404, "trace not found"), (200, TRACE)]);
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
@@ -70,7 +70,7 @@ fn a_trace_that_is_gone_costs_no_other() {
 }
 
 #[test]
-fn tempo_is_asked_for_no_longer_time_than_it_allows() {
+fn searches_respect_the_maximum_range() {
     let refusal = "range specified by start and end exceeds 24h0m0s. received start=1 end=2";
     let (address, server) =
         serve(vec![(400, refusal), (200, "{}"), (200, "{}"), (200, FOUND), (200, TRACE)]);
@@ -88,7 +88,7 @@ fn tempo_is_asked_for_no_longer_time_than_it_allows() {
 }
 
 #[test]
-fn a_page_that_asks_for_a_login_is_no_answer() {
+fn login_page_is_rejected() {
     let (address, server) = serve(vec![(200, "<!doctype html><title>Log in</title>")]);
     let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
     let error = query.fetch().unwrap_err().to_string();
