@@ -1,6 +1,6 @@
-//! Records spans, reads and writes trace files, and says how spans hang together.
+//! Span recording, trace file I/O, trace assembly and latency analysis.
 //!
-//! # Start
+//! # Quick start
 //!
 //! ```
 //! # #[cfg(not(feature = "otel"))]
@@ -31,20 +31,20 @@
 //!
 //! # Concepts
 //!
-//! - A **[span](model::Span)** is one operation, with times in nanoseconds. A
-//!   [`TraceSet`](model::TraceSet) holds the spans of any number of traces; every reader fills it,
-//!   and every writer, analysis and chart takes it. It knows nothing of how spans were collected.
-//! - A **hand-over** (queue, callback, batch, message) is a link with a `link.kind`, never a child:
-//!   see [`TraceContext`], and [`conventions`] for all names that give a span its place in a chart.
-//! - A **[format](mod@format)** is a way to write traces to a file: OTLP, Jaeger JSON, Chrome trace
-//!   events, and Zipkin to read. Each is told by content, read as far as it is whole, and written
-//!   atomically; a table says what each cannot hold.
-//! - **[Explanations](explain)** say where the time of a read went, and why.
-//! - **[The reader's view](reader_view)** is a trace as people want to open it in a
-//!   [viewer] such as Jaeger's.
-//! - **[Views](view)** are what explaining looks at of a span, whatever form the span has.
+//! - A **[span](model::Span)** is one operation, with timestamps in nanoseconds. A
+//!   [`TraceSet`](model::TraceSet) holds the spans of any number of traces. Every reader produces
+//!   one, and every writer, analysis and chart consumes one, however the spans were collected.
+//! - An asynchronous **handoff** (queue, callback, batch, message) is a span link with a
+//!   `link.kind`, never a child span: see [`TraceContext`]. [`conventions`] lists the names that
+//!   place a span in a chart.
+//! - The **[file formats](mod@format)** are OTLP, Jaeger JSON, Chrome trace events and Zipkin (read
+//!   only). A format is detected from the content, a truncated file is read as far as it is intact,
+//!   and writes are atomic. A table lists what each format cannot represent.
+//! - **[Explanations](explain)** attribute the latency of a read to wait states and name the cause.
+//! - **[The reader's view](reader_view)** redraws a trace for a [viewer] such as the Jaeger UI.
+//! - **[Views](view)** give the analysis uniform access to any span representation.
 //! - **[Redaction](redact)** removes credentials and SQL literals before a report is shared.
-//! - **[Assembly](assemble)** puts spans together; **[the golden form](normalize)** compares runs.
+//! - **[Assembly](assemble)** builds span trees; **[the golden form](normalize)** compares runs.
 //!
 //! # Crates
 //!
@@ -60,27 +60,27 @@
 //!
 //! # When a span ends
 //!
-//! A span ends when it is left for the last time, or later if an event was recorded after that; a
-//! span that was never entered ends when its last handle is dropped. So a span that stands for
-//! waiting should be held and not entered.
+//! A span ends at its last exit, or at its last event if that is later. A span that was never
+//! entered ends when its last handle is dropped. To measure a wait, hold the span without entering
+//! it.
 //!
 //! # Features
 //!
-//! - `otel` (default): recording, through `tracing-opentelemetry`. Without it the crate is the
-//!   plain model, formats and analysis, and needs neither `tracing` nor OpenTelemetry.
-//! - `recorder` (default): the flight recorder, see its module; needs `tracing` and no OpenTelemetry.
-//! - `simulated`: recording simulations, see its module: needs `tracing` alone.
-//! - `otlp`: sending to a collector or Jaeger, as OTLP over HTTP. Not default, since its HTTP
-//!   client more than doubles the time that the crate and its dependencies take to build.
-//! - `otlp-grpc`: the same over gRPC.
-//! - `live`: reading from a running Jaeger, see its module.
-//! - `clickhouse`: the same from a ClickHouse, which also counts what it has.
-//! - `receiver`: receiving OTLP over gRPC and HTTP into files, see its module.
+//! - `otel` (default): recording through `tracing-opentelemetry`. The model, formats and analysis
+//!   need neither `tracing` nor OpenTelemetry.
+//! - `recorder` (default): the flight recorder. Needs `tracing`, but not OpenTelemetry.
+//! - `simulated`: recording of simulations. Needs only `tracing`.
+//! - `otlp`: OTLP/HTTP export to a collector or Jaeger. Off by default, because its HTTP
+//!   client more than doubles the build time of the crate and its dependencies.
+//! - `otlp-grpc`: OTLP/gRPC export.
+//! - `live`: queries to a running Jaeger.
+//! - `clickhouse`: queries to ClickHouse, including counts of the stored data.
+//! - `receiver`: an OTLP/gRPC and OTLP/HTTP receiver that writes files.
 //!
-//! # What it never does
+//! # Guarantees
 //!
-//! Recording never blocks the program on a file or a receiver and never fails it: what finds no
-//! room is dropped and counted (`Guard::counts`). No input makes a reader panic.
+//! Recording never blocks the program on a file or a receiver and never makes it fail. Data that
+//! does not fit the buffers is dropped and counted (`Guard::counts`). No input makes a reader panic.
 
 pub use raftlens_analysis::explain;
 pub use raftlens_analysis::show::{reader_view, selection, viewer};

@@ -1,9 +1,12 @@
-//! Puts spans together: children under their parents, followers behind what they follow.
+//! Trace assembly: resolves parent ids and span links into a graph.
 //!
-//! A trace is a DAG, not a tree: a span has at most one parent, and any number of links to spans
-//! that it follows from. Input may be incomplete or wrong, so parents can be missing (orphans),
-//! ids can occur twice (the first counts, unless they are the halves of one call), and parents can form a
-//! ring (broken at its first span).
+//! A trace is a DAG, not a tree: a span has at most one parent and any number of follows-from
+//! links. Input may be incomplete or malformed:
+//!
+//! - A span whose parent is missing is an orphan.
+//! - Of spans with the same ids the first wins, unless they are the client and server halves of one
+//!   call.
+//! - A cycle of parents is broken at its first span.
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
@@ -16,106 +19,107 @@ use crate::shared_ids::{Call, calls};
 use crate::view::{LinkView, SpanSet, SpanView};
 use crate::{SpanId, TraceId, TraceSet};
 
-/// A hand-over: one link between two spans of the set.
+/// An asynchronous handoff: a link between two spans of the set.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct HandOver<'a> {
-    /// The span that was followed, as an index into [`TraceSet::spans`].
+    /// The link's target, as an index into [`TraceSet::spans`].
     pub from: usize,
-    /// The span that has the link.
+    /// The span that carries the link.
     pub to: usize,
-    /// The link's `link.kind`, if it states one.
+    /// The link's `link.kind` attribute, if set.
     pub kind: Option<&'a str>,
 }
 
-/// How a span hangs in its trace.
+/// The position of a span in its trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Place {
-    /// It names no parent.
+    /// The span has no parent id.
     Root,
-    /// Its parent is in the set.
+    /// The span's parent is in the set, at this index.
     Child(usize),
-    /// It names a parent that is not in the set.
+    /// The span's parent is missing from the set.
     Orphan,
-    /// Its parents lead back to itself; this span was taken as the top of the ring.
+    /// The span is its own ancestor, and the cycle was broken here.
     Ring,
 }
 
-/// One span of a tree, with what hangs below it.
+/// A span and its descendants.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SpanTree {
     /// The index into [`TraceSet::spans`].
     pub span: usize,
-    /// Whether it is a root, or an orphan or ring taken as one.
+    /// The span's position. An orphan, or the span at which a cycle was broken, also heads a tree.
     pub place: Place,
-    /// Its children, earliest first.
+    /// The children, by start time.
     pub children: Vec<SpanTree>,
 }
 
-/// The spans of a set, put together. Spans are named by their index into the set: that of
-/// [`TraceSet::spans`], or of whatever other form the set has.
+/// The parent and link graph of a set of spans.
+///
+/// Spans are identified by their index into [`TraceSet::spans`], or into another span set.
 #[derive(Debug)]
 pub struct Assembly<'a, S = TraceSet> {
     traces: &'a S,
-    by_id: ById,
+    by_id: IdIndex,
     places: Vec<Place>,
-    children: Lists<usize>,
-    /// Sorted when somebody asks.
+    children: AdjacencyLists<usize>,
+    /// Spans without a parent in the set, sorted lazily.
     tops: OnceLock<Vec<usize>>,
-    followers: Lists<HandOver<'a>>,
-    follows: Lists<HandOver<'a>>,
+    followers: AdjacencyLists<HandOver<'a>>,
+    follows: AdjacencyLists<HandOver<'a>>,
 }
 
-/// The spans by their ids: a table of indices alone, so that it stays near the processor when there are
-/// many spans.
+/// A hash index of spans by id. It stores only indices, so that large sets stay in the CPU cache.
 #[derive(Debug)]
-struct ById {
+struct IdIndex {
     table: HashTable<u32>,
     hasher: RandomState,
-    /// Spans with the ids of an earlier one, and that one.
+    /// Pairs of a span with duplicate ids and the first span with those ids.
     again: Vec<(u32, u32)>,
 }
 
-impl ById {
+impl IdIndex {
     fn new(spans: &impl SpanSet) -> Self {
         let hasher = RandomState::default();
         let mut table: HashTable<u32> = HashTable::with_capacity(spans.count());
         let mut again = Vec::new();
-        let key_of = |at: u32| spans.view(at as usize).map(|it| (it.trace_id(), it.span_id()));
+        let key_of =
+            |at: u32| spans.view(at as usize).map(|span| (span.trace_id(), span.span_id()));
         for (at, span) in (0..u32::MAX).zip(spans.views()) {
             let key = (span.trace_id(), span.span_id());
             let is_same = |other: &u32| key_of(*other) == Some(key);
             let place =
-                table.entry(hasher.hash_one(key), is_same, |it| hasher.hash_one(key_of(*it)));
+                table.entry(hasher.hash_one(key), is_same, |index| hasher.hash_one(key_of(*index)));
             let first = *place.or_insert(at).get();
             if first != at {
                 again.push((at, first));
             }
         }
-        ById { table, hasher, again }
+        IdIndex { table, hasher, again }
     }
 
     fn find(&self, spans: &impl SpanSet, key: (TraceId, SpanId)) -> Option<usize> {
-        let is_it = |at: &u32| {
-            spans.view(*at as usize).is_some_and(|it| (it.trace_id(), it.span_id()) == key)
+        let has_key = |at: &u32| {
+            spans.view(*at as usize).is_some_and(|span| (span.trace_id(), span.span_id()) == key)
         };
-        self.table.find(self.hasher.hash_one(key), is_it).map(|at| *at as usize)
+        self.table.find(self.hasher.hash_one(key), has_key).map(|at| *at as usize)
     }
 }
 
-/// A list for each span, all in one piece of memory.
+/// Per-span adjacency lists in compressed sparse row (CSR) layout.
 #[derive(Debug)]
-struct Lists<T> {
-    /// Where the list of each span begins, and where the last one ends.
+struct AdjacencyLists<T> {
+    /// The start offset of each span's list, followed by the end offset of the last.
     starts: Vec<usize>,
     items: Vec<T>,
 }
 
-impl<T: Copy> Lists<T> {
+impl<T: Copy> AdjacencyLists<T> {
     fn empty() -> Self {
-        Lists { starts: Vec::new(), items: Vec::new() }
+        AdjacencyLists { starts: Vec::new(), items: Vec::new() }
     }
 
-    /// Lists of `spans` spans; each item goes to the list of `owner`, in the order that they have.
+    /// Groups `items` into `spans` lists by `owner`, with a stable counting sort.
     fn new(spans: usize, items: &[T], owner: impl Fn(&T) -> usize) -> Self {
         let mut starts = vec![0; spans + 1];
         for item in items {
@@ -124,7 +128,9 @@ impl<T: Copy> Lists<T> {
         for at in 0..spans {
             starts[at + 1] += starts[at];
         }
-        let Some(first) = items.first() else { return Lists { starts, items: Vec::new() } };
+        let Some(first) = items.first() else {
+            return AdjacencyLists { starts, items: Vec::new() };
+        };
         let mut next = starts.clone();
         let mut sorted = vec![*first; items.len()];
         for item in items {
@@ -132,7 +138,7 @@ impl<T: Copy> Lists<T> {
             sorted[*place] = *item;
             *place += 1;
         }
-        Lists { starts, items: sorted }
+        AdjacencyLists { starts, items: sorted }
     }
 
     fn of(&self, span: usize) -> &[T] {
@@ -141,16 +147,16 @@ impl<T: Copy> Lists<T> {
 }
 
 impl<'a, S: SpanSet> Assembly<'a, S> {
-    /// Puts the spans of `traces` together, in time proportional to their number.
+    /// Assembles the spans of `traces`, in time proportional to their number.
     pub fn new(traces: &'a S) -> Self {
         let mut assembly = Assembly {
             traces,
-            by_id: ById::new(traces),
+            by_id: IdIndex::new(traces),
             places: Vec::new(),
-            children: Lists::empty(),
+            children: AdjacencyLists::empty(),
             tops: OnceLock::new(),
-            followers: Lists::empty(),
-            follows: Lists::empty(),
+            followers: AdjacencyLists::empty(),
+            follows: AdjacencyLists::empty(),
         };
         assembly.places = traces.views().map(|span| assembly.place_by_parent(span)).collect();
         if !assembly.by_id.again.is_empty() {
@@ -158,9 +164,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
                 assembly.places[span] = Place::Child(caller);
             }
         }
-        assembly.break_rings();
-        assembly.hang();
-        assembly.connect();
+        assembly.break_cycles();
+        assembly.index_children();
+        assembly.index_links();
         assembly
     }
 
@@ -171,8 +177,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
     }
 
-    /// Walks up from every span once; a walk that meets its own steps has found a ring.
-    fn break_rings(&mut self) {
+    /// Breaks parent cycles. Walks up from every span once; a walk that revisits a span is in a
+    /// cycle.
+    fn break_cycles(&mut self) {
         const UNSEEN: u32 = 0;
         let mut walk_of = vec![UNSEEN; self.places.len()];
         for start in 0..self.places.len() {
@@ -182,7 +189,8 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
                 walk_of[at] = walk;
                 match self.places[at] {
                     Place::Child(parent) if walk_of[parent] == walk => {
-                        // `parent` is on this very walk, so it is above and below `at`.
+                        // This walk has visited `parent`, so it is both an ancestor and a
+                        // descendant of `at`.
                         self.places[parent] = Place::Ring;
                         break;
                     }
@@ -193,7 +201,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
     }
 
-    fn hang(&mut self) {
+    fn index_children(&mut self) {
         let mut called = Vec::with_capacity(self.places.len());
         for (index, place) in self.places.iter().enumerate() {
             if let Place::Child(parent) = place {
@@ -202,9 +210,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
         let (traces, count) = (self.traces, self.places.len());
         let order = |index: &usize| (traces.view(*index).map(SpanView::start_ns), *index);
-        let lists = Lists::new(count, &called, |(parent, _)| *parent);
+        let lists = AdjacencyLists::new(count, &called, |(parent, _)| *parent);
         let items = lists.items.into_iter().map(|(_, child)| child).collect();
-        self.children = Lists { starts: lists.starts, items };
+        self.children = AdjacencyLists { starts: lists.starts, items };
         for parent in 0..count {
             let range = self.children.starts[parent]..self.children.starts[parent + 1];
             if range.len() > 1 {
@@ -213,7 +221,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
     }
 
-    fn connect(&mut self) {
+    fn index_links(&mut self) {
         let mut hand_overs = Vec::new();
         for (to, span) in self.traces.views().enumerate() {
             for LinkView { trace_id, span_id, kind } in span.links() {
@@ -222,26 +230,26 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
             }
         }
         let spans = self.places.len();
-        self.followers = Lists::new(spans, &hand_overs, |it| it.from);
-        self.follows = Lists::new(spans, &hand_overs, |it| it.to);
+        self.followers = AdjacencyLists::new(spans, &hand_overs, |link| link.from);
+        self.follows = AdjacencyLists::new(spans, &hand_overs, |link| link.to);
     }
 
-    /// The set that was put together.
+    /// Returns the underlying span set.
     pub fn traces(&self) -> &'a S {
         self.traces
     }
 
-    /// The span with these ids; the first if they occur twice.
+    /// Returns the first span with these ids.
     pub fn find(&self, trace_id: TraceId, span_id: SpanId) -> Option<usize> {
         self.by_id.find(self.traces, (trace_id, span_id))
     }
 
-    /// Spans that are the same as an earlier one in ids, name, place and times: exporters send again
-    /// what nobody has acknowledged.
+    /// Returns the duplicates: spans equal to an earlier one in ids, parent, name, kind, resource
+    /// and timestamps. Exporters resend unacknowledged batches.
     #[doc(hidden)]
     pub fn sent_again(&self) -> impl Iterator<Item = usize> + '_ {
         let is_same = |(one, other): &&(u32, u32)| {
-            let [one, other] = [one, other].map(|it| self.traces.view(*it as usize));
+            let [one, other] = [one, other].map(|index| self.traces.view(*index as usize));
             one.zip(other).is_some_and(|(one, other)| {
                 (one.start_ns(), one.end_ns()) == (other.start_ns(), other.end_ns())
                     && one.parent_span_id() == other.parent_span_id()
@@ -252,7 +260,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         self.by_id.again.iter().filter(is_same).map(|(again, _)| *again as usize)
     }
 
-    /// How `span` hangs in its trace.
+    /// Returns the position of `span` in its trace.
     pub fn place(&self, span: usize) -> Place {
         self.places[span]
     }
@@ -265,30 +273,31 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         }
     }
 
-    /// The children of `span`, earliest first.
+    /// The children of `span`, by start time.
     pub fn children(&self, span: usize) -> &[usize] {
         self.children.of(span)
     }
 
-    /// Everything without a parent in the set, earliest first: roots, orphans and rings, and the
-    /// spans that were handed over within a trace.
+    /// Returns all spans without a parent in the set, by start time: root spans, orphans, spans at
+    /// which a cycle was broken, and spans handed off within a trace.
     pub fn tops(&self) -> &[usize] {
         self.tops.get_or_init(|| {
-            // Most spans may be tops, so what they are ordered by is brought together first.
+            // Most spans may be parentless, so collect the sort keys first.
             let places = self.places.iter().zip(self.traces.views()).enumerate();
             let tops = places.filter(|(_, (place, _))| !matches!(place, Place::Child(_)));
-            let mut tops: Vec<_> = tops.map(|(index, (_, it))| (it.start_ns(), index)).collect();
+            let mut tops: Vec<_> =
+                tops.map(|(index, (_, span))| (span.start_ns(), index)).collect();
             tops.sort_unstable();
             tops.into_iter().map(|(_, index)| index).collect()
         })
     }
 
-    /// Where traces begin: tops that follow no span of their own trace, earliest first.
+    /// Returns the root spans, by start time: parentless spans with no link into their own trace.
     pub fn roots(&self) -> impl Iterator<Item = usize> + '_ {
         self.tops().iter().copied().filter(|span| !self.is_handed_over(*span))
     }
 
-    /// Spans that name a parent which is not in the set, earliest first.
+    /// Returns the spans whose parent is missing from the set, by start time.
     pub fn orphans(&self) -> impl Iterator<Item = usize> + '_ {
         self.tops().iter().copied().filter(|span| self.places[*span] == Place::Orphan)
     }
@@ -303,17 +312,17 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
             })
     }
 
-    /// The hand-overs from `span` to those that follow it.
+    /// Returns the handoffs from `span` to the spans that link to it.
     pub fn followers(&self, span: usize) -> &[HandOver<'a>] {
         self.followers.of(span)
     }
 
-    /// The hand-overs to `span` from those that it follows, in the order of its links.
+    /// Returns the handoffs to `span`, in the order of its links.
     pub fn follows(&self, span: usize) -> &[HandOver<'a>] {
         self.follows.of(span)
     }
 
-    /// `span` and everything below it, parents before children, earliest first.
+    /// Returns `span` and its descendants in pre-order, siblings by start time.
     pub fn descendants(&self, span: usize) -> Vec<usize> {
         let mut found = Vec::new();
         let mut open = vec![span];
@@ -324,12 +333,12 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         found
     }
 
-    /// The trees below all [`tops`](Self::tops).
+    /// Returns the tree of each of the [`tops`](Self::tops).
     pub fn trees(&self) -> Vec<SpanTree> {
         self.tops().iter().map(|top| self.tree(*top)).collect()
     }
 
-    /// Built from the leaves up, since input may be nested deeper than a stack.
+    /// Builds a tree bottom-up, because recursion could overflow the stack on deeply nested input.
     fn tree(&self, top: usize) -> SpanTree {
         let mut finished: HashMap<usize, SpanTree> = HashMap::new();
         for span in self.descendants(top).into_iter().rev() {

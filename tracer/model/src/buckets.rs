@@ -1,22 +1,24 @@
-//! Buckets for lengths of any size: `2^STEPS_BITS` of them to each power of two, so that a bucket is
-//! never wider than that part of what it holds. Lengths below the first such power have one each.
+//! Log-linear histogram buckets for the whole `u64` range.
+//!
+//! Each power of two is split into `2^STEPS_BITS` equal buckets, which bounds the relative error by
+//! `2^-STEPS_BITS`. Values below `2^STEPS_BITS` have a bucket each.
 
-/// The bucket of a length.
+/// Returns the index of the bucket that holds `length`.
 #[inline(always)]
 pub fn bucket<const STEPS_BITS: u32>(length: u64) -> usize {
-    // Shifted, a length is the number of steps and its own step; a short one is itself.
+    // The shifted value is `2^STEPS_BITS` plus its sub-bucket. A small value is its own index.
     let shift = 63 - STEPS_BITS - (length | 1 << STEPS_BITS).leading_zeros();
     ((u64::from(shift) << STEPS_BITS) + (length >> shift)) as usize
 }
 
-/// The shortest length of a bucket.
+/// Returns the inclusive lower bound of a bucket.
 pub fn least<const STEPS_BITS: u32>(bucket: usize) -> u64 {
     let steps = 1 << STEPS_BITS;
     let (power, step) = ((bucket as u64) >> STEPS_BITS, bucket as u64 & (steps - 1));
     if power == 0 { step } else { (steps + step) << (power - 1) }
 }
 
-/// The longest length of a bucket.
+/// Returns the inclusive upper bound of a bucket.
 pub fn most<const STEPS_BITS: u32>(bucket: usize) -> u64 {
     let power = (bucket as u64) >> STEPS_BITS;
     least::<STEPS_BITS>(bucket) + ((1 << power.saturating_sub(1)) - 1)
@@ -37,7 +39,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_is_as_narrow_as_was_asked_for() {
+    fn bucket_width_is_within_the_relative_error() {
         try_all::<4>();
         try_all::<5>();
     }

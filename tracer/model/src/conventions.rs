@@ -1,26 +1,26 @@
-//! The names of attributes, events and links that give a span its place in a chart.
+//! Semantic conventions: the attribute, event and link names that place a span in a chart.
 //!
-//! They are plain OpenTelemetry data: any service may record them, and a trace without them is
-//! still drawn (a box per operation, a cluster per service).
+//! They are plain OpenTelemetry data that any service may record. A trace without them is drawn
+//! with a node per operation and a cluster per service.
 //!
 //! | where | key | meaning |
 //! |---|---|---|
-//! | span | `owner` | clusters the box stands in, outermost first, joined by `/`: `LocalReader/leader lease` |
-//! | span | `code.function.name` | identity of the box: `Peer::inspect` |
-//! | span | `code.file.path`, `code.line.number` | where the function stands |
+//! | span | `owner` | enclosing clusters, outermost first, joined by `/`: `LocalReader/leader lease` |
+//! | span | `code.function.name` | node id: `Peer::inspect` |
+//! | span | `code.file.path`, `code.line.number` | source location of the function |
 //! | event `case` | `title`, `owner`, `from`, `flow` | a branch taken: `LeaseState::Suspect` |
-//! | event `variable` | the same | a value that was read or made: `Lease::bound` |
-//! | event `struct` | the same, `fields`, `port` | a record: `fields` are its field names joined by `|`, `port` the one the arrow meets |
-//! | link | `link.kind` | the hand-over: `mailbox`, `callback`, `batch`, `read_index_round`, `apply`, `message` |
+//! | event `variable` | the same | a value read or produced: `Lease::bound` |
+//! | event `struct` | the same, `fields`, `port` | a record: `fields` are its field names joined by `|`, `port` the field that the edge attaches to |
+//! | link | `link.kind` | the handoff: `mailbox`, `callback`, `batch`, `read_index_round`, `apply`, `message` |
 //!
-//! An event's arrow starts at the function of its span, or at the box whose identity is `from`.
+//! An event's edge starts at the function of its span, or at the node whose id is `from`.
 //! Its `flow` is `call` or `data`; without it a `case` is `data` and the others are `call`.
 
 use crate::{Resource, Value, find};
 
-/// Clusters of a box, outermost first, joined by `/`.
+/// The clusters that enclose a node, outermost first, joined by `/`.
 pub const OWNER: &str = "owner";
-/// Identity of a box: `Type::function`.
+/// The id of a node: `Type::function`.
 pub const FUNCTION: &str = "code.function.name";
 /// The file of a function.
 pub const FILE: &str = "code.file.path";
@@ -28,30 +28,30 @@ pub const FILE: &str = "code.file.path";
 pub const LINE: &str = "code.line.number";
 /// Event: a branch that was taken.
 pub const EVENT_CASE: &str = "case";
-/// Event: a value that was read or made.
+/// Event: a value that was read or produced.
 pub const EVENT_VARIABLE: &str = "variable";
-/// Event: a record that was read or made.
+/// Event: a record that was read or produced.
 pub const EVENT_STRUCT: &str = "struct";
-/// Event attribute: identity and title of the box.
+/// Event attribute: id and title of the node.
 pub const TITLE: &str = "title";
-/// Event attribute: identity of the box that the arrow starts at, if not the span's function.
+/// Event attribute: id of the edge's source node, if it is not the span's function.
 pub const FROM: &str = "from";
 /// Event attribute: `call` or `data`.
 pub const FLOW: &str = "flow";
 /// Event attribute: field names of a record, joined by `|`.
 pub const FIELDS: &str = "fields";
-/// Event attribute: the field that the arrow meets.
+/// Event attribute: the field that the edge attaches to.
 pub const PORT: &str = "port";
-/// Link attribute: which kind of hand-over it was.
+/// Link attribute: the kind of handoff.
 pub const LINK_KIND: &str = "link.kind";
 /// Service of a resource.
 pub const SERVICE_NAME: &str = "service.name";
 
-/// What the spans of a resource were made of; `log` here.
+/// Resource attribute: the origin of the spans; `log` if they were derived from a log.
 #[doc(hidden)]
 pub const SOURCE: &str = "raftlens.source";
 
-/// Whether a resource is a node whose log was read.
+/// Whether the spans of a resource were derived from a node's log.
 pub fn is_of_log(resource: &Resource) -> bool {
     find(&resource.attributes, SOURCE).and_then(Value::as_str) == Some("log")
 }

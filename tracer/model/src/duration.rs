@@ -1,10 +1,10 @@
-//! Durations as people write them: `90s`, `15m`, `1.5ms`.
+//! Parses and formats human-readable durations: `90s`, `15m`, `1.5ms`.
 
 use std::time::Duration;
 
 const NS_PER_S: u64 = 1_000_000_000;
 
-/// The units of a duration, and how many nanoseconds each has.
+/// Duration units and their length in nanoseconds.
 const UNITS: [(&str, u64); 8] = [
     ("ns", 1),
     ("us", 1_000),
@@ -16,8 +16,8 @@ const UNITS: [(&str, u64); 8] = [
     ("d", 86_400 * NS_PER_S),
 ];
 
-/// Reads a number with one of the units `ns`, `us`, `ms`, `s`, `m`, `h` and `d`, like `90s` or
-/// `1.5ms`; `None` if it is something else, or out of range.
+/// Parses a number with the unit `ns`, `us`, `ms`, `s`, `m`, `h` or `d`, such as `90s` or `1.5ms`.
+/// Returns `None` if the text is malformed or out of range.
 ///
 /// ```
 /// # use raftlens_model::duration::parse_duration;
@@ -33,7 +33,7 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
     Duration::try_from_secs_f64(seconds).ok()
 }
 
-/// Writes nanoseconds with three digits and the unit that fits: `850 ns`, `12.3 µs`, `1.04 ms`.
+/// Formats nanoseconds with three significant digits: `850 ns`, `12.3 µs`, `1.04 ms`.
 ///
 /// ```
 /// # use raftlens_model::duration::write_duration;

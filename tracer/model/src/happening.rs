@@ -1,19 +1,20 @@
-//! What can happen to a node and hold its requests up, as the log of a store tells it: a word each, which
-//! is the name of its span and the value of `log.event`.
+//! Node events that a store logs and that can delay requests.
+//!
+//! The name of each is both its span name and the value of `log.event`.
 
 macro_rules! happenings {
     ($($(#[$doc:meta])* $variant:ident = $word:literal;)*) => {
-        /// Something that happened to a node.
+        /// An event in the log of a node.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Happening {
             $($(#[$doc])* $variant,)*
         }
 
         impl Happening {
-            /// All of them.
+            /// All variants.
             pub const ALL: &[Happening] = &[$(Happening::$variant,)*];
 
-            /// The word for it.
+            /// Returns the event's name.
             pub fn as_str(self) -> &'static str {
                 match self { $(Happening::$variant => $word,)* }
             }
@@ -22,115 +23,115 @@ macro_rules! happenings {
 }
 
 happenings! {
-    /// Its log: from its first line that was read to its last one.
+    /// The time range of the log, from the first line read to the last.
     Log = "log";
-    /// A sync of the disk took long.
+    /// An fsync was slow.
     SlowSync = "slow sync";
     /// Entries were applied slowly.
     SlowApply = "slow apply";
     /// A leader sent a heartbeat late.
     LateHeartbeat = "late heartbeat";
-    /// It has a leader, or another one.
+    /// A leader was elected, or the leader changed.
     NewLeader = "new leader";
-    /// It lost its leader.
+    /// The node lost its leader.
     LostLeader = "lost leader";
-    /// It wants to lead.
+    /// The node started an election.
     Election = "election";
-    /// As a leader, it heard no majority and stepped down.
+    /// The leader lost contact with a quorum and stepped down.
     LostQuorum = "lost quorum";
-    /// The connection to a peer broke, or the peer did not answer.
+    /// The connection to a peer broke, or the peer did not respond.
     LostPeer = "lost peer";
-    /// A message to a peer was dropped, since it took none.
+    /// A message to a peer was dropped because the send buffer was full.
     FullBuffer = "full send buffer";
-    /// The clock of a peer is another one.
+    /// A peer's clock differs from the node's.
     ClockDrift = "clock drift";
-    /// It asked for a read index again.
+    /// A ReadIndex request was retried.
     ReadIndexRetried = "read index retried";
-    /// An answer to a question for a read index came too late.
+    /// A ReadIndex response arrived too late.
     ReadIndexStale = "stale read index";
-    /// Nobody answered its question for a read index.
+    /// A ReadIndex request timed out.
     ReadIndexTimedOut = "read index timed out";
-    /// It got a message of a later term, and so follows.
+    /// The node received a message with a higher term and became a follower.
     HigherTerm = "higher term";
-    /// It knew no leader, and had to drop what it was asked.
+    /// The node dropped a request because it had no leader.
     NoLeader = "no leader";
-    /// It was told of another member.
+    /// A member was added to the cluster.
     MemberAdded = "member added";
-    /// A connection to a peer was made.
+    /// A connection to a peer was established.
     PeerActive = "peer active";
-    /// Its data reached the size that it may have, and it takes no more writes.
+    /// The storage quota is exhausted, and the node rejects writes.
     OutOfSpace = "out of space";
-    /// It said what it had counted of itself.
+    /// The node reported its own metrics.
     Measured = "measured";
-    /// Old revisions were removed.
+    /// Old revisions were compacted.
     Compaction = "compaction";
-    /// It could not remove old revisions.
+    /// A compaction failed.
     CompactionFailed = "failed compaction";
-    /// It took no new writes for as long as they waited.
+    /// The node accepted no new writes for as long as they waited.
     WritesRefused = "writes not taken";
-    /// The database under it did not answer in time.
+    /// A query to the backing database timed out.
     QueryTimedOut = "query timed out";
-    /// Its file is being rewritten, and nobody is served.
+    /// Defragmentation started; it blocks all requests.
     DefragmentationBegan = "defragmentation began";
-    /// Its file was rewritten.
+    /// Defragmentation finished.
     Defragmentation = "defragmentation";
-    /// It checked a password, which takes much processor time.
+    /// The node verified a password, which is CPU-intensive.
     PasswordCheck = "password check";
-    /// It got the data of another node.
+    /// The node received a snapshot.
     SnapshotReceived = "snapshot received";
-    /// It began to put that in.
+    /// The node started to apply a snapshot.
     SnapshotBegan = "snapshot began";
-    /// It has put that in.
+    /// The node finished applying a snapshot.
     SnapshotApplied = "snapshot applied";
-    /// It began to give the leadership of a region to another node.
+    /// A leader transfer started for a region.
     LeaderTransfer = "leader transfer";
-    /// It began to lead, or to follow.
+    /// The node became leader or follower.
     RoleChange = "role change";
-    /// It was asked for what another node leads.
+    /// The node received a request for data that has another leader.
     NotLeader = "not leader";
-    /// A raft thread was busy for long in one round.
+    /// One iteration of a Raft thread was slow.
     SlowRaftThread = "slow raft thread";
-    /// It refused work, since it had too much.
+    /// The node rejected work because it was overloaded.
     Busy = "busy";
-    /// Its engine held writes up.
+    /// The storage engine stalled writes.
     WriteStall = "write stall";
-    /// It could not read a region, and asked others for it.
+    /// The node could not read a region, and requested it from other nodes.
     UnavailableRegion = "unavailable region";
-    /// Whoever gives out timestamps answered late.
+    /// The timestamp oracle responded slowly.
     SlowTimestamp = "slow timestamp";
-    /// A peer refused what it was asked, since it had too much to do.
+    /// A peer rejected a request because it was overloaded.
     PeerBusy = "busy peer";
-    /// It has not applied yet what others have.
+    /// The node's applied index lags behind that of other nodes.
     FellBehind = "fell behind";
-    /// Its peers belong to another cluster.
+    /// The node's peers belong to another cluster.
     ForeignMember = "member of another cluster";
-    /// It and another one do not accept each other's certificates.
+    /// TLS certificate verification failed between the node and another.
     BadCertificate = "refused certificate";
-    /// It cannot use its data, since part of it is damaged or gone.
+    /// The node's data is corrupt or partly missing.
     DamagedData = "damaged data";
-    /// It got no connection to where its data is.
+    /// The node could not connect to its data store.
     StoreUnreachable = "store not reached";
-    /// A webhook did not answer, or not in time.
+    /// A webhook failed or timed out.
     WebhookFailed = "failed webhook";
-    /// A server that it passes requests on to did not answer.
+    /// A server to which the node proxies requests did not respond.
     ExtensionFailed = "failed extension";
-    /// It held back its own requests, since it may send only so many.
+    /// Client-side rate limiting delayed the node's requests.
     HeldBack = "requests held back";
-    /// It could not renew its lease in time, and gave up what it did.
+    /// The node could not renew its lease in time, and stopped its work.
     LeaseLost = "lost lease";
-    /// It began to run.
+    /// The process started.
     Started = "started";
-    /// It was told to stop.
+    /// The process was asked to shut down.
     Stopped = "stopped";
 }
 
 impl Happening {
-    /// The happening of this word.
+    /// Looks up an event by name.
     pub fn of(word: &str) -> Option<Happening> {
-        Happening::ALL.iter().copied().find(|it| it.as_str() == word)
+        Happening::ALL.iter().copied().find(|event| event.as_str() == word)
     }
 
-    /// Whether it comes so often that many may be told as one.
+    /// Whether the event is so frequent that repeats may be reported as one.
     pub fn comes_often(self) -> bool {
         matches!(
             self,
@@ -154,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_a_word_of_its_own() {
+    fn names_round_trip() {
         for happening in Happening::ALL {
             assert_eq!(Happening::of(happening.as_str()), Some(*happening));
         }

@@ -1,6 +1,6 @@
-//! Which of many things hang together, as they are joined pair by pair.
+//! A disjoint-set (union-find) structure.
 
-/// Sets of numbers, each named by its least (Tarjan 1975, with halving of paths).
+/// Union-find with path halving (Tarjan 1975). The smallest element represents each set.
 pub struct JoinedSets(Vec<u32>);
 
 impl JoinedSets {
@@ -29,8 +29,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_that_are_connected_are_in_one_set() {
-        // Rings of ten, joined in an order that has nothing to do with them.
+    fn connected_elements_share_a_representative() {
+        // Cycles of ten elements, joined in an unrelated order.
         let mut sets = JoinedSets::new(1_000);
         for at in 0..1_000 {
             let one = at * 377 % 1_000;

@@ -1,4 +1,5 @@
-//! The golden form of traces: the same run gives the same text, whatever its ids and times were.
+//! Normalizes traces for golden tests: the same run gives the same text, regardless of ids and
+//! timestamps.
 //!
 //! ```text
 //! trace 1
@@ -9,9 +10,9 @@
 //!   ~ mailbox from #2
 //! ```
 //!
-//! Ids are renumbered, times are left out, attributes are sorted by key, and siblings are sorted
-//! by what they contain, since threads may run in any order. Where siblings are equal the order
-//! does not show.
+//! Ids are renumbered, timestamps are omitted and attributes are sorted by key. Siblings are sorted
+//! by content, because thread scheduling is nondeterministic. The order of equal siblings is not
+//! visible.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -21,10 +22,10 @@ use crate::conventions::{FILE, LINE};
 use crate::sorting::Order as _;
 use crate::{Attribute, Status, TraceSet, Value};
 
-/// Left out by [`golden`]: they change with every edit of the source, or with every run.
+/// Attributes that [`golden`] omits, because they change with every source edit or run.
 const IGNORED: [&str; 3] = [FILE, LINE, "code.module.name"];
 
-/// The golden form of `traces`, without attributes that say where code stands.
+/// Returns the golden form of `traces`, without source location attributes.
 pub fn golden(traces: &TraceSet) -> String {
     golden_without(traces, &IGNORED)
 }
@@ -53,7 +54,7 @@ pub fn golden_without(traces: &TraceSet, ignored: &[&str]) -> String {
 struct Form<'a> {
     assembly: &'a Assembly<'a>,
     ignored: &'a [&'a str],
-    /// What each span contains, children included, ids excluded: what siblings are sorted by.
+    /// The sort key of each span: its content and that of its descendants, without ids.
     texts: Vec<String>,
     /// The number of each span in the output.
     numbers: HashMap<usize, usize>,
@@ -94,7 +95,7 @@ impl Form<'_> {
         }
         let mut groups: Vec<Vec<usize>> =
             by_trace.into_values().map(|tops| self.roots_first(&tops)).collect();
-        // Equal traces are told apart by time alone, or two runs of one set could differ.
+        // Break ties by start time, so that the output for one set is deterministic.
         groups.sort_by_cached_key(|tops| {
             let texts: Vec<_> = tops.iter().map(|top| self.texts[*top].clone()).collect();
             (texts, spans[tops[0]].start_ns, tops[0])
@@ -112,7 +113,7 @@ impl Form<'_> {
         order
     }
 
-    /// Where a trace begins comes before what was handed over later in it.
+    /// Sorts root spans before the spans that were handed off within the trace.
     fn roots_first(&self, tops: &[usize]) -> Vec<usize> {
         let mut tops = self.sorted(tops);
         tops.order_by_key(|top| self.assembly.is_handed_over(*top));
@@ -175,7 +176,7 @@ fn text(value: &Value) -> String {
         Value::Str(text) => text.to_string(),
         Value::Bool(truth) => truth.to_string(),
         Value::Int(number) => number.to_string(),
-        // With its point, or 2.0 would look like the integer.
+        // Keep the decimal point, so that 2.0 differs from the integer.
         Value::Double(number) => format!("{number:?}"),
         Value::Bytes(bytes) => format!("{bytes:02x?}"),
         Value::Array(values) => {

@@ -1,9 +1,9 @@
-//! Names of operations that carry ids: `GET /product/8123` and `GET /product/77` are one operation,
-//! `GET /product/*`.
+//! Reduces the cardinality of operation names by replacing ids: `GET /product/8123` and
+//! `GET /product/77` become `GET /product/*`.
 //!
-//! What looks like an id is a number in a path, a number of four digits or more elsewhere, a hex
-//! number, a UUID, or a long mix of letters and digits. Only what differs between names is replaced:
-//! in `GET /3/movie/550` and `GET /3/movie/551` the `3` stays. Names without such parts stay apart.
+//! An id is a number in a path, a number of at least four digits elsewhere, a hexadecimal number, a
+//! UUID, or a long alphanumeric string. Only ids that vary are replaced: in `GET /3/movie/550` and
+//! `GET /3/movie/551` the `3` stays. Names without ids are never merged.
 
 use std::collections::HashSet;
 use std::hash::BuildHasher as _;
@@ -13,27 +13,27 @@ use foldhash::fast::RandomState;
 
 use crate::ArcStr;
 
-/// What stands in place of an id.
+/// The placeholder for an id.
 pub const ID: &str = "*";
-/// Different names of an operation are counted up to so many.
+/// Maximum number of distinct names counted per operation.
 pub const NAMES_MAX: usize = 10_000;
-/// Longer names are no names: they are taken as they are.
+/// Names longer than this many bytes are not searched for ids.
 const MAX_LENGTH: usize = 1_000;
 
-/// One operation, under all names that differ in ids alone.
+/// An operation whose span names differ only in ids.
 #[derive(Clone, Debug)]
 pub struct OperationName {
     first: ArcStr,
     shown: ArcStr,
-    /// Of the ids of the name, in their order, which ones differ.
+    /// For each id in the name, whether it varies.
     differs: Vec<bool>,
-    /// Hashes of the names that were seen; empty while there is one.
+    /// Hashes of the distinct names; empty while there is only one.
     seen: HashSet<u64, RandomState>,
     hasher: RandomState,
 }
 
 impl OperationName {
-    /// An operation that has one name so far.
+    /// Creates an operation from its first name.
     pub fn new(name: ArcStr) -> Self {
         OperationName {
             shown: name.clone(),
@@ -44,8 +44,7 @@ impl OperationName {
         }
     }
 
-    /// Takes another name of the same [`shape`]. Returns whether the operation is now called
-    /// something else.
+    /// Adds a name of the same [`shape`]. Returns whether the display name changed.
     pub fn add(&mut self, name: &str) -> bool {
         if *self.first == *name {
             return false;
@@ -71,25 +70,24 @@ impl OperationName {
         is_new
     }
 
-    /// What it is called.
+    /// Returns the display name.
     pub fn as_str(&self) -> &ArcStr {
         &self.shown
     }
 
-    /// How many names it has, up to [`NAMES_MAX`].
+    /// Returns the number of distinct names, up to [`NAMES_MAX`].
     pub fn names(&self) -> usize {
         self.seen.len().max(1)
     }
 }
 
-/// The name with all its ids replaced, which names of one operation have in common; `None` if there
-/// is no id in it.
+/// Returns the grouping key of a name: the name with every id replaced, or `None` if it has no id.
 pub fn shape(name: &str) -> Option<String> {
     let ids = ids(name);
     (!ids.is_empty()).then(|| replaced(name, ids.into_iter()))
 }
 
-/// Whether `name` is one of those that `shown` stands for, as [`OperationName::as_str`] gives it.
+/// Whether `name` matches the pattern `shown`, as returned by [`OperationName::as_str`].
 pub fn is_name_of(shown: &str, name: &str) -> bool {
     if shown == name {
         return true;
@@ -119,7 +117,7 @@ fn replaced(name: &str, ids: impl Iterator<Item = Range<usize>>) -> String {
     text
 }
 
-/// Where the ids of a name are.
+/// Returns the byte ranges of the ids in a name.
 fn ids(name: &str) -> Vec<Range<usize>> {
     let mut found = Vec::new();
     // Every id has a digit, and most names have none.
@@ -156,7 +154,9 @@ fn id_of(word: &[u8], in_path: bool) -> Option<Range<usize>> {
     let is_hex = word.iter().all(|byte| byte.is_ascii_hexdigit() || *byte == b'-');
     let is_whole = match letters {
         0 => in_path || digits >= 4,
-        _ => is_hex && word.len() >= 8 || word.len() >= 16 && digits >= 4 && !is_of_words(word),
+        _ => {
+            is_hex && word.len() >= 8 || word.len() >= 16 && digits >= 4 && !is_compound_word(word)
+        }
     };
     if is_whole {
         return Some(0..word.len());
@@ -167,8 +167,8 @@ fn id_of(word: &[u8], in_path: bool) -> Option<Range<usize>> {
     (tail >= 4).then_some(start..word.len())
 }
 
-/// Whether somebody put it together from words, as `volta_sgemm_128x64_relu_nn_v1`.
-fn is_of_words(word: &[u8]) -> bool {
+/// Whether an identifier is composed of words, like `volta_sgemm_128x64_relu_nn_v1`.
+fn is_compound_word(word: &[u8]) -> bool {
     let parts = word.split(|byte| matches!(byte, b'_' | b'-'));
     let is_word = |part: &&[u8]| part.len() >= 3 && part.iter().all(u8::is_ascii_lowercase);
     parts.filter(is_word).count() >= 2
@@ -178,7 +178,7 @@ fn is_of_words(word: &[u8]) -> bool {
 mod tests {
     use super::*;
 
-    fn together(names: &[&str]) -> String {
+    fn merged_name(names: &[&str]) -> String {
         let mut operation = OperationName::new(names[0].into());
         for name in names {
             assert_eq!(shape(name), shape(names[0]), "{name}");
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[test]
-    fn names_made_of_words_are_no_ids() {
+    fn compound_words_are_not_ids() {
         for name in ["volta_sgemm_128x64_relu_nn_v1", "ampere_fp16_s16816gemm_relu_f2f_stages_32x5"]
         {
             assert_eq!(shape(name), None, "{name}");
@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn names_that_differ_in_ids_are_one() {
+    fn names_that_differ_in_ids_are_merged() {
         let table: [(&[&str], &str); 8] = [
             (&["GET /product/8123", "GET /product/7"], "GET /product/*"),
             (&["GET /product/8123"], "GET /product/8123"),
@@ -218,12 +218,12 @@ mod tests {
             (&["GET /a?id=1&page=2", "GET /a?id=1&page=3"], "GET /a?id=1&page=*"),
         ];
         for (names, shown) in table {
-            assert_eq!(together(names), shown);
+            assert_eq!(merged_name(names), shown);
         }
     }
 
     #[test]
-    fn what_is_no_id_stays_apart() {
+    fn names_without_ids_are_not_merged() {
         for name in
             ["GET /v1/users", "step 2", "utf8", "HTTP 500", "sha256", "Peer::inspect", "", "s3 put"]
         {
@@ -245,12 +245,12 @@ mod tests {
     }
 
     #[test]
-    fn any_text_is_taken() {
+    fn arbitrary_text_does_not_panic() {
         for name in ["/é/1/ü", "\u{202e}/12", "/1", "1/", "///", "-", "/-1", "名/5/前"] {
             let mut operation = OperationName::new(name.into());
             operation.add("/2");
             let _ = is_name_of(name, "x");
-            assert!(shape(name).is_none_or(|it| it.contains(ID)), "{name}");
+            assert!(shape(name).is_none_or(|pattern| pattern.contains(ID)), "{name}");
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Whom a viewer takes for the parent of each span, and which links it must not see for that.
+//! Models how a trace viewer chooses parents, to find the links that must be hidden from it.
 
 use std::collections::HashMap;
 
@@ -6,13 +6,13 @@ use foldhash::fast::RandomState;
 
 use crate::{Span, SpanId, TraceId, TraceSet};
 
-/// Viewers see microseconds.
+/// Truncates nanoseconds to microseconds, the resolution of viewers.
 #[doc(hidden)]
 pub fn seen_us(ns: u64) -> u64 {
     ns / 1_000
 }
 
-/// The spans of each trace, as indices into the set, in the order of the set.
+/// Groups span indices by trace, preserving their order.
 #[doc(hidden)]
 pub fn by_trace(traces: &TraceSet) -> Vec<Vec<usize>> {
     let mut places: HashMap<TraceId, usize, RandomState> = HashMap::default();
@@ -29,7 +29,7 @@ pub fn by_trace(traces: &TraceSet) -> Vec<Vec<usize>> {
     groups
 }
 
-/// Where the spans of one trace are, by their ids; of two with one id, the first.
+/// The span indices of one trace, by span id. The first of duplicate ids wins.
 #[doc(hidden)]
 pub type Places = HashMap<SpanId, usize, RandomState>;
 
@@ -44,7 +44,8 @@ pub fn places(traces: &TraceSet, trace: &[usize]) -> Places {
     places
 }
 
-/// The links that would be taken for parents, and make a ring or put a parent behind its child.
+/// The links that a viewer would mistake for parents, creating a cycle or a parent that starts
+/// after its child.
 ///
 /// ```
 /// # use raftlens_model::{TraceSet, parents::Parents};
@@ -57,13 +58,13 @@ pub fn places(traces: &TraceSet, trace: &[usize]) -> Places {
 /// ```
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Parents {
-    /// For each span with such links, how many of its first links those are that are looked at before
-    /// a parent is found, or all of them; of these, the ones into the trace are hidden.
+    /// The indices of the hidden links, by span index. Only links into the trace that precede the
+    /// first valid parent are hidden.
     hidden: HashMap<usize, Vec<usize>, RandomState>,
 }
 
 impl Parents {
-    /// Looks at all traces of a set; takes time proportional to its spans and links.
+    /// Analyzes all traces of a set, in time linear in its spans and links.
     pub fn of(traces: &TraceSet) -> Parents {
         let mut parents = Parents::default();
         for trace in by_trace(traces) {
@@ -73,12 +74,12 @@ impl Parents {
         parents
     }
 
-    /// Whether a link of a span must not be shown as a reference: both by their indices.
+    /// Whether a link must not be shown as a reference. `span` and `link` are indices.
     pub fn hides(&self, span: usize, link: usize) -> bool {
         self.hidden.get(&span).is_some_and(|links| links.contains(&link))
     }
 
-    /// How many links that are.
+    /// Returns the number of hidden links.
     pub fn hidden(&self) -> usize {
         self.hidden.values().map(Vec::len).sum()
     }
@@ -90,8 +91,8 @@ impl Parents {
         if tops.iter().all(|(_, span)| span.links.is_empty()) {
             return;
         }
-        // Each tree below a caller is one; a link joins its tree to another one, once.
-        let mut trees = Trees::default();
+        // Each parent-child tree is one set. At most one link attaches a tree to another.
+        let mut trees = UnionFind::default();
         for (at, span) in spans {
             if let Some(parent) = span.parent_span_id.and_then(|id| places.get(&id)) {
                 trees.join(at, *parent);
@@ -99,7 +100,7 @@ impl Parents {
         }
         for (at, span) in tops {
             for (number, link) in span.links.iter().enumerate() {
-                // As in Jaeger's user interface, the trace that the link names is not looked at.
+                // Like the Jaeger UI, ignore the link's trace id in this lookup.
                 let Some(to) = places.get(&link.span_id) else { continue };
                 let is_earlier = traces
                     .spans
@@ -114,14 +115,14 @@ impl Parents {
     }
 }
 
-/// Which spans hang together, while they are put together.
+/// A union-find structure over span indices.
 #[derive(Default)]
-struct Trees(HashMap<usize, usize, RandomState>);
+struct UnionFind(HashMap<usize, usize, RandomState>);
 
-impl Trees {
+impl UnionFind {
     fn top(&mut self, mut at: usize) -> usize {
         while let Some(up) = self.0.get(&at).copied() {
-            // Halving the way for whoever comes next keeps all ways short.
+            // Shorten the path for later lookups.
             if let Some(further) = self.0.get(&up).copied() {
                 self.0.insert(at, further);
             }
@@ -130,7 +131,7 @@ impl Trees {
         at
     }
 
-    /// Hangs one on the other; false if they hang together already.
+    /// Merges two sets. Returns `false` if they were already connected.
     fn join(&mut self, at: usize, on: usize) -> bool {
         let (top, on) = (self.top(at), self.top(on));
         if top == on {

@@ -1,9 +1,11 @@
-//! Verdicts that came along with reads. A file of slow reads alone says neither what is usual nor what went
-//! on around them; but whoever wrote it from the whole record knew, and said so in the tags of each read.
+//! Verdicts stored in a trace file.
 //!
-//! What was recorded of a read is taken out of what is shown of it (see
-//! `enclosed`), and stays as it was recorded. So the verdicts travel beside
-//! the spans: in a resource that no span is of, which writers pass over.
+//! A file that contains only slow reads has neither a baseline nor the concurrent activity. Its
+//! writer had the full recording, and stored the verdict in the attributes of each read.
+//!
+//! On reading, the original spans are extracted unchanged from the displayed span (see `enclosed`).
+//! The verdicts are therefore carried separately, in a resource that no span refers to and that
+//! writers skip.
 
 use std::collections::HashMap;
 
@@ -12,20 +14,20 @@ use foldhash::fast::RandomState;
 use super::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, find};
 use crate::sorting::Order as _;
 
-/// The tags of a read that is shown: its cause as a word and as a sentence,
+/// Attribute of a displayed read: the label of its cause. [`SENTENCE`] holds the description.
 pub const CAUSE: &str = "cause";
 pub const SENTENCE: &str = "cause.detail";
-/// what it rests on, numbered,
+/// Prefix of the numbered attributes that hold the evidence.
 pub const EVIDENCE: &str = "cause.evidence.";
-/// and whether it was slow for one of its kind.
+/// Attribute: whether the read was slow compared with reads of its kind.
 pub const IS_SLOW: &str = "slow";
 
-/// The attribute of the resource that has them.
+/// The resource attribute that holds the verdicts.
 const VERDICTS: &str = "raftlens.verdicts";
 const TRACE: &str = "trace";
 const SPAN: &str = "span";
 
-/// What was told of a read.
+/// The stored verdict of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Remembered {
     pub cause: String,
@@ -34,56 +36,60 @@ pub struct Remembered {
     pub is_slow: bool,
 }
 
-/// By the span that the read is.
+/// Verdicts by the ids of the read's span.
 pub type Verdicts = HashMap<(TraceId, SpanId), Remembered, RandomState>;
 
-/// What a span that is shown tells of its read, to be put beside what was recorded; none for older files.
+/// Extracts the verdict from a displayed span. Returns `None` for older files, which have none.
 pub fn told_by(shown: &Span) -> Option<Value> {
     shown.attribute(IS_SLOW)?;
     let text = |key: &'static str, value: String| Attribute {
         key: key.into(),
         value: Value::Str(value.into()),
     };
-    let told = shown.attributes.iter().filter(|it| {
-        [CAUSE, SENTENCE, IS_SLOW].contains(&&*it.key) || it.key.starts_with(EVIDENCE)
+    let stored = shown.attributes.iter().filter(|attribute| {
+        [CAUSE, SENTENCE, IS_SLOW].contains(&&*attribute.key) || attribute.key.starts_with(EVIDENCE)
     });
     let ids = [text(TRACE, shown.trace_id.to_string()), text(SPAN, shown.span_id.to_string())];
-    Some(Value::Map(Box::new(ids.into_iter().chain(told.cloned()).collect())))
+    Some(Value::Map(Box::new(ids.into_iter().chain(stored.cloned()).collect())))
 }
 
-/// The resource that has all of it.
-pub fn resource_of(told: Vec<Value>) -> Resource {
-    let value = Value::Array(Box::new(told));
+/// Builds the resource that carries the verdicts.
+pub fn resource_of(stored: Vec<Value>) -> Resource {
+    let value = Value::Array(Box::new(stored));
     Resource { attributes: vec![Attribute { key: VERDICTS.into(), value }] }
 }
 
-/// Takes the verdicts that came along with spans.
+/// Moves the stored verdicts out of `traces`.
 pub fn take(traces: &mut TraceSet, into: &mut Verdicts) {
-    let is_one = |it: &Resource| it.attributes.first().is_some_and(|it| &*it.key == VERDICTS);
-    // It is the last one: so no other resource gets a new number.
-    let Some(resource) = traces.resources.pop_if(|it| is_one(it)) else { return };
-    let told = resource.attributes.into_iter().filter_map(|it| match it.value {
-        Value::Array(told) => Some(told),
+    let is_one = |resource: &Resource| {
+        resource.attributes.first().is_some_and(|first| &*first.key == VERDICTS)
+    };
+    // It is the last resource, so removing it changes no other index.
+    let Some(resource) = traces.resources.pop_if(|last| is_one(last)) else { return };
+    let stored = resource.attributes.into_iter().filter_map(|attribute| match attribute.value {
+        Value::Array(stored) => Some(stored),
         _ => None,
     });
-    into.extend(told.flat_map(|it| *it).filter_map(|it| match it {
-        Value::Map(told) => read(&told),
+    into.extend(stored.flat_map(|values| *values).filter_map(|value| match value {
+        Value::Map(stored) => read(&stored),
         _ => None,
     }));
 }
 
-fn read(told: &[Attribute]) -> Option<((TraceId, SpanId), Remembered)> {
-    let text = |key: &str| find(told, key).and_then(Value::as_str);
+fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), Remembered)> {
+    let text = |key: &str| find(stored, key).and_then(Value::as_str);
     let trace = u128::from_str_radix(text(TRACE)?, 16).ok()?;
     let span = u64::from_str_radix(text(SPAN)?, 16).ok()?;
-    let is_slow = match find(told, IS_SLOW)? {
+    let is_slow = match find(stored, IS_SLOW)? {
         Value::Bool(is_slow) => *is_slow,
-        // Some storages keep nothing but text.
+        // Some backends store only strings.
         other => other.as_str() == Some("true"),
     };
-    let mut evidence: Vec<(&str, &str)> = told
+    let mut evidence: Vec<(&str, &str)> = stored
         .iter()
-        .filter_map(|it| Some((it.key.strip_prefix(EVIDENCE)?, it.value.as_str()?)))
+        .filter_map(|attribute| {
+            Some((attribute.key.strip_prefix(EVIDENCE)?, attribute.value.as_str()?))
+        })
         .collect();
     evidence.order();
     let remembered = Remembered {

@@ -1,4 +1,4 @@
-//! A number for all that a resource says, by which its process is known again.
+//! Resource fingerprints, used to recognize a process by its attributes.
 
 use std::hash::{BuildHasher, Hash as _, Hasher};
 use std::mem::discriminant;
@@ -7,7 +7,7 @@ use foldhash::quality::RandomState;
 
 use crate::{Attribute, Resource, Value};
 
-/// Numbers resources: equal ones alike for as long as this lives, others differently.
+/// Hashes resources to 64 bits. Equal resources get the same fingerprint from one instance.
 #[derive(Clone, Debug, Default)]
 pub struct ResourceNumbers(RandomState);
 
@@ -16,7 +16,7 @@ impl ResourceNumbers {
         self.of_attributes(&resource.attributes)
     }
 
-    /// The same for a resource that is not made yet.
+    /// Returns the fingerprint of a resource with these attributes.
     pub fn of_attributes(&self, attributes: &[Attribute]) -> u64 {
         let mut hasher = self.0.build_hasher();
         hash_attributes(attributes, &mut hasher);
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_resources_have_one_number_and_others_another() {
+    fn fingerprints_match_only_for_equal_resources() {
         let resource =
             |value: Value| Resource { attributes: vec![Attribute { key: "pod".into(), value }] };
         let numbers = ResourceNumbers::default();

@@ -1,11 +1,11 @@
-//! Sorts lists of any type with one piece of code, for where nobody waits.
+//! Type-erased sorting for cold paths, to reduce compile time and code size.
 //!
-//! A sort of the standard library is compiled anew for each type and each closure, some 10 KB of machine code
-//! each time. These take two or three times as long to run, and next to nothing to compile.
+//! The standard library's sort is monomorphized for each type and closure, at about 10 KB of
+//! machine code each. These sorts run two to three times slower and add almost no compile time.
 
 use std::cmp::Ordering;
 
-/// Stable sorts, as those of slices are.
+/// Stable sorts that mirror the slice methods.
 pub trait Order<T> {
     /// As [`slice::sort_by`].
     fn order_by(&mut self, compare: impl FnMut(&T, &T) -> Ordering);
@@ -26,25 +26,25 @@ pub trait Order<T> {
 
 impl<T> Order<T> for [T] {
     fn order_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
-        let wanted = sorted_places(self.len(), &mut |one, other| compare(&self[one], &self[other]));
+        let wanted = argsort(self.len(), &mut |one, other| compare(&self[one], &self[other]));
         permute(wanted, &mut |one, other| self.swap(one, other));
     }
 }
 
-/// Which item belongs to each place.
+/// Returns the permutation that sorts the items (argsort).
 #[inline(never)]
-fn sorted_places(count: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
+fn argsort(count: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
     let mut places: Vec<usize> = (0..count).collect();
     places.sort_by(|one, other| compare(*one, *other));
     places
 }
 
-/// Brings to each place the item that is `wanted` there.
+/// Applies a permutation in place, cycle by cycle: index `i` receives the item at `wanted[i]`.
 #[inline(never)]
 pub fn permute(mut wanted: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
     for first in 0..wanted.len() {
         let mut at = first;
-        // The first one moves on until it is where it belongs.
+        // Swap the first item along its cycle until it is in position.
         loop {
             let from = std::mem::replace(&mut wanted[at], at);
             if from == first {
@@ -61,13 +61,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lists_are_sorted_as_the_standard_library_does_it() {
+    fn order_matches_std_sort() {
         for length in 0..200_usize {
             let mut list: Vec<_> =
                 (0..length).map(|at| (at * at * 7 % 23, at.to_string())).collect();
             let mut expected = list.clone();
-            list.order_by_key(|it| it.0);
-            expected.sort_by_key(|it| it.0);
+            list.order_by_key(|item| item.0);
+            expected.sort_by_key(|item| item.0);
             assert_eq!(list, expected);
             list.order();
             expected.sort();

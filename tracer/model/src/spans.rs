@@ -1,12 +1,12 @@
-//! The span model: plain data that every reader fills and every writer, analysis and chart takes.
+//! The span model: plain data that readers produce and writers, analyses and charts consume.
 //!
-//! One [`TraceSet`] holds the spans of any number of traces. Times are nanoseconds since the Unix
-//! epoch, ids are the raw bytes of OpenTelemetry, and nothing here depends on how the spans were
+//! A [`TraceSet`] holds the spans of any number of traces. Timestamps are nanoseconds since the
+//! Unix epoch, and ids are OpenTelemetry's raw ids. Nothing here depends on how spans were
 //! collected.
 
 use std::fmt;
 
-/// Text that any number of spans may share, one word wide.
+/// A reference-counted string, one word wide.
 pub use arcstr::ArcStr;
 
 /// A 128-bit trace id; all zero is "no trace".
@@ -41,15 +41,16 @@ impl fmt::Debug for SpanId {
     }
 }
 
-/// The value of an attribute, as OpenTelemetry's `AnyValue` has them. The types that are rare stand
-/// elsewhere, so that all others take two words: traces are mostly attributes. What it is takes the
-/// whole first word, so that a value is moved as two words and not as so many bytes.
+/// An attribute value, like OpenTelemetry's `AnyValue`.
+///
+/// Traces are mostly attributes, so rare variants are boxed to keep a value at two words. The
+/// discriminant fills the first word, so that a move copies two words and not individual bytes.
 #[derive(Clone, Debug, PartialEq)]
 #[repr(u64)]
 pub enum Value {
-    /// Text.
+    /// A string.
     Str(ArcStr),
-    /// A truth value.
+    /// A boolean.
     Bool(bool),
     /// A signed 64-bit integer.
     Int(i64),
@@ -63,26 +64,26 @@ pub enum Value {
     Map(Box<Vec<Attribute>>),
 }
 
-/// A key with its value.
+/// A key-value pair.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Attribute {
     /// The name, e.g. `read.mode`.
     pub key: ArcStr,
-    /// What it is.
+    /// The value.
     pub value: Value,
 }
 
-/// What produced a group of spans: a service, and what is known of its process.
+/// The entity that produced a group of spans: a service and its process.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Resource {
     /// All attributes, `service.name` among them.
     pub attributes: Vec<Attribute>,
 }
 
-/// What a span stands for between services.
+/// The role of a span in communication between services.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum SpanKind {
-    /// Not stated.
+    /// Not specified.
     #[default]
     Unspecified,
     /// Work inside one process.
@@ -97,56 +98,56 @@ pub enum SpanKind {
     Consumer,
 }
 
-/// How the work of a span ended.
+/// The outcome of a span.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum Status {
-    /// Nothing was said.
+    /// No status was set.
     #[default]
     Unset,
-    /// Stated to be good.
+    /// Explicitly marked as successful.
     Ok,
-    /// An error, with what was said of it.
+    /// An error, with its message.
     Error(ArcStr),
 }
 
-/// Something that happened at one moment inside a span.
+/// A timestamped event within a span.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SpanEvent {
-    /// When, in nanoseconds since the Unix epoch.
+    /// The timestamp, in nanoseconds since the Unix epoch.
     pub time_ns: u64,
-    /// What, e.g. `case`.
+    /// The event name, e.g. `case`.
     pub name: ArcStr,
-    /// Its details.
+    /// The event's attributes.
     pub attributes: Vec<Attribute>,
-    /// How many attributes the producer left out.
+    /// The number of attributes that the producer dropped.
     pub dropped_attributes: u32,
 }
 
-/// A pointer from a span to another one that it follows from, in the same trace or elsewhere.
+/// A follows-from link to a span in the same or another trace.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Link {
-    /// The trace of the span pointed at.
+    /// The trace id of the linked span.
     pub trace_id: TraceId,
-    /// The span pointed at.
+    /// The id of the linked span.
     pub span_id: SpanId,
     /// W3C trace state, as text; empty when there is none.
     pub trace_state: ArcStr,
-    /// Its details; `link.kind` says what kind of hand-over it was.
+    /// The link's attributes; `link.kind` is the kind of handoff.
     pub attributes: Vec<Attribute>,
-    /// How many attributes the producer left out.
+    /// The number of attributes that the producer dropped.
     pub dropped_attributes: u32,
     /// OTLP flags: W3C trace flags in bits 0-7, remote flags above.
     pub flags: u32,
 }
 
-/// One traced operation. The default has nothing: no ids, no name, no times.
+/// One traced operation. The default has zero ids and timestamps and an empty name.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Span {
-    /// The trace that it belongs to.
+    /// The trace id.
     pub trace_id: TraceId,
-    /// Its own id, unique within the trace.
+    /// The span id, unique within the trace.
     pub span_id: SpanId,
-    /// The span that called it; `None` for a root.
+    /// The parent's id; `None` for a root span.
     pub parent_span_id: Option<SpanId>,
     /// W3C trace state, as text; empty when there is none.
     pub trace_state: ArcStr,
@@ -154,7 +155,7 @@ pub struct Span {
     pub flags: u32,
     /// The name of the operation.
     pub name: ArcStr,
-    /// Its role between services.
+    /// The span kind.
     pub kind: SpanKind,
     /// Start, in nanoseconds since the Unix epoch.
     pub start_ns: u64,
@@ -166,33 +167,33 @@ pub struct Span {
     pub scope_name: ArcStr,
     /// The instrumentation scope's version; empty when there is none.
     pub scope_version: ArcStr,
-    /// What was recorded about it.
+    /// The span's attributes.
     pub attributes: Vec<Attribute>,
-    /// How many attributes the producer left out.
+    /// The number of attributes that the producer dropped.
     pub dropped_attributes: u32,
-    /// What happened during it, in time order as recorded.
+    /// The span's events, in time order as recorded.
     pub events: Vec<SpanEvent>,
-    /// How many events the producer left out.
+    /// The number of events that the producer dropped.
     pub dropped_events: u32,
-    /// The spans that it follows from.
+    /// Links to the spans that this span follows from.
     pub links: Vec<Link>,
-    /// How many links the producer left out.
+    /// The number of links that the producer dropped.
     pub dropped_links: u32,
-    /// How it ended.
+    /// The span's status.
     pub status: Status,
 }
 
 /// The spans of any number of traces, with the resources that they came from.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct TraceSet {
-    /// What produced the spans.
+    /// The resources that produced the spans.
     pub resources: Vec<Resource>,
     /// The spans, in the order in which they were read or recorded.
     pub spans: Vec<Span>,
 }
 
 impl TraceSet {
-    /// Adds the spans of `more`, whose resources come behind those that are there.
+    /// Appends the spans and resources of `more`, adjusting its resource indices.
     pub fn append(&mut self, more: TraceSet) {
         let TraceSet { resources, mut spans } = more;
         let offset = u32::try_from(self.resources.len()).unwrap_or(u32::MAX);
@@ -204,7 +205,7 @@ impl TraceSet {
     }
 }
 
-/// The value of `key` among `attributes`, if there.
+/// Returns the value of the first attribute named `key`.
 pub fn find<'a>(attributes: &'a [Attribute], key: &str) -> Option<&'a Value> {
     attributes.iter().find(|attribute| &*attribute.key == key).map(|attribute| &attribute.value)
 }
@@ -246,24 +247,24 @@ impl Value {
 }
 
 impl Span {
-    /// The value of attribute `key`, if there.
+    /// Returns the value of attribute `key`.
     pub fn attribute(&self, key: &str) -> Option<&Value> {
         find(&self.attributes, key)
     }
 
-    /// The text of attribute `key`, if it is there and is text.
+    /// Returns the value of attribute `key` if it is a string.
     pub fn text(&self, key: &str) -> Option<&str> {
         self.attribute(key).and_then(Value::as_str)
     }
 
-    /// How long it took, in nanoseconds; zero when the end lies before the start.
+    /// Returns the duration in nanoseconds, or zero if the end precedes the start.
     pub fn duration_ns(&self) -> u64 {
         self.end_ns.saturating_sub(self.start_ns)
     }
 }
 
 impl Resource {
-    /// The service's name, if stated.
+    /// Returns the `service.name` attribute.
     pub fn service_name(&self) -> Option<&str> {
         find(&self.attributes, "service.name").and_then(Value::as_str)
     }

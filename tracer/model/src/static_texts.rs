@@ -1,31 +1,31 @@
-//! Texts that stay for as long as the process runs, so that nobody need count who holds them.
+//! A process-wide string interner that avoids reference counting.
 //!
-//! A span has twenty texts that other spans have too. To hand out one more of such a text, and to
-//! let go of it, is an atomic addition each. Texts that stay are handed out by copying one word.
-//! Only so many do, for what stays is never given back.
+//! A span shares about twenty strings with other spans, and each clone and drop is an atomic
+//! operation. Interned strings are leaked, so a clone copies one word. They are never freed, so
+//! their number is capped.
 
 use std::collections::HashSet;
 use std::sync::{LazyLock, Mutex, PoisonError};
 
 use crate::ArcStr;
 
-/// How many texts stay at most, and how long each may be: together less than a megabyte.
+/// Limits on the number and length of interned strings: less than 1 MB in total.
 const MAX_TEXTS: usize = 4_096;
 const MAX_BYTES: usize = 128;
 
-static LASTING: LazyLock<Lasting> = LazyLock::new(Lasting::default);
+static INTERNER: LazyLock<Interner> = LazyLock::new(Interner::default);
 
-/// The text that stays and is equal to `text`, or `text` itself where too many stay already.
+/// Interns `text`. Returns it unchanged if it is too long or the interner is full.
 pub fn lasting(text: ArcStr) -> ArcStr {
-    LASTING.of(text)
+    INTERNER.intern(text)
 }
 
 #[derive(Default)]
-struct Lasting(Mutex<HashSet<ArcStr>>);
+struct Interner(Mutex<HashSet<ArcStr>>);
 
-impl Lasting {
-    fn of(&self, text: ArcStr) -> ArcStr {
-        // What was added when another thread panicked is whole.
+impl Interner {
+    fn intern(&self, text: ArcStr) -> ArcStr {
+        // A panic in another thread leaves the set consistent.
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(known) = known.get(&text) {
             return known.clone();
@@ -43,17 +43,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_texts_are_one_that_stays() {
-        let lasting = Lasting::default();
-        let (first, second) = (lasting.of("GET".into()), lasting.of("GET".into()));
+    fn equal_strings_share_one_static_allocation() {
+        let lasting = Interner::default();
+        let (first, second) = (lasting.intern("GET".into()), lasting.intern("GET".into()));
         assert!(ArcStr::ptr_eq(&first, &second) && ArcStr::is_static(&first));
     }
 
     #[test]
-    fn no_more_stay_than_so_many_and_no_long_ones() {
-        let lasting = Lasting::default();
-        assert!(!ArcStr::is_static(&lasting.of("x".repeat(MAX_BYTES + 1).into())));
-        let texts = (0..2 * MAX_TEXTS).map(|it| lasting.of(format!("/orders/{it}").into()));
+    fn interning_is_limited_by_count_and_length() {
+        let lasting = Interner::default();
+        assert!(!ArcStr::is_static(&lasting.intern("x".repeat(MAX_BYTES + 1).into())));
+        let texts = (0..2 * MAX_TEXTS).map(|it| lasting.intern(format!("/orders/{it}").into()));
         assert_eq!(texts.filter(ArcStr::is_static).count(), MAX_TEXTS);
     }
 }

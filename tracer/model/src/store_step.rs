@@ -1,26 +1,25 @@
-//! What a store or a database says that it did for a request, as a table: the word for it, which is the
-//! name of its span, and what the request waited for meanwhile.
+//! The request phases that a store or database logs, each with its span name and wait state.
 
 use super::WaitState;
 
 macro_rules! steps {
     ($($(#[$doc:meta])* $variant:ident = $word:literal, $state:ident;)*) => {
-        /// A step of a request that a log tells.
+        /// A phase of a request, as reported in a log.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         pub enum StoreStep {
             $($(#[$doc])* $variant,)*
         }
 
         impl StoreStep {
-            /// All of them.
+            /// All variants.
             const ALL: &[StoreStep] = &[$(StoreStep::$variant,)*];
 
-            /// The word for it.
+            /// Returns the span name.
             pub const fn as_str(self) -> &'static str {
                 match self { $(StoreStep::$variant => $word,)* }
             }
 
-            /// What the request waited for in it.
+            /// Returns the wait state to which the phase is attributed.
             pub const fn state(self) -> WaitState {
                 match self { $(StoreStep::$variant => WaitState::$state,)* }
             }
@@ -29,82 +28,82 @@ macro_rules! steps {
 }
 
 steps! {
-    /// The database read the statement.
+    /// Parsing the statement.
     Parse = "parse", Planning;
-    /// It made a plan.
+    /// Building the query plan.
     Plan = "plan", Planning;
-    /// It waited for statistics of the tables before that.
+    /// Waiting for table statistics before planning.
     Statistics = "wait for statistics", Planning;
-    /// It ran parts of the statement before that.
+    /// Executing subqueries during planning.
     Subqueries = "subqueries of the plan", Planning;
-    /// It got the timestamp at which it reads.
+    /// Getting the read timestamp.
     Timestamp = "get timestamp", Timestamp;
-    /// It got the timestamp at which its writes count.
+    /// Getting the commit timestamp.
     CommitTimestamp = "get commit timestamp", Timestamp;
-    /// A resource group had used what it may.
+    /// Throttling of a resource group that has used its quota.
     Limited = "wait for request units", Queue;
-    /// The database had no memory for it.
+    /// Waiting for memory in the database.
     Memory = "wait for memory", Queue;
-    /// It locked keys before it wrote them.
+    /// Locking keys before writing them.
     LockKeys = "lock keys", Lock;
-    /// It found out whether locks in its way were left behind.
+    /// Resolving conflicting locks, which may have been abandoned.
     ResolveLocks = "resolve locks", Lock;
-    /// It waited for others on the same machine that wrote the same keys.
+    /// Waiting for a latch held by local writers of the same keys.
     Latch = "latch", Lock;
-    /// It waited for a transaction that had locked a key.
+    /// Waiting for a lock held by another transaction.
     LockWait = "wait for a lock", Lock;
-    /// It wrote to a table that servers keep copies of, and waited until these no longer counted.
+    /// Waiting for the lease of a cached table to expire before a write.
     CachedTable = "lease of a cached table", Lock;
-    /// Requests to the coprocessor of the store, as a whole.
+    /// Coprocessor requests to the store, in total.
     Coprocessor = "coprocessor", Unattributed;
-    /// They lay in the queue of its threads.
+    /// Waiting in the queue of the coprocessor's thread pool.
     CoprocessorQueue = "coprocessor queue", Queue;
-    /// The store got its snapshot.
+    /// Taking a snapshot on the store.
     Snapshot = "get snapshot", AsyncSnapshot;
-    /// Blocks came from the disk.
+    /// Reading blocks from disk.
     Blocks = "read blocks", EngineRead;
-    /// Keys were read and looked at.
+    /// Reading and processing keys.
     Process = "process keys", EngineRead;
-    /// It let others run in between.
+    /// Yielding to other tasks.
     Suspended = "suspended", Queue;
-    /// Requests to the store of which no more is said.
+    /// Requests to the store, with no further breakdown.
     Requests = "requests to the store", Unattributed;
-    /// A replica asked its leader what it had to see.
+    /// A replica's ReadIndex request to its leader.
     ReadIndex = "read index", Quorum;
-    /// It waited until it had that.
+    /// Waiting for the replica to apply up to the read index.
     WaitIndex = "wait for the index", ApplyLag;
-    /// Writing to the log and the data, as a whole: first the locks with the data.
+    /// The prewrite phase of two-phase commit, in total: writing locks and data.
     Prewrite = "prewrite", Agreement;
-    /// Then that they count.
+    /// The commit phase of two-phase commit.
     Commit = "commit", Agreement;
-    /// The store slowed writes down.
+    /// Write throttling by the store's flow control.
     FlowControl = "flow control", Queue;
-    /// An entry waited for a raft thread.
+    /// Waiting for a Raft thread.
     RaftQueue = "wait for a raft thread", Mailbox;
-    /// The leader wrote it to its disk.
+    /// Persisting the entry in the leader's Raft log.
     RaftLog = "write the raft log", RaftLog;
-    /// A majority had it.
+    /// Replicating the entry to a quorum.
     Replicate = "replicate", Quorum;
-    /// It waited for an apply thread.
+    /// Waiting for an apply thread.
     ApplyQueue = "wait to be applied", Applying;
-    /// It was written to the data.
+    /// Applying the entry to the state machine.
     Apply = "apply", Applying;
-    /// A request or its answer was on the way.
+    /// Network time of a request or its response.
     OnTheWay = "on the way", Unattributed;
-    /// It waited before it asked again; the name goes on with the reason.
+    /// Backoff before a retry. The span name ends with the reason.
     Backoff = "backoff", Backoff;
-    /// It was run again.
+    /// Retrying the statement.
     Retry = "run again", Lock;
-    /// An operator of its plan worked in the database; the name goes on with that of the operator.
+    /// Executing a plan operator in the database. The span name ends with the operator's name.
     Operator = "operator", Unattributed;
-    /// Its changes were written for other systems.
+    /// Writing the binlog.
     Binlog = "write the binlog", Unattributed;
-    /// The result went to the client.
+    /// Sending the result to the client.
     Answer = "send the result", Client;
 }
 
 impl StoreStep {
-    /// The function of the documented read path in which TiKV spends that time, if there is one.
+    /// Returns the function of TiKV's documented read path that corresponds to this phase, if any.
     pub const fn function(self) -> Option<&'static str> {
         Some(match self {
             StoreStep::Snapshot => "RaftKv::async_snapshot",
@@ -118,10 +117,10 @@ impl StoreStep {
         })
     }
 
-    /// The step of the span of this name.
+    /// Looks up a phase by span name, ignoring a suffix after `: `.
     pub fn of(name: &str) -> Option<StoreStep> {
         let (word, _) = name.split_once(": ").unwrap_or((name, ""));
-        StoreStep::ALL.iter().copied().find(|it| it.as_str() == word)
+        StoreStep::ALL.iter().copied().find(|step| step.as_str() == word)
     }
 }
 
@@ -130,7 +129,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_a_word_of_its_own() {
+    fn names_round_trip() {
         for step in StoreStep::ALL {
             assert_eq!(StoreStep::of(step.as_str()), Some(*step));
         }

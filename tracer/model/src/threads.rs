@@ -1,7 +1,7 @@
-//! A budget of threads that reading and explaining share: whichever is behind gets those that are idle.
+//! A thread budget shared by parsing and analysis: idle threads go to whichever stage is behind.
 //!
-//! Work never waits for a thread. Where none is idle, or the system gives none, the caller does it, and
-//! results are put in the order of the work: so nothing but the time depends on how many there are.
+//! Work never waits for a thread. If none is idle or spawning fails, it runs on the calling thread.
+//! Results keep the input order, so the thread count affects only the run time.
 
 use std::num::NonZeroUsize;
 use std::panic::{AssertUnwindSafe, resume_unwind};
@@ -10,17 +10,17 @@ use std::sync::atomic::{AtomicIsize, AtomicUsize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
-/// More threads find no work.
+/// Maximum thread count. There is not enough parallel work for more.
 const THREADS_MAX: usize = 16;
 
-/// How many threads may work at a time, the caller's among them; clones share them. One by default.
+/// A limit on concurrent threads, including the caller's. Clones share it. The default is one.
 #[derive(Clone, Debug, Default)]
 pub struct Threads {
     idle: Arc<AtomicIsize>,
     section_bytes: Option<usize>,
 }
 
-/// The right of one more thread to work, until it is dropped.
+/// A permit for one additional thread, released on drop.
 struct Permit(Threads);
 
 impl Drop for Permit {
@@ -30,7 +30,7 @@ impl Drop for Permit {
 }
 
 impl Threads {
-    /// So many threads, and 16 at most.
+    /// Creates a budget of `count` threads, capped at 16.
     pub fn new(count: NonZeroUsize) -> Self {
         let others = count.get().min(THREADS_MAX) - 1;
         Threads { idle: Arc::new(AtomicIsize::new(others as isize)), section_bytes: None }
@@ -50,12 +50,12 @@ impl Threads {
         self.section_bytes.unwrap_or(default)
     }
 
-    /// One for each processor.
+    /// Creates a budget of one thread per available CPU.
     pub fn available() -> Self {
         Threads::new(thread::available_parallelism().unwrap_or(NonZeroUsize::MIN))
     }
 
-    /// Does both, side by side if a thread is idle.
+    /// Runs both closures, in parallel if a thread is idle.
     pub fn both<A, B: Send>(
         &self,
         one: impl FnOnce() -> A,
@@ -63,25 +63,25 @@ impl Threads {
     ) -> (A, B) {
         thread::scope(|scope| {
             let other = &other;
-            let beside = self.permit().and_then(|permit| {
+            let worker = self.permit().and_then(|permit| {
                 let work = move || {
                     let _permit = permit;
                     other()
                 };
                 thread::Builder::new().spawn_scoped(scope, work).ok()
             });
-            (one(), beside.map_or_else(other, |thread| self.wait(|| thread.join())))
+            (one(), worker.map_or_else(other, |thread| self.wait(|| thread.join())))
         })
     }
 
-    /// Whether work that is begun now would have help.
+    /// Whether a thread is idle.
     #[doc(hidden)]
     pub fn has_idle(&self) -> bool {
         self.idle.load(Relaxed) > 0
     }
 
-    /// How many items are worth a [`map`](Self::map) now: `each` for every thread, and a single one for
-    /// a caller who is alone, since its result is then still in the cache when it is used.
+    /// Returns a batch size for [`map`](Self::map): `each` items per available thread. If no thread
+    /// is idle it is 1, so that the result is still in the CPU cache when it is used.
     #[doc(hidden)]
     pub fn items_at_once(&self, each: usize) -> usize {
         match usize::try_from(self.idle.load(Relaxed)) {
@@ -90,7 +90,7 @@ impl Threads {
         }
     }
 
-    /// What `work` makes of each item, in their order.
+    /// Maps `items` in parallel, preserving their order.
     #[doc(hidden)]
     pub fn map<'a, T: Sync, R: Send>(
         &self,
@@ -99,10 +99,10 @@ impl Threads {
     ) -> Vec<R> {
         let results: Vec<Mutex<Option<R>>> = items.iter().map(|_| Mutex::new(None)).collect();
         self.for_each(items.len(), &|at| *lock(&results[at]) = Some(work(&items[at])));
-        results.iter().filter_map(|it| lock(it).take()).collect()
+        results.iter().filter_map(|result| lock(result).take()).collect()
     }
 
-    /// Each item with what `work` makes of it, of which at most `each` for every thread are made ahead.
+    /// Lazily yields each item with its result, computing at most `each` items per thread ahead.
     #[doc(hidden)]
     pub fn map_ahead<'a, T: Sync, R: Send>(
         &self,
@@ -117,7 +117,7 @@ impl Threads {
         std::iter::from_fn(next).flatten()
     }
 
-    /// Does each job once, side by side as far as threads are idle; the first ones are begun first.
+    /// Runs each job once, in parallel on idle threads. Jobs start in order.
     #[doc(hidden)]
     pub fn side_by_side(&self, jobs: &mut [&mut (dyn FnMut() + Send)]) {
         let jobs: Vec<_> = jobs.iter_mut().map(Mutex::new).collect();
@@ -129,7 +129,7 @@ impl Threads {
         let take = || Some(next.fetch_add(1, Relaxed)).filter(|at| *at < count);
         thread::scope(|scope| {
             while let Some(at) = take() {
-                // Threads become idle while this goes on.
+                // More threads may become idle during the loop.
                 for permit in (at + 1..count).map_while(|_| self.permit()) {
                     let help = move || {
                         let _permit = permit;
@@ -149,7 +149,7 @@ impl Threads {
         taken.ok().map(|_| Permit(self.clone()))
     }
 
-    /// Waits for a thread, which may have a helper in the caller's place meanwhile.
+    /// Joins a thread, and lends the caller's share of the budget while it is blocked.
     fn wait<T>(&self, join: impl FnOnce() -> thread::Result<T>) -> T {
         self.idle.fetch_add(1, Relaxed);
         let joined = join();
@@ -158,13 +158,13 @@ impl Threads {
     }
 }
 
-/// A panic reaches whoever waits for its thread, so a lock need not tell it again.
+/// Locks a mutex, ignoring poisoning: the panic propagates when its thread is joined.
 #[doc(hidden)]
 pub fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A value on which another thread may work until it is asked for.
+/// A value that a background thread may update until it is accessed.
 #[doc(hidden)]
 pub struct Background<T> {
     value: Arc<Mutex<T>>,
@@ -177,13 +177,13 @@ impl<T: Send + 'static> Background<T> {
         Background { value: Arc::new(Mutex::new(value)), running: None }
     }
 
-    /// Whether another thread works on it.
+    /// Whether a background thread is still running.
     #[doc(hidden)]
     pub fn is_busy(&self) -> bool {
         self.running.as_ref().is_some_and(|(thread, _)| !thread.is_finished())
     }
 
-    /// The value, when all work on it is done.
+    /// Waits for pending work and returns the value.
     #[doc(hidden)]
     pub fn get(&mut self) -> MutexGuard<'_, T> {
         if let Some((AssertUnwindSafe(thread), threads)) = self.running.take() {
@@ -192,7 +192,7 @@ impl<T: Send + 'static> Background<T> {
         lock(&self.value)
     }
 
-    /// Works on the value with `input`, after all earlier work.
+    /// Runs `work` on the value and `input`, after all earlier work has finished.
     #[doc(hidden)]
     pub fn start<I: Send + 'static>(
         &mut self,
@@ -201,10 +201,10 @@ impl<T: Send + 'static> Background<T> {
         work: fn(&mut T, &mut I),
     ) {
         drop(self.get());
-        // Shared, since a thread that cannot be had does not give back what it was given.
+        // Shared, because a failed spawn does not return its closure.
         let (value, input) = (Arc::clone(&self.value), Arc::new(Mutex::new(input)));
         let run = move || work(&mut lock(&value), &mut lock(&input));
-        let beside = threads.permit().and_then(|permit| {
+        let worker = threads.permit().and_then(|permit| {
             let run = run.clone();
             let work = move || {
                 let _permit = permit;
@@ -212,7 +212,7 @@ impl<T: Send + 'static> Background<T> {
             };
             thread::Builder::new().spawn(work).ok()
         });
-        match beside {
+        match worker {
             Some(thread) => self.running = Some((AssertUnwindSafe(thread), threads.clone())),
             None => run(),
         }
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn as_many_work_at_a_time_as_may_and_results_keep_their_order() {
+    fn map_uses_the_whole_budget_and_preserves_order() {
         for count in [1, 2, 5] {
             let (threads, together) = (threads(count), Barrier::new(count));
             let items: Vec<usize> = (0..count * 20).collect();
@@ -247,7 +247,7 @@ mod tests {
     }
 
     #[test]
-    fn jobs_are_done_once_each_and_side_by_side() {
+    fn jobs_run_once_and_in_parallel() {
         let (together, mut one, mut other) = (Barrier::new(2), 0, 0);
         let job = |times: &mut u32| {
             together.wait();
@@ -258,16 +258,16 @@ mod tests {
     }
 
     #[test]
-    fn work_in_the_background_is_done_in_its_order() {
+    fn background_work_runs_in_order() {
         for count in [1, 4] {
             let (threads, mut list) = (threads(count), Background::new(Vec::new()));
-            (0..50).for_each(|it| list.start(&threads, it, |list, it| list.push(*it)));
+            (0..50).for_each(|item| list.start(&threads, item, |list, item| list.push(*item)));
             assert_eq!(*list.get(), Vec::from_iter(0..50));
         }
     }
 
     #[test]
-    fn the_second_of_two_has_a_thread_of_its_own_if_there_is_one() {
+    fn both_uses_a_second_thread_if_one_is_idle() {
         for count in [1, 2] {
             let id = || thread::current().id();
             let (one, other) = threads(count).both(id, id);

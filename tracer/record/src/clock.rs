@@ -1,8 +1,8 @@
-//! Where the recorder takes the time from: given to it, so that simulated time will do.
+//! The injectable clock, which lets a recorder run on simulated time.
 
 /// A source of time.
 pub trait TimeSource: Send + Sync + 'static {
-    /// Now, in nanoseconds since whatever the spans are to count from.
+    /// Returns the current time, in nanoseconds since the epoch of the span timestamps.
     fn now_ns(&self) -> u64;
 }
 

@@ -1,19 +1,19 @@
-//! What a span passes on to whatever it causes elsewhere: on a queue, in a callback, on a node.
+//! The trace context that a span propagates across queues, callbacks and nodes.
 //!
-//! It is plain data, so that code which records nothing can carry it; `otel/context.rs` gets it
-//! from spans and puts it into them.
+//! It is plain data, so code that records nothing can still carry it. `otel/context.rs` extracts it
+//! from spans and injects it into them.
 
 use std::fmt;
 use std::str::FromStr;
 
 use raftlens_model::{SpanId, TraceId};
 
-/// W3C trace flag: the span is recorded.
+/// The W3C `sampled` trace flag.
 pub(crate) const SAMPLED: u8 = 1;
 
-/// The place of a span in a trace: small, `Copy`, and valid long after the span has ended.
+/// The ids and flags of a span: small, `Copy`, and valid after the span has ended.
 ///
-/// As text it is W3C's `traceparent`, version `00`:
+/// Its text form is the W3C `traceparent` header, version `00`:
 ///
 /// ```
 /// use raftlens_tracer::TraceContext;
@@ -26,16 +26,16 @@ pub(crate) const SAMPLED: u8 = 1;
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct TraceContext {
-    /// The trace; never zero.
+    /// The trace id; never zero.
     pub trace_id: TraceId,
-    /// The span within it; never zero.
+    /// The span id; never zero.
     pub span_id: SpanId,
-    /// W3C trace flags; bit 0 says that the span is recorded.
+    /// W3C trace flags; bit 0 is `sampled`.
     pub flags: u8,
 }
 
 impl TraceContext {
-    /// Whether the span is recorded, so that what links to it will find it.
+    /// Whether the span is recorded, so that links to it can be resolved.
     pub fn is_sampled(self) -> bool {
         self.flags & SAMPLED != 0
     }
@@ -47,23 +47,23 @@ impl fmt::Display for TraceContext {
     }
 }
 
-/// What is wrong with a `traceparent`.
+/// An error in parsing a `traceparent`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum TraceParentError {
-    /// It is too short, or its parts are not where they belong.
+    /// The text is too short, or its separators are misplaced.
     #[error(
         "the traceparent {0:?} is not of the form 00-<32 hex>-<16 hex>-<2 hex>; pass on the header \
          as it was received"
     )]
     Malformed(String),
-    /// Something else than lower-case hexadecimal digits.
+    /// A character is not a lowercase hexadecimal digit.
     #[error(
         "the traceparent has {found:?} at byte {byte}, expected a hexadecimal digit 0-9 or a-f"
     )]
     NotHexadecimal {
-        /// Where, from 0.
+        /// The zero-based byte offset.
         byte: usize,
-        /// What stands there.
+        /// The offending character.
         found: char,
     },
     /// Version `ff` is forbidden by the specification.
@@ -77,7 +77,7 @@ pub enum TraceParentError {
     ZeroSpanId,
 }
 
-/// The length of version 00, and the least of later ones.
+/// The length of version 00 in bytes, and the minimum for later versions.
 const LENGTH: usize = 55;
 
 impl FromStr for TraceContext {
@@ -109,7 +109,7 @@ impl FromStr for TraceContext {
     }
 }
 
-/// The number in the bytes from `start` to `end`, which exist.
+/// Parses the hexadecimal digits in `start..end`, which must be in bounds.
 fn digits(text: &str, start: usize, end: usize) -> Result<u128, TraceParentError> {
     let bytes = &text.as_bytes()[start..end];
     bytes.iter().enumerate().try_fold(0, |number, (index, byte)| {
@@ -134,7 +134,7 @@ mod tests {
     const GOOD: &str = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 
     #[test]
-    fn a_context_survives_its_text() {
+    fn traceparent_round_trips() {
         let context = TraceContext { trace_id: TraceId(7), span_id: SpanId(u64::MAX), flags: 0 };
         assert_eq!(context.to_string().parse(), Ok(context));
         assert!(!context.is_sampled());

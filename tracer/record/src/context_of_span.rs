@@ -1,4 +1,5 @@
-//! Gets a [`TraceContext`] from a `tracing` span and ties spans to it, whoever records the span.
+//! Extracts a [`TraceContext`] from a `tracing` span and links spans to it, with either recording
+//! backend.
 
 use tracing::Span;
 
@@ -9,11 +10,11 @@ use crate::otel::context as otel;
 use crate::recorder;
 
 impl TraceContext {
-    /// The place of `span` in its trace, also right after its creation and while it is not
-    /// entered; `None` if it is switched off, or neither a flight recorder nor a subscriber of
-    /// `init` has it.
+    /// Returns the context of `span`, which need not have been entered.
     ///
-    /// From here on the span's trace is settled: [`follow`](Self::follow) comes first.
+    /// Returns `None` if the span is disabled, or is recorded neither by a flight recorder nor by a
+    /// subscriber from `init`. This call fixes the span's trace id, so call
+    /// [`follow`](Self::follow) first.
     pub fn of(span: &Span) -> Option<TraceContext> {
         #[cfg(feature = "recorder")]
         if let Some(context) = recorder::context_of(span) {
@@ -38,14 +39,15 @@ impl TraceContext {
         otel::link(span, from, kind);
     }
 
-    /// Makes a new `span` continue the *trace* of `from` without being its child: it gets no
-    /// parent, only a link to `from` of that `kind`. For work that was handed over by a queue, a
-    /// callback or a message, where a child would seem to run inside a caller that no longer
-    /// waits.
+    /// Makes a new `span` continue the *trace* of `from`, with a link of the given `kind` instead
+    /// of a parent.
+    ///
+    /// Use it for work handed off through a queue, callback or message, where a child span would
+    /// appear to run inside a caller that is no longer waiting.
     ///
     /// The span must have been created with `parent: None`, and must not yet have had a child, an
-    /// event or a [`TraceContext::of`]. Otherwise its trace is settled: it stays where it is, gets
-    /// the link alone, and the answer is `false`. A switched-off span gives `false`, too.
+    /// event or a [`TraceContext::of`] call. Otherwise its trace id is fixed: it only gets the
+    /// link, and the result is `false`. The result is also `false` for a disabled span.
     pub fn follow(span: &Span, from: TraceContext, kind: &str) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::follow(span, from, kind) {
@@ -57,9 +59,10 @@ impl TraceContext {
         false
     }
 
-    /// Makes a new `span` the child of one in another process: what a server does with the
-    /// `traceparent` of a request. As for [`follow`](Self::follow), it must be a root whose trace is
-    /// not settled; otherwise nothing happens, and the answer is `false`.
+    /// Makes a new `span` the child of a remote span, as a server does with a `traceparent` header.
+    ///
+    /// As for [`follow`](Self::follow), it must be a root span whose trace id is not yet fixed.
+    /// Otherwise this does nothing and returns `false`.
     pub fn continue_from(span: &Span, parent: TraceContext) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::continue_from(span, parent) {

@@ -1,5 +1,4 @@
-//! The level that can be changed while the program runs, of the flight recorder and of the way
-//! through OpenTelemetry alike.
+//! A level filter that can be changed at run time, for both the flight recorder and OpenTelemetry.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -18,7 +17,7 @@ const LEVELS: [LevelFilter; 6] = [
     LevelFilter::TRACE,
 ];
 
-/// The present level, and the subscriber that callsites have to ask again when it changes.
+/// The current level, and the subscriber whose callsite interest is rebuilt when it changes.
 #[derive(Debug)]
 pub(crate) struct LevelSwitch {
     level: AtomicU8,
@@ -30,9 +29,9 @@ impl LevelSwitch {
         LevelSwitch { level: AtomicU8::new(number(level)), dispatch: OnceLock::new() }
     }
 
-    /// Remembers the subscriber that the level ended up in.
+    /// Stores the subscriber that uses this filter.
     pub(crate) fn remember(&self, dispatch: &Dispatch) {
-        // The first registration lasts: installing globally makes a second one of the same.
+        // Keep the first registration: a global install registers the same subscriber again.
         let _ = self.dispatch.set(dispatch.downgrade());
     }
 
@@ -45,8 +44,8 @@ impl LevelSwitch {
         let old = self.level.swap(number(level), Ordering::AcqRel);
         let dispatch = self.dispatch.get().and_then(WeakDispatch::upgrade);
         if let (true, Some(dispatch)) = (old != number(level), dispatch) {
-            // When there is only one subscriber, callsites ask the one of the calling thread, which
-            // may be none at all.
+            // With a single subscriber, callsites query the calling thread's default, which may be
+            // unset.
             dispatcher::with_default(&dispatch, tracing::callsite::rebuild_interest_cache);
         }
     }

@@ -1,5 +1,5 @@
-//! How traces are made fit for whoever looks at them: as bars that say what was waited for, as viewers
-//! can show them, and as few as matter.
+//! Prepares traces for display: adds spans for waits, works around viewer limits, and selects
+//! traces.
 
 pub mod reader_view;
 pub mod selection;

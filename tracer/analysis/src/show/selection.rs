@@ -1,4 +1,4 @@
-//! Makes a set of traces small: the slow requests, single traces, those that a service took part in.
+//! Filters traces by latency, trace id or service.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -10,34 +10,35 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, TraceId, TraceSet};
 
-/// What is slow.
+/// The threshold for a slow request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Slow {
-    /// What `raftlens slow` calls slow: three times the median of the same kind, and 1 ms. Requests
-    /// that are no reads are compared with those whose first span has the same name.
+    /// The threshold of `raftlens slow`: three times the median of the same kind, and at least 1
+    /// ms. Requests other than reads are grouped by root span name.
     Usual,
-    /// From so many nanoseconds on.
+    /// A fixed, inclusive threshold in nanoseconds.
     FromNs(u64),
 }
 
-/// Which traces to take; each part that is set must hold.
+/// A trace filter. A trace must match every criterion that is set.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Selection {
-    /// Those with a slow or failed request, and those whose quorum a slow read shared or which was in
-    /// front of it: without them nothing says why it was slow.
+    /// Selects traces with a slow or failed request. Also selects those that shared a slow read's
+    /// quorum round or were queued ahead of it, because they explain its latency.
     pub slow: Option<Slow>,
-    /// Those with one of these ids.
+    /// Selects traces with one of these ids.
     pub trace_ids: Vec<TraceId>,
-    /// Those with a span of one of these services; `store-2` is also store 2 of whatever service.
+    /// Selects traces with a span of one of these services. `store-2` also matches store 2 of any
+    /// service.
     pub services: Vec<String>,
 }
 
 /// The traces that were selected.
 #[derive(Clone, Debug, Default)]
 pub struct Selected {
-    /// Their ids.
+    /// The selected trace ids.
     pub traces: HashSet<TraceId, RandomState>,
-    /// How many of them are there only because slow reads waited with them.
+    /// The number of traces included only because a slow read waited with them.
     pub waited_with: usize,
 }
 
@@ -47,7 +48,7 @@ impl Selection {
         *self == Selection::default()
     }
 
-    /// Looks for the traces.
+    /// Applies the filter to `traces`.
     pub fn of(&self, traces: &TraceSet) -> Selected {
         let mut all: HashSet<TraceId, RandomState> =
             traces.spans.iter().map(|span| span.trace_id).collect();
@@ -68,17 +69,17 @@ impl Selection {
 
     fn is_of_service(&self, traces: &TraceSet, span: &Span) -> bool {
         let resource = traces.resources.get(span.resource as usize);
-        let name = resource.and_then(|it| it.service_name()).unwrap_or_default();
-        let store = span.attribute(Key::Store.as_str()).and_then(|it| it.as_int());
+        let name = resource.and_then(|resource| resource.service_name()).unwrap_or_default();
+        let store = span.attribute(Key::Store.as_str()).and_then(|value| value.as_int());
         self.services.iter().any(|wanted| {
-            let is_store = |it: i64| wanted.strip_prefix("store-") == Some(&*it.to_string());
+            let is_store = |id: i64| wanted.strip_prefix("store-") == Some(&*id.to_string());
             wanted == name || store.is_some_and(is_store)
         })
     }
 }
 
 impl Selected {
-    /// Only the selected traces.
+    /// Removes all spans but those of the selected traces.
     pub fn only(&self, mut traces: TraceSet) -> TraceSet {
         traces.spans.retain(|span| self.traces.contains(&span.trace_id));
         traces
@@ -115,7 +116,7 @@ fn slow_traces(traces: &TraceSet, slow: Slow, among: &HashSet<TraceId, RandomSta
     Selected { traces: found, waited_with }
 }
 
-/// The traces of slow requests, where there are no reads.
+/// Returns the traces of slow requests, for input without Raft reads.
 fn slow_requests(
     assembly: &Assembly<'_>,
     limit: impl Fn(Option<&u64>) -> u64,

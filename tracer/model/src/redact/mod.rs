@@ -33,7 +33,7 @@ pub use text::endpoint;
 /// Slots of each cache of strings. A batch has a few hundred distinct keys and repeated values.
 const CACHE_SLOTS: usize = 512;
 
-/// What to remove from traces and messages. The default is [`Redaction::SECRETS`].
+/// The kinds of data to remove from traces and messages. The default is [`Redaction::SECRETS`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Redaction {
     secrets: bool,
@@ -94,7 +94,7 @@ pub fn mask_echoes<'a>(response: &mut [u8], values: impl Iterator<Item = &'a [u8
     }
 }
 
-/// What an attribute holds, according to its key.
+/// The kind of content that an attribute key implies.
 #[derive(Clone, Copy, Debug)]
 enum Content {
     Text,

@@ -1,4 +1,4 @@
-//! What is redacted, what is kept, and that no text makes redaction panic.
+//! Tests that secrets are redacted, that ordinary text is kept, and that no input panics.
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;

@@ -13,7 +13,7 @@ use base64::engine::general_purpose::STANDARD_NO_PAD;
 
 use super::names::{self, MAX_NAME_BYTES, Secret};
 
-/// What replaces a secret.
+/// The placeholder for a secret.
 pub(super) const REDACTED: &str = "REDACTED";
 /// User info of a URL is looked for within this many bytes. An AWS IAM database token has about 900.
 const MAX_USER_INFO_BYTES: usize = 2_048;

@@ -1,4 +1,4 @@
-//! What a span that failed says of it, alike for all failures of a kind.
+//! Extracts a normalized error message from a failed span, so that similar failures group together.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -6,67 +6,67 @@ use crate::operation_names::ID;
 use crate::view::messages::without_numbers;
 use crate::{ArcStr, Attribute, Span, Status, Value, find};
 
-/// Longer texts are cut.
+/// Messages are truncated to this many characters.
 const MAX_LENGTH: usize = 160;
-/// Attributes in which a failure is told, the plainest first.
+/// Attributes that describe an error, most readable first.
 const TEXTS: [&str; 5] =
     ["error.message", "exception.message", "error.msg", "error.type", "exception.type"];
 
-/// Systems give clients ports from here on, each connection another one.
-const CLIENT_PORT_MIN: u16 = 32_768;
+/// The start of the ephemeral port range. Such ports differ per connection.
+const EPHEMERAL_PORT_MIN: u16 = 32_768;
 
-/// `KeyError: 'vat_id'`: the first line of what the span, its exception or its attributes say, with `*` for
-/// numbers other than addresses.
+/// Returns the first line of the span's status message, exception or error attributes, such as
+/// `KeyError: 'vat_id'`. Numbers other than IP addresses become `*`.
 #[doc(hidden)]
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
-    let said = match &span.status {
+    let raw = match &span.status {
         Status::Error(text) if !text.trim().is_empty() => text.to_string(),
         _ => exception_of(span).or_else(|| text_of(&span.attributes, &TEXTS).map(str::to_owned))?,
     };
-    let line = said.trim().lines().next().unwrap_or_default();
+    let line = raw.trim().lines().next().unwrap_or_default();
     let cut = line.char_indices().nth(MAX_LENGTH).map_or(line, |(at, _)| &line[..at]);
-    Some(alike(cut).into())
+    Some(mask_numbers(cut).into())
 }
 
-/// The text without numbers that differ each time; who was called stays.
-fn alike(text: &str) -> String {
+/// Masks the numbers in a message, but keeps addresses, which identify the callee.
+fn mask_numbers(text: &str) -> String {
     let is_part = |letter: char| letter.is_ascii_digit() || letter == '.' || letter == ':';
     let mut plain = String::with_capacity(text.len());
     let mut rest = text;
-    while let Some(first) = rest.find(|it: char| it.is_ascii_digit()) {
-        // The number begins with its word: `item7` is one.
-        let from = rest[..first].rfind(|it: char| !it.is_alphanumeric());
+    while let Some(first) = rest.find(|c: char| c.is_ascii_digit()) {
+        // Mask the whole word that contains the digit, as in `item7`.
+        let from = rest[..first].rfind(|c: char| !c.is_alphanumeric());
         let from = from.map_or(0, |at| at + rest[at..].chars().next().map_or(1, char::len_utf8));
         let (before, number) = rest.split_at(from);
         plain.push_str(before);
-        let end = number.find(|it| !is_part(it)).unwrap_or(number.len());
+        let end = number.find(|c| !is_part(c)).unwrap_or(number.len());
         let address = number[..end].trim_end_matches(['.', ':']);
-        let (told, length) = match address_of(address) {
-            Some(told) => (told, address.len()),
+        let (masked, length) = match address_of(address) {
+            Some(masked) => (masked, address.len()),
             None => {
-                let end = number.find(|it: char| !it.is_alphanumeric()).unwrap_or(number.len());
+                let end = number.find(|c: char| !c.is_alphanumeric()).unwrap_or(number.len());
                 (without_numbers(&number[..end]), end)
             }
         };
-        plain.push_str(&told);
+        plain.push_str(&masked);
         rest = &number[length..];
     }
     plain + rest
 }
 
-/// An address as it is, but for the port of a client.
+/// Parses an IPv4 address with an optional port, and masks an ephemeral port.
 fn address_of(text: &str) -> Option<String> {
     if text.parse::<Ipv4Addr>().is_ok() {
         return Some(text.to_owned());
     }
     let address: SocketAddrV4 = text.parse().ok()?;
-    let is_client = address.port() >= CLIENT_PORT_MIN;
+    let is_client = address.port() >= EPHEMERAL_PORT_MIN;
     Some(if is_client { format!("{}:{ID}", address.ip()) } else { text.to_owned() })
 }
 
-/// The first exception that was recorded: the others came of it.
+/// Returns the first recorded exception; later ones are its consequences.
 fn exception_of(span: &Span) -> Option<String> {
-    let event = span.events.iter().find(|it| &*it.name == "exception")?;
+    let event = span.events.iter().find(|event| &*event.name == "exception")?;
     let kind = text_of(&event.attributes, &["exception.type"]);
     let message = text_of(&event.attributes, &["exception.message"]);
     match (kind, message) {
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn failures_of_a_kind_say_the_same() {
+    fn similar_failures_normalize_to_one_message() {
         let of = |status: &str, events: &[(&str, &str)]| {
             let status = Status::Error(status.into());
             failure_of(&Span { status, events: vec![exception(events)], ..Span::default() })
@@ -115,7 +115,7 @@ mod tests {
         );
         assert_eq!(of("", &[kind]).as_deref(), Some("TimeoutError"));
         assert_eq!(of("", &[]), None);
-        for (said, told) in [
+        for (raw, masked) in [
             ("dial tcp 10.0.0.7:5003: connection refused", None),
             (
                 "read 10.0.0.7:41234->10.0.0.9:80: reset",
@@ -125,7 +125,7 @@ mod tests {
             ("7", Some("*")),
             ("é8", Some("*")),
         ] {
-            assert_eq!(of(said, &[]).as_deref(), Some(told.unwrap_or(said)));
+            assert_eq!(of(raw, &[]).as_deref(), Some(masked.unwrap_or(raw)));
         }
     }
 }

@@ -1,9 +1,9 @@
-//! The attributes that explaining a read looks at; all others are for charts and for people.
+//! The span attributes that read analysis uses. All others are only displayed.
 
-/// Makes the table of keys: one variant for each name.
+/// Defines `Key`, with one variant per attribute name.
 macro_rules! keys {
     ($($(#[$doc:meta])* $key:ident = $name:literal,)*) => {
-        /// An attribute of a span that explaining looks at.
+        /// A span attribute that the analysis uses.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         #[repr(u8)]
         pub enum Key {
@@ -11,17 +11,17 @@ macro_rules! keys {
         }
 
         impl Key {
-            /// All of them.
+            /// All variants.
             pub const ALL: &[Key] = &[$(Key::$key,)*];
 
-            /// Its name in a trace.
+            /// Returns the attribute name.
             pub fn as_str(self) -> &'static str {
                 match self {
                     $(Key::$key => $name,)*
                 }
             }
 
-            /// The key of this name.
+            /// Looks up a key by attribute name.
             pub fn of(name: &str) -> Option<Key> {
                 match name {
                     $($name => Some(Key::$key),)*
@@ -33,101 +33,101 @@ macro_rules! keys {
 }
 
 keys! {
-    /// The store that the span is of; a number.
+    /// The store id; integer.
     Store = "raft.store_id",
-    /// The region; a number.
+    /// The region id; integer.
     Region = "raft.region_id",
-    /// What the replica was; text.
+    /// The replica's Raft role; string.
     Role = "raft.role",
-    /// The index up to which its log was applied; a number.
+    /// The replica's applied index; integer.
     AppliedIndex = "raft.applied_index",
-    /// How a read was served; text.
+    /// The read mode; string.
     Mode = "read.mode",
-    /// The index that a read had to see; a number.
+    /// The read index; integer.
     ReadIndex = "read.index",
-    /// Why the reader's thread did not answer; text.
+    /// The reason why the local reader rejected the read; string.
     RejectReason = "reject.reason",
-    /// What a read ended with; text.
+    /// The error message of a read; string.
     Error = "error",
-    /// The kind of that error, a word that does not change; text.
+    /// The stable identifier of the error's kind; string.
     ErrorType = "error.type",
-    /// The stage that a trace was in when it was recorded, before its end; text.
+    /// The stage that an unfinished trace was in when it was recorded; string.
     WaitsIn = "raftlens.waits_in",
-    /// The kind of a raft message; text.
+    /// The Raft message type; string.
     MessageType = "message.type",
-    /// The store that sent it; a number.
+    /// The sender's store id; integer.
     MessageFrom = "message.from_store",
-    /// How long its sender kept it; nanoseconds.
+    /// Time that the message was delayed at its sender; nanoseconds.
     MessageKept = "message.kept_ns",
-    /// How long of that its sender waited for the disk; nanoseconds.
+    /// The part of that delay spent waiting for the disk; nanoseconds.
     MessageKeptDisk = "message.kept_disk_ns",
-    /// How long of that its sender served regions; nanoseconds.
+    /// The part of that delay spent serving regions; nanoseconds.
     MessageKeptPoller = "message.kept_poller_ns",
-    /// The stay in a mailbox; nanoseconds.
+    /// Mailbox wait; nanoseconds.
     Mailbox = "wait.mailbox_ns",
-    /// How long of that the thread waited for the disk; nanoseconds.
+    /// The part of the mailbox wait in which the Raft thread waited for the disk; nanoseconds.
     Disk = "wait.disk_ns",
-    /// How long of that the thread served regions; nanoseconds.
+    /// The part of the mailbox wait in which the Raft thread served regions; nanoseconds.
     Poller = "wait.poller_ns",
-    /// The region that the thread served longest; a number.
+    /// The region that the thread served longest; integer.
     PollerRegion = "poller.region_id",
-    /// The wait for the apply loop; nanoseconds.
+    /// Apply wait; nanoseconds.
     Apply = "wait.apply_ns",
-    /// How long of that the raft thread waited for the disk; nanoseconds.
+    /// The part of the apply wait in which the Raft thread waited for the disk; nanoseconds.
     ApplyDisk = "wait.apply_disk_ns",
-    /// The wait for a quorum; nanoseconds.
+    /// Quorum wait; nanoseconds.
     Quorum = "wait.quorum_ns",
-    /// The wait for a snapshot that was put in; nanoseconds.
+    /// Wait for a Raft snapshot to be installed; nanoseconds.
     Install = "wait.install_ns",
-    /// How long taking the engine's snapshot took; nanoseconds.
+    /// Time to take the engine snapshot; nanoseconds.
     Snapshot = "wait.snapshot_ns",
-    /// How long a snapshot took that no lease covered; nanoseconds.
+    /// Time to take a snapshot that no lease covered; nanoseconds.
     ReaderSnapshot = "wait.reader_snapshot_ns",
-    /// How long the engine was read; nanoseconds.
+    /// Engine read time; nanoseconds.
     Engine = "wait.engine_ns",
-    /// Which thread read it; text.
+    /// The thread that read from the engine; string.
     EngineThread = "engine.thread",
-    /// Blocks that were in no cache; a number.
+    /// Block cache misses; integer.
     BlockReads = "engine.block_reads",
-    /// How long fetching them took; nanoseconds.
+    /// Time to read those blocks; nanoseconds.
     BlockReadTime = "engine.block_read_ns",
-    /// Deleted keys that were passed; a number.
+    /// Tombstones skipped; integer.
     Tombstones = "engine.tombstones",
-    /// Keys that a scan found; a number.
+    /// Keys that a scan found; integer.
     Keys = "engine.keys",
-    /// The lease as it was seen; text.
+    /// The observed lease state; string.
     LeaseState = "lease.state",
-    /// What had renewed it last; text.
+    /// The source of the last lease renewal; string.
     LeaseRenewedBy = "lease.renewed_by",
-    /// What was left of it; nanoseconds, negative once it is over.
+    /// Remaining lease time; nanoseconds, negative after expiry.
     LeaseRemaining = "lease.remaining_ns",
-    /// The function of a span; text.
+    /// The span's function name; string.
     Function = "code.function.name",
-    /// That a log tells a request, and what it did; text.
+    /// The operation of a request derived from a log; string.
     LogRequest = "log.request",
-    /// That a log tells what happened to a node; text.
+    /// The name of a node event derived from a log; string.
     LogEvent = "log.event",
-    /// The line of that log; a number.
+    /// The line number in the log; integer.
     LogLine = "log.line",
-    /// Another member that it is about; text.
+    /// The peer that the log line refers to; string.
     LogPeer = "log.peer",
-    /// The term that it is about; text.
+    /// The Raft term that the log line refers to; string.
     LogTerm = "log.term",
-    /// How long it took, or was late; nanoseconds.
+    /// The logged duration or delay; nanoseconds.
     LogTook = "log.took_ns",
-    /// What a node has counted of itself; text.
+    /// Metrics that a node logged; string.
     LogMetrics = "log.metrics",
-    /// What a request waited for in the time of this span; text.
+    /// The request's wait state during this span; string.
     WaitState = "wait.state",
-    /// What a log says of a wait, in its own words; text.
+    /// The log's own description of a wait; string.
     LogSays = "log.says",
-    /// What the plan of a statement says took long in it; text.
+    /// The slow part of a statement, according to its query plan; string.
     LogPlan = "log.plan",
-    /// Versions of keys that a scan went through; a number.
+    /// Key versions scanned; integer.
     Versions = "engine.versions",
-    /// Keys that were written; a number.
+    /// Keys written; integer.
     WrittenKeys = "write.keys",
-    /// How much a request gave back; a number.
+    /// Response size in bytes; integer.
     ResponseBytes = "response.bytes",
 }
 

@@ -1,51 +1,52 @@
-//! Messages inside a span: the longest time between two of them names what the span waited for.
+//! Finds the longest gap between the log events of a span, which indicates what it waited for.
 
 use crate::conventions::{EVENT_CASE, EVENT_STRUCT, EVENT_VARIABLE};
 use crate::operation_names::ID;
 use crate::{ArcStr, Span, SpanEvent, Value, find};
 
-/// Longer messages are cut: what they say stands at their beginning.
+/// Maximum message length. The start of a message is the informative part.
 const MAX_LENGTH: usize = 300;
-/// Events with one of these names say what happened in an attribute of one of [`TEXTS`].
+/// Generic event names. Such an event has its message in one of the [`TEXTS`] attributes.
 const UNNAMED: [&str; 4] = ["log", "event", "message", ""];
-/// Events that SDKs add to each span of a kind: how it failed, and when Zipkin's messages were sent and
-/// received. Nobody waited between them.
+/// Events that SDKs add automatically, such as exceptions and Zipkin's send and receive
+/// annotations. They do not delimit a wait.
 const NO_MESSAGES: [&str; 11] =
     ["exception", "cs", "cr", "sr", "ss", "ms", "mr", "ws", "wr", "profiler", "profile"];
 const TEXTS: [&str; 3] = ["message", "event", "log.message"];
 
-/// The longest time in a span between two messages, or between one and the span's start or end.
+/// The longest interval between two log events of a span, or between one and the span's start or
+/// end.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Gap {
-    /// When it begins, in nanoseconds since the Unix epoch.
+    /// The start, in nanoseconds since the Unix epoch.
     pub from_ns: u64,
-    /// When it ends.
+    /// The end, in nanoseconds since the Unix epoch.
     pub to_ns: u64,
-    /// The message before it; empty if the span began with it.
+    /// The preceding message; empty if the gap starts with the span.
     pub before: ArcStr,
-    /// The message behind it; empty if the span ended with it.
+    /// The following message; empty if the gap ends with the span.
     pub after: ArcStr,
 }
 
 impl Gap {
-    /// How long it took, in nanoseconds.
+    /// Returns the duration in nanoseconds.
     pub fn duration_ns(&self) -> u64 {
         self.to_ns.saturating_sub(self.from_ns)
     }
 
-    /// The same gap, with its times changed.
+    /// Returns a copy with `time` applied to both timestamps.
     #[doc(hidden)]
     pub fn moved(&self, time: impl Fn(u64) -> u64) -> Gap {
         Gap { from_ns: time(self.from_ns), to_ns: time(self.to_ns), ..self.clone() }
     }
 
-    /// Who held what was waited for, if a message says so.
+    /// Returns the holder of the awaited resource, if the preceding message names one.
     pub fn holder(&self) -> Option<&str> {
         let held = self.before.split_once("held by ").map(|(_, holder)| holder.trim());
         held.filter(|holder| !holder.is_empty())
     }
 
-    /// What was waited for, in words.
+    /// Describes the wait.
     pub fn words(&self) -> String {
         match (self.before.is_empty(), self.after.is_empty()) {
             (true, _) => format!("before \"{}\"", self.after),
@@ -54,7 +55,7 @@ impl Gap {
         }
     }
 
-    /// The same for all waits that differ in keys, numbers and times alone.
+    /// Returns a grouping key: the description without keys, numbers and times.
     pub fn kind(&self) -> String {
         let gap = Gap {
             before: without_numbers(&self.before).into(),
@@ -113,7 +114,7 @@ pub fn longest_gap(span: &Span) -> Option<Gap> {
     Some(Gap { from_ns, to_ns, before: text(before), after: text(messages.get(at)) })
 }
 
-/// What a message says, without the place in the code and the tags that loggers put before it.
+/// Returns the text of a message, without the logger's source location and tag prefix.
 fn text_of(event: &SpanEvent) -> ArcStr {
     let mut text: &str = &event.name;
     if UNNAMED.contains(&text) {
@@ -127,7 +128,7 @@ fn text_of(event: &SpanEvent) -> ArcStr {
         && let Some((file, line)) = place.rsplit_once(':')
         && file.contains('.')
         && !line.is_empty()
-        && line.bytes().all(|it| it.is_ascii_digit())
+        && line.bytes().all(|byte| byte.is_ascii_digit())
     {
         said = rest.trim_start();
         if let Some((_, rest)) = said.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {

@@ -1,9 +1,9 @@
-//! Spans as those see them who put them together and explain them: ids, times, links and the few
-//! attributes of [`Key`].
+//! Read-only span access for assembly and analysis: ids, timestamps, links and the [`Key`]
+//! attributes.
 //!
-//! The spans of the model can be seen so, and the briefs that a stream keeps of spans (they take a
-//! fraction of the memory). So [`Assembly`](crate::assemble::Assembly) and
-//! explanations are written once for both.
+//! Both full spans and the compact records of streaming analysis, which need a fraction of the
+//! memory, implement these traits. [`Assembly`](crate::assemble::Assembly) and the analyses are
+//! generic over them.
 
 mod failure;
 mod keys;
@@ -20,57 +20,58 @@ use crate::called_names::called_name;
 use crate::conventions::LINK_KIND;
 use crate::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value, find};
 
-/// Spans that can be put together, in some order.
+/// An indexed collection of spans.
 pub trait SpanSet {
-    /// One of them.
+    /// A view of one span.
     type View<'a>: SpanView<'a>
     where
         Self: 'a;
 
-    /// How many there are.
+    /// Returns the number of spans.
     fn count(&self) -> usize;
 
-    /// The span at an index, if there are so many.
+    /// Returns the span at an index, or `None` if it is out of range.
     fn view(&self, at: usize) -> Option<Self::View<'_>>;
 
-    /// What they came from.
+    /// Returns the resources that produced the spans.
     fn resources(&self) -> &[Resource];
 
-    /// All of them, in order.
+    /// Iterates over the spans in index order.
     fn views(&self) -> impl Iterator<Item = Self::View<'_>> {
         (0..self.count()).filter_map(|at| self.view(at))
     }
 }
 
-/// A span that a link points at.
+/// The target and kind of a span link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LinkView<'a> {
-    /// Its trace.
+    /// The trace id of the linked span.
     pub trace_id: TraceId,
-    /// Itself.
+    /// The id of the linked span.
     pub span_id: SpanId,
-    /// The link's `link.kind`, if it states one.
+    /// The link's `link.kind` attribute, if set.
     pub kind: Option<&'a str>,
 }
 
-/// One span, of whatever form.
+/// Read-only access to a span in any representation.
 pub trait SpanView<'a>: Copy {
-    /// The trace that it belongs to.
+    /// The trace id.
     fn trace_id(self) -> TraceId;
-    /// Its own id.
+    /// The span id.
     fn span_id(self) -> SpanId;
-    /// The span that called it.
+    /// The parent's id, if any.
     fn parent_span_id(self) -> Option<SpanId>;
-    /// The name of its operation.
+    /// The span name.
     fn name(self) -> &'a ArcStr;
-    /// What it is counted as: its name, or what it calls where that says a method alone.
+    /// The name to aggregate by: the span name, plus the call's target if the name is only a
+    /// method.
     #[doc(hidden)]
     fn operation(self) -> ArcStr {
         self.name().clone()
     }
-    /// Its role between services.
+    /// The span kind.
     fn kind(self) -> SpanKind;
-    /// Whether it ended with an error.
+    /// Whether the span has error status.
     fn has_failed(self) -> bool;
     /// Start, in nanoseconds since the Unix epoch.
     fn start_ns(self) -> u64;
@@ -78,42 +79,42 @@ pub trait SpanView<'a>: Copy {
     fn end_ns(self) -> u64;
     /// Index into [`SpanSet::resources`].
     fn resource(self) -> u32;
-    /// The spans that it follows from, in the order of its links.
+    /// The span's links, in order.
     fn links(self) -> impl Iterator<Item = LinkView<'a>>;
-    /// Whether it has an attribute, of whatever type.
+    /// Whether the attribute is present, with any type.
     fn has(self, key: Key) -> bool;
-    /// An attribute that is an integer.
+    /// The value of an integer attribute.
     fn number(self, key: Key) -> Option<i64>;
-    /// An attribute that is text.
+    /// The value of a string attribute.
     fn text(self, key: Key) -> Option<&'a ArcStr>;
 
-    /// Numbers that stand for its attributes, where the set keeps all of them as such.
+    /// The ids of the span's attributes, if the set interns them.
     #[doc(hidden)]
     fn attribute_ids(self) -> &'a [u32] {
         &[]
     }
 
-    /// The longest time between two of its messages; none if it has no messages.
+    /// The longest gap between the span's log events; `None` if it has none.
     fn longest_gap(self) -> Option<Gap> {
         None
     }
 
-    /// What it says of its failure, if it failed.
+    /// The normalized error message, if the span failed.
     fn failure(self) -> Option<ArcStr> {
         None
     }
 
-    /// Whether a function had to be loaded for it.
+    /// Whether the span is a serverless cold start.
     fn is_cold_start(self) -> bool {
         false
     }
 
-    /// Nanoseconds in an attribute; none if it is not there or negative.
+    /// The value of a duration attribute in nanoseconds; `None` if it is missing or negative.
     fn nanoseconds(self, key: Key) -> Option<u64> {
-        self.number(key).and_then(|it| u64::try_from(it).ok())
+        self.number(key).and_then(|ns| u64::try_from(ns).ok())
     }
 
-    /// How long it took, in nanoseconds; zero when the end lies before the start.
+    /// The duration in nanoseconds, or zero if the end precedes the start.
     fn duration_ns(self) -> u64 {
         self.end_ns().saturating_sub(self.start_ns())
     }
@@ -195,7 +196,7 @@ impl<'a> SpanView<'a> for &'a Span {
     fn is_cold_start(self) -> bool {
         const NAMES: [&str; 3] = ["faas.coldstart", "faas.cold_start", "cold_start"];
         let mut said = NAMES.iter().filter_map(|name| self.attribute(name));
-        said.any(|it| matches!(it, Value::Bool(true)) || it.as_str() == Some("true"))
+        said.any(|value| matches!(value, Value::Bool(true)) || value.as_str() == Some("true"))
     }
 
     fn has(self, key: Key) -> bool {

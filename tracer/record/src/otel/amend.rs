@@ -1,4 +1,4 @@
-//! What a finished span needs before any exporter may see it.
+//! Normalizes a finished span before export.
 
 use opentelemetry::trace::{Link, SpanContext, SpanId, TraceState};
 use opentelemetry::{KeyValue, Value};
@@ -7,8 +7,8 @@ use opentelemetry_sdk::trace::SpanData;
 use super::context::FOLLOWS_AS;
 use raftlens_model::conventions::LINK_KIND;
 
-/// Turns the parent of a handed-over span into a link, leaves one value to each attribute, and
-/// keeps the end behind everything that happened.
+/// Turns the parent of a handed-off span into a link, deduplicates attributes, and extends the span
+/// to its last event.
 pub(super) fn amend(mut span: SpanData) -> SpanData {
     if let Some(position) = span.attributes.iter().position(|pair| pair.key.as_str() == FOLLOWS_AS)
     {
@@ -16,8 +16,7 @@ pub(super) fn amend(mut span: SpanData) -> SpanData {
         parent_to_link(&mut span, kind);
     }
     keep_last_values(&mut span.attributes);
-    // The bridge ends a span when it is left for the last time. What was recorded after that shows
-    // that the work went on.
+    // The bridge ends a span at its last exit. A later event shows that the work continued.
     let last_event = span.events.iter().map(|event| event.timestamp).max();
     span.end_time = span.end_time.max(span.start_time).max(last_event.unwrap_or(span.start_time));
     span
@@ -33,12 +32,12 @@ fn parent_to_link(span: &mut SpanData, kind: Value) {
     );
     if from.is_valid() {
         let link = Link::new(from, vec![KeyValue::new(LINK_KIND, kind)], 0);
-        // In front, where Jaeger's UI looks for what a span without a parent hangs on.
+        // Insert it first, where the Jaeger UI looks for the parent of a parentless span.
         span.links.links.insert(0, link);
     }
 }
 
-/// Setting an attribute again replaces it, says OpenTelemetry; the SDK only appends.
+/// Keeps the last value of each key, as OpenTelemetry specifies; the SDK only appends.
 fn keep_last_values(attributes: &mut Vec<KeyValue>) {
     let mut index = 0;
     while index < attributes.len() {

@@ -1,4 +1,4 @@
-//! Sets recording up: where spans go, under which name, from which level on.
+//! Configures recording: destinations, service name and level.
 
 use std::env;
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::LookupSpan;
 
 use super::error::InitError;
-use super::guard::{Guard, Way};
+use super::guard::{Guard, SpanSource};
 use super::level::LevelLayer;
 #[cfg(feature = "otlp")]
 use super::otlp::Protocol;
@@ -27,15 +27,16 @@ use super::typed::TypedLayer;
 use raftlens_formats::format::Format;
 use raftlens_model::conventions::SERVICE_NAME;
 
-/// How many spans memory and files hold unless told otherwise: about 200 MB at ten attributes each.
+/// Default span limit for memory and files: about 200 MB at ten attributes per span.
 const DEFAULT_MAX_SPANS: usize = 200_000;
-/// Links and events of one span: a read-index round has a link for every read that shares it.
+/// Limit on links and on events per span. A ReadIndex round has a link for every read that shares
+/// it.
 const MAX_PER_SPAN: u32 = 4096;
-/// Attributes of one span: twice OpenTelemetry's default, since an integer may be there twice
-/// until the span ends.
+/// Limit on attributes per span: twice OpenTelemetry's default, because an integer may be stored
+/// twice until the span ends.
 const MAX_ATTRIBUTES: u32 = 256;
 
-/// Begins to set recording up.
+/// Returns a builder that configures recording.
 ///
 /// ```
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -63,7 +64,7 @@ pub fn init() -> Init {
     }
 }
 
-/// Recording that is being set up; see [`init`].
+/// A builder for the recording setup; see [`init`].
 #[derive(Debug)]
 #[must_use = "nothing is recorded before .build() or .install()"]
 pub struct Init {
@@ -86,14 +87,14 @@ impl Init {
         self
     }
 
-    /// Which spans and events are recorded at first; [`LevelFilter::INFO`] by default. The guard
-    /// can change it later.
+    /// Sets the initial level filter, [`LevelFilter::INFO`] by default. The guard can change it
+    /// later.
     pub fn level(mut self, level: LevelFilter) -> Self {
         self.level = level;
         self
     }
 
-    /// Also writes a trace file. It appears when the guard flushes or shuts down, always complete.
+    /// Also writes a trace file, atomically, when the guard flushes or shuts down.
     pub fn file(mut self, path: impl Into<PathBuf>, format: Format) -> Self {
         self.files.push((path.into(), format));
         self
@@ -105,44 +106,47 @@ impl Init {
         self
     }
 
-    /// How many spans memory and each file hold (200,000 by default). Further ones are dropped and
-    /// counted.
+    /// Sets the span limit for memory and for each file (200,000 by default). Further spans are
+    /// dropped and counted.
     pub fn most_spans(mut self, most_spans: usize) -> Self {
         self.most_spans = most_spans;
         self
     }
 
-    /// Also sends spans to a collector or Jaeger at `url`, for instance `http://127.0.0.1:4318`,
-    /// as OTLP over HTTP. Without a path, `/v1/traces` is appended.
+    /// Also exports spans over OTLP/HTTP to a collector or Jaeger at `url`, such as
+    /// `http://127.0.0.1:4318`. If the URL has no path, `/v1/traces` is appended.
     ///
-    /// Without this call, `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or `OTEL_EXPORTER_OTLP_ENDPOINT`
-    /// says where to, and `OTEL_EXPORTER_OTLP_PROTOCOL` how, unless `OTEL_TRACES_EXPORTER` is
-    /// `none`. Spans are sent to one place; the last of these calls counts. Nothing is sent while
-    /// `OTEL_SDK_DISABLED` is `true`, whoever names the address; files and memory are still served.
+    /// Without this call, the endpoint comes from `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` or
+    /// `OTEL_EXPORTER_OTLP_ENDPOINT` and the protocol from `OTEL_EXPORTER_OTLP_PROTOCOL`, unless
+    /// `OTEL_TRACES_EXPORTER` is `none`. There is one endpoint, and the last call wins.
+    /// `OTEL_SDK_DISABLED=true` disables export even to an explicit URL; files and memory still
+    /// work.
     #[cfg(feature = "otlp")]
     pub fn otlp(mut self, url: impl Into<String>) -> Self {
         self.otlp = Some((Protocol::Http, url.into()));
         self
     }
 
-    /// Also sends spans to a collector or Jaeger at `url`, for instance `http://127.0.0.1:4317`,
-    /// as OTLP over gRPC. The program needs no asynchronous runtime for it, and may have one. A host
-    /// and port alone are taken as `http://`; in the environment's variables they mean TLS.
+    /// Also exports spans over OTLP/gRPC to a collector or Jaeger at `url`, such as
+    /// `http://127.0.0.1:4317`.
+    ///
+    /// Works with or without an async runtime in the program. A bare host and port means `http://`
+    /// here, but TLS in the environment variables.
     #[cfg(feature = "otlp-grpc")]
     pub fn otlp_grpc(mut self, url: impl Into<String>) -> Self {
         self.otlp = Some((Protocol::Grpc, url.into()));
         self
     }
 
-    /// Sends nothing while it records, whatever the environment says: for programs that send whole
-    /// traces themselves, through a [`Destination`](super::Destination).
+    /// Disables OTLP export regardless of the environment, for programs that send whole traces
+    /// through a [`Destination`](super::Destination).
     #[cfg(feature = "otlp")]
     pub fn stays_here(mut self) -> Self {
         self.stays_here = true;
         self
     }
 
-    /// Makes a subscriber, for programs that install it themselves or record in one scope only.
+    /// Builds a subscriber, for programs that install it themselves or record in one scope only.
     ///
     /// # Errors
     ///
@@ -153,7 +157,7 @@ impl Init {
         let resource = self.resource();
         let memory = Arc::new(Store::new(self.most_spans, resource.clone()));
         let sinks = self.sinks(&resource, &memory)?;
-        // Spans that go nowhere need not be made.
+        // Without a sink, do not create spans at all.
         let level = LevelLayer::new(if sinks.is_empty() { LevelFilter::OFF } else { self.level });
         let pipeline = Arc::new(Pipeline::new(sinks));
         let provider = limits(SdkTracerProvider::builder())
@@ -163,8 +167,8 @@ impl Init {
         let scope = InstrumentationScope::builder("raftlens-tracer")
             .with_version(env!("CARGO_PKG_VERSION"))
             .build();
-        // Threads, idle times and targets cost a third of the bridge and answer no question; the
-        // context of OpenTelemetry's own API is not used, since `tracing` has the current span.
+        // Thread ids, idle times and targets are a third of the bridge's cost and are not needed.
+        // OpenTelemetry's own context is unused, because `tracing` tracks the current span.
         let bridge = OpenTelemetryLayer::new(TypedTracer(provider.tracer_with_scope(scope)))
             .with_location(true)
             .with_threads(false)
@@ -174,11 +178,11 @@ impl Init {
         let subscriber =
             Registry::default().with(level.clone()).with(TypedLayer::default()).with(bridge);
         let memory = MemoryHandle(memory);
-        let way = Way::Sdk(provider, level);
-        Ok((subscriber, Guard { pipeline, way, memory, is_shut_down: false }))
+        let span_source = SpanSource::Sdk(provider, level);
+        Ok((subscriber, Guard { pipeline, span_source, memory, is_shut_down: false }))
     }
 
-    /// Makes a subscriber and installs it for the whole program.
+    /// Builds a subscriber and installs it as the global default.
     ///
     /// # Errors
     ///
@@ -196,7 +200,7 @@ impl Init {
         memory: &Arc<Store>,
     ) -> Result<Vec<Arc<dyn Sink>>, InitError> {
         #[cfg_attr(not(feature = "otlp"), expect(unused_mut))]
-        let mut sinks = self.sinks_here(resource, memory)?;
+        let mut sinks = self.local_sinks(resource, memory)?;
         #[cfg(feature = "otlp")]
         if self.sends() {
             sinks.extend(super::otlp::sink(self.otlp.as_ref(), resource)?);
@@ -213,7 +217,7 @@ impl Init {
         !self.stays_here && !super::otlp::is_off(self.otlp.as_ref())
     }
 
-    /// Whether it is a mistake that spans go nowhere, and not what the environment asks for.
+    /// Whether having no destination is an error, and not something that the environment requested.
     pub(super) fn needs_destination(&self) -> bool {
         #[cfg(feature = "otlp")]
         let is_off = !self.stays_here && !self.sends();
@@ -222,8 +226,8 @@ impl Init {
         !is_off
     }
 
-    /// Memory and files.
-    pub(super) fn sinks_here(
+    /// Builds the local sinks: memory and files.
+    pub(super) fn local_sinks(
         &self,
         resource: &Resource,
         memory: &Arc<Store>,
@@ -234,7 +238,7 @@ impl Init {
         }
         for (path, format) in &self.files {
             let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-            // Better now than after an hour of recording.
+            // Fail now, not after an hour of recording.
             if folder.is_some_and(|folder| !folder.is_dir()) {
                 return Err(InitError::NoFolder(path.clone()));
             }
@@ -244,8 +248,8 @@ impl Init {
         Ok(sinks)
     }
 
-    /// What the SDK reads from `OTEL_RESOURCE_ATTRIBUTES`, under the service's name. The SDK's own
-    /// order lets that variable win over `OTEL_SERVICE_NAME`, against the specification.
+    /// Builds the resource from `OTEL_RESOURCE_ATTRIBUTES` and the service name. The SDK would let
+    /// that variable override `OTEL_SERVICE_NAME`, contrary to the specification.
     pub(super) fn resource(&self) -> Resource {
         let detected = Resource::builder().build();
         let by_variable = env::var("OTEL_SERVICE_NAME").ok().filter(|name| !name.is_empty());

@@ -1,8 +1,8 @@
-//! Gets a [`TraceContext`] from a `tracing` span, and ties spans to it.
+//! Extracts a [`TraceContext`] from a span recorded through OpenTelemetry, and links spans to it.
 //!
-//! `Span::follows_from` is of no use here: the bridge drops it when the followed span has closed,
-//! and a read-index round closes before the reads that waited on it. A context is only ids, so a
-//! link from it always works.
+//! `Span::follows_from` does not work here: the bridge drops the link if its target has closed, and
+//! a ReadIndex round closes before the reads that waited for it. A context holds only ids, so
+//! linking to it always works.
 
 use opentelemetry::trace::{SpanContext, TraceContextExt as _, TraceFlags, TraceState};
 use opentelemetry::{Context, KeyValue};
@@ -13,11 +13,11 @@ use crate::context::TraceContext;
 use raftlens_model::conventions::LINK_KIND;
 use raftlens_model::{SpanId, TraceId};
 
-/// Attribute that says "my parent is in truth a hand-over of this kind"; the pipeline turns both
-/// into a link before any exporter sees the span.
+/// Marks a span's parent as a handoff of the given kind. The pipeline replaces both with a link
+/// before export.
 pub(super) const FOLLOWS_AS: &str = "raftlens.follows_as";
 
-/// The place of `span` in its trace; see [`TraceContext::of`].
+/// Returns the context of `span`; see [`TraceContext::of`].
 pub(crate) fn of(span: &Span) -> Option<TraceContext> {
     let context = span.context();
     let span_ref = context.span();

@@ -13,7 +13,7 @@ use raftlens_model::{
     TraceSet, Value,
 };
 
-/// OTLP flag: bit 9 has a meaning.
+/// OTLP flag: bit 9 (`IS_REMOTE`) is valid.
 const HAS_IS_REMOTE: u32 = 0x100;
 /// OTLP flag: the parent (of a span) or the target (of a link) is in another process.
 pub(super) const IS_REMOTE: u32 = 0x200;
@@ -29,7 +29,7 @@ pub(super) fn trace_set<'a>(
     TraceSet { resources, spans: spans.map(|span| converter.span(span)).collect() }
 }
 
-/// A resource is a hash map in the SDK; files should not differ from run to run.
+/// Sorts attributes for deterministic output, because the SDK stores a resource in a hash map.
 fn sorted(mut attributes: Vec<Attribute>) -> Vec<Attribute> {
     attributes.sort_by(|one, other| one.key.cmp(&other.key));
     attributes
@@ -113,7 +113,7 @@ impl Converter {
             OtelValue::F64(number) => Value::Double(*number),
             OtelValue::String(text) => Value::Str(self.interner.text(text.as_str())),
             OtelValue::Array(array) => self.array(array),
-            // OpenTelemetry may add kinds; their text is better than nothing.
+            // OpenTelemetry may add variants; fall back to their text form.
             other => Value::Str(self.interner.text(&other.as_str())),
         }
     }
@@ -145,7 +145,7 @@ fn flags(context: &SpanContext, is_remote: bool) -> u32 {
     u32::from(context.trace_flags().to_u8()) | remote
 }
 
-/// Times before 1970 count as 1970, and those after 2554 as the last that fits.
+/// Converts to nanoseconds since the Unix epoch, saturating at the years 1970 and 2554.
 fn nanoseconds(time: SystemTime) -> u64 {
     let since = time.duration_since(UNIX_EPOCH).unwrap_or_default();
     u64::try_from(since.as_nanos()).unwrap_or(u64::MAX)

@@ -1,5 +1,6 @@
-//! Sends whole traces, of any number of services, to a collector or to Jaeger, the way that
-//! [`init`](super::init) sends the spans of one program: by address, or by the standard environment
+//! Exports whole traces of any number of services to a collector or Jaeger.
+//!
+//! As with [`init`](super::init), the endpoint is a URL or comes from the standard environment
 //! variables.
 
 use std::time::Duration;
@@ -12,12 +13,12 @@ use super::services::ServiceQueues;
 use raftlens_analysis::show::viewer::mended;
 use raftlens_model::TraceSet;
 
-/// How long sending waits for a slow receiver.
+/// Timeout for a slow receiver.
 const TIMEOUT: Duration = Duration::from_secs(30);
-/// So many spans are sent before more are queued.
+/// Maximum number of spans queued between flushes.
 const QUEUED_MAX: usize = 16_384;
 
-/// Where traces can be sent.
+/// An OTLP endpoint for whole traces.
 ///
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -34,26 +35,27 @@ const QUEUED_MAX: usize = 16_384;
 pub struct Destination(ServiceQueues);
 
 impl Destination {
-    /// OTLP over HTTP at `url`; without one what the environment says, if it says anything.
+    /// Uses OTLP/HTTP at `url`, or else the endpoint from the environment. Returns `None` if there
+    /// is none.
     ///
     /// # Errors
     ///
     /// [`InitError::Otlp`] if nothing can be sent there.
     pub fn find(url: Option<&str>) -> Result<Option<Destination>, InitError> {
-        let argument = url.map(|it| (Protocol::Http, it.to_owned()));
+        let argument = url.map(|url| (Protocol::Http, url.to_owned()));
         Ok(ServiceQueues::find(argument)?.map(Destination))
     }
 
-    /// Sends the traces, each span as one of its own service; returns when all have arrived. What a
-    /// viewer could not show for its links is sent [mended](raftlens_analysis::show::viewer::mended).
+    /// Sends the traces, each span under its own service, and blocks until all are delivered. Links
+    /// that would break a viewer are [removed](raftlens_analysis::show::viewer::mended) first.
     ///
     /// # Errors
     ///
     /// [`ExportError`] if spans did not arrive; what comes after them is not sent.
     pub fn send(self, traces: &TraceSet) -> Result<(), ExportError> {
         let traces = mended(traces);
-        // What the environment allows to wait is no reason to lose any of them.
-        let queued_max = Queueing::of(&environment::of_process).queue_max.min(QUEUED_MAX);
+        // Stay within the configured queue size, so that no span is dropped.
+        let queued_max = Queueing::of(&environment::process_variable).queue_max.min(QUEUED_MAX);
         let sent = traces.spans.chunks(queued_max).try_for_each(|spans| {
             self.0.accept_of(&traces, spans.iter());
             self.0.flush(TIMEOUT)

@@ -1,6 +1,7 @@
-//! What OpenTelemetry's standard variables say beyond the address: whether anything is sent at all,
-//! and how spans queue up. What is wrong in them is told on standard error, where OpenTelemetry's
-//! own exporters for other languages tell it, and costs the service nothing.
+//! Reads OpenTelemetry's standard environment variables for enabling export and for batching.
+//!
+//! An invalid value never fails the service. It is reported on stderr, as OpenTelemetry's exporters
+//! for other languages do.
 
 use std::collections::BTreeSet;
 use std::env;
@@ -11,24 +12,24 @@ use std::time::Duration;
 const DISABLED: &str = "OTEL_SDK_DISABLED";
 const EXPORTER: &str = "OTEL_TRACES_EXPORTER";
 const TIMEOUTS: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_TIMEOUT", "OTEL_EXPORTER_OTLP_TIMEOUT"];
-/// What the specification says of an exporter without a variable.
+/// The specification's default exporter timeout.
 const TIMEOUT_MS: u64 = 10_000;
 
 /// Looks a variable up; an empty one counts as unset.
 pub(super) type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// The variables of this process.
-pub(super) fn of_process(name: &str) -> Option<String> {
+/// Reads a variable from the process environment.
+pub(super) fn process_variable(name: &str) -> Option<String> {
     let value = env::var(name).ok()?;
     let value = value.trim();
     (!value.is_empty()).then(|| value.to_owned())
 }
 
-/// Says something on standard error, once for each text.
+/// Prints a warning to stderr, once per distinct text.
 pub(super) fn warn(text: &str) {
-    static SAID: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
-    if SAID.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned()) {
-        // A closed standard error is no reason to stop.
+    static WARNED: Mutex<BTreeSet<String>> = Mutex::new(BTreeSet::new());
+    if WARNED.lock().unwrap_or_else(PoisonError::into_inner).insert(text.to_owned()) {
+        // Ignore a closed stderr.
         let _ = writeln!(std::io::stderr(), "raftlens-tracer: {text}");
     }
 }
@@ -38,11 +39,11 @@ pub(super) fn is_disabled(variables: Variables<'_>) -> bool {
     variables(DISABLED).is_some_and(|value| value.eq_ignore_ascii_case("true"))
 }
 
-/// What `OTEL_TRACES_EXPORTER` says.
+/// The value of `OTEL_TRACES_EXPORTER`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Exporter {
-    /// Nothing that this build knows.
-    Unsaid,
+    /// Unset, or not supported by this build.
+    Unspecified,
     /// Spans are sent, to the default address if no other is given.
     Otlp,
     /// Spans are not sent.
@@ -50,7 +51,7 @@ pub(super) enum Exporter {
 }
 
 pub(super) fn exporter(variables: Variables<'_>) -> Exporter {
-    let Some(value) = variables(EXPORTER) else { return Exporter::Unsaid };
+    let Some(value) = variables(EXPORTER) else { return Exporter::Unspecified };
     let value = value.to_ascii_lowercase();
     let mut names = value.split(',').map(str::trim);
     if names.clone().any(|name| name == "otlp") {
@@ -60,17 +61,17 @@ pub(super) fn exporter(variables: Variables<'_>) -> Exporter {
         return Exporter::None;
     }
     warn(&format!("{EXPORTER} is {value:?}, which is ignored: otlp and none are known"));
-    Exporter::Unsaid
+    Exporter::Unspecified
 }
 
-/// How spans wait for being sent.
+/// The batching settings of the export queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Queueing {
-    /// How many spans wait at most.
+    /// The queue capacity, in spans.
     pub(super) queue_max: usize,
-    /// How many spans go into one request.
+    /// The maximum number of spans per request.
     pub(super) batch_max: usize,
-    /// How long a batch waits to fill up.
+    /// The maximum wait for a batch to fill.
     pub(super) delay: Duration,
 }
 
@@ -81,7 +82,7 @@ impl Default for Queueing {
 }
 
 impl Queueing {
-    /// The settings of the specification's batch processor, where they are given.
+    /// Reads the batch span processor variables (`OTEL_BSP_*`), with defaults for those unset.
     pub(super) fn of(variables: Variables<'_>) -> Self {
         let unset = Queueing::default();
         let count = |name: &str| {
@@ -102,8 +103,8 @@ impl Queueing {
     }
 }
 
-/// How long a request may take with all its repetitions, where the batch processor's variable allows
-/// less than the exporter's own, which the exporter reads itself.
+/// Returns the batch processor's export timeout, which includes retries, if it is shorter than the
+/// exporter's timeout. The exporter reads the latter itself.
 pub(super) fn export_timeout(variables: Variables<'_>) -> Option<Duration> {
     // Zero stands for no limit.
     let limit = number(variables, "OTEL_BSP_EXPORT_TIMEOUT").filter(|limit| *limit > 0)?;
@@ -165,7 +166,7 @@ mod tests {
         for (value, expected) in [
             ("console,otlp", Exporter::Otlp),
             ("None", Exporter::None),
-            ("zipkin", Exporter::Unsaid),
+            ("zipkin", Exporter::Unspecified),
         ] {
             assert_eq!(with(&[(EXPORTER, value)], exporter), expected, "{value}");
         }

@@ -1,4 +1,4 @@
-//! What can go wrong when recording is set up or its spans are delivered.
+//! Errors in setting up recording and in exporting spans.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -8,13 +8,13 @@ use raftlens_formats::format::WriteFileError;
 /// Recording could not be set up.
 #[derive(Debug, thiserror::Error)]
 pub enum InitError {
-    /// Spans would go nowhere.
+    /// No destination is configured.
     #[error(
         "no destination for spans: call .file(..), .memory() or .otlp(..), or set \
          OTEL_EXPORTER_OTLP_ENDPOINT (which needs the feature `otlp`)"
     )]
     NoDestination,
-    /// The folder of a trace file is not there.
+    /// The directory of a trace file does not exist.
     #[error("the trace file {} cannot be written: its folder does not exist; create it first", .0.display())]
     NoFolder(PathBuf),
     /// The program has a global subscriber already.
@@ -23,9 +23,9 @@ pub enum InitError {
     /// The exporter did not accept its settings.
     #[error("spans cannot be sent to {endpoint}: {reason}")]
     Otlp {
-        /// Where they were to go.
+        /// The OTLP endpoint.
         endpoint: String,
-        /// What was wrong, and what to do.
+        /// The cause, with advice.
         reason: String,
     },
 }
@@ -39,21 +39,21 @@ pub enum ExportError {
     /// The receiver refused spans, all or some, or could not be reached.
     #[error("{spans} spans were not delivered to {endpoint}: {reason}")]
     NotDelivered {
-        /// Where they were to go.
+        /// The OTLP endpoint.
         endpoint: String,
-        /// How many were lost since the last flush.
+        /// The number of spans lost since the last flush.
         spans: u64,
-        /// What the last attempt said, and what to do.
+        /// The error of the last attempt, with advice.
         reason: String,
     },
     /// The receiver is too slow.
     #[error("{endpoint} did not take all spans within {waited:?}; {spans} are still waiting")]
     Timeout {
-        /// Where they were to go.
+        /// The OTLP endpoint.
         endpoint: String,
-        /// How long was waited.
+        /// The timeout that elapsed.
         waited: Duration,
-        /// How many spans were still queued.
+        /// The number of spans still queued or in flight.
         spans: u64,
     },
 }

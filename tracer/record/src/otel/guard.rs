@@ -1,4 +1,4 @@
-//! The hand that the program keeps on its recording: level, flush, shutdown, counts.
+//! The guard that controls a running recording: level, flush, shutdown and counts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,76 +13,76 @@ use super::store::MemoryHandle;
 #[cfg(feature = "recorder")]
 use crate::recorder::FlightRecorder;
 
-/// How long a flush waits for a slow receiver.
+/// Flush timeout for a slow receiver.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// Keep it for as long as spans are to be recorded. Dropping it delivers what was recorded and
-/// ends the recording; [`shutdown`](Self::shutdown) does the same and tells whether it worked.
+/// Keeps recording active. Dropping it flushes the recorded spans and stops recording;
+/// [`shutdown`](Self::shutdown) does the same and returns the result.
 #[derive(Debug)]
 #[must_use = "recording ends when the guard is dropped"]
 pub struct Guard {
     pub(super) pipeline: Arc<Pipeline>,
-    pub(super) way: Way,
+    pub(super) span_source: SpanSource,
     pub(super) memory: MemoryHandle,
     pub(super) is_shut_down: bool,
 }
 
-/// How spans come to the pipeline.
+/// The source of the pipeline's spans.
 #[derive(Debug)]
-pub(super) enum Way {
-    /// Each through OpenTelemetry's SDK.
+pub(super) enum SpanSource {
+    /// All spans, through the OpenTelemetry SDK.
     Sdk(SdkTracerProvider, LevelLayer),
-    /// Those of the traces that a flight recorder kept.
+    /// The traces that a flight recorder kept.
     #[cfg(feature = "recorder")]
     Recorder(FlightRecorder),
 }
 
-/// How many spans took which way since the start. With a flight recorder, the spans of the traces
-/// that it handed over; what it saw and lost itself, it counts itself.
+/// Cumulative span counts. With a flight recorder they cover only the traces that it exported; the
+/// recorder has its own counts for the rest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Counts {
     /// Spans that were started.
     pub started: u64,
     /// Spans that have ended.
     pub ended: u64,
-    /// Spans that found no room or were lost on their way, summed over all destinations.
+    /// Spans dropped for lack of space or lost in export, summed over all destinations.
     pub dropped: u64,
 }
 
 impl Guard {
-    /// Changes which spans and events are recorded, from now on and in all threads.
+    /// Sets the level filter for all threads.
     ///
-    /// What is above the level is as good as not there: its callsites are off, its spans have no
-    /// [`TraceContext`](crate::TraceContext). [`LevelFilter::OFF`] pauses the recording.
+    /// Callsites above the level are disabled, and their spans have no
+    /// [`TraceContext`](crate::TraceContext). [`LevelFilter::OFF`] pauses recording.
     pub fn set_level(&self, level: LevelFilter) {
-        match &self.way {
-            Way::Sdk(_, own) => own.set(level),
+        match &self.span_source {
+            SpanSource::Sdk(_, own) => own.set(level),
             #[cfg(feature = "recorder")]
-            Way::Recorder(recorder) => recorder.set_level(level),
+            SpanSource::Recorder(recorder) => recorder.set_level(level),
         }
     }
 
-    /// Which spans and events are recorded.
+    /// Returns the level filter.
     pub fn level(&self) -> LevelFilter {
-        match &self.way {
-            Way::Sdk(_, level) => level.get(),
+        match &self.span_source {
+            SpanSource::Sdk(_, level) => level.get(),
             #[cfg(feature = "recorder")]
-            Way::Recorder(recorder) => recorder.level(),
+            SpanSource::Recorder(recorder) => recorder.level(),
         }
     }
 
-    /// The spans that [`Init::memory`](super::Init::memory) keeps; without that call there are
-    /// never any. It outlives the guard.
+    /// Returns a handle to the spans that [`Init::memory`](super::Init::memory) keeps; it is always
+    /// empty without that call. The handle outlives the guard.
     pub fn memory(&self) -> MemoryHandle {
         self.memory.clone()
     }
 
-    /// How many spans were started, have ended, and were dropped.
+    /// Returns the numbers of started, ended and dropped spans.
     pub fn counts(&self) -> Counts {
-        let started = match &self.way {
-            Way::Sdk(..) => self.pipeline.started(),
+        let started = match &self.span_source {
+            SpanSource::Sdk(..) => self.pipeline.started(),
             #[cfg(feature = "recorder")]
-            Way::Recorder(_) => self.pipeline.ended(),
+            SpanSource::Recorder(_) => self.pipeline.ended(),
         };
         Counts { started, ended: self.pipeline.ended(), dropped: self.pipeline.dropped() }
     }
@@ -111,19 +111,19 @@ impl Guard {
     fn stop(&mut self) -> Result<(), ExportError> {
         self.is_shut_down = true;
         self.set_level(LevelFilter::OFF);
-        // First where spans come from, so that nothing is accepted after the last delivery.
+        // Stop the source first, so that nothing is accepted after the final flush.
         self.collect();
-        if let Way::Sdk(provider, _) = &self.way {
+        if let SpanSource::Sdk(provider, _) = &self.span_source {
             // It has only our processor, which cannot fail.
             let _ = provider.shutdown();
         }
         self.pipeline.shutdown(FLUSH_TIMEOUT)
     }
 
-    /// Has the recorder hand over what it kept.
+    /// Flushes the recorder's kept traces into the pipeline.
     fn collect(&self) {
         #[cfg(feature = "recorder")]
-        if let Way::Recorder(recorder) = &self.way {
+        if let SpanSource::Recorder(recorder) = &self.span_source {
             recorder.flush();
         }
     }
@@ -132,7 +132,7 @@ impl Guard {
 impl Drop for Guard {
     fn drop(&mut self) {
         if !self.is_shut_down {
-            // Whoever wants to know calls `shutdown`; a drop has nobody to tell.
+            // `drop` cannot report an error; callers that need it use `shutdown`.
             let _ = self.stop();
         }
     }

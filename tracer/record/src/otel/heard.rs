@@ -1,5 +1,7 @@
-//! Listens to OpenTelemetry's exporters. That a receiver rejected spans of a request which it else
-//! accepted, or that a variable was ignored, they tell in log events alone, on the thread that sends.
+//! Captures the log events of OpenTelemetry's exporters.
+//!
+//! They report partially rejected requests and ignored environment variables only as log events on
+//! the export thread.
 
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,16 +13,16 @@ use tracing::{Event, Level, Metadata, Subscriber};
 
 use super::environment::warn;
 
-/// What a receiver said beside accepting a request (`partial_success`).
+/// The `partial_success` field of an OTLP response.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Answer {
-    /// How many spans it did not take.
+pub(super) struct PartialSuccess {
+    /// The number of rejected spans.
     pub(super) rejected: u64,
-    /// Why, or what else there is to know.
+    /// The reason, or a warning.
     message: String,
 }
 
-impl fmt::Display for Answer {
+impl fmt::Display for PartialSuccess {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.rejected, self.message.as_str()) {
             (0, message) => write!(f, "took all spans, and says: {message}"),
@@ -30,21 +32,21 @@ impl fmt::Display for Answer {
     }
 }
 
-/// What was heard and not yet asked for.
+/// Captured responses that have not been taken yet.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Heard(Arc<Mutex<Answer>>);
+pub(super) struct CapturedResponse(Arc<Mutex<PartialSuccess>>);
 
-impl Heard {
-    /// What was said since the last call.
-    pub(super) fn take(&self) -> Answer {
+impl CapturedResponse {
+    /// Returns what was captured since the last call.
+    pub(super) fn take(&self) -> PartialSuccess {
         std::mem::take(&mut *self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }
 }
 
-/// The subscriber of the sending thread. Everything else is not recorded there: sending the client's
-/// own spans would make more of them.
+/// The subscriber of the export thread. It records nothing else, because exporting the client's own
+/// spans would create more of them.
 #[derive(Debug)]
-pub(super) struct Listener(pub(super) Heard);
+pub(super) struct Listener(pub(super) CapturedResponse);
 
 impl Subscriber for Listener {
     fn enabled(&self, metadata: &Metadata<'_>) -> bool {

@@ -1,4 +1,4 @@
-//! What the flight recorder kept, on its way to OpenTelemetry: any span processor or exporter.
+//! Adapters from the flight recorder's kept traces to any OpenTelemetry span processor or exporter.
 
 use opentelemetry_sdk::trace::{SpanExporter, SpanProcessor};
 
@@ -29,21 +29,21 @@ use raftlens_model::TraceSet;
 #[derive(Debug)]
 pub struct ToProcessor<P> {
     processor: P,
-    /// Whether the processor knows what the spans come from.
-    is_introduced: bool,
+    /// Whether the processor's resource has been set.
+    has_resource: bool,
 }
 
 impl<P: SpanProcessor> ToProcessor<P> {
     /// A sink that ends spans for `processor`.
     pub fn new(processor: P) -> Self {
-        ToProcessor { processor, is_introduced: false }
+        ToProcessor { processor, has_resource: false }
     }
 }
 
 impl<P: SpanProcessor + 'static> KeptSink for ToProcessor<P> {
     fn accept(&mut self, traces: &TraceSet) {
-        if !std::mem::replace(&mut self.is_introduced, true) {
-            // Nobody else does it without a tracer provider; the service would have no name.
+        if !std::mem::replace(&mut self.has_resource, true) {
+            // A tracer provider normally does this. Without it the service has no name.
             let found = traces.resources.first().map(resource);
             self.processor.set_resource(&found.unwrap_or_else(|| resource(&Default::default())));
         }
@@ -51,7 +51,7 @@ impl<P: SpanProcessor + 'static> KeptSink for ToProcessor<P> {
     }
 
     fn flush(&mut self) {
-        // What could not be delivered is counted by the processor.
+        // The processor counts undelivered spans.
         let _ = self.processor.force_flush();
     }
 }
@@ -61,24 +61,25 @@ impl<P: SpanProcessor + 'static> KeptSink for ToProcessor<P> {
 #[derive(Debug)]
 pub struct ToExporter<E> {
     exporter: E,
-    is_introduced: bool,
+    has_resource: bool,
 }
 
 impl<E: SpanExporter> ToExporter<E> {
     /// A sink that exports through `exporter`.
     pub fn new(exporter: E) -> Self {
-        ToExporter { exporter, is_introduced: false }
+        ToExporter { exporter, has_resource: false }
     }
 }
 
 impl<E: SpanExporter + 'static> KeptSink for ToExporter<E> {
     fn accept(&mut self, traces: &TraceSet) {
-        if !std::mem::replace(&mut self.is_introduced, true) {
+        if !std::mem::replace(&mut self.has_resource, true) {
             let found = traces.resources.first().map(resource);
             self.exporter.set_resource(&found.unwrap_or_else(|| resource(&Default::default())));
         }
         let spans = traces.spans.iter().map(span_data).collect();
-        // An exporter that fails has nobody to tell here; it may log, and the next batch tries again.
+        // There is no caller to report to. The exporter may log the error, and the next batch tries
+        // again.
         let _ = futures_executor::block_on(self.exporter.export(spans));
     }
 

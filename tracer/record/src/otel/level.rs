@@ -1,7 +1,7 @@
-//! The level as a filter of the whole subscriber.
+//! The level filter as a layer for the whole subscriber.
 //!
-//! It answers when `tracing` asks about a callsite, not when a span is made: a callsite that is off
-//! costs one load and one compare.
+//! It decides at callsite registration, not per span, so a disabled callsite costs one load and one
+//! comparison.
 
 use std::ops::Deref;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use tracing_subscriber::layer::Context;
 
 use crate::level::LevelSwitch;
 
-/// The level, shared by the filter and whoever changes it.
+/// The level, shared between the layer and the guard.
 #[derive(Clone, Debug)]
 pub(super) struct LevelLayer(Arc<LevelSwitch>);
 

@@ -1,8 +1,9 @@
-//! Sends spans that viewers can show: a program links a request to the work that answered it, and
-//! Jaeger's user interface would take that for the request's parent (see [`viewer`](raftlens_analysis::show::viewer)).
+//! Hides links that would break a viewer during export.
 //!
-//! Spans go out one by one as they end, so a link is known to lead to something later only if that has
-//! ended before, as an answer has. When it began is remembered of the last spans.
+//! A program may link a request to the work that served it, which the Jaeger UI would take for the
+//! request's parent (see [`viewer`](raftlens_analysis::show::viewer)). Spans are exported as they
+//! end, so a link is known to point at a later span only if that span has already ended, as a
+//! response has. The start times of recent spans are cached for this check.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::{Mutex, PoisonError};
@@ -18,47 +19,48 @@ use super::convert::trace_set;
 use super::span_data::span_data;
 use raftlens_analysis::show::viewer::with_links;
 
-/// Of so many spans it is remembered when they began; about 2 MB.
-const REMEMBERED_MAX: usize = 65_536;
+/// Capacity of the start time cache, in spans: about 2 MB.
+const START_TIMES_MAX: usize = 65_536;
 
-/// An exporter, before which links are hidden that a viewer would take for parents wrongly.
+/// An exporter wrapper that hides links that a viewer would mistake for parents.
 #[derive(Debug)]
-pub(super) struct Mending<E> {
+pub(super) struct LinkFilter<E> {
     inner: E,
     resource: Resource,
-    begun: Mutex<Begun>,
+    start_times: Mutex<StartTimes>,
 }
 
 #[derive(Debug, Default)]
-struct Begun {
+struct StartTimes {
     at: HashMap<SpanId, SystemTime, RandomState>,
     order: VecDeque<SpanId>,
 }
 
-impl Begun {
+impl StartTimes {
     fn remember(&mut self, span: &SpanData) {
         let id = span.span_context.span_id();
         if self.at.insert(id, span.start_time).is_none() {
             self.order.push_back(id);
         }
-        if self.order.len() > REMEMBERED_MAX
+        if self.order.len() > START_TIMES_MAX
             && let Some(oldest) = self.order.pop_front()
         {
             self.at.remove(&oldest);
         }
     }
 
-    /// The links that a viewer may see, if those are not all.
+    /// Returns the indices of the links to keep, or `None` to keep all.
     fn shown(&self, span: &SpanData) -> Option<Vec<usize>> {
         if span.parent_span_id != SpanId::INVALID {
             return None;
         }
         let trace = span.span_context.trace_id();
         let is_later = |link: &opentelemetry::trace::Link| {
-            let begun = self.at.get(&link.span_context.span_id());
-            link.span_context.trace_id() == trace && begun.is_some_and(|it| *it > span.start_time)
+            let target_start = self.at.get(&link.span_context.span_id());
+            link.span_context.trace_id() == trace
+                && target_start.is_some_and(|start| *start > span.start_time)
         };
-        // What stands behind the first link that leads back is taken for no parent.
+        // Links after the first one to an earlier span are never taken for the parent.
         let is_origin = |link: &opentelemetry::trace::Link| {
             link.span_context.trace_id() == trace && !is_later(link)
         };
@@ -71,16 +73,16 @@ impl Begun {
     }
 }
 
-impl<E> Mending<E> {
+impl<E> LinkFilter<E> {
     pub(super) fn new(inner: E, resource: &Resource) -> Self {
-        Mending { inner, resource: resource.clone(), begun: Mutex::default() }
+        LinkFilter { inner, resource: resource.clone(), start_times: Mutex::default() }
     }
 
-    fn mend(&self, batch: &mut [SpanData]) {
-        let mut begun = self.begun.lock().unwrap_or_else(PoisonError::into_inner);
-        batch.iter().for_each(|span| begun.remember(span));
+    fn filter_links(&self, batch: &mut [SpanData]) {
+        let mut start_times = self.start_times.lock().unwrap_or_else(PoisonError::into_inner);
+        batch.iter().for_each(|span| start_times.remember(span));
         for span in batch {
-            let Some(shown) = begun.shown(span) else { continue };
+            let Some(shown) = start_times.shown(span) else { continue };
             let recorded = trace_set(std::iter::once(&*span), &self.resource);
             if let Some(of_model) = recorded.spans.first() {
                 *span = span_data(&with_links(&recorded, of_model, &shown));
@@ -89,9 +91,9 @@ impl<E> Mending<E> {
     }
 }
 
-impl<E: SpanExporter> SpanExporter for Mending<E> {
+impl<E: SpanExporter> SpanExporter for LinkFilter<E> {
     async fn export(&self, mut batch: Vec<SpanData>) -> OTelSdkResult {
-        self.mend(&mut batch);
+        self.filter_links(&mut batch);
         self.inner.export(batch).await
     }
 

@@ -1,4 +1,4 @@
-//! Recording through OpenTelemetry: the only part of the crate that knows it.
+//! Recording through OpenTelemetry. No other module of the crate depends on it.
 //!
 //! ```text
 //! tracing macros -> level.rs -> typed.rs -> tracing-opentelemetry -> tracer.rs (OpenTelemetry SDK)

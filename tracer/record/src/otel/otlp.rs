@@ -1,7 +1,7 @@
-//! OTLP: where spans are sent and how, by argument or by the standard environment variables.
+//! Resolves the OTLP endpoint and protocol from an argument or the standard environment variables.
 //!
-//! Over HTTP it is protobuf bodies and a blocking client: an asynchronous one would need a runtime
-//! on the thread that exports, and without it dies unheard. Over gRPC, `otlp_grpc.rs` brings one.
+//! OTLP/HTTP uses protobuf bodies and a blocking client: an async client would need a runtime on
+//! the export thread, and fails silently without one. For gRPC, `otlp_grpc.rs` provides a runtime.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use opentelemetry_sdk::trace::SpanExporter as _;
 
 use super::environment::{self, Exporter, Queueing, Variables, warn};
 use super::error::InitError;
-use super::mending::Mending;
+use super::mending::LinkFilter;
 use super::pipeline::Sink;
 use super::queue::ExportQueue;
-use super::receipts::Receipts;
+use super::receipts::CheckedClient;
 use raftlens_model::redact;
 
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
@@ -28,7 +28,7 @@ const PATH: &str = "/v1/traces";
 const DEFAULT_HTTP: &str = "http://localhost:4318";
 const DEFAULT_GRPC: &str = "http://localhost:4317";
 
-/// How spans travel.
+/// The OTLP transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Protocol {
     /// POST requests with protobuf bodies.
@@ -37,20 +37,20 @@ pub(super) enum Protocol {
     Grpc,
 }
 
-/// Whether the environment wants nothing to be sent, so that a program without another destination
-/// is to run unrecorded.
+/// Whether the environment disables export. A program without another destination then runs
+/// unrecorded.
 pub(super) fn is_off(argument: Option<&(Protocol, String)>) -> bool {
-    let variables: Variables<'_> = &environment::of_process;
+    let variables: Variables<'_> = &environment::process_variable;
     environment::is_disabled(variables)
         || argument.is_none() && environment::exporter(variables) == Exporter::None
 }
 
-/// The destination that the argument or the environment names, if any does.
+/// Builds the sink for the endpoint in the argument or the environment, if there is one.
 pub(super) fn sink(
     argument: Option<&(Protocol, String)>,
     resource: &Resource,
 ) -> Result<Option<Arc<dyn Sink>>, InitError> {
-    let variables: Variables<'_> = &environment::of_process;
+    let variables: Variables<'_> = &environment::process_variable;
     let Some((protocol, endpoint)) = destination(argument, variables) else { return Ok(None) };
     let queueing = Queueing::of(variables);
     let timeout = environment::export_timeout(variables);
@@ -68,7 +68,7 @@ pub(super) fn sink(
         Protocol::Http => ExportQueue::start(own, queueing, move || {
             let exporter = SpanExporter::builder()
                 .with_http()
-                .with_http_client(Receipts::new(timeout)?)
+                .with_http_client(CheckedClient::new(timeout)?)
                 .with_protocol(Encoding::HttpBinary)
                 .with_endpoint(target);
             let exporter = match timeout {
@@ -78,12 +78,12 @@ pub(super) fn sink(
             let mut exporter = exporter.build().map_err(|error| error.to_string())?;
             // There is no batch processor that would do this; without it the service has no name.
             exporter.set_resource(&resource);
-            Ok(Mending::new(exporter, &resource))
+            Ok(LinkFilter::new(exporter, &resource))
         }),
         #[cfg(feature = "otlp-grpc")]
         Protocol::Grpc => ExportQueue::start(own, queueing, move || {
             let exporter = super::otlp_grpc::GrpcExporter::new(&target, timeout, &resource)?;
-            Ok(Mending::new(exporter, &resource))
+            Ok(LinkFilter::new(exporter, &resource))
         }),
         #[cfg(not(feature = "otlp-grpc"))]
         Protocol::Grpc => Err("this build has no gRPC (feature `otlp-grpc`)".to_owned()),
@@ -91,9 +91,10 @@ pub(super) fn sink(
     Ok(Some(Arc::new(queue.map_err(fault)?)))
 }
 
-/// Protocol and full address, by the rules of the specification. Over HTTP, the variable for traces
-/// is taken as it is, and the general one and the default get the path of the signal; over gRPC
-/// there is no path.
+/// Resolves the protocol and URL as the specification requires.
+///
+/// Over HTTP, the traces endpoint variable is used as is, while the general variable and the
+/// default get the signal's path. gRPC has no path.
 fn destination(
     argument: Option<&(Protocol, String)>,
     variables: Variables<'_>,
@@ -124,8 +125,8 @@ fn destination(
     Some((protocol, endpoint))
 }
 
-/// How the environment wants spans to travel. Another way than those built in is told, and does not
-/// keep the service from starting.
+/// Reads the protocol from the environment. An unsupported one causes a warning, not a startup
+/// failure.
 fn protocol(variables: Variables<'_>) -> Protocol {
     let named = [TRACES_PROTOCOL, PROTOCOL].iter().find_map(|name| Some((name, variables(name)?)));
     let Some((name, value)) = named else { return Protocol::Http };
@@ -156,7 +157,7 @@ fn with_default_path(url: &str) -> String {
     }
 }
 
-/// gRPC clients also take a bare host and port.
+/// Adds a scheme to a bare host and port, which gRPC clients accept.
 fn with_scheme(url: &str, scheme: &str) -> String {
     let url = url.trim_end_matches('/');
     if url.contains("://") { url.to_owned() } else { format!("{scheme}://{url}") }
@@ -249,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_work_is_refused() {
+    fn unusable_endpoints_are_rejected() {
         let https = check("https://a:1/v1/traces", Protocol::Http);
         assert!(https.unwrap_err().contains("TLS"));
         assert!(check("a:1", Protocol::Http).unwrap_err().contains("http://"));

@@ -1,9 +1,9 @@
-//! OTLP over gRPC: the exporter together with the runtime that its connection needs.
+//! The OTLP/gRPC exporter and its private runtime.
 //!
-//! The runtime belongs to the exporting thread and runs only there. A runtime with threads of its
-//! own would let the connection's own spans into the recording, which then would never end; and a
-//! runtime that is shared with the program could wait for itself at shutdown. The price is that the
-//! connection stands still between two requests, and does not notice that it was closed.
+//! The runtime runs only on the export thread. A multi-threaded runtime would feed the connection's
+//! own spans back into the recording forever, and one shared with the program could deadlock at
+//! shutdown. The drawback is that the connection is not polled between requests, and does not
+//! notice when it is closed.
 
 use std::time::Duration;
 
@@ -13,19 +13,19 @@ use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter as Exporter};
 use tokio::runtime::{Builder, Runtime};
 
-/// How often the connection gets its turn before a request.
-const TURNS: usize = 16;
+/// The number of yields that let the connection task run before a request.
+const YIELDS: usize = 16;
 
 /// The exporter, to be used on the thread that made it.
 #[derive(Debug)]
 pub(super) struct GrpcExporter {
-    // Before the runtime, so that the connection is gone when the runtime ends.
+    // Declared first, so that the connection is dropped before the runtime.
     inner: SpanExporter,
     runtime: Runtime,
 }
 
 impl GrpcExporter {
-    /// Connects when the first spans are sent, not now.
+    /// Creates the exporter, which connects lazily on the first export.
     pub(super) fn new(
         endpoint: &str,
         timeout: Option<Duration>,
@@ -50,11 +50,11 @@ impl GrpcExporter {
 
 impl Exporter for GrpcExporter {
     async fn export(&self, batch: Vec<SpanData>) -> OTelSdkResult {
-        // Waits here, on the exporting thread, which has nothing else to do.
+        // Blocking is fine: the export thread has no other work.
         self.runtime.block_on(async {
-            // A receiver that was restarted has closed the connection long ago. What is sent on it
-            // would be lost; noticed in time, it is made anew.
-            for _ in 0..TURNS {
+            // A restarted receiver has closed the connection. Let the client notice and reconnect,
+            // or the batch would be lost.
+            for _ in 0..YIELDS {
                 tokio::task::yield_now().await;
             }
             self.inner.export(batch).await

@@ -1,5 +1,5 @@
-//! From the end of a span to every destination. Runs on the thread that ended the span, so it only
-//! amends and enqueues.
+//! Fans finished spans out to all sinks. It runs on the thread that ended the span, so it only
+//! normalizes and enqueues.
 
 use std::fmt::Debug;
 use std::sync::Arc;
@@ -13,9 +13,9 @@ use opentelemetry_sdk::trace::{Span, SpanData, SpanProcessor};
 use super::amend::amend;
 use super::error::ExportError;
 
-/// Where finished spans go.
+/// A destination for finished spans.
 pub(super) trait Sink: Debug + Send + Sync {
-    /// Takes a span, or counts it as dropped; never waits for anything slow.
+    /// Accepts a span or counts it as dropped. Never blocks on slow operations.
     fn accept(&self, span: SpanData);
     /// Delivers what was accepted so far.
     fn flush(&self, timeout: Duration) -> Result<(), ExportError>;
@@ -23,11 +23,11 @@ pub(super) trait Sink: Debug + Send + Sync {
     fn shutdown(&self, timeout: Duration) -> Result<(), ExportError> {
         self.flush(timeout)
     }
-    /// How many spans were not accepted, or were accepted and lost.
+    /// Returns the number of spans rejected, or accepted and then lost.
     fn dropped(&self) -> u64;
 }
 
-/// All destinations, and how many spans passed.
+/// The sinks and the span counters.
 #[derive(Debug)]
 pub(super) struct Pipeline {
     sinks: Vec<Arc<dyn Sink>>,
@@ -52,7 +52,7 @@ impl Pipeline {
         self.sinks.iter().map(|sink| sink.dropped()).sum()
     }
 
-    /// Flushes every destination, also behind one that fails; the first fault is told.
+    /// Flushes every sink, even after a failure, and returns the first error.
     pub(super) fn flush(&self, timeout: Duration) -> Result<(), ExportError> {
         self.each(|sink| sink.flush(timeout))
     }
@@ -67,11 +67,11 @@ impl Pipeline {
     }
 }
 
-/// The pipeline as the SDK wants it.
+/// Adapts the pipeline to the SDK's `SpanProcessor`.
 #[derive(Debug)]
 pub(super) struct Processor(pub(super) Arc<Pipeline>);
 
-/// The SDK's own calls are made by programs that reach its provider; ours go through the guard.
+/// Timeout for flushes through the SDK's provider. The guard uses its own.
 const SDK_TIMEOUT: Duration = Duration::from_secs(5);
 
 impl SpanProcessor for Processor {

@@ -1,5 +1,5 @@
-//! Sends spans from a thread of its own. The program only appends to a queue; when the receiver is
-//! slow the queue fills up, and what finds no room is dropped and counted.
+//! A bounded export queue with a background thread. The program only enqueues; if a slow receiver
+//! fills the queue, further spans are dropped and counted.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError, mpsc};
@@ -10,13 +10,13 @@ use opentelemetry_sdk::trace::{SpanData, SpanExporter};
 
 use super::environment::{Queueing, warn};
 use super::error::ExportError;
-use super::heard::{Answer, Heard, Listener};
+use super::heard::{CapturedResponse, Listener, PartialSuccess};
 use super::pipeline::Sink;
 use raftlens_model::redact::Redaction;
 
-/// How long the thread sleeps with nothing to do.
+/// The export thread's sleep interval when idle.
 const IDLE: Duration = Duration::from_secs(1);
-/// What may be the matter when nothing arrives.
+/// Advice appended to export errors.
 const ADVICE: &str = "check that a collector or Jaeger listens there for OTLP over this protocol \
                       (4317 is the usual port for gRPC, 4318 for HTTP)";
 
@@ -31,22 +31,22 @@ pub(super) struct ExportQueue {
 #[derive(Debug, Default)]
 struct Shared {
     state: Mutex<State>,
-    /// There is work for the thread.
+    /// Signalled when the export thread has work.
     work: Condvar,
-    /// A batch has left.
+    /// Signalled when a batch has completed.
     progress: Condvar,
 }
 
 #[derive(Debug, Default)]
 struct State {
     waiting: VecDeque<SpanData>,
-    /// Spans that found no room.
+    /// Spans dropped because the queue was full or stopping.
     overflow: u64,
-    /// Spans that were sent in vain or rejected, and how many of them were told.
+    /// Spans that failed to export or were rejected; the next field counts those already reported.
     lost: u64,
-    lost_told: u64,
+    lost_reported: u64,
     last_error: String,
-    /// How many spans are in the request that is under way.
+    /// The number of spans in the current request.
     in_flight: usize,
     is_urgent: bool,
     is_stopping: bool,
@@ -55,14 +55,14 @@ struct State {
 
 impl Shared {
     fn lock(&self) -> MutexGuard<'_, State> {
-        // The state is consistent between statements; a panic elsewhere does not spoil it.
+        // The state is consistent between statements, so poisoning can be ignored.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl ExportQueue {
-    /// Starts the thread. `make` runs on it, since a blocking HTTP client must be neither made nor
-    /// used nor dropped inside an asynchronous runtime, where the caller may be.
+    /// Starts the export thread. `make` runs on it, because a blocking HTTP client must not be
+    /// created, used or dropped inside an async runtime, which the caller may be in.
     pub(super) fn start<E: SpanExporter + 'static>(
         endpoint: String,
         queueing: Queueing,
@@ -73,7 +73,7 @@ impl ExportQueue {
         let theirs = Arc::clone(&shared);
         let receiver = endpoint.clone();
         let run = move || {
-            let heard = Heard::default();
+            let heard = CapturedResponse::default();
             tracing::subscriber::with_default(Listener(heard.clone()), || match make() {
                 Ok(exporter) => {
                     let _ = made.send(Ok(()));
@@ -95,7 +95,7 @@ impl ExportQueue {
         Ok(ExportQueue { endpoint, queueing, shared, thread: Mutex::new(Some(thread)) })
     }
 
-    /// Waits until nothing is queued or under way, and tells of what was lost since the last time.
+    /// Waits until no span is queued or in flight, and reports the losses since the last call.
     fn drain(&self, timeout: Duration) -> Result<(), ExportError> {
         let deadline = Instant::now() + timeout;
         let mut state = self.shared.lock();
@@ -112,8 +112,8 @@ impl ExportQueue {
             state = waited.unwrap_or_else(PoisonError::into_inner).0;
         }
         state.is_urgent = false;
-        let spans = state.lost - state.lost_told;
-        state.lost_told = state.lost;
+        let spans = state.lost - state.lost_reported;
+        state.lost_reported = state.lost;
         if spans == 0 {
             return Ok(());
         }
@@ -131,7 +131,7 @@ impl Sink for ExportQueue {
             return;
         }
         state.waiting.push_back(span);
-        // The first begins the delay, and the last of a batch ends it.
+        // The first span starts the batch delay, and a full batch ends it.
         if [1, self.queueing.batch_max].contains(&state.waiting.len()) {
             self.shared.work.notify_all();
         }
@@ -160,24 +160,25 @@ impl Sink for ExportQueue {
     }
 }
 
-/// Sends batch after batch until told to stop. Spans may also be lost when a request succeeds: then
-/// the receiver rejected them, as was `heard`.
+/// Exports batches until stopped. A successful request may still have rejected spans, which `heard`
+/// captures.
 fn send_all(
     shared: &Shared,
     queueing: Queueing,
     exporter: &impl SpanExporter,
-    heard: &Heard,
+    heard: &CapturedResponse,
     receiver: &str,
 ) {
-    let mut is_told = false;
+    let mut has_warned = false;
     while let Some(batch) = next_batch(shared, queueing) {
         let sent = batch.len() as u64;
         let (lost, reason) = match futures_executor::block_on(exporter.export(batch)) {
             Ok(()) => {
                 let answer = heard.take();
-                // At once, since a service may run for weeks before it asks; and once, since every
-                // request may be answered so.
-                if answer != Answer::default() && !std::mem::replace(&mut is_told, true) {
+                // Warn immediately, because a service may run for weeks without a flush, but only
+                // once, because every response may be the same.
+                if answer != PartialSuccess::default() && !std::mem::replace(&mut has_warned, true)
+                {
                     warn(&format!("{receiver} {answer}"));
                 }
                 (answer.rejected.min(sent), format!("it {answer}"))
@@ -195,7 +196,7 @@ fn send_all(
     }
 }
 
-/// Waits for a full batch, for the delay, or for someone in a hurry; `None` to stop.
+/// Waits for a full batch, the batch delay or a flush. Returns `None` on shutdown.
 fn next_batch(shared: &Shared, queueing: Queueing) -> Option<Vec<SpanData>> {
     let Queueing { batch_max, delay, .. } = queueing;
     let mut state = shared.lock();
@@ -233,7 +234,7 @@ mod tests {
 
     use super::*;
 
-    /// Says that a batch has come, then waits for leave to go on.
+    /// An exporter that signals each batch, then blocks until it is released.
     #[derive(Debug)]
     struct Gate {
         entered: mpsc::Sender<usize>,

@@ -1,5 +1,5 @@
-//! The client through which spans leave over HTTP. A web page is no receipt: whoever names the port of
-//! Jaeger's pages gets one with status 200, and the spans are lost.
+//! The OTLP/HTTP client, which rejects HTML responses. The Jaeger UI's port responds with a page
+//! and status 200, which would lose the spans silently.
 
 use std::pin::Pin;
 use std::time::Duration;
@@ -7,25 +7,25 @@ use std::time::Duration;
 use opentelemetry_http::{Bytes, HttpClient, HttpError, Request, Response};
 use reqwest::blocking::Client;
 
-/// How long an export may take if nobody says so, as the specification has it.
+/// The specification's default export timeout.
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 const CONTENT_TYPE: &str = "content-type";
 
-/// A client that takes answers of receivers alone.
+/// An HTTP client that treats a web page as a failed export.
 #[derive(Debug)]
-pub(super) struct Receipts(Client);
+pub(super) struct CheckedClient(Client);
 
-impl Receipts {
-    pub(super) fn new(timeout: Option<Duration>) -> Result<Receipts, String> {
+impl CheckedClient {
+    pub(super) fn new(timeout: Option<Duration>) -> Result<CheckedClient, String> {
         let client = Client::builder().timeout(timeout.unwrap_or(DEFAULT_TIMEOUT)).build();
-        client.map(Receipts).map_err(|error| error.to_string())
+        client.map(CheckedClient).map_err(|error| error.to_string())
     }
 }
 
-/// As the macro of that trait writes it.
+/// The boxed future that the trait's macro expands to.
 type Sending<'a> = Pin<Box<dyn Future<Output = Result<Response<Bytes>, HttpError>> + Send + 'a>>;
 
-impl HttpClient for Receipts {
+impl HttpClient for CheckedClient {
     fn send_bytes<'life, 'sending>(&'life self, request: Request<Bytes>) -> Sending<'sending>
     where
         'life: 'sending,
@@ -61,7 +61,7 @@ mod tests {
     }
 
     #[test]
-    fn a_page_is_told_from_a_receipt() {
+    fn html_responses_are_detected() {
         assert!(is_page(&answer("text/html; charset=utf-8", b"")));
         assert!(is_page(&answer("application/octet-stream", b"<!doctype html>")));
         assert!(!is_page(&answer("application/x-protobuf", b"")));

@@ -1,5 +1,4 @@
-//! Where whole traces go whose spans are of several services: a queue for each, since an exporter of
-//! OpenTelemetry's has one service.
+//! One export queue per service, because an OpenTelemetry exporter has a single resource.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -12,10 +11,10 @@ use super::pipeline::Sink;
 use super::span_data::{resource, span_data};
 use raftlens_model::{Resource, Span, TraceSet};
 
-/// Spans of more services than so many go out under the name of the last.
+/// Maximum number of services. Spans of further services are exported under the name of the last.
 const SERVICES_MAX: usize = 64;
 
-/// The queues, made when a service comes up.
+/// Per-service export queues, created on demand.
 #[derive(Debug)]
 pub(super) struct ServiceQueues {
     argument: Option<(Protocol, String)>,
@@ -23,7 +22,7 @@ pub(super) struct ServiceQueues {
 }
 
 impl ServiceQueues {
-    /// Queues to where the argument or the environment says, if one does.
+    /// Creates the queues for the endpoint in the argument or the environment, if there is one.
     pub(super) fn find(argument: Option<(Protocol, String)>) -> Result<Option<Self>, InitError> {
         let first = Resource::default();
         let Some(sink) = otlp::sink(argument.as_ref(), &resource(&first))? else { return Ok(None) };
@@ -50,7 +49,7 @@ impl ServiceQueues {
         if let Some((_, queue)) = known.or_else(|| queues.get(SERVICES_MAX)) {
             return Some(Arc::clone(queue));
         }
-        // One could be made before, so it fails only where the machine has no thread left.
+        // The settings worked for the first queue, so this fails only if no thread can be spawned.
         let queue = otlp::sink(self.argument.as_ref(), &resource(from)).ok()??;
         queues.push((from.clone(), Arc::clone(&queue)));
         Some(queue)

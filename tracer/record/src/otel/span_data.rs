@@ -1,8 +1,8 @@
-//! From the span model to OpenTelemetry's span data: how traces that the flight recorder kept, or
-//! that were read from a file, go to any exporter.
+//! Converts the span model to OpenTelemetry's span data, so that any exporter can send kept traces
+//! or traces read from a file.
 //!
-//! OpenTelemetry's API has no byte strings and no maps, and lists of one type only: such values
-//! become text. Nothing else is lost: ids, nanoseconds, links, flags and counts are set as they are.
+//! OpenTelemetry's API has no byte strings, maps or mixed-type arrays, so such values become
+//! strings. Ids, timestamps, links, flags and counts are preserved.
 
 use std::borrow::Cow;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -19,7 +19,7 @@ use raftlens_model::{
     Attribute, Link, Resource, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, Value,
 };
 
-/// A span as OpenTelemetry's exporters take it.
+/// Converts a span for an OpenTelemetry exporter.
 pub fn span_data(span: &Span) -> SpanData {
     let mut events = SpanEvents::default();
     events.events = span.events.iter().map(event).collect();
@@ -46,7 +46,7 @@ pub fn span_data(span: &Span) -> SpanData {
     }
 }
 
-/// What produced spans, as OpenTelemetry has it.
+/// Converts a resource for an OpenTelemetry exporter.
 pub fn resource(resource: &Resource) -> OtelResource {
     OtelResource::builder_empty().with_attributes(attributes(&resource.attributes)).build()
 }
@@ -123,7 +123,7 @@ fn value(value: &Value) -> OtelValue {
     }
 }
 
-/// A list, if all of its values are of one type that OpenTelemetry has lists of.
+/// Converts a homogeneous list of a supported type to an array, and any other list to a string.
 fn list(values: &[Value]) -> OtelValue {
     fn all<T>(values: &[Value], pick: impl Fn(&Value) -> Option<T>) -> Option<Vec<T>> {
         values.iter().map(pick).collect()
@@ -145,7 +145,7 @@ fn list(values: &[Value]) -> OtelValue {
     array.map_or_else(|| OtelValue::String(plain(&values.to_vec().into()).into()), OtelValue::Array)
 }
 
-/// A nested value as text that people can read.
+/// Formats a nested value as readable text.
 fn plain(value: &Value) -> String {
     match value {
         Value::Str(text) => format!("{text:?}"),

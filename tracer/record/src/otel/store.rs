@@ -18,7 +18,7 @@ use raftlens_analysis::show::reader_view::write_file;
 use raftlens_formats::format::Format;
 use raftlens_model::TraceSet;
 
-/// Spans come in pieces of this many, so that no push ever copies all earlier ones.
+/// Spans per chunk. Chunking avoids copying all earlier spans when the store grows.
 const CHUNK: usize = 1024;
 
 #[derive(Debug)]
@@ -55,7 +55,7 @@ impl Store {
     }
 
     fn snapshot(&self) -> TraceSet {
-        // The copy is made under the lock and converted outside, where nobody waits for it.
+        // Copy under the lock, but convert outside it, so that recording is not blocked.
         let spans = self.chunks().clone();
         trace_set(spans.iter().flatten(), &self.resource)
     }
@@ -66,7 +66,7 @@ impl Store {
     }
 }
 
-/// All chunks but the last are full.
+/// Counts the spans. All chunks but the last are full.
 fn length(chunks: &[Vec<SpanData>]) -> usize {
     chunks.split_last().map_or(0, |(last, full)| full.len() * CHUNK + last.len())
 }
@@ -90,17 +90,17 @@ impl Sink for Store {
 pub struct MemoryHandle(pub(super) Arc<Store>);
 
 impl MemoryHandle {
-    /// All spans that have ended so far, in that order, as a copy.
+    /// Returns a copy of the finished spans, in the order in which they ended.
     pub fn snapshot(&self) -> TraceSet {
         self.0.snapshot()
     }
 
-    /// All spans that have ended so far; they make room for new ones.
+    /// Removes and returns the finished spans.
     pub fn take(&self) -> TraceSet {
         self.0.take()
     }
 
-    /// How many spans are held.
+    /// Returns the number of stored spans.
     pub fn len(&self) -> usize {
         length(&self.0.chunks())
     }
@@ -110,13 +110,13 @@ impl MemoryHandle {
         self.len() == 0
     }
 
-    /// How many spans ended while there was no room for them.
+    /// Returns the number of spans dropped because the store was full.
     pub fn dropped(&self) -> u64 {
         Sink::dropped(&*self.0)
     }
 }
 
-/// A file that is written anew, whole, on every flush.
+/// A sink that rewrites its whole file on every flush.
 #[derive(Debug)]
 pub(super) struct FileSink {
     pub(super) store: Store,

@@ -1,9 +1,9 @@
-//! Keeps the types that the bridge to OpenTelemetry loses.
+//! Preserves field types that the `tracing-opentelemetry` bridge loses.
 //!
-//! It stands beneath the bridge, so it sees every span and event first. For `u64` fields of spans,
-//! which the bridge formats to text, it remembers the integer and sets it when the span closes.
-//! Events it records itself, named and typed, without the target and location that the bridge
-//! adds to each; `tracer.rs` then ignores the bridge's copy.
+//! This layer sits below the bridge, so it sees every span and event first. The bridge formats
+//! `u64` span fields as strings; the layer keeps the integer and sets it when the span closes. It
+//! records events itself, named and typed, without the target and location that the bridge adds.
+//! `tracer.rs` then ignores the bridge's copy.
 
 use std::error::Error;
 use std::fmt;
@@ -22,7 +22,7 @@ use tracing_subscriber::registry::LookupSpan;
 
 use super::tracer::add_typed_event;
 
-/// The layer. It needs the subscriber that it ends up in, to reach the bridge's side of a span.
+/// The layer. It needs its own subscriber to reach the bridge's span data.
 #[derive(Debug, Default)]
 pub(super) struct TypedLayer {
     dispatch: OnceLock<WeakDispatch>,
@@ -79,7 +79,7 @@ impl<S: Subscriber + for<'a> LookupSpan<'a>> Layer<S> for TypedLayer {
         let Some(span) = context.span(&id) else { return };
         let integers = span.extensions_mut().remove::<Integers>();
         if let Some(Integers(integers)) = integers {
-            // The text that the bridge made is still there; the last one of a key counts.
+            // The bridge's string value is still there; the last value of a key wins.
             let values = integers.into_iter().map(|(key, value)| KeyValue::new(key, value));
             self.with_otel_span(&id, |span| span.set_attributes(values));
         }
@@ -110,11 +110,11 @@ impl Visit for Integers {
     }
 }
 
-/// An event on its way to OpenTelemetry.
+/// The fields of an event, collected for OpenTelemetry.
 struct EventFields {
     /// The name that the macro was given, if any.
     given_name: Option<&'static str>,
-    /// What `tracing` calls an event without a name: its place in the source.
+    /// The name that `tracing` gives an unnamed event: its source location.
     place: &'static str,
     message: Option<String>,
     attributes: Vec<KeyValue>,
@@ -126,7 +126,8 @@ impl EventFields {
         EventFields { given_name, place: name, message: None, attributes: Vec::new() }
     }
 
-    /// The given name, else the message, else `exception` for a bare error, else the place.
+    /// Returns the explicit name, else the message, else `exception` for a bare error, else the
+    /// location.
     fn name(&mut self) -> String {
         match (self.given_name, self.message.take()) {
             (Some(name), message) => {

@@ -1,4 +1,4 @@
-//! The flight recorder in the same builder: what it keeps goes where `init` says.
+//! Connects a flight recorder to the destinations configured with `init`.
 //!
 //! ```text
 //! tracing macros -> FlightRecorder -> kept traces -> kept.rs -> pipeline.rs -> file, memory
@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use super::builder::Init;
 use super::error::InitError;
-use super::guard::{Guard, Way};
+use super::guard::{Guard, SpanSource};
 use super::kept::ToProcessor;
 #[cfg(feature = "otlp")]
 use super::pipeline::Sink;
@@ -57,7 +57,7 @@ impl Init {
     }
 }
 
-/// Recording with a flight recorder that is being set up; see [`Init::recorder`].
+/// A builder for recording with a flight recorder; see [`Init::recorder`].
 #[derive(Debug)]
 #[must_use = "nothing is recorded before .build() or .install()"]
 pub struct InitRecorder {
@@ -77,14 +77,14 @@ impl InitRecorder {
         let InitRecorder { init, recorder } = self;
         let resource = init.resource();
         let memory = Arc::new(Store::new(init.most_spans, resource.clone()));
-        let mut sinks = init.sinks_here(&resource, &memory)?;
+        let mut sinks = init.local_sinks(&resource, &memory)?;
         #[cfg(feature = "otlp")]
         let viewers = match init.sends() {
             true => ServiceQueues::find(init.otlp.clone())?.map(Arc::new),
             false => None,
         };
         #[cfg(feature = "otlp")]
-        sinks.extend(viewers.clone().map(|it| it as Arc<dyn Sink>));
+        sinks.extend(viewers.clone().map(|queues| queues as Arc<dyn Sink>));
         if sinks.is_empty() && init.needs_destination() {
             return Err(InitError::NoDestination);
         }
@@ -96,12 +96,12 @@ impl InitRecorder {
         if let Some(viewers) = viewers {
             recorder.add_sink(ToViewers(viewers));
         }
-        let way = Way::Recorder(recorder.clone());
+        let span_source = SpanSource::Recorder(recorder.clone());
         let memory = MemoryHandle(memory);
-        Ok((recorder, Guard { pipeline, way, memory, is_shut_down: false }))
+        Ok((recorder, Guard { pipeline, span_source, memory, is_shut_down: false }))
     }
 
-    /// Makes the recorder and installs it for the whole program.
+    /// Builds the recorder and installs it as the global default subscriber.
     ///
     /// # Errors
     ///
@@ -114,7 +114,7 @@ impl InitRecorder {
     }
 }
 
-/// Sends kept traces as people want to open them.
+/// A sink that exports kept traces in the reader's view.
 #[cfg(feature = "otlp")]
 struct ToViewers(Arc<ServiceQueues>);
 
@@ -126,6 +126,6 @@ impl KeptSink for ToViewers {
     }
 
     fn flush(&mut self) {
-        // The guard delivers what is queued, and tells what was lost.
+        // The guard flushes the queues and reports losses.
     }
 }

@@ -1,8 +1,7 @@
-//! How a span begins: the fields are written, and then what the recorder itself says of the span.
+//! Span creation: writes the fields, then the span's fixed words.
 //!
-//! Within a span that the thread is in, cells are leased first (`lease.rs`), so that fields are
-//! written where they stay; elsewhere they are written into the thread's memory, and copied when it
-//! is known how many cells they take.
+//! Inside an entered span, the thread first leases cells (`lease.rs`) and writes the fields in
+//! place. Otherwise it writes them to its scratch buffer, and copies them once their size is known.
 
 use tracing::span::Attributes;
 
@@ -20,8 +19,8 @@ use crate::recorder::memory::thread::Thread;
 use crate::recorder::recording::{Parent, Recording};
 
 impl Recording {
-    /// Writes down a new span with the fields that `visit` gives. Its address, or
-    /// [`SpanRef::NOTHING`] if there was no room.
+    /// Records a new span with the fields that `visit` writes. Returns its address, or
+    /// [`SpanRef::NOTHING`] if there was no space.
     #[inline]
     pub(super) fn begin(
         &self,
@@ -30,13 +29,13 @@ impl Recording {
         callsite: u32,
         visit: impl FnOnce(&mut Fields<'_>),
     ) -> SpanRef {
-        // `visit` may run anything, so cells are claimed only afterwards.
+        // `visit` may run arbitrary code, so claim cells only afterwards.
         let mut fields = thread.scratch.fields();
         visit(&mut fields);
         self.begin_with(thread, parent, callsite, fields)
     }
 
-    /// The same with what a macro of `tracing` gives.
+    /// Records a new span from a `tracing` macro.
     #[inline(always)]
     pub(super) fn begin_traced(
         &self,
@@ -60,18 +59,18 @@ impl Recording {
         }
     }
 
-    /// Cells that the thread has leased, or leases now, of the trace of a span.
+    /// Returns the thread's leased cells in the trace of `span`, taking a lease if it can.
     #[inline(always)]
     pub(super) fn room(&self, thread: &Thread, span: SpanRef) -> Option<Room<'_>> {
         if self.pool.may_lease(thread, span) {
-            // What stands in the way is found, and counted, by whoever then claims a place.
+            // If this fails, the subsequent claim hits the same error and counts it.
             let _ = self.pool.lease(span, thread, self);
         }
         thread.lease.room(&self.pool, span)
     }
 
-    /// A span whose fields stand already in the cells that the thread has leased. Nothing was
-    /// recorded since these were looked up.
+    /// Completes a span whose fields are already in leased cells. Nothing may have been recorded
+    /// since `room` was obtained.
     #[inline(always)]
     fn begin_in(
         &self,
@@ -90,11 +89,11 @@ impl Recording {
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
         thread.began(self.number, span);
-        self.look_at(span, callsite, fields, words);
+        self.check_watched_fields(span, callsite, fields, words);
         span
     }
 
-    /// A span whose fields stand in the thread's memory.
+    /// Completes a span whose fields are in the thread's scratch buffer.
     #[inline(never)]
     fn begin_with(
         &self,
@@ -124,11 +123,11 @@ impl Recording {
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
         thread.began(self.number, span);
-        self.look_at(span, callsite, &fields, words);
+        self.check_watched_fields(span, callsite, &fields, words);
         span
     }
 
-    /// Writes all of a span but its fields, which are there already.
+    /// Writes the fixed words of a span whose fields are already in place.
     #[inline(always)]
     fn write_span(
         &self,
@@ -142,7 +141,7 @@ impl Recording {
         };
         entry[TIES].store(HandleCount::new(callsite, parent).0, Ordering::Relaxed);
         entry[END].store(0, Ordering::Relaxed);
-        // As late as can be: what the recorder itself takes is not the span's time.
+        // Read the clock last, to exclude the recorder's overhead from the span.
         entry[START].store(self.timer.clock.now(), Ordering::Relaxed);
         entry[0].store(tag.0, Ordering::Release);
     }
@@ -157,7 +156,7 @@ impl Recording {
     fn not_recorded(&self, parent: SpanRef, why: NoPlace) -> SpanRef {
         let counters = &self.counters;
         match why {
-            // Inside a trace that is not recorded, which was counted.
+            // The trace is not being recorded, which was already counted.
             NoPlace::Over if parent.is_nothing() => {}
             NoPlace::Over => counters.spans_too_late.add(),
             NoPlace::TraceFull => counters.spans_in_full_traces.add(),

@@ -1,4 +1,4 @@
-//! Sets a recorder up.
+//! Configures and builds a flight recorder.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher as _, RandomState};
@@ -28,18 +28,20 @@ use crate::recorder::{Filter, FlightRecorder, Shared};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Resource, Value};
 
-/// 16 MiB of blocks (8,192 traces of up to 15 spans at the same time), 12 MiB of kept traces, 4 MiB
-/// of histograms.
+/// Default memory budget: 16 MiB of blocks (8,192 concurrent traces of up to 15 spans), 12 MiB of
+/// kept traces and 4 MiB of histograms.
 const DEFAULT_BYTES: usize = 32 << 20;
-/// So many traces may be kept each second for one reason.
+/// Default quota of kept traces, per reason and second.
 const DEFAULT_QUOTA: u32 = 100;
-/// So many blocks may one trace have: about a thousand spans.
+/// Default block limit per trace: about 1,000 spans.
 const DEFAULT_MAX_BLOCKS: usize = 64;
-/// How often the recorder's thread looks.
+/// Default poll interval of the collector thread.
 const DEFAULT_POLL: Duration = Duration::from_millis(20);
 
-/// A recorder that is being set up. Without any rule it keeps what failed, what took longer than
-/// almost all of its kind, two normal traces a second, and what has been open for a second.
+/// A builder for a flight recorder.
+///
+/// By default it keeps failed traces, traces above the p99.9 of their kind, two baseline traces per
+/// second, and traces that have been open for one second.
 #[must_use = "nothing is recorded before .build()"]
 pub struct Builder {
     bytes: usize,
@@ -84,106 +86,108 @@ impl Default for Builder {
 }
 
 impl Builder {
-    /// The memory that the recorder may take, in bytes: half of it for traces that are being
-    /// recorded, 3/8 for those that were kept, 1/8 for histograms. 32 MiB by default.
+    /// Sets the memory budget in bytes: 1/2 for traces in progress, 3/8 for kept traces and 1/8 for
+    /// histograms. The default is 32 MiB.
     pub fn memory_bytes(mut self, bytes: usize) -> Self {
         self.bytes = bytes;
         self
     }
 
-    /// How many blocks of 2 KiB one trace may have (64 by default, about 1,000 spans).
+    /// Sets the maximum number of 2 KiB blocks per trace. The default is 64, about 1,000 spans.
     pub fn most_blocks_per_trace(mut self, blocks: usize) -> Self {
         self.most_blocks = blocks.max(1);
         self
     }
 
-    /// The name of the service, for those who read the traces.
+    /// Sets the `service.name` resource attribute.
     pub fn service_name(self, name: impl Into<String>) -> Self {
         let name: String = name.into();
         self.resource(SERVICE_NAME, Value::Str(name.into()))
     }
 
-    /// An attribute of the service.
+    /// Sets a resource attribute.
     pub fn resource(mut self, key: &str, value: Value) -> Self {
         self.resource.retain(|attribute| &*attribute.key != key);
         self.resource.push(Attribute { key: key.into(), value });
         self
     }
 
-    /// Keeps a trace if a span called `name`, its root or not, takes longer than `limit`.
+    /// Keeps a trace if any span named `name`, root or not, takes longer than `limit`.
     pub fn keep_slower_than(mut self, name: impl Into<String>, limit: Duration) -> Self {
         self.rules.limits.insert(name.into(), limit);
         self
     }
 
-    /// Keeps a trace if it takes longer than `limit`, whatever it is called.
+    /// Keeps a trace if its root span takes longer than `limit`, regardless of its name.
     pub fn keep_all_slower_than(mut self, limit: Duration) -> Self {
         self.rules.longest = Some(limit);
         self
     }
 
-    /// Keeps a trace if it takes longer than `times` what the share `share` of its kind took lately:
-    /// `(0.99, 1.5)` keeps what takes longer than one and a half times the p99. `(0.999, 1.0)` by
-    /// default.
+    /// Keeps a trace that takes longer than `times` the recent `share` quantile of its kind.
+    ///
+    /// For example, `(0.99, 1.5)` keeps traces above 1.5 × p99. The default is `(0.999, 1.0)`.
     pub fn keep_beyond_percentile(mut self, share: f64, times: f64) -> Self {
         self.rules.percentile = Some((share, times));
         self
     }
 
-    /// Has no moving percentiles.
+    /// Disables the moving percentile rule for root spans.
     pub fn no_percentile(mut self) -> Self {
         self.rules.percentile = None;
         self
     }
 
-    /// The same as [`keep_beyond_percentile`](Self::keep_beyond_percentile) for every span inside a
-    /// trace. Off by default.
+    /// Like [`keep_beyond_percentile`](Self::keep_beyond_percentile), but for non-root spans. Off
+    /// by default.
     pub fn keep_stages_beyond_percentile(mut self, share: f64, times: f64) -> Self {
         self.rules.stage_percentile = Some((share, times));
         self
     }
 
-    /// Whether to keep traces with an error: a field `error`, `otel.status_code = "ERROR"`, or an
-    /// event of level `ERROR`. Yes by default.
+    /// Sets whether to keep traces with an error: an `error` field, `otel.status_code = "ERROR"`,
+    /// or an `ERROR` event. On by default.
     pub fn keep_errors(mut self, keep: bool) -> Self {
         self.rules.keep_errors = keep;
         self
     }
 
-    /// Keeps a trace if one of its spans or events has a field of this name, unless it is `false`:
-    /// a retry, a changed leader.
+    /// Keeps a trace if a span or event has this field with any value but `false`, for example to
+    /// mark a retry or a leader change.
     pub fn flag_on(mut self, field: impl Into<String>) -> Self {
         self.rules.flags.push(field.into());
         self
     }
 
-    /// How many normal traces to keep each second, at most, to compare the others with. 2 by default.
+    /// Sets the maximum number of baseline traces kept per second. The default is 2.
     pub fn normal_per_second(mut self, traces: u32) -> Self {
         self.normal_per_second = traces;
         self
     }
 
-    /// How many traces to keep each second for one reason; `None` for any number. 100 by default;
-    /// no limit for [`Reason::Manual`], [`Reason::Linked`] and [`Reason::Open`].
+    /// Sets the number of traces kept per second for one reason; `None` is unlimited.
+    ///
+    /// The default is 100, and unlimited for [`Reason::Manual`], [`Reason::Linked`] and
+    /// [`Reason::Open`].
     pub fn quota_per_second(mut self, reason: Reason, traces: Option<u32>) -> Self {
         self.quotas.insert(reason, traces);
         self
     }
 
-    /// Shows traces that have been open for so long while they still are; `None` for never. One
-    /// second by default.
+    /// Reports unfinished traces once they have been open for `length`; `None` disables this. The
+    /// default is one second.
     pub fn show_open_after(mut self, length: Option<Duration>) -> Self {
         self.open_after = length;
         self
     }
 
-    /// Which spans and events are recorded at first; `INFO` by default.
+    /// Sets the initial level filter. The default is `INFO`.
     pub fn level(mut self, level: LevelFilter) -> Self {
         self.level = level;
         self
     }
 
-    /// Records only what `filter` accepts. It is asked once for each callsite, and again when the
+    /// Records only callsites that `filter` accepts. It runs once per callsite, and again when the
     /// level changes.
     pub fn filter(
         mut self,
@@ -193,31 +197,31 @@ impl Builder {
         self
     }
 
-    /// Takes the time from `time` instead of the machine.
+    /// Uses `time` instead of the system clock.
     pub fn time(mut self, time: impl TimeSource) -> Self {
         self.clock = Some(Clock::Given(Box::new(time)));
         self
     }
 
-    /// Makes trace and span ids from `seed` instead of at random, for tests.
+    /// Derives trace and span ids from `seed` instead of randomly, for tests.
     pub fn seed(mut self, seed: u64) -> Self {
         self.seed = Some(seed);
         self
     }
 
-    /// How often the recorder's thread collects what was kept (20 ms by default); `None` for no
-    /// thread: then [`FlightRecorder::poll`] has to be called.
+    /// Sets the poll interval of the collector thread (20 ms by default). With `None` there is no
+    /// thread, and the caller must call [`FlightRecorder::poll`].
     pub fn poll_every(mut self, interval: Option<Duration>) -> Self {
         self.poll_every = interval;
         self
     }
 
-    /// Makes the recorder, and starts its thread.
+    /// Builds the recorder and starts its collector thread.
     pub fn build(self) -> FlightRecorder {
         static NUMBER: AtomicU32 = AtomicU32::new(0);
         let blocks = (self.bytes / 2 / BLOCK_BYTES).clamp(64, MAX_BLOCKS - 1);
         let key = match self.seed {
-            // Small seeds are much like small addresses, and the two would take each other away.
+            // Scramble the seed: a small seed and a small address would cancel out in the XOR.
             Some(seed) => seed.wrapping_add(1).wrapping_mul(GOLDEN_GAMMA),
             None => RandomState::new().hash_one("span ids"),
         };
@@ -230,8 +234,8 @@ impl Builder {
             Some(quota) => *quota,
             None => match reason {
                 Reason::Manual | Reason::Linked | Reason::Open => None,
-                // The share of normal traces is by the rate of the last second; after a pause that
-                // is all of them, and a burst would be kept whole.
+                // The baseline sampling interval follows the last second's rate. After an idle
+                // period it selects every trace, so a burst needs this cap.
                 Reason::Baseline => Some(normal_per_second),
                 _ => Some(DEFAULT_QUOTA),
             },
@@ -241,7 +245,7 @@ impl Builder {
             number,
             pool: Pool::new(number, blocks, self.most_blocks.min(blocks)),
             mixer: Mixer::new(key, trace_high),
-            timer: Timer::new(self.clock.unwrap_or_else(Clock::of_this_machine)),
+            timer: Timer::new(self.clock.unwrap_or_else(Clock::detect)),
             rules: self.rules,
             limits: Limits::new(),
             quotas: Quotas::new(quota),
@@ -277,8 +281,8 @@ impl std::fmt::Debug for Builder {
 /// ratio.
 const GOLDEN_GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// Polls until the recorder is gone. Without a thread, when none can be had, traces are still kept
-/// and collected whenever somebody asks for them.
+/// Spawns a thread that polls until the recorder is dropped. If spawning fails, traces are still
+/// kept, and are collected on demand.
 fn collect_every(interval: Duration, recorder: Weak<Shared>) {
     let thread = std::thread::Builder::new().name("raftlens-recorder".to_owned());
     let _ = thread.spawn(move || {

@@ -1,8 +1,8 @@
-//! Callsites by number: what a span or event is called stands in the program once, and in a block
-//! only its number.
+//! The callsite registry: maps static span and event metadata to the numbers that blocks store.
 //!
-//! The table is one for the whole process and grows only, as callsites do. Looking a number up takes
-//! one load where nothing collides; no lock, and no pointer is ever read back from a block.
+//! The table is process-wide and append-only, like the callsites. It is an open-addressing hash
+//! table with linear probing. A lookup without a collision is one load and takes no lock, and no
+//! pointer is ever read back from a block.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, OnceLock, PoisonError};
@@ -11,23 +11,23 @@ use tracing::Metadata;
 
 use crate::recorder::kind::Kind;
 
-/// The most callsites that are told apart; all further ones are [`UNKNOWN`].
+/// Capacity of the registry. All further callsites map to [`UNKNOWN`].
 pub(super) const MAX_CALLSITES: usize = 4096;
-/// The number of a callsite that is not told apart.
+/// The number of an unregistered callsite.
 pub(super) const UNKNOWN: u32 = 0;
-/// Twice as many places as callsites, so that most stand where they are first looked for.
-const PLACES: usize = 2 * MAX_CALLSITES;
+/// Hash table slots. A load factor of at most 0.5 lets most lookups succeed on the first probe.
+const SLOTS: usize = 2 * MAX_CALLSITES;
 
-/// What a callsite is.
+/// The static description of a span or event.
 #[derive(Clone, Copy)]
 pub(super) enum Callsite {
-    /// A macro of `tracing`.
+    /// A `tracing` macro.
     Tracing(&'static Metadata<'static>),
-    /// A kind of the direct interface.
+    /// A span kind of the direct API.
     Kind(&'static Kind),
 }
 
-/// Something for each callsite, found by its number.
+/// A table with one `T` per callsite number.
 pub(super) struct ByCallsite<T>(Box<[T; MAX_CALLSITES]>);
 
 impl<T> ByCallsite<T> {
@@ -51,23 +51,24 @@ impl<T> ByCallsite<T> {
 
 static CALLSITES: [OnceLock<Callsite>; MAX_CALLSITES] = [const { OnceLock::new() }; MAX_CALLSITES];
 const NUMBER_BITS: u32 = MAX_CALLSITES.ilog2();
-/// `address:52 | number:12`: where a callsite's metadata lies, and its number; zero for a free place.
-static PLACES_BY_ADDRESS: [AtomicU64; PLACES] = [const { AtomicU64::new(0) }; PLACES];
-/// How many numbers are given out; number 0 stands for all that have none.
+/// The hash table. A slot is `address:52 | number:12`: the metadata's address and the callsite
+/// number, or zero if empty.
+static SLOTS_BY_ADDRESS: [AtomicU64; SLOTS] = [const { AtomicU64::new(0) }; SLOTS];
+/// The next callsite number. Zero is reserved for unregistered callsites.
 static COUNT: Mutex<u32> = Mutex::new(1);
 
-/// The callsite behind a number.
+/// Returns the callsite with this number.
 pub(super) fn find(number: u32) -> Option<Callsite> {
     CALLSITES.get(number as usize)?.get().copied()
 }
 
-/// The number of a callsite.
+/// Returns the number of a callsite, registering it on first use.
 #[inline(always)]
 pub(super) fn number(metadata: &'static Metadata<'static>) -> u32 {
     let address = std::ptr::from_ref(metadata).addr() as u64;
-    // Nothing is read through the number but what is there for all numbers, so no order is needed.
-    let word = PLACES_BY_ADDRESS[first_place(address)].load(Ordering::Relaxed);
-    if word >> NUMBER_BITS == address { number_of(word) } else { number_further(metadata, address) }
+    // Relaxed suffices: the number only indexes data that exists for every number.
+    let word = SLOTS_BY_ADDRESS[home_slot(address)].load(Ordering::Relaxed);
+    if word >> NUMBER_BITS == address { number_of(word) } else { number_slow(metadata, address) }
 }
 
 #[inline(always)]
@@ -75,21 +76,21 @@ fn number_of(word: u64) -> u32 {
     (word & ((1 << NUMBER_BITS) - 1)) as u32
 }
 
-/// Metadata is larger than 64 bytes, and what is used together often lies together: then its places
-/// share cache lines.
+/// Returns the home slot of an address. Metadata is larger than 64 bytes, and related callsites are
+/// often adjacent, so their slots share cache lines.
 #[inline(always)]
-fn first_place(address: u64) -> usize {
-    (address >> 6) as usize % PLACES
+fn home_slot(address: u64) -> usize {
+    (address >> 6) as usize % SLOTS
 }
 
 #[cold]
-fn number_further(metadata: &'static Metadata<'static>, address: u64) -> u32 {
-    if let Some(number) = look_further(address) {
+fn number_slow(metadata: &'static Metadata<'static>, address: u64) -> u32 {
+    if let Some(number) = probe(address) {
         return number;
     }
     let mut count = COUNT.lock().unwrap_or_else(PoisonError::into_inner);
-    // Only the holder of the lock fills places, and numbers.
-    if let Some(number) = look_further(address) {
+    // Only the lock holder fills slots and assigns numbers.
+    if let Some(number) = probe(address) {
         return number;
     }
     let is_same = |callsite| match callsite {
@@ -109,19 +110,19 @@ fn number_further(metadata: &'static Metadata<'static>, address: u64) -> u32 {
     number
 }
 
-/// The places where a callsite may stand, the first one first.
+/// Returns the probe sequence of an address.
 fn places(address: u64) -> impl Iterator<Item = &'static AtomicU64> {
-    let first = first_place(address);
-    (0..PLACES).map(move |step| &PLACES_BY_ADDRESS[(first + step) % PLACES])
+    let first = home_slot(address);
+    (0..SLOTS).map(move |step| &SLOTS_BY_ADDRESS[(first + step) % SLOTS])
 }
 
-fn look_further(address: u64) -> Option<u32> {
+fn probe(address: u64) -> Option<u32> {
     let words = places(address).map(|place| place.load(Ordering::Relaxed));
     let found = words.take_while(|word| *word != 0).find(|word| word >> NUMBER_BITS == address);
     found.map(number_of)
 }
 
-/// Gives a kind of the direct interface its number, once.
+/// Assigns a number to a span kind of the direct API, once.
 pub(super) fn register(kind: &'static Kind) -> u32 {
     let mut count = COUNT.lock().unwrap_or_else(PoisonError::into_inner);
     match kind.number() {
@@ -137,13 +138,13 @@ fn add(count: &mut u32, callsite: Callsite) -> u32 {
     *count - 1
 }
 
-/// All callsites that have a number so far.
+/// Iterates over the registered callsites.
 pub(super) fn all() -> impl Iterator<Item = (u32, Callsite)> {
     (1..MAX_CALLSITES as u32).map_while(|number| Some((number, find(number)?)))
 }
 
 impl Callsite {
-    /// The name of its spans or events.
+    /// Returns the span or event name.
     pub(super) fn name(self) -> &'static str {
         match self {
             Callsite::Tracing(metadata) => metadata.name(),
@@ -161,12 +162,12 @@ impl Callsite {
         }
     }
 
-    /// The names of all its fields, by index.
+    /// Returns the field names, by index.
     pub(super) fn fields(self) -> Vec<&'static str> {
         (0..).map_while(|index| self.field(index)).collect()
     }
 
-    /// The part of the program that it belongs to.
+    /// Returns the `tracing` target.
     pub(super) fn target(self) -> &'static str {
         match self {
             Callsite::Tracing(metadata) => metadata.target(),
@@ -174,7 +175,7 @@ impl Callsite {
         }
     }
 
-    /// Where it stands.
+    /// Returns the source file and line.
     pub(super) fn place(self) -> (Option<&'static str>, Option<u32>) {
         match self {
             Callsite::Tracing(metadata) => (metadata.file(), metadata.line()),

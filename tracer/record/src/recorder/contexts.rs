@@ -1,4 +1,4 @@
-//! The ids by which a span is known outside of the recorder, and traces that continue others.
+//! Trace context propagation: the external ids of spans, and traces that continue other traces.
 
 use crate::context::{SAMPLED, TraceContext};
 use crate::recorder::memory::address::SpanRef;
@@ -10,7 +10,7 @@ use crate::recorder::rules::reasons::SHARED;
 use raftlens_model::{SpanId, TraceId};
 
 impl Recording {
-    /// The ids of a span, for whoever wants to link to it.
+    /// Returns the context of a span, and marks its trace as a possible link target.
     pub(super) fn context_of(&self, span: SpanRef) -> Option<TraceContext> {
         let (block, _) = self.span(span)?;
         let root = SpanRef(block.get(HEAD_ROOT));
@@ -30,8 +30,8 @@ impl Recording {
         })
     }
 
-    /// Puts the trace that begins with `span` into the trace of `from`, as its child if `as_child`.
-    /// `false` if `span` is no root.
+    /// Moves the trace rooted at `span` into the trace of `from`, as its child if `as_child`.
+    /// Returns `false` if `span` is not a root span.
     pub(super) fn join(&self, span: SpanRef, from: TraceContext, as_child: bool) -> bool {
         let Some((block, _)) = self.span(span) else { return false };
         if block.get(HEAD_ROOT) != span.0 {
@@ -39,19 +39,19 @@ impl Recording {
         }
         block.set(HEAD_TRACE_HIGH, (from.trace_id.0 >> 64) as u64);
         block.set(HEAD_TRACE_LOW, from.trace_id.0 as u64);
-        block.set(HEAD_FOLLOWS, self.whose_fate(from).map_or(0, |root| root.0));
+        block.set(HEAD_FOLLOWS, self.sampling_root(from).map_or(0, |root| root.0));
         if as_child {
             block.set(HEAD_REMOTE_PARENT, from.span_id.0);
         }
         true
     }
 
-    /// The root of the trace whose fate a trace shares that was handed over from `from`: if that one
-    /// was itself handed over, the one where it all began.
-    fn whose_fate(&self, from: TraceContext) -> Option<SpanRef> {
+    /// Returns the root whose sampling decision applies to work handed off from `from`. In a chain
+    /// of handoffs, that is the original trace.
+    fn sampling_root(&self, from: TraceContext) -> Option<SpanRef> {
         let from = self.mixer.address(from.span_id.0);
         let block = self.pool.blocks().get(from.block() as usize)?;
-        // A finished trace that waits for the outcome of another still has its head.
+        // A parked trace, which awaits the decision on another, still has a valid header.
         let generation = block.state().generation();
         if generation != from.generation() && generation != from.generation() + 1 {
             return None;

@@ -1,10 +1,10 @@
-//! What the recorder counts: every trace, and everything that was lost, by its reason.
+//! The recorder's counters: all traces, and all losses by cause.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::memory::thread::{OWN_NUMBERS, SHARED_NUMBER};
 
-/// A count that is rarely touched.
+/// A rarely updated counter.
 #[derive(Default)]
 pub(super) struct Counter(AtomicU64);
 
@@ -22,19 +22,19 @@ impl Counter {
     }
 }
 
-/// What one thread counts, on cache lines of its own.
+/// Per-thread counters, padded to avoid false sharing.
 #[repr(align(128))]
 #[derive(Default)]
-struct OfThread {
+struct PerThread {
     traces: AtomicU64,
-    /// Traces until the next one that is kept as a normal one.
+    /// The number of traces until the next baseline sample.
     until_sample: AtomicU64,
 }
 
-/// All counts.
+/// All counters of a recorder.
 pub(super) struct Counters {
-    threads: Box<[OfThread]>,
-    /// Every so many traces one is kept as a normal one; zero for none.
+    threads: Box<[PerThread]>,
+    /// The baseline sampling interval: one trace in N is kept. Zero disables sampling.
     sample_every: AtomicU64,
     /// The tick until which everything is kept.
     keep_all_until: AtomicU64,
@@ -50,7 +50,7 @@ pub(super) struct Counters {
 impl Counters {
     pub(super) fn new() -> Self {
         Counters {
-            threads: (0..=OWN_NUMBERS).map(|_| OfThread::default()).collect(),
+            threads: (0..=OWN_NUMBERS).map(|_| PerThread::default()).collect(),
             sample_every: AtomicU64::new(0),
             keep_all_until: AtomicU64::new(0),
             traces_without_room: Counter::default(),
@@ -73,12 +73,12 @@ impl Counters {
         }
     }
 
-    /// All traces that have ended.
+    /// Returns the number of finished traces.
     pub(super) fn traces(&self) -> u64 {
         self.threads.iter().map(|thread| thread.traces.load(Ordering::Relaxed)).sum()
     }
 
-    /// Whether this trace is one of the normal ones to keep.
+    /// Whether to keep this trace as a baseline sample.
     #[inline(always)]
     pub(super) fn is_normal_sample(&self, thread: usize) -> bool {
         let every = self.sample_every.load(Ordering::Relaxed);
@@ -111,43 +111,42 @@ impl Counters {
     }
 }
 
-/// What a recorder has seen and lost so far; see [`FlightRecorder::counts`](crate::recorder::FlightRecorder::counts).
+/// Cumulative trace and loss counts; see
+/// [`FlightRecorder::counts`](crate::recorder::FlightRecorder::counts).
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct RecorderCounts {
     /// Traces that have ended, kept or not.
     pub traces: u64,
-    /// Traces that were kept, by the name of the reason.
+    /// Kept traces, by reason.
     pub kept: Vec<(crate::recorder::Reason, u64)>,
-    /// Traces that were not kept though there was this reason, since its quota was used up.
+    /// Traces dropped because the quota of their reason was exhausted.
     pub over_quota: Vec<(crate::recorder::Reason, u64)>,
-    /// Traces that were not recorded, since all blocks were taken.
+    /// Traces not recorded because the block pool was exhausted.
     pub traces_without_room: u64,
-    /// Spans that were left out of their trace, since all blocks were taken.
+    /// Spans dropped because the block pool was exhausted.
     pub spans_without_room: u64,
-    /// Spans that were left out of their trace, since it has as many blocks or open spans as a trace
-    /// may have.
+    /// Spans dropped because their trace reached its limit of blocks or open spans.
     pub spans_in_full_traces: u64,
-    /// Spans that began when their trace was over.
+    /// Spans that started after their trace had finished.
     pub spans_too_late: u64,
-    /// Events, fields and links that found no room, or whose trace was over.
+    /// Events, fields and links dropped for lack of space, or because their trace had finished.
     pub entries_lost: u64,
-    /// Spans that are in no histogram, since there was no room for another one.
+    /// Spans missing from the histograms because the histogram memory was exhausted.
     pub uncounted_spans: u64,
-    /// Traces that were to be kept when the collector was so far behind that half of all blocks
-    /// waited for it.
+    /// Kept traces dropped because the collector's backlog had reached half the number of blocks.
     pub kept_without_room: u64,
-    /// Traces that were kept, and had to make room for later ones before anybody took them.
+    /// Kept traces evicted by newer ones before they were taken.
     pub evicted: u64,
 }
 
 impl RecorderCounts {
-    /// How many traces were kept for `reason`.
+    /// Returns the number of traces kept for `reason`.
     pub fn kept_for(&self, reason: crate::recorder::Reason) -> u64 {
         self.kept.iter().find(|(other, _)| *other == reason).map_or(0, |(_, count)| *count)
     }
 
-    /// All traces, spans, events, fields and links that are not there, for whatever reason, though
-    /// nobody decided that they are not worth it.
+    /// Returns the total of traces, spans, events, fields and links that were lost, as opposed to
+    /// discarded by a sampling decision.
     pub fn lost(&self) -> u64 {
         self.traces_without_room
             + self.spans_without_room

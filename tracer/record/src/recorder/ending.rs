@@ -1,7 +1,8 @@
-//! What becomes of a trace that is over: everything is counted, and then it is kept, waits for
-//! another trace's outcome, or its blocks are free again.
+//! The tail sampling decision: a finished trace is counted, then kept, parked until another trace
+//! is decided, or freed.
 //!
-//! This runs in the thread that ended the last span, and has the trace for itself. It never waits.
+//! This runs on the thread that closed the last span, which owns the trace exclusively. It never
+//! blocks.
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::block::{
@@ -15,9 +16,9 @@ use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
 use crate::recorder::rules::reasons::{Reason, Reasons, SHARED};
 
-/// How far links are followed from a trace that is kept: to the round that a read waited on, and to
-/// what that one waited on.
-const MAX_STEPS: u32 = 2;
+/// Maximum link depth followed from a kept trace: to the ReadIndex round that a read waited for,
+/// and to that round's own dependency.
+const MAX_LINK_DEPTH: u32 = 2;
 
 impl OnEnd for Recording {
     #[inline]
@@ -40,12 +41,12 @@ impl OnEnd for Recording {
 }
 
 impl Recording {
-    /// Counts every span, and finds out why the trace should be kept, if it should.
+    /// Adds every span to the histograms, and returns the reasons to keep the trace.
     #[inline]
     fn count_and_judge(&self, root: u32, generation: u64, number: usize) -> Reasons {
         self.counters.count_trace(number);
         let flags = self.pool.block(root).get(HEAD_FLAGS);
-        let mut reasons = Reasons::of_flags(flags);
+        let mut reasons = Reasons::from_flags(flags);
         let histograms = self.histograms.of_thread(number);
         for block_number in self.pool.chain(root) {
             let block = self.pool.block(block_number);
@@ -58,11 +59,11 @@ impl Recording {
                 let callsite = ties.callsite();
                 histograms.count(callsite, ticks);
                 if ties.is_root() {
-                    let (is_slow, is_slow_lately) = self.limits.root_is_slow(callsite, ticks);
+                    let (is_slow, exceeds_percentile) = self.limits.root_is_slow(callsite, ticks);
                     if is_slow {
                         reasons.add(Reason::Slow);
                     }
-                    if is_slow_lately {
+                    if exceeds_percentile {
                         reasons.add(Reason::Percentile);
                     }
                 } else if self.limits.stage_is_slow(callsite, ticks) {
@@ -79,7 +80,7 @@ impl Recording {
         reasons
     }
 
-    /// Calls `act` with the place and tag of each entry of a block of a finished trace.
+    /// Calls `act` with the word offset and tag of each entry in a block of a finished trace.
     #[inline(always)]
     fn each_entry(&self, number: u32, root: u32, generation: u64, mut act: impl FnMut(usize, Tag)) {
         let block = self.pool.block(number);
@@ -100,8 +101,8 @@ impl Recording {
         }
     }
 
-    /// Hangs a finished trace on the one that it was handed over from, if that one is still alive:
-    /// both are kept, or neither.
+    /// Attaches a finished trace to the one that handed it off, if that is still live, so that both
+    /// are kept or neither.
     fn attach(&self, root: u32, follows: SpanRef, reasons: Reasons) -> bool {
         thread::with(|thread| {
             let Ok(place) = self.pool.claim(follows, 0, thread, self) else { return false };
@@ -134,7 +135,7 @@ impl Recording {
     fn decide(&self, root: SpanRef, reasons: Reasons, list: usize) {
         let admitted = self.quotas.admit(reasons);
         if !admitted.is_empty() {
-            self.keep(root, admitted, MAX_STEPS, list);
+            self.keep(root, admitted, MAX_LINK_DEPTH, list);
         } else if self.pool.block(root.block()).get(HEAD_FLAGS) & SHARED != 0 {
             if let Some(oldest) = self.parked.put(&self.pool, root) {
                 self.pool.recycle(oldest, list);
@@ -148,7 +149,7 @@ impl Recording {
     #[cold]
     fn keep(&self, root: SpanRef, reasons: Reasons, steps: u32, list: usize) {
         let block = self.pool.block(root.block());
-        // In the word of flags, since the collector reads it there.
+        // The collector reads the reasons from the flags word.
         block.set(HEAD_FLAGS, reasons.bits());
         self.mark_kept(root.block(), root.generation());
         if steps > 0 {
@@ -163,7 +164,7 @@ impl Recording {
     fn mark_kept(&self, root: u32, generation: u64) {
         self.pool.block(root).set(HEAD_KEPT, generation + 1);
         for number in self.pool.attached(root) {
-            // A finished root's block is one generation further than its trace.
+            // Closing a root block advanced its generation by one.
             let block = self.pool.block(number);
             let generation = block.state().generation().wrapping_sub(1) & GENERATION_MASK;
             block.set(HEAD_KEPT, generation + 1);

@@ -1,7 +1,8 @@
-//! How long spans take: a histogram for each callsite, which counts every one of them.
+//! Per-callsite latency histograms that count every span.
 //!
-//! There are 16 buckets to each power of two. Each thread counts into its own table with plain
-//! additions; tables are made when a thread first meets a callsite, and added up by whoever asks.
+//! Buckets are log-linear, 16 per power of two. Each thread updates its own table without atomic
+//! read-modify-write operations. A table is allocated when a thread first sees a callsite, and
+//! readers sum the tables.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -11,12 +12,12 @@ use crate::recorder::memory::thread::{OWN_NUMBERS, SHARED_NUMBER};
 use raftlens_model::buckets;
 
 const STEPS_BITS: u32 = 4;
-/// Up to 2^44 ticks, which are hours; what is longer is in the last bucket.
+/// The range is 2^44 ticks, which is hours. Longer durations go into the last bucket.
 const MAX_BITS: u32 = 44;
-/// How many buckets there are.
+/// The number of buckets.
 pub(super) const BUCKETS: usize = ((MAX_BITS - STEPS_BITS + 1) as usize) << STEPS_BITS;
 
-/// The bucket of a length in ticks.
+/// Returns the bucket of a duration in ticks.
 #[inline(always)]
 fn bucket(ticks: u64) -> usize {
     buckets::bucket::<STEPS_BITS>(ticks.min((1 << MAX_BITS) - 1))
@@ -25,23 +26,23 @@ fn bucket(ticks: u64) -> usize {
 struct Counts([AtomicU64; BUCKETS]);
 
 /// The tables of one thread, by callsite.
-struct OfThread(ByCallsite<OnceLock<Box<Counts>>>);
+struct PerThread(ByCallsite<OnceLock<Box<Counts>>>);
 
 /// The tables of all threads.
 pub(super) struct Histograms {
-    threads: Box<[OnceLock<OfThread>]>,
-    /// How many more tables may be made.
+    threads: Box<[OnceLock<PerThread>]>,
+    /// The number of tables that may still be allocated.
     room: AtomicU64,
     /// Spans of callsites for which there was no table.
     uncounted: AtomicU64,
 }
 
 impl Histograms {
-    /// Histograms that take no more than about `most_bytes`.
-    pub(super) fn new(most_bytes: usize) -> Self {
+    /// Creates histograms limited to about `max_bytes`.
+    pub(super) fn new(max_bytes: usize) -> Self {
         Histograms {
             threads: (0..=OWN_NUMBERS).map(|_| OnceLock::new()).collect(),
-            room: AtomicU64::new((most_bytes / size_of::<Counts>()) as u64),
+            room: AtomicU64::new((max_bytes / size_of::<Counts>()) as u64),
             uncounted: AtomicU64::new(0),
         }
     }
@@ -53,28 +54,28 @@ impl Histograms {
         Counting { all: self, thread, tables: self.threads[thread].get() }
     }
 
-    /// Makes a table, if there is room for one more.
+    /// Allocates a table, if the budget allows.
     #[cold]
     fn make(&self, thread: usize, callsite: u32) -> Option<&Counts> {
         let made = self.threads[thread].get().and_then(|tables| tables.0.at(callsite).get());
         if let Some(counts) = made {
-            // Since this thread began to count.
+            // Allocated after this thread's `Counting` was created.
             return Some(counts);
         }
         let take = |room: u64| room.checked_sub(1);
         self.room.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
         let of_thread =
-            self.threads[thread].get_or_init(|| OfThread(ByCallsite::new(OnceLock::new)));
+            self.threads[thread].get_or_init(|| PerThread(ByCallsite::new(OnceLock::new)));
         let new = || Box::new(Counts(std::array::from_fn(|_| AtomicU64::new(0))));
         Some(of_thread.0.at(callsite).get_or_init(new))
     }
 
-    /// How many spans were not counted, since there was no room for their tables.
+    /// Returns the number of spans not counted because no table could be allocated.
     pub(super) fn uncounted(&self) -> u64 {
         self.uncounted.load(Ordering::Relaxed)
     }
 
-    /// What was counted at a callsite.
+    /// Returns the distribution of a callsite, summed over all threads.
     pub(super) fn of(&self, callsite: u32) -> Distribution {
         let mut total = Distribution::default();
         for of_thread in self.threads.iter().filter_map(OnceLock::get) {
@@ -98,12 +99,12 @@ impl Histograms {
     }
 }
 
-/// What counts the spans of one thread.
+/// One thread's handle for updating the histograms.
 #[derive(Clone, Copy)]
 pub(super) struct Counting<'a> {
     all: &'a Histograms,
     thread: usize,
-    tables: Option<&'a OfThread>,
+    tables: Option<&'a PerThread>,
 }
 
 impl Counting<'_> {
@@ -123,7 +124,7 @@ impl Counting<'_> {
         };
         let count = &counts.0[bucket(ticks)];
         if self.thread < OWN_NUMBERS {
-            // Nobody else counts here, so nothing is lost.
+            // This thread is the only writer, so no update is lost.
             count.store(count.load(Ordering::Relaxed) + 1, Ordering::Relaxed);
         } else {
             count.fetch_add(1, Ordering::Relaxed);
@@ -131,7 +132,7 @@ impl Counting<'_> {
     }
 }
 
-/// How long the spans of a callsite took, in ticks.
+/// The span durations of a callsite, in ticks.
 #[derive(Clone, Debug)]
 pub(super) struct Distribution {
     counts: Vec<u64>,
@@ -144,13 +145,13 @@ impl Default for Distribution {
 }
 
 impl Distribution {
-    /// How many spans.
+    /// Returns the number of spans.
     pub(super) fn count(&self) -> u64 {
         self.counts.iter().sum()
     }
 
-    /// The length below which the share `share` of the spans lies, in ticks: the upper end of its
-    /// bucket, at most 1/16 too much. `None` when nothing was counted.
+    /// Returns the `share` quantile in ticks, or `None` if the histogram is empty. It is the upper
+    /// bound of a bucket, so it overestimates by at most 1/16.
     pub(super) fn quantile(&self, share: f64) -> Option<u64> {
         let rank = (self.count() as f64 * share.clamp(0.0, 1.0)).ceil().max(1.0) as u64;
         let mut below = 0;
@@ -161,20 +162,20 @@ impl Distribution {
         Some(buckets::most::<STEPS_BITS>(bucket))
     }
 
-    /// What was counted since `earlier`.
+    /// Returns the counts added since `earlier`.
     pub(super) fn since(&self, earlier: &Distribution) -> Distribution {
         let counts = self.counts.iter().zip(&earlier.counts);
         Distribution { counts: counts.map(|(now, then)| now.saturating_sub(*then)).collect() }
     }
 
-    /// Adds `other`, and halves what was there before: older spans count less and less.
-    pub(super) fn fade_and_add(&mut self, other: &Distribution) {
+    /// Applies exponential decay: halves the counts, then adds `other`.
+    pub(super) fn decay_and_add(&mut self, other: &Distribution) {
         for (mine, new) in self.counts.iter_mut().zip(&other.counts) {
             *mine = *mine / 2 + new;
         }
     }
 
-    /// The least length of each bucket that is not empty, in ticks, with its count.
+    /// Yields the lower bound in ticks and the count of each non-empty bucket.
     pub(super) fn buckets(&self) -> impl Iterator<Item = (u64, u64)> {
         let filled = self.counts.iter().enumerate().filter(|(_, count)| **count > 0);
         filled.map(|(bucket, count)| (buckets::least::<STEPS_BITS>(bucket), *count))
@@ -186,13 +187,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_too_long_is_in_the_last_bucket() {
+    fn overflow_goes_into_the_last_bucket() {
         assert_eq!(bucket(u64::MAX), BUCKETS - 1);
     }
 
     #[test]
     #[cfg_attr(miri, ignore = "takes minutes there, and only counts")]
-    fn quantiles_are_where_they_should_be() {
+    fn quantiles_are_within_the_error_bound() {
         let histograms = Histograms::new(1 << 20);
         for ticks in 1..=10_000 {
             histograms.of_thread(ticks as usize % (OWN_NUMBERS + 2)).count(3, ticks);
@@ -209,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn what_finds_no_table_is_counted_as_such() {
+    fn spans_without_a_table_are_reported_as_uncounted() {
         let histograms = Histograms::new(2 * size_of::<Counts>());
         for callsite in 1..=3 {
             histograms.of_thread(0).count(callsite, 5);

@@ -1,11 +1,10 @@
-//! Kinds: what spans of the direct interface are called, each a static.
+//! Span kinds: the static callsite metadata of the direct API.
 
 use std::sync::atomic::{AtomicU32, Ordering};
 
 use crate::recorder::callsites::{self, UNKNOWN};
 
-/// What a span of the direct interface is called, and which fields it may have. Made by
-/// [`kind!`](crate::kind).
+/// The name and field names of a span in the direct API. Created by [`kind!`](crate::kind).
 #[derive(Debug)]
 pub struct Kind {
     pub(super) name: &'static str,
@@ -17,7 +16,7 @@ pub struct Kind {
 }
 
 impl Kind {
-    /// What [`kind!`](crate::kind) calls.
+    /// The constructor behind [`kind!`](crate::kind).
     #[doc(hidden)]
     pub const fn new(
         name: &'static str,
@@ -29,7 +28,7 @@ impl Kind {
         Kind { name, fields, target, file, line, number: AtomicU32::new(UNKNOWN) }
     }
 
-    /// The name of its spans.
+    /// Returns the span name.
     pub fn name(&self) -> &'static str {
         self.name
     }
@@ -38,7 +37,7 @@ impl Kind {
         self.number.load(Ordering::Acquire)
     }
 
-    /// Its number as a callsite.
+    /// Returns the callsite number, registering the kind on first use.
     #[inline(always)]
     pub(super) fn callsite(&'static self) -> u32 {
         match self.number() {
@@ -55,7 +54,7 @@ impl Kind {
     }
 }
 
-/// A kind of span for the direct interface: its name, then the fields that it may have.
+/// Declares a span kind for the direct API: its name, followed by its field names.
 ///
 /// ```
 /// use raftlens_tracer::kind;

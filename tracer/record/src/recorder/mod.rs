@@ -1,5 +1,4 @@
-//! The flight recorder: records every trace at a cost so small that nobody turns it off, and keeps
-//! only those that are worth looking at.
+//! The flight recorder: always-on, low-overhead tracing with in-process tail sampling.
 //!
 //! ```
 //! use raftlens_tracer::recorder::FlightRecorder;
@@ -29,30 +28,30 @@
 //!                         memory/
 //! ```
 //!
-//! A trace is written into a **block** of fixed size from a fixed pool, word by word, and a span's id
-//! is its address there: no table is searched, nothing is allocated, no lock is taken. A long trace
-//! continues in further blocks. When its last span has ended, the thread that ended it counts every
-//! span into **histograms** and decides by **rules** whether to keep the trace. Only then, and in
-//! another thread, does anything become a [`Span`](raftlens_model::Span).
+//! A trace is written into a fixed-size **block** from a preallocated pool. A span's id is its
+//! address in the pool, so recording needs no table lookup, allocation or lock. A long trace
+//! continues in further blocks. The thread that closes the last span adds every span to the
+//! **histograms** and applies the sampling **rules**. Only a kept trace is decoded into
+//! [`Span`](raftlens_model::Span)s, on another thread.
 //!
-//! - Memory is bounded in bytes. When there is no room, whole traces are left out and counted by
-//!   reason ([`FlightRecorder::counts`]); nothing ever waits.
-//! - Work that was handed over (`TraceContext::follow`) is recorded in blocks of its own and shares
-//!   the fate of the trace that it came from. What a kept trace links to is kept with it, also if it
-//!   ended before.
-//! - A trace that does not end shows up while it still waits, with the stage that it waits in.
+//! - Memory is bounded in bytes. When it is exhausted, whole traces are dropped and counted by
+//!   cause ([`FlightRecorder::counts`]). Recording never blocks.
+//! - Work that was handed off (`TraceContext::follow`) is recorded in its own blocks, and shares
+//!   the sampling decision of the originating trace. Traces that a kept trace links to are kept
+//!   too, even if they finished earlier.
+//! - A long-running trace is reported while it is still open, with the stage that it is waiting in.
 //!
-//! # What ends a span
+//! # When a span ends
 //!
-//! As everywhere in this crate: a span ends when it is left for the last time, or later if an event
-//! was recorded after that; one that was never entered ends with its last handle. A trace is over
-//! when all of its spans have been closed, the root or not.
+//! As everywhere in this crate, a span ends at its last exit, or at its last event if that is
+//! later. A span that was never entered ends when its last handle is dropped. A trace is finished
+//! when all its spans are closed, not only the root span.
 //!
-//! # What it costs
+//! # Overhead
 //!
-//! See `BENCHMARKS.md`. As a subscriber of its own it does in one span what `tracing-opentelemetry`
-//! takes more than twenty times as long for. As a [layer](FlightRecorder::layer) it pays for the
-//! registry beneath, which alone costs three times as much as the recorder.
+//! See `BENCHMARKS.md`. As a standalone subscriber, the recorder is more than 20 times faster per
+//! span than `tracing-opentelemetry`. As a [layer](FlightRecorder::layer) it also pays for the
+//! registry, which alone costs three times as much as the recorder.
 
 mod beginning;
 mod builder;
@@ -95,17 +94,17 @@ use crate::context::TraceContext;
 use crate::level::LevelSwitch;
 use raftlens_model::TraceSet;
 
-/// The recorder; clones are the same one. It is a [`tracing::Subscriber`].
+/// The flight recorder, a [`tracing::Subscriber`]. Clones share its state.
 #[derive(Clone)]
 pub struct FlightRecorder(Arc<Shared>);
 
-/// What the clones share.
+/// The state shared by all clones.
 struct Shared {
     recording: Recording,
     level: LevelSwitch,
     filter: Option<Filter>,
     collector: Mutex<Collector>,
-    /// Dumps that signals ask for, each with whether its signal has come.
+    /// The dumps registered for signals, each with a flag that its signal sets.
     signals: Mutex<Vec<(Arc<AtomicBool>, DumpTo)>>,
 }
 
@@ -113,19 +112,19 @@ type Filter = Box<dyn Fn(&Metadata<'_>) -> bool + Send + Sync>;
 
 impl Shared {
     fn collector(&self) -> MutexGuard<'_, Collector> {
-        // A sink that panics leaves whole traces behind.
+        // A panic in a sink leaves the stored traces intact.
         self.collector.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// What the recorder's thread does.
+    /// Runs one iteration of the collector thread.
     fn poll_often(&self) {
         self.collector().poll_often(&self.recording);
-        self.answer_signals();
+        self.handle_signals();
     }
 
     fn poll(&self) {
         self.collector().poll(&self.recording, true);
-        self.answer_signals();
+        self.handle_signals();
     }
 
     fn wants(&self, metadata: &Metadata<'_>) -> bool {
@@ -134,26 +133,26 @@ impl Shared {
 }
 
 impl FlightRecorder {
-    /// Begins to set a recorder up.
+    /// Returns a builder with the default settings.
     pub fn builder() -> Builder {
         Builder::default()
     }
 
-    /// The traces that were kept last and not taken, oldest first, as spans of the recorder's
-    /// service. Each root says in `raftlens.kept` why.
+    /// Returns the kept traces that have not been taken or evicted, oldest first. Each root span
+    /// lists the reasons in `raftlens.kept`.
     pub fn kept(&self) -> TraceSet {
         self.poll();
         let collector = self.0.collector();
         trace_set(collector.store.traces(), &collector.resource)
     }
 
-    /// As [`kept`](Self::kept), trace by trace.
+    /// Like [`kept`](Self::kept), but grouped by trace.
     pub fn kept_traces(&self) -> Vec<KeptTrace> {
         self.poll();
         self.0.collector().store.traces().cloned().collect()
     }
 
-    /// Takes the traces that were kept; they make room for others.
+    /// Removes and returns the kept traces.
     pub fn take_kept(&self) -> TraceSet {
         self.poll();
         let mut collector = self.0.collector();
@@ -161,21 +160,21 @@ impl FlightRecorder {
         trace_set(traces.iter(), &collector.resource)
     }
 
-    /// Traces that began at least `older_than` ago and are not over, as they are now. Spans that
-    /// have not ended end now and have `raftlens.open`; each root says in `raftlens.waits_in` which
-    /// span was begun last of those.
+    /// Returns a snapshot of the unfinished traces that are at least `older_than` old.
+    ///
+    /// Open spans end at the current time and have the attribute `raftlens.open`. Each root span
+    /// names the most recently started open span in `raftlens.waits_in`.
     pub fn open_traces(&self, older_than: Duration) -> TraceSet {
         let traces = Collector::open_traces(&self.0.recording, older_than);
         trace_set(traces.iter(), &self.0.collector().resource)
     }
 
-    /// Does at once what the recorder's thread does every few milliseconds: collects what was kept,
-    /// looks for traces that do not end.
+    /// Runs the collector now: collects kept traces and scans for long-running ones.
     pub fn poll(&self) {
         self.0.poll();
     }
 
-    /// Collects what was kept, and has all sinks deliver it.
+    /// Collects kept traces and flushes all sinks.
     pub fn flush(&self) {
         let mut collector = self.0.collector();
         collector.poll(&self.0.recording, true);
@@ -184,12 +183,12 @@ impl FlightRecorder {
         }
     }
 
-    /// Also hands kept traces to `sink`, from now on.
+    /// Adds a sink that receives the traces kept from now on.
     pub fn add_sink(&self, sink: impl KeptSink) {
         self.0.collector().sinks.push(Box::new(sink));
     }
 
-    /// What was seen and lost so far.
+    /// Returns the cumulative trace and loss counts.
     pub fn counts(&self) -> RecorderCounts {
         let Recording { counters, quotas, histograms, .. } = &self.0.recording;
         let by_reason = |pick: fn((u64, u64)) -> u64| {
@@ -212,7 +211,7 @@ impl FlightRecorder {
         }
     }
 
-    /// How long the spans of each name have taken since the start, every one of them counted.
+    /// Returns the latency distribution of each callsite, over all spans since the start.
     pub fn latencies(&self) -> Vec<Latencies> {
         let scale = self.0.recording.timer.scale();
         let all = callsites::all().filter_map(|(number, callsite)| {
@@ -233,28 +232,29 @@ impl FlightRecorder {
         all.collect()
     }
 
-    /// Keeps the trace of `span`, whatever comes of it. Whether this recorder has it.
+    /// Forces the trace of `span` to be kept. Returns whether this recorder has the span.
     pub fn keep(&self, span: &tracing::Span) -> bool {
-        let address =
-            of_span(span, |recorder, address| Arc::ptr_eq(&recorder.0, &self.0).then_some(address));
+        let address = with_recorder(span, |recorder, address| {
+            Arc::ptr_eq(&recorder.0, &self.0).then_some(address)
+        });
         address.flatten().is_some_and(|address| {
             self.0.recording.flag(address, Reason::Manual);
             self.0.recording.span(address).is_some()
         })
     }
 
-    /// Keeps every trace that ends from now on until `length` has passed.
+    /// Keeps every trace that ends within the next `length`.
     pub fn keep_all_for(&self, length: Duration) {
         let Recording { timer, counters, .. } = &self.0.recording;
         counters.keep_all_until(timer.clock.now().saturating_add(timer.scale().ticks(length)));
     }
 
-    /// Changes which spans and events are recorded, from now on and in all threads.
+    /// Sets the level filter for all threads.
     pub fn set_level(&self, level: LevelFilter) {
         self.0.level.set(level);
     }
 
-    /// Which spans and events are recorded.
+    /// Returns the level filter.
     pub fn level(&self) -> LevelFilter {
         self.0.level.get()
     }
@@ -263,7 +263,7 @@ impl FlightRecorder {
         self.0.wants(metadata)
     }
 
-    /// The bytes that recorded and kept traces and histograms take at most, and take now.
+    /// Returns the memory usage of the block pool, the kept traces and the histograms.
     pub fn memory(&self) -> RecorderMemory {
         let Recording { pool, histograms, .. } = &self.0.recording;
         RecorderMemory {
@@ -282,37 +282,37 @@ impl std::fmt::Debug for FlightRecorder {
     }
 }
 
-/// How long the spans of a name took.
+/// The latency distribution of one callsite.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Latencies {
-    /// The name.
+    /// The span name.
     pub name: &'static str,
-    /// The module.
+    /// The `tracing` target, by default the module path.
     pub target: &'static str,
-    /// How many there were.
+    /// The number of spans.
     pub count: u64,
-    /// Half of them were shorter, in nanoseconds. This and the others are at most 1/16 too much.
+    /// The median, in nanoseconds. All quantiles overestimate by at most 1/16.
     pub p50_ns: u64,
-    /// Nine in ten were shorter.
+    /// The p90, in nanoseconds.
     pub p90_ns: u64,
-    /// 99 in a hundred were shorter.
+    /// The p99, in nanoseconds.
     pub p99_ns: u64,
-    /// 999 in a thousand were shorter.
+    /// The p99.9, in nanoseconds.
     pub p999_ns: u64,
-    /// None was longer.
+    /// The maximum, in nanoseconds.
     pub most_ns: u64,
-    /// The histogram: the least length of each bucket, in nanoseconds, with its count.
+    /// The histogram: the lower bound of each bucket in nanoseconds, with its count.
     pub buckets: Vec<(u64, u64)>,
 }
 
-/// What memory a recorder takes.
+/// The memory usage of a recorder.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RecorderMemory {
-    /// All blocks for traces that are being recorded, in bytes; taken at the start.
+    /// The size of the preallocated block pool, in bytes.
     pub blocks_bytes: usize,
-    /// Blocks that hold a trace now: open, waiting for another, or for the collector.
+    /// The number of blocks that hold a trace: open, parked, or queued for the collector.
     pub blocks_in_use: usize,
-    /// How many blocks there are.
+    /// The total number of blocks.
     pub blocks: usize,
     /// Kept traces, in bytes.
     pub kept_bytes: usize,
@@ -321,10 +321,13 @@ pub struct RecorderMemory {
 }
 
 /// Finds the recorder that a span is recorded by.
-fn of_span<T>(span: &tracing::Span, act: impl FnOnce(&FlightRecorder, SpanRef) -> T) -> Option<T> {
+fn with_recorder<T>(
+    span: &tracing::Span,
+    act: impl FnOnce(&FlightRecorder, SpanRef) -> T,
+) -> Option<T> {
     span.with_subscriber(|(id, dispatch)| {
         if let Some(recorder) = dispatch.downcast_ref::<FlightRecorder>() {
-            // As the subscriber itself or within a tee, the span's id is the address.
+            // With the recorder as subscriber or in a tee, the span id is the address.
             return Some(act(recorder, SpanRef::of(id)));
         }
         let lookup = dispatch.downcast_ref::<frontend::layer::Lookup>()?;
@@ -334,20 +337,24 @@ fn of_span<T>(span: &tracing::Span, act: impl FnOnce(&FlightRecorder, SpanRef) -
     .flatten()
 }
 
-/// The ids of a span, if a flight recorder has it.
+/// Returns the context of a span, if a flight recorder has it.
 pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
-    of_span(span, |recorder, address| recorder.0.recording.context_of(address)).flatten()
+    with_recorder(span, |recorder, address| recorder.0.recording.context_of(address)).flatten()
 }
 
-/// Links `span` to `from`. Whether a flight recorder has the span.
+/// Links `span` to `from`. Returns whether a flight recorder has the span.
 pub fn link(span: &tracing::Span, from: TraceContext, kind: &str) -> bool {
-    of_span(span, |recorder, address| recorder.0.recording.link_here(address, from, kind)).is_some()
+    with_recorder(span, |recorder, address| recorder.0.recording.link_here(address, from, kind))
+        .is_some()
 }
 
-/// Makes `span`, a root whose ids nobody has asked for, part of the trace of `from` and links it to
-/// that. `None` if no flight recorder has the span, `Some(false)` if it is no root and only linked.
+/// Moves the root span `span` into the trace of `from`, and links it to `from`. Its context must
+/// not have been requested yet.
+///
+/// Returns `None` if no flight recorder has the span, and `Some(false)` if it is not a root span
+/// and was only linked.
 pub fn follow(span: &tracing::Span, from: TraceContext, kind: &str) -> Option<bool> {
-    of_span(span, |recorder, address| {
+    with_recorder(span, |recorder, address| {
         let recording = &recorder.0.recording;
         let joined = recording.join(address, from, false);
         recording.link_here(address, from, kind);
@@ -355,8 +362,8 @@ pub fn follow(span: &tracing::Span, from: TraceContext, kind: &str) -> Option<bo
     })
 }
 
-/// Makes `span`, a root whose ids nobody has asked for, the child of a span in another process:
-/// what a server does with the `traceparent` of a request. As [`follow`] otherwise.
+/// Makes the root span `span` the child of a remote span, as a server does with a `traceparent`
+/// header. The precondition and result are as for [`follow`].
 pub fn continue_from(span: &tracing::Span, parent: TraceContext) -> Option<bool> {
-    of_span(span, |recorder, address| recorder.0.recording.join(address, parent, true))
+    with_recorder(span, |recorder, address| recorder.0.recording.join(address, parent, true))
 }

@@ -1,4 +1,4 @@
-//! The hot path: entering and ending spans, and writing down what is said of them.
+//! The hot path: entering, exiting and closing spans, and recording their fields, events and links.
 //!
 //! ```text
 //! subscriber.rs, layer.rs, guard.rs -> beginning.rs -> lease.rs, claim.rs -> pool.rs, block.rs
@@ -32,10 +32,11 @@ use crate::recorder::rules::reasons::{Reason, Reasons};
 use crate::recorder::rules::{ERROR_FIELDS, Limits, Rules};
 use crate::recorder::ticks::Timer;
 
-/// What all front ends write to. What is looked at for each span comes first, and lies together.
+/// The state that all front ends write to. Fields used for every span come first, for cache
+/// locality.
 #[repr(C)]
 pub(super) struct Recording {
-    /// Tells the spans of several recorders in one thread apart.
+    /// Distinguishes the spans of several recorders on one thread.
     pub(super) number: u32,
     pub(super) pool: Pool,
     pub(super) limits: Limits,
@@ -49,17 +50,17 @@ pub(super) struct Recording {
     pub(super) mixer: Mixer,
 }
 
-/// Whose child a new span is.
+/// The parent of a new span.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Parent {
-    /// Nobody's: it begins a trace.
+    /// No parent: the span starts a trace.
     None,
     /// A span of this recorder.
     Span(SpanRef),
 }
 
 impl Recording {
-    /// The block of a span that is open, and where in it the span lies.
+    /// Returns the block of an open span and the span's word offset in it.
     #[inline(always)]
     pub(super) fn span(&self, span: SpanRef) -> Option<(&Block, usize)> {
         let block = self.pool.find(span)?;
@@ -71,7 +72,7 @@ impl Recording {
         thread.enter(self.number, span);
     }
 
-    /// Leaves a span; it ends now, unless it is entered again.
+    /// Exits a span and sets its end time, which a later exit overwrites.
     #[inline(always)]
     pub(super) fn exit(&self, thread: &Thread, span: SpanRef) {
         let now = self.timer.clock.counted();
@@ -90,7 +91,7 @@ impl Recording {
         self.left(thread, span, now);
     }
 
-    /// What is to be done when a span was left.
+    /// Stores the exit time, and ends the thread's lease if it was taken in this span.
     #[inline(always)]
     fn left(&self, thread: &Thread, span: SpanRef, now: u64) {
         if let Some((block, at)) = self.span(span) {
@@ -101,47 +102,48 @@ impl Recording {
         }
     }
 
-    /// The span ends now, as far as is known.
+    /// Sets the span's provisional end time to now.
     pub(super) fn end(&self, span: SpanRef) {
         if let Some((block, at)) = self.span(span) {
             block.set(at + END, self.timer.clock.now());
         }
     }
 
-    /// One more handle to a span.
+    /// Increments the handle count of a span.
     #[inline(always)]
     pub(super) fn hold(&self, span: SpanRef) {
         if let Some((block, at)) = self.span(span) {
             let word = block.word(at + TIES);
-            if !HandleCount(word.load(Ordering::Relaxed)).is_forever() {
+            if !HandleCount(word.load(Ordering::Relaxed)).is_saturated() {
                 word.fetch_add(HandleCount::HANDLE, Ordering::Relaxed);
             }
         }
     }
 
-    /// One handle less; whether it was the last, which ends the span.
+    /// Decrements the handle count. Returns `true` if this was the last handle, which closes the
+    /// span.
     #[inline(always)]
-    pub(super) fn let_go(&self, thread: &Thread, span: SpanRef) -> bool {
+    pub(super) fn drop_handle(&self, thread: &Thread, span: SpanRef) -> bool {
         if let Some(entry) = thread.lease.entry(&self.pool, span) {
             let ties = HandleCount(entry[TIES].load(Ordering::Acquire));
-            // Whoever has the only handle is the only one who could make another.
+            // Only the owner of the sole handle could clone it, so there is no race.
             if ties.handles() == 1 && entry[END].load(Ordering::Relaxed) != 0 {
                 entry[TIES].store(ties.closed().0, Ordering::Relaxed);
                 thread.lease.give_back();
                 return true;
             }
         }
-        self.let_go_any(thread, span)
+        self.drop_handle_slow(thread, span)
     }
 
-    /// The same for a span of several handles, for one that was never entered, and for one that the
-    /// thread has no lease for.
+    /// The slow path, for a span that has several handles, was never entered, or is not covered by
+    /// the thread's lease.
     #[inline(never)]
-    fn let_go_any(&self, thread: &Thread, span: SpanRef) -> bool {
+    fn drop_handle_slow(&self, thread: &Thread, span: SpanRef) -> bool {
         let Some((block, at)) = self.span(span) else { return false };
         let word = block.word(at + TIES);
         let mut ties = HandleCount(word.load(Ordering::Acquire));
-        if ties.is_forever() {
+        if ties.is_saturated() {
             return false;
         }
         if ties.handles() != 1 {
@@ -158,7 +160,7 @@ impl Recording {
         true
     }
 
-    /// Writes down further fields of a span, which `tracing` gives.
+    /// Records additional span fields from `tracing`.
     pub(super) fn record(&self, thread: &Thread, span: SpanRef, values: &Record<'_>) {
         let Some(room) = self.room(thread, span) else {
             return self.record_fields(thread, span, |fields| values.record(fields));
@@ -172,7 +174,7 @@ impl Recording {
         }
     }
 
-    /// Writes down further fields of a span.
+    /// Records additional span fields.
     pub(super) fn record_fields(
         &self,
         thread: &Thread,
@@ -184,7 +186,7 @@ impl Recording {
         self.record_written(thread, span, fields);
     }
 
-    /// Fields that stand already in cells that the thread has leased of the span's trace.
+    /// Completes a record whose fields are already in leased cells of the span's trace.
     fn record_in(&self, room: &Room<'_>, thread: &Thread, span: SpanRef, fields: &Fields<'_>) {
         let callsite = self.callsite_number(span);
         let words = fields.used();
@@ -196,10 +198,10 @@ impl Recording {
         let tag = Tag::new(at.generation(), Kind::Record, cells, words);
         entry[0].store(tag.0, Ordering::Release);
         thread.lease.give_back();
-        self.look_at(span, callsite, fields, words);
+        self.check_watched_fields(span, callsite, fields, words);
     }
 
-    /// Fields that stand in the thread's memory.
+    /// Completes a record whose fields are in the thread's scratch buffer.
     fn record_written(&self, thread: &Thread, span: SpanRef, mut fields: Fields<'_>) {
         let callsite = self.callsite_number(span);
         let words = fields.finish();
@@ -207,10 +209,10 @@ impl Recording {
             block.set(at + CALLSITE, u64::from(callsite));
             block.copy_in(at + RECORD_WORDS, fields.written(words));
         });
-        self.look_at(span, callsite, &fields, words);
+        self.check_watched_fields(span, callsite, &fields, words);
     }
 
-    /// Writes down something that happened in a span: its callsite, and whether it is an error.
+    /// Records an event in a span, given its callsite and whether it is an error.
     pub(super) fn event(
         &self,
         thread: &Thread,
@@ -229,7 +231,7 @@ impl Recording {
         if is_error {
             self.flag(span, Reason::Error);
         } else {
-            self.look_at(span, callsite, &fields, words);
+            self.check_watched_fields(span, callsite, &fields, words);
         }
     }
 
@@ -247,8 +249,8 @@ impl Recording {
         });
     }
 
-    /// Adds an entry about `span`: its kind, and how many words are fixed and how many more there are;
-    /// `fill` writes them.
+    /// Adds an entry for `span`, given its kind and its fixed and variable word counts. `fill`
+    /// writes the words.
     #[inline]
     fn add(
         &self,
@@ -283,7 +285,7 @@ impl Recording {
         self.set_flags(span, Reasons::of(reason).bits());
     }
 
-    /// As [`flag`](Self::flag), for those who have no handle to the span.
+    /// Like [`flag`](Self::flag), for callers that hold no handle to the span.
     pub(super) fn keep_when_it_ends(&self, span: SpanRef, reason: Reason) {
         thread::with(|thread| {
             if let Ok(place) = self.pool.claim(span, 0, thread, self) {
@@ -298,35 +300,41 @@ impl Recording {
         let Some((block, _)) = self.span(span) else { return };
         let root = SpanRef(block.get(HEAD_ROOT));
         let word = self.pool.block(root.block()).word(HEAD_FLAGS);
-        // Most flags are set already when they are set again.
+        // The flag is usually set already, so avoid the atomic write.
         if word.load(Ordering::Relaxed) & flags != flags {
             word.fetch_or(flags, Ordering::Relaxed);
         }
     }
 
-    /// Looks whether fields of a callsite, `count` words, mark the trace of their span.
+    /// Flags the span's trace if the fields, `count` words long, contain a watched field.
     #[inline(always)]
-    pub(super) fn look_at(&self, span: SpanRef, callsite: u32, fields: &Fields<'_>, count: usize) {
+    pub(super) fn check_watched_fields(
+        &self,
+        span: SpanRef,
+        callsite: u32,
+        fields: &Fields<'_>,
+        count: usize,
+    ) {
         let watched = self.limits.fields(callsite, &self.rules, || self.timer.scale());
         if watched != 0 && fields.has_any(watched, count) {
-            self.look_closer(span, callsite, fields.written(count));
+            self.flag_by_fields(span, callsite, fields.written(count));
         }
     }
 
     #[cold]
-    fn look_closer(&self, span: SpanRef, callsite: u32, fields: &[AtomicU64]) {
+    fn flag_by_fields(&self, span: SpanRef, callsite: u32, fields: &[AtomicU64]) {
         let Some(callsite) = callsites::find(callsite) else { return };
         let words: Vec<u64> = fields.iter().map(|word| word.load(Ordering::Relaxed)).collect();
         for (index, value) in read_fields::read(&words) {
             let Some(name) = callsite.field(index) else { continue };
-            let says_no = match &value {
+            let is_negative = match &value {
                 Read::Bool(truth) => !truth,
                 Read::Text { text, .. } if name == ERROR_FIELDS[1] => {
                     !text.eq_ignore_ascii_case("error")
                 }
                 _ => false,
             };
-            if says_no {
+            if is_negative {
                 continue;
             }
             if self.rules.flags.iter().any(|flag| flag == name) {
@@ -355,13 +363,13 @@ impl Recording {
         self.span(span).map_or(UNKNOWN, |(block, at)| HandleCount(block.get(at + TIES)).callsite())
     }
 
-    /// As [`link`](Self::link), in the present thread.
+    /// Like [`link`](Self::link), on the current thread.
     pub(super) fn link_here(&self, span: SpanRef, from: TraceContext, kind: &str) {
         thread::with(|thread| self.link(thread, span, from, kind));
     }
 }
 
-/// Says that an entry is complete.
+/// Publishes a complete entry by storing its tag with release ordering.
 #[inline(always)]
 fn publish(block: &Block, at: usize, tag: Tag) {
     block.word(at).store(tag.0, Ordering::Release);

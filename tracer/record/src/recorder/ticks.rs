@@ -1,15 +1,15 @@
-//! Time as the recorder reads it: ticks, which become nanoseconds only when a trace is kept.
+//! The recorder's clock. It reads ticks, which are converted to nanoseconds only for kept traces.
 //!
-//! On x86-64 under Linux the processor's time stamp counter is read directly, if the kernel itself
-//! keeps time by it: then it has been found to run evenly and alike on all cores. Elsewhere a tick
-//! is a nanosecond of [`Instant`]. Time may also be given, for simulations and tests.
+//! On x86-64 Linux it reads the time stamp counter (TSC) if that is the kernel's clocksource, which
+//! means the kernel found it stable and synchronized across cores. Elsewhere a tick is a nanosecond
+//! of [`Instant`]. Simulations and tests can inject a clock.
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use crate::clock::TimeSource;
 
-/// Where ticks come from.
+/// The source of ticks.
 pub(super) enum Clock {
     #[cfg(target_arch = "x86_64")]
     Counter,
@@ -18,26 +18,26 @@ pub(super) enum Clock {
 }
 
 impl Clock {
-    /// The cheapest clock of this machine that can be trusted.
-    pub(super) fn of_this_machine() -> Self {
+    /// Returns the cheapest reliable clock of this machine.
+    pub(super) fn detect() -> Self {
         #[cfg(target_arch = "x86_64")]
-        if counter_is_trusted() {
+        if tsc_is_reliable() {
             return Clock::Counter;
         }
         Clock::Monotonic(Instant::now())
     }
 
-    /// Now.
+    /// Returns the current time in ticks.
     #[inline(always)]
     pub(super) fn now(&self) -> u64 {
         match self {
             #[cfg(target_arch = "x86_64")]
             Clock::Counter => counter(),
-            _ => self.now_elsewhere(),
+            _ => self.now_slow(),
         }
     }
 
-    /// Now, if that is no more than to read the counter: what is done with it can then be short.
+    /// Reads the TSC, or returns `None` for other clocks. Keeps the caller's fast path short.
     #[inline(always)]
     pub(super) fn counted(&self) -> Option<u64> {
         match self {
@@ -48,7 +48,7 @@ impl Clock {
     }
 
     #[inline(never)]
-    fn now_elsewhere(&self) -> u64 {
+    fn now_slow(&self) -> u64 {
         match self {
             #[cfg(target_arch = "x86_64")]
             Clock::Counter => counter(),
@@ -61,9 +61,9 @@ impl Clock {
 #[cfg(target_arch = "x86_64")]
 #[inline(always)]
 fn counter() -> u64 {
-    // SAFETY: the instruction reads a register and touches no memory. It faults only where the
-    // operating system forbids it to programs, which Linux does only on request (`prctl`); the
-    // kernel keeps time by this very counter, as was checked before this clock was chosen.
+    // SAFETY: `rdtsc` reads a register and accesses no memory. It faults only if the OS disables it
+    // in user mode, which Linux does only on request (`prctl`). Before this clock was chosen, the
+    // TSC was verified to be the kernel's clocksource.
     #[allow(unsafe_code)]
     unsafe {
         std::arch::x86_64::_rdtsc()
@@ -71,20 +71,20 @@ fn counter() -> u64 {
 }
 
 #[cfg(target_arch = "x86_64")]
-fn counter_is_trusted() -> bool {
+fn tsc_is_reliable() -> bool {
     const SOURCE: &str = "/sys/devices/system/clocksource/clocksource0/current_clocksource";
-    // Miri has no such instruction.
+    // Miri does not support `rdtsc`.
     !cfg!(miri) && std::fs::read_to_string(SOURCE).is_ok_and(|name| name.trim() == "tsc")
 }
 
-/// One moment, on both clocks.
+/// Simultaneous readings of the tick clock and the wall clock.
 #[derive(Clone, Copy, Debug)]
 struct Anchor {
     ticks: u64,
     unix_ns: u64,
 }
 
-/// How ticks become nanoseconds since the Unix epoch.
+/// The conversion from ticks to nanoseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Scale {
     anchor: Anchor,
@@ -92,7 +92,7 @@ pub(super) struct Scale {
 }
 
 impl Scale {
-    /// A moment in nanoseconds since the Unix epoch.
+    /// Converts a timestamp to nanoseconds since the Unix epoch.
     pub(super) fn unix_ns(self, ticks: u64) -> u64 {
         let since = ticks.wrapping_sub(self.anchor.ticks) as i64;
         // Within a day of the anchor the product is exact to less than a nanosecond.
@@ -100,18 +100,18 @@ impl Scale {
         self.anchor.unix_ns.saturating_add_signed(ns)
     }
 
-    /// A length in nanoseconds.
+    /// Converts a duration in ticks to nanoseconds.
     pub(super) fn ns(self, ticks: u64) -> u64 {
         (ticks as f64 * self.ns_per_tick).round() as u64
     }
 
-    /// A length in ticks.
+    /// Converts a duration to ticks.
     pub(super) fn ticks(self, length: Duration) -> u64 {
         (length.as_nanos() as f64 / self.ns_per_tick).min(u64::MAX as f64) as u64
     }
 }
 
-/// A clock whose ticks can be turned into time.
+/// A clock with its calibration.
 pub(super) struct Timer {
     pub(super) clock: Clock,
     started: Instant,
@@ -119,14 +119,14 @@ pub(super) struct Timer {
     scale: Mutex<Scale>,
 }
 
-/// For how long the counter's rate is measured before anything is recorded.
+/// Duration of the initial TSC frequency calibration.
 const CALIBRATION: Duration = Duration::from_millis(5);
 
 impl Timer {
     pub(super) fn new(clock: Clock) -> Self {
         let ns_per_tick = match &clock {
             #[cfg(target_arch = "x86_64")]
-            Clock::Counter => *rate_of_counter(),
+            Clock::Counter => *tsc_ns_per_tick(),
             Clock::Monotonic(_) | Clock::Given(_) => 1.0,
         };
         let first_ticks = clock.now();
@@ -138,8 +138,8 @@ impl Timer {
         *self.scale.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Looks at both clocks again: the wall clock may have been set, and the longer the counter has
-    /// been watched, the better its rate is known.
+    /// Recalibrates. The wall clock may have been stepped, and a longer interval gives a more
+    /// accurate TSC frequency.
     pub(super) fn refine(&self) {
         let mut scale = self.scale();
         scale.anchor = anchor(&self.clock);
@@ -153,13 +153,13 @@ impl Timer {
     }
 }
 
-/// The present moment on both clocks. Given time counts from the epoch.
+/// Reads both clocks. An injected clock counts from the Unix epoch.
 fn anchor(clock: &Clock) -> Anchor {
     if let Clock::Given(time) = clock {
         let now_ns = time.now_ns();
         return Anchor { ticks: now_ns, unix_ns: now_ns };
     }
-    // The thread may be stopped between the two readings; the tightest of a few is taken.
+    // The thread may be preempted between the readings, so take the tightest of several.
     let readings = (0..5).map(|_| {
         let before = clock.now();
         let wall = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
@@ -173,7 +173,7 @@ fn anchor(clock: &Clock) -> Anchor {
 }
 
 #[cfg(target_arch = "x86_64")]
-fn rate_of_counter() -> &'static f64 {
+fn tsc_ns_per_tick() -> &'static f64 {
     static RATE: OnceLock<f64> = OnceLock::new();
     RATE.get_or_init(|| {
         let (start, first) = (Instant::now(), counter());
@@ -189,12 +189,12 @@ mod tests {
 
     #[test]
     fn ticks_keep_pace_with_the_wall_clock() {
-        let timer = Timer::new(Clock::of_this_machine());
+        let timer = Timer::new(Clock::detect());
         let before = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
         let ticks = timer.clock.now();
         let after = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default().as_nanos();
         let found = u128::from(timer.scale().unix_ns(ticks));
-        // A step of the wall clock in this moment would be seen; a wrong unit certainly is.
+        // Detects a wrong unit. A concurrent step of the wall clock would also fail this.
         assert!(
             found + 50_000_000 > before && found < after + 50_000_000,
             "{before} {found} {after}"
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn given_time_is_taken_as_it_is() {
+    fn injected_time_is_not_scaled() {
         let timer = Timer::new(Clock::Given(Box::new(|| 1_234)));
         timer.refine();
         assert_eq!(

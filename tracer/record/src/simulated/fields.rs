@@ -1,4 +1,4 @@
-//! The fields of a span or event as attributes; one that comes again takes the place of the first.
+//! Converts span and event fields to attributes. A repeated field replaces the earlier value.
 
 use std::error::Error;
 use std::fmt;
@@ -18,7 +18,7 @@ impl Fields {
         }
     }
 
-    /// The name that the macro was given, else the message, else the place in the source.
+    /// Returns the event's explicit name, else its message, else its source location.
     pub(super) fn event_name(&mut self, name: &'static str) -> String {
         if !name.starts_with("event ") {
             return name.to_owned();

@@ -1,5 +1,4 @@
-//! A small recorder that gives the same bytes each time: for simulations, where time and order are
-//! decided by a seed.
+//! A deterministic recorder for seeded simulations: the same run gives the same bytes.
 //!
 //! ```
 //! # #[cfg(feature = "simulated")] {
@@ -17,10 +16,11 @@
 //! # }
 //! ```
 //!
-//! Ids are counted, times come from the [`TimeSource`] that it is given, and spans go straight into
-//! the span model: no OpenTelemetry, no thread. It records one thread at a time, and only what begins
-//! in its span of time, so that a long run needs little memory. [`context_of`], [`link`] and
-//! [`follow`] are what [`TraceContext`] offers to a service that is recorded for real.
+//! Ids are sequential, timestamps come from the given [`TimeSource`], and spans go directly into
+//! the span model, without OpenTelemetry or a background thread. It records one thread at a time,
+//! and only spans that start within its time window, so a long run needs little memory.
+//! [`context_of`], [`link`] and [`follow`] correspond to the methods of [`TraceContext`] for real
+//! recordings.
 
 mod fields;
 mod spans;
@@ -40,11 +40,11 @@ use crate::clock::TimeSource;
 use crate::context::TraceContext;
 use raftlens_model::TraceSet;
 
-/// The recorder; clones are the same one.
+/// The deterministic recorder. Clones share its state.
 #[derive(Clone)]
 pub struct Recorder(Arc<Recording>);
 
-/// What is installed as a subscriber.
+/// The subscriber behind a `Recorder`.
 struct Recording {
     time: Box<dyn TimeSource>,
     span: Range<u64>,
@@ -53,12 +53,12 @@ struct Recording {
 }
 
 impl Recorder {
-    /// A recorder of what begins in a span of time, in nanoseconds of `time`.
+    /// Creates a recorder for spans that start within the window `span`, in nanoseconds of `time`.
     pub fn new(time: impl TimeSource, span: Range<u64>) -> Self {
         Recorder::of_level(time, span, LevelFilter::TRACE)
     }
 
-    /// As [`Recorder::new`], but of spans and events up to a level alone.
+    /// Like [`Recorder::new`], with a level filter.
     pub fn of_level(time: impl TimeSource, span: Range<u64>, level: LevelFilter) -> Self {
         let (time, spans) = (Box::new(time), Mutex::default());
         Recorder(Arc::new(Recording { time, span, level, spans }))
@@ -69,7 +69,8 @@ impl Recorder {
         dispatcher::with_default(&Dispatch::new(Arc::clone(&self.0)), act)
     }
 
-    /// Takes out what was recorded, as spans of the service `service`. What has not ended ends now.
+    /// Removes and returns the recorded spans, under the service name `service`. Open spans end
+    /// now.
     pub fn take(&self, service: &str) -> TraceSet {
         let now_ns = self.0.time.now_ns();
         self.0.spans().take(service, now_ns)
@@ -82,7 +83,7 @@ impl std::fmt::Debug for Recorder {
     }
 }
 
-/// The ids of a span, if a recorder has it.
+/// Returns the context of a span, if a recorder has it.
 pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
     with_recording(span, |recording, id| recording.spans().context_of(id)).flatten()
 }
@@ -106,14 +107,14 @@ fn with_recording<T>(span: &tracing::Span, act: impl FnOnce(&Recording, &Id) -> 
 
 impl Recording {
     fn spans(&self) -> MutexGuard<'_, Spans> {
-        // A thread that panics leaves whole records behind.
+        // A panic in another thread leaves the records intact.
         self.spans.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl Subscriber for Recording {
     fn register_callsite(&self, _: &'static Metadata<'static>) -> Interest {
-        // It depends on the time.
+        // Interest depends on the current time.
         Interest::sometimes()
     }
 
@@ -158,7 +159,7 @@ impl Subscriber for Recording {
     }
 
     fn try_close(&self, id: Id) -> bool {
-        self.spans().let_go(&id, self.time.now_ns())
+        self.spans().drop_handle(&id, self.time.now_ns())
     }
 
     fn current_span(&self) -> Current {

@@ -1,4 +1,4 @@
-//! The spans that a recorder has, and which of them are entered.
+//! The span storage and span stack of the deterministic recorder.
 
 use tracing::span::{Attributes, Id, Record};
 use tracing::{Event, Metadata};
@@ -12,14 +12,14 @@ use raftlens_model::{
     TraceSet, Value,
 };
 
-/// All spans; the id of one is its place, from 1.
+/// All recorded spans. A span's id is its one-based sequence number.
 #[derive(Debug, Default)]
 pub(super) struct Spans {
-    /// How many have been taken out.
+    /// The number of spans already taken.
     taken: u64,
     traces: u64,
     slots: Vec<Slot>,
-    /// Those that are entered, the innermost last.
+    /// The stack of entered spans, innermost last.
     entered: Vec<Id>,
 }
 
@@ -33,7 +33,7 @@ struct Slot {
 
 impl Spans {
     fn place(&self, id: &Id) -> Option<usize> {
-        // What was taken out is no longer there.
+        // Spans that were taken have no slot.
         usize::try_from(id.into_u64().checked_sub(self.taken + 1)?).ok()
     }
 
@@ -97,7 +97,7 @@ impl Spans {
         }
     }
 
-    /// An event belongs to the span that it names, or to the innermost one; without one it is lost.
+    /// Adds an event to its explicit parent or the current span. Without either, it is dropped.
     pub(super) fn event(&mut self, event: &Event<'_>, now_ns: u64) {
         let inside = match event.parent() {
             Some(parent) => Some(parent.clone()),
@@ -122,7 +122,7 @@ impl Spans {
         }
     }
 
-    /// A span ends when it is left for the last time.
+    /// Exits a span. Its last exit is its end time.
     pub(super) fn exit(&mut self, id: &Id, now_ns: u64) {
         if let Some(place) = self.entered.iter().rposition(|entered| entered == id) {
             self.entered.remove(place);
@@ -138,8 +138,9 @@ impl Spans {
         }
     }
 
-    /// One that was never entered ends with its last handle. Whether this was the last.
-    pub(super) fn let_go(&mut self, id: &Id, now_ns: u64) -> bool {
+    /// Drops a handle and returns whether it was the last, which ends a span that was never
+    /// entered.
+    pub(super) fn drop_handle(&mut self, id: &Id, now_ns: u64) -> bool {
         let Some(slot) = self.slot(id) else { return false };
         slot.handles = slot.handles.saturating_sub(1);
         if slot.handles == 0 && !slot.was_entered {

@@ -1,4 +1,4 @@
-//! Takes the background work of stores out of sight: what raft threads did without a request.
+//! Hides the background work of stores: Raft thread activity that belongs to no request.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,13 +11,14 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, TraceId, TraceSet};
 
-/// Leaves out traces in which nobody asked for anything; gives the number of those that were drawn as
-/// requests. What was recorded of them goes into the request that began last before, or the first one;
-/// without any request everything stays.
+/// Removes background traces, and returns how many of them had been drawn as requests.
+///
+/// Their recorded spans are embedded in the latest request that started before them, or else in the
+/// first request. If there is no request, nothing is removed.
 pub(super) fn hide(view: &mut TraceSet) -> usize {
     let is_drawn = |span: &Span| *span.scope_name == *SCOPE;
     let is_own = |span: &Span| is_drawn(span) || span.attribute(OWNER).is_some();
-    // What a log tells beside its requests stands in the evidence of these.
+    // Node events from a log already appear in the evidence of its requests.
     let is_background = |span: &Span| {
         words::is_background(&span.name) && is_own(span)
             || span.attribute(Key::LogEvent.as_str()).is_some()
@@ -38,12 +39,12 @@ pub(super) fn hide(view: &mut TraceSet) -> usize {
     }
     for (_, root) in others {
         let before = requests.partition_point(|(since_ns, _)| *since_ns <= root.start_ns);
-        let request = before.checked_sub(1).and_then(|it| requests.get(it));
+        let request = before.checked_sub(1).and_then(|index| requests.get(index));
         let request = request.map_or(first, |(_, request)| *request);
-        // A trace with several beginnings moves as a whole, with the first.
+        // A trace with several root spans moves as a whole, with the first.
         let spans = spans_of.remove(&root.trace_id).unwrap_or_default();
         let (drawn, kept): (Vec<&Span>, Vec<&Span>) =
-            spans.into_iter().partition(|it| is_drawn(it));
+            spans.into_iter().partition(|span| is_drawn(span));
         let recorded = drawn.into_iter().flat_map(|span| &span.events);
         let recorded = recorded.filter(|event| *event.name == *EVENT).cloned();
         moved.extend(recorded.chain(enclose(view, &kept, 0)).map(|event| (request, event)));

@@ -1,23 +1,24 @@
-//! The reader's view: a trace as people want to open it.
+//! The reader's view: traces redrawn to show where each request waited.
 //!
-//! A read is recorded as the functions that ran for it, each some microseconds long, and nothing has a
-//! bar for what the read waited for. Here that becomes what [`explain`](crate::explain) says of it:
+//! A read is recorded as function spans of a few microseconds each, with no span for its waits.
+//! This view replaces them with the result of [`explain`](crate::explain):
 //!
-//! - a root whose name says how it was served, with the verdict and its evidence in its tags;
-//! - a bar for each stretch of its time, waits among them, which together cover it;
-//! - below a wait what it was about: the voters of a quorum, what a raft thread did meanwhile;
-//! - a service for each store, so that viewers give it a colour and can filter by it.
+//! - a root span named after the read mode, with the verdict and evidence as attributes;
+//! - a bar (a synthetic span) for each interval, including waits, so that the bars cover the read;
+//! - under a wait, its details: the voters of a quorum, or the concurrent work of a Raft thread;
+//! - a service for each store, so that viewers can colour and filter by store.
 //!
-//! Other requests of a store, such as writes, become the stages of their critical path. Spans of other
-//! programs stay as they are.
+//! Other store requests, such as writes, become the stages of their critical path. Spans of other
+//! programs are unchanged.
 //!
-//! Nothing is lost: what was recorded is packed into the root (see
-//! [`enclosed`](crate::show::viewer::enclosed)), and every reader of [`format`](mod@raftlens_formats::format) takes it out
-//! again. So a file of this view gives the same charts and verdicts as the record.
+//! The conversion is lossless. The recorded spans are embedded in the root span (see
+//! [`enclosed`](crate::show::viewer::enclosed)), and every reader in
+//! [`format`](mod@raftlens_formats::format) extracts them. A file in this view therefore gives the
+//! same charts and verdicts as the recording.
 //!
-//! `read.rs` draws a read, `round.rs` its quorum, `request.rs` other requests; `owners.rs` says which spans belong to which;
-//! `sheet.rs` is what they draw on, `words.rs` what things are called. `background.rs` takes what nobody
-//! asked for out of sight.
+//! `read.rs` draws a read, `round.rs` its heartbeat round, and `request.rs` other requests.
+//! `owners.rs` assigns spans to requests, `sheet.rs` builds the output spans, `words.rs` names
+//! them, and `background.rs` hides background work.
 
 mod background;
 mod owners;
@@ -41,28 +42,28 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 use owners::Owners;
-use read::Told;
+use read::ReadVerdict;
 use sheet::{Services, Sheet, US};
 
-/// From this duration on a read is told why it took so long; the least that `raftlens slow` calls slow.
-const TOLD_FROM_NS: u64 = 1_000_000;
+/// Minimum duration of a read that gets a verdict: the lowest threshold of `raftlens slow`.
+const VERDICT_MIN_NS: u64 = 1_000_000;
 
-/// Traces as people want to open them; see the [module](self).
+/// Traces redrawn for a viewer; see the [module](self).
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct ReaderView {
-    /// The spans to be shown.
+    /// The spans to display.
     pub traces: TraceSet,
-    /// How many reads were drawn.
+    /// The number of reads drawn.
     pub reads: usize,
-    /// How many other requests of a store were.
+    /// The number of other store requests drawn.
     pub requests: usize,
-    /// How many recorded spans the drawn ones stand for, and have packed in them.
+    /// The number of recorded spans that the drawn spans replace and embed.
     pub recorded_spans: usize,
 }
 
 impl ReaderView {
-    /// Takes the work that raft threads did for nobody in particular out of sight: viewers list it trace
-    /// by trace, and bury the requests in it. Its record goes into the request that began before it.
+    /// Hides the background work of Raft threads, whose traces would bury the requests in a
+    /// viewer's list. Its recorded spans are embedded in the preceding request.
     #[must_use]
     pub fn without_background(mut self) -> ReaderView {
         let hidden = background::hide(&mut self.traces);
@@ -71,7 +72,7 @@ impl ReaderView {
     }
 }
 
-/// Draws what was recorded as people want to open it.
+/// Builds the reader's view of recorded traces.
 ///
 /// ```
 /// # let file = include_bytes!("../../../../fuzz/seeds/otlp_lines/three.jsonl");
@@ -105,17 +106,17 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     for read in &all {
         let span = corrected.spans.get(read.root);
         let (Some(span), Some(spans)) = (span, of_requests.get(&read.root)) else { continue };
-        // It is shown in whole microseconds, and may look that much longer.
+        // Viewers show whole microseconds, so the read may appear up to 1 µs longer.
         let shown_ns = read.duration_ns.saturating_add(US - 1);
-        let is_told = shown_ns >= TOLD_FROM_NS || read.facts.error.is_some();
-        let verdict = is_told.then(|| judge(read, &usual));
-        // At the end, since viewers list events by their times.
+        let needs_verdict = shown_ns >= VERDICT_MIN_NS || read.facts.error.is_some();
+        let verdict = needs_verdict.then(|| judge(read, &usual));
+        // Use the end time, because viewers sort events by timestamp.
         let events = enclose(recorded, spans, span.end_ns);
         let is_slow = read.facts.logged.is_some()
             || limits.get(&read.facts.asked).is_some_and(|limit| read.duration_ns >= *limit);
-        let verdict = verdict.map(|verdict| Told { verdict, is_slow });
+        let verdict = verdict.map(|verdict| ReadVerdict { verdict, is_slow });
         let root = read::root(span, read, verdict.as_ref(), events);
-        let cause = verdict.map(|told| told.verdict.cause);
+        let cause = verdict.map(|judged| judged.verdict.cause);
         read::draw(&mut Sheet::begin(&mut services, root, read.facts.store), read, cause);
         view.reads += 1;
         view.recorded_spans += spans.len();
@@ -134,12 +135,12 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
         }
     }
     view.traces = services.traces;
-    lead_to_what_is_shown(&mut view.traces, recorded, &owners);
+    redirect_links(&mut view.traces, recorded, &owners);
     view
 }
 
-/// Links lead to recorded spans; what is shown of those is the request that they were for.
-fn lead_to_what_is_shown(view: &mut TraceSet, recorded: &TraceSet, owners: &Owners) {
+/// Redirects links from recorded spans to the root span of the request that replaced them.
+fn redirect_links(view: &mut TraceSet, recorded: &TraceSet, owners: &Owners) {
     let links = || view.spans.iter().filter(|span| is_drawn(span)).flat_map(|span| &span.links);
     let mut shown: HashMap<(TraceId, SpanId), Option<SpanId>, RandomState> =
         links().map(|link| ((link.trace_id, link.span_id), None)).collect();
@@ -162,8 +163,8 @@ fn is_drawn(span: &Span) -> bool {
     *span.scope_name == *SCOPE
 }
 
-/// Writes a trace file as [`format::write_file`] does, and for people where people look: Jaeger JSON
-/// has the reader's view, other formats what was recorded.
+/// Writes a trace file like [`format::write_file`]. Jaeger JSON gets the reader's view; other
+/// formats get the recorded spans.
 ///
 /// # Errors
 ///

@@ -1,4 +1,4 @@
-//! Which recorded spans are drawn as one request.
+//! Assigns recorded spans to the request that they are drawn with.
 
 use std::collections::{HashMap, HashSet};
 
@@ -11,23 +11,23 @@ use raftlens_model::{Span, TraceId};
 
 type Map<K, V> = HashMap<K, V, RandomState>;
 
-/// The request that each span is drawn with, by its root; spans of other programs have none.
+/// Maps each span to the root span of its request. Spans of other programs have none.
 pub(super) struct Owners {
     of: Vec<Option<usize>>,
-    /// The roots of requests that are no reads.
+    /// The root spans of requests other than reads.
     pub(super) others: Vec<usize>,
 }
 
 impl Owners {
-    /// Gives each read, by its root, what it led to; and other traces of stores to their first span.
+    /// Assigns to each read the spans that it caused, and other store traces to their root span.
     pub(super) fn new(assembly: &Assembly<'_>, reads: &[usize]) -> Owners {
         let mut owners =
             Owners { of: vec![None; assembly.traces().spans.len()], others: Vec::new() };
         let roots: HashSet<usize, RandomState> = reads.iter().copied().collect();
         for read in reads {
-            owners.give(assembly, *read, &roots);
+            owners.assign(assembly, *read, &roots);
         }
-        owners.give_rest(assembly, reads);
+        owners.assign_rest(assembly, reads);
         owners
     }
 
@@ -36,7 +36,7 @@ impl Owners {
         self.of.get(span).copied().flatten()
     }
 
-    /// The recorded spans of each request.
+    /// Groups the recorded spans by request.
     pub(super) fn spans<'a>(&self, recorded: &'a [Span]) -> Map<usize, Vec<&'a Span>> {
         let mut spans: Map<usize, Vec<&'a Span>> = HashMap::default();
         for (span, owner) in recorded.iter().zip(&self.of) {
@@ -47,8 +47,14 @@ impl Owners {
         spans
     }
 
-    /// Gives a read what it led to in its trace, through calls and hand-overs, up to other reads.
-    fn give(&mut self, assembly: &Assembly<'_>, root: usize, roots: &HashSet<usize, RandomState>) {
+    /// Assigns to a read the spans of its trace that are reachable through children and handoffs,
+    /// stopping at other reads.
+    fn assign(
+        &mut self,
+        assembly: &Assembly<'_>,
+        root: usize,
+        roots: &HashSet<usize, RandomState>,
+    ) {
         let trace = trace_of(assembly, root);
         let mut open = vec![root];
         while let Some(at) = open.pop() {
@@ -59,14 +65,16 @@ impl Owners {
             }
             *owner = Some(root);
             open.extend(assembly.children(at));
-            open.extend(assembly.followers(at).iter().map(|it| it.to));
+            open.extend(assembly.followers(at).iter().map(|hand_over| hand_over.to));
         }
     }
 
-    /// What no read led to. In a trace with a read those are its callers and what else they did, which
-    /// stay, and parts of the read whose beginning was not recorded. In others it may be a request of
+    /// Assigns the spans that no read reaches.
+    ///
+    /// In a trace with a read, these are its callers and their other work, which stay unchanged,
+    /// and parts of the read whose parent was not recorded. Any other trace may be a request of
     /// another kind.
-    fn give_rest(&mut self, assembly: &Assembly<'_>, reads: &[usize]) {
+    fn assign_rest(&mut self, assembly: &Assembly<'_>, reads: &[usize]) {
         let mut read_of: Map<TraceId, usize> = HashMap::default();
         let mut callers: HashSet<usize, RandomState> = HashSet::default();
         for read in reads {
@@ -79,7 +87,7 @@ impl Owners {
         let has_store = |span: &&Span| span.attribute(Key::Store.as_str()).is_some();
         let of_stores: HashSet<TraceId, RandomState> =
             spans.iter().filter(has_store).map(|span| span.trace_id).collect();
-        // Tops come earliest first: the first of a trace has led to the others.
+        // Parentless spans are sorted by start time, so the first of a trace caused the others.
         let mut first: Map<TraceId, Option<usize>> = HashMap::default();
         for at in assembly.tops() {
             let Some(span) = spans.get(*at) else { continue };
@@ -87,7 +95,7 @@ impl Owners {
                 continue;
             }
             first.entry(span.trace_id).or_insert_with(|| {
-                // What another program began stays as that program tells it.
+                // A trace that another program started stays unchanged.
                 let is_own = span.attribute(OWNER).is_some();
                 self.others.extend(is_own.then_some(*at));
                 is_own.then_some(*at)

@@ -1,4 +1,4 @@
-//! The bars of a read: one for each stretch of its time, with what is known of why it was long below it.
+//! Draws a read: one bar per wait state interval, with the known details as children.
 
 use super::round;
 use super::sheet::{Bar, Sheet, US, text};
@@ -8,31 +8,30 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::remembered;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
-/// Where the times of a part are not known, only how long it took.
-const LAID: (&str, &str) =
+/// The attribute that marks a bar whose duration is known but whose start time is not.
+const SEQUENTIAL_LAYOUT: (&str, &str) =
     ("laid", "one after the other: how long each took is recorded, not when");
 
-/// Why a read took its time, and whether that was long for one of its kind.
-pub(super) struct Told {
+/// The verdict on a read, and whether it was slow compared with reads of its kind.
+pub(super) struct ReadVerdict {
     pub(super) verdict: Verdict,
     pub(super) is_slow: bool,
 }
 
-/// The span that stands for a read: how it was served, why it took so long, and in `events` what was
-/// recorded.
+/// Builds the root span of a read, with its mode and verdict. `events` embeds the recorded spans.
 pub(super) fn root(
     recorded: &Span,
     read: &Attribution,
-    told: Option<&Told>,
+    judged: Option<&ReadVerdict>,
     events: Vec<SpanEvent>,
 ) -> Span {
     let mut attributes = Vec::new();
-    let verdict = told.map(|told| &told.verdict);
+    let verdict = judged.map(|judged| &judged.verdict);
     if let Some(verdict) = verdict {
         // Viewers sort by key, so these come first.
         attributes.push(text(remembered::CAUSE, verdict.cause.as_str()));
         attributes.push(text(remembered::SENTENCE, verdict.sentence.as_str()));
-        // With as many digits each, since `10` is sorted before `2`.
+        // Pad with zeros, because `10` sorts before `2`.
         let digits = verdict.evidence.len().to_string().len();
         let evidence = (1..).zip(&verdict.evidence);
         attributes.extend(evidence.map(|(number, line)| {
@@ -40,10 +39,10 @@ pub(super) fn root(
         }));
         attributes.push(text("cause.next_step", verdict.cause.next_step()));
     }
-    // A file of slow reads alone does not say what is slow.
-    attributes.extend(told.map(|told| Attribute {
+    // A file with only slow reads has no baseline to derive this from.
+    attributes.extend(judged.map(|judged| Attribute {
         key: remembered::IS_SLOW.into(),
-        value: Value::Bool(told.is_slow),
+        value: Value::Bool(judged.is_slow),
     }));
     attributes.extend(words::readable(&recorded.attributes));
     let times = read.by_state().filter(|(_, ns)| *ns >= US);
@@ -65,7 +64,8 @@ pub(super) fn root(
     }
 }
 
-/// Draws the stretches of a read's time below its root; `cause` is why it was slow or failed, if that is told.
+/// Draws the intervals of a read under its root span. `cause` is that of its verdict, if it has
+/// one.
 pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<Cause>) {
     let root = sheet.root();
     let shares = stretches(read);
@@ -81,7 +81,7 @@ pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<
         bar.attributes.push(text("wait.state", share.state.as_str()));
         explain(&mut bar, read, share);
         let Some(drawn) = sheet.draw(root, bar, at < last) else { continue };
-        // What is below must not end after it.
+        // Children must not end after their parent.
         let within = if at < last { (from, to.saturating_sub(US)) } else { (from, to) };
         match share.state {
             WaitState::Quorum => round::draw(sheet, drawn, read, within),
@@ -97,7 +97,7 @@ pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<
     }
 }
 
-/// The shares of a read, those that follow one another in the same state as one.
+/// Returns the intervals of a read, merging adjacent ones with the same state.
 fn stretches(read: &Attribution) -> Vec<Share> {
     let mut stretches: Vec<Share> = Vec::new();
     for share in &read.shares {
@@ -109,8 +109,8 @@ fn stretches(read: &Attribution) -> Vec<Share> {
     stretches
 }
 
-/// What lay in a mailbox during a stretch. A read of a replica has several such stretches, and each is as
-/// long as the stay that it was.
+/// Returns the mailbox wait that corresponds to an interval. A replica read has several, which are
+/// matched by duration.
 fn stay_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
     let took_ns = share.to_ns.saturating_sub(share.from_ns);
     match share.state {
@@ -122,7 +122,8 @@ fn stay_during<'a>(read: &'a Attribution, share: &Share) -> Option<&'a Stay> {
     }
 }
 
-/// The store on which a read waited: where it was asked, but for what it waited for at its leader.
+/// Returns the store on which a read waited: the one that received it, or the leader for waits
+/// there.
 fn store(read: &Attribution, share: &Share, stay: Option<&Stay>) -> Option<i64> {
     let facts = &read.facts;
     match share.state {
@@ -132,7 +133,7 @@ fn store(read: &Attribution, share: &Share, stay: Option<&Stay>) -> Option<i64> 
     }
 }
 
-/// What else is known of a stretch: indices, and the other requests that it depended on.
+/// Adds the details of an interval: Raft indices, and links to the requests that it depended on.
 fn explain(bar: &mut Bar, read: &Attribution, share: &Share) {
     let facts = &read.facts;
     let number = |key: &'static str, value: Option<i64>| {
@@ -168,7 +169,7 @@ fn link((trace_id, span_id): (TraceId, SpanId), kind: &str) -> Link {
     }
 }
 
-/// What a raft thread did while something lay in its mailbox.
+/// Draws the activity of a Raft thread during a mailbox wait.
 pub(super) fn draw_stay(
     sheet: &mut Sheet<'_, '_>,
     under: SpanId,
@@ -183,14 +184,14 @@ pub(super) fn draw_stay(
     };
     let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
     let mut known = vec![("raft thread: its disk".to_owned(), disk), (served, poller)];
-    // A sender keeps a message for many reasons; a mailbox waits for the thread alone.
+    // A sender delays a message for many reasons, but a mailbox waits only for the thread.
     if stay.largest().0 == Held::Nobody && !stay.with_sender {
         known.push(("raft thread: did not run".to_owned(), nobody));
     }
     parts(sheet, under, stay.store, &known, within);
 }
 
-/// Parts of a wait of which it is known how long they took, and not when they were.
+/// Draws, sequentially, the parts of a wait that have a known duration but no start time.
 fn parts(
     sheet: &mut Sheet<'_, '_>,
     under: SpanId,
@@ -198,13 +199,13 @@ fn parts(
     known: &[(String, u64)],
     (from, to): (u64, u64),
 ) {
-    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= sheet.least_part_ns).collect();
+    let matter: Vec<_> = known.iter().filter(|(_, ns)| *ns >= sheet.min_part_ns).collect();
     let mut now = from;
     for (at, (name, ns)) in matter.iter().enumerate() {
         let end = now.saturating_add(*ns).min(to);
         let mut bar = Bar::new(name.as_str(), store, (now, end));
         if matter.len() > 1 || end < to {
-            bar.attributes.push(text(LAID.0, LAID.1));
+            bar.attributes.push(text(SEQUENTIAL_LAYOUT.0, SEQUENTIAL_LAYOUT.1));
         }
         sheet.draw(under, bar, at + 1 < matter.len());
         now = end;

@@ -1,6 +1,6 @@
-//! The bars of a request that is no read, such as a write: the stages of its critical path.
+//! Draws a request other than a read, such as a write, as the stages of its critical path.
 //!
-//! A stage is what ran between two hand-overs: the functions that one thread called for the request.
+//! A stage is the work between two handoffs: the functions that one thread ran for the request.
 
 use super::sheet::{Bar, Services, Sheet, text};
 use super::words;
@@ -9,12 +9,12 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::Key;
 use raftlens_model::{Span, SpanEvent, SpanKind};
 
-/// A stretch of the path: a stage, or the wait for one.
+/// A segment of the critical path: a stage, or the wait for one.
 #[derive(PartialEq)]
-struct Stretch {
+struct Segment {
     /// The first span of the stage.
     stage: usize,
-    /// How it was handed over, if it had not begun yet.
+    /// The kind of handoff, if this is the wait before the stage.
     waits_for: Option<String>,
 }
 
@@ -38,18 +38,18 @@ pub(super) fn draw(
         ..recorded.clone()
     };
     let mut sheet = Sheet::begin(services, whole, own);
-    let mut stretches: Vec<(Stretch, u64, u64)> = Vec::new();
+    let mut stretches: Vec<(Segment, u64, u64)> = Vec::new();
     for step in critical_path(assembly, root).steps {
         let stage = stage(assembly, step.span);
         let waits_for = match step.doing {
             Doing::Running => None,
             Doing::HandedOver { from } => {
-                let hand_over = assembly.follows(step.span).iter().find(|it| it.from == from);
-                let kind = hand_over.and_then(|it| it.kind).unwrap_or("hand-over");
+                let hand_over = assembly.follows(step.span).iter().find(|link| link.from == from);
+                let kind = hand_over.and_then(|link| link.kind).unwrap_or("hand-over");
                 Some(kind.replace('_', " "))
             }
         };
-        let stretch = Stretch { stage, waits_for };
+        let stretch = Segment { stage, waits_for };
         match stretches.last_mut() {
             Some((last, _, to_ns)) if *last == stretch => *to_ns = step.to_ns,
             _ => stretches.push((stretch, step.from_ns, step.to_ns)),
@@ -59,10 +59,11 @@ pub(super) fn draw(
     let last = stretches.len().saturating_sub(1);
     let name_of = |at: usize| spans.get(at).map_or("", |span| &*span.name);
     let mut is_proposed = false;
-    for (at, (Stretch { stage, waits_for }, from, to)) in stretches.into_iter().enumerate() {
+    for (at, (Segment { stage, waits_for }, from, to)) in stretches.into_iter().enumerate() {
         let name = match &waits_for {
             Some(kind) => format!("wait: {kind}"),
-            // What the raft threads do for a write is work for many, and no span of its trace.
+            // Raft threads process writes in batches, so this work has no span in the write's
+            // trace.
             None if stage == root && is_proposed => "wait: commit and apply".to_owned(),
             None if stage == root => continue,
             None => name_of(stage).to_owned(),

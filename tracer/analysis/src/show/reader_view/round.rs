@@ -1,5 +1,4 @@
-//! The voters' parts of a wait for a quorum: the way of the heartbeat to each, and that of its
-//! acknowledgement back.
+//! Draws a quorum wait as the heartbeat round trip to each voter.
 
 use std::cmp::Ordering;
 
@@ -9,31 +8,33 @@ use crate::explain::{Ack, Attribution, Stay};
 use raftlens_model::SpanId;
 use raftlens_model::duration::write_duration;
 
-/// Draws what the leader and the voters did from `from` until the quorum was there.
+/// Draws the activity of the leader and the voters from `from` until the quorum was reached.
 pub(super) fn draw(
     sheet: &mut Sheet<'_, '_>,
     under: SpanId,
     read: &Attribution,
     (from, to): (u64, u64),
 ) {
-    // The first acknowledgement of each voter; a round is asked for again if it takes long.
+    // Keep each voter's first acknowledgement; a slow round is retried.
     let mut acks: Vec<&Ack> = Vec::new();
     for ack in &read.facts.acks {
         if ack.at_ns > from && !acks.iter().any(|known| known.store == ack.store) {
             acks.push(ack);
         }
     }
-    // The leader counts itself, so of three voters the first to answer decides, of five the second.
+    // The leader counts itself, so the first ack completes a quorum of three voters, the second of
+    // five.
     let deciding = acks.len().div_ceil(2).saturating_sub(1);
     let Some(decided_ns) = acks.get(deciding).map(|ack| ack.at_ns.min(to)) else { return };
     let leader = read.facts.leader.or(read.facts.store);
     for (at, ack) in acks.iter().enumerate() {
-        // What decided ends last, alone: the critical path goes through it.
+        // Only the deciding ack ends last, so that the critical path goes through it.
         let before_ns = decided_ns.saturating_sub(US);
         let (words, until) = match at.cmp(&deciding) {
             Ordering::Less => ("answered earlier", ack.at_ns.min(before_ns)),
             Ordering::Equal => ("completed the quorum", decided_ns),
-            // A mark alone: viewers count the length of a bar as time that the read spent on its store.
+            // Only a marker: viewers count a bar's duration as time that the read spent on that
+            // store.
             Ordering::Greater => ("not waited for", from.saturating_add(US)),
         };
         let mut bar =
@@ -45,23 +46,23 @@ pub(super) fn draw(
         }
         let Some(voter) = sheet.draw(under, bar, false) else { continue };
         if at <= deciding {
-            draw_way(Way { sheet, under: voter, now: from, until }, ack, leader);
+            draw_round_trip(RoundTrip { sheet, under: voter, now: from, until }, ack, leader);
         }
     }
 }
 
-/// The stages of one voter's part: the heartbeat's way to it, and that of the answer back.
-fn draw_way(mut way: Way<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
+/// Draws the stages of one voter's round trip: the heartbeat and its acknowledgement.
+fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
     let store = ack.store;
-    let from = way.now;
-    // A short stay is part of the way.
-    let least_ns = way.sheet.least_part_ns;
+    let from = trip.now;
+    // A short mailbox wait counts as network time.
+    let least_ns = trip.sheet.min_part_ns;
     let wait = |stay: Option<Stay>| {
         stay.map(|stay| stay.wait_ns).filter(|ns| *ns >= least_ns).unwrap_or(0)
     };
     let Some(asked_ns) = ack.asked_ns else {
-        // Nobody traced the heartbeat, as in a round that renews a lease.
-        way.go(
+        // The heartbeat was not traced, as in a lease renewal.
+        trip.go(
             ack.at_ns,
             Bar::new(format!("heartbeat to store {store} and its answer"), Some(store), (0, 0)),
             None,
@@ -69,7 +70,7 @@ fn draw_way(mut way: Way<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
         return;
     };
     let mut go = |to: u64, name: String, store: Option<i64>, held: Option<Stay>| {
-        way.go(to, Bar::new(name, store, (0, 0)), held);
+        trip.go(to, Bar::new(name, store, (0, 0)), held);
     };
     let kept = from.saturating_add(wait(ack.kept_by_leader));
     go(kept, format!("heartbeat to store {store} held back"), leader, ack.kept_by_leader);
@@ -88,18 +89,18 @@ fn draw_way(mut way: Way<'_, '_, '_>, ack: &Ack, leader: Option<i64>) {
     );
 }
 
-/// The way of a heartbeat and its acknowledgement, drawn piece by piece.
-struct Way<'s, 'a, 'b> {
+/// A cursor that draws a heartbeat round trip stage by stage.
+struct RoundTrip<'s, 'a, 'b> {
     sheet: &'s mut Sheet<'a, 'b>,
     under: SpanId,
     now: u64,
     until: u64,
 }
 
-impl Way<'_, '_, '_> {
-    /// Draws `bar` from where the way has come to until `to`, with what held it below it.
+impl RoundTrip<'_, '_, '_> {
+    /// Draws `bar` from the cursor to `to`, with the causes of the delay as children.
     fn go(&mut self, to: u64, bar: Bar, held: Option<Stay>) {
-        // The quorum may have been there before the heartbeat was sent: then nothing is left to draw.
+        // If the quorum was reached before the heartbeat was sent, there is nothing to draw.
         let until = self.until.max(self.now);
         let to_ns = to.clamp(self.now, until);
         let is_last = to_ns == until;

@@ -1,4 +1,4 @@
-//! The bars of one request: spans that are made for people, each on the store that it tells of.
+//! Builds the bars of one request: synthetic spans, each attributed to the store that it describes.
 
 use std::collections::HashMap;
 
@@ -11,22 +11,22 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 
-/// Viewers show microseconds.
+/// One microsecond in nanoseconds: the resolution of viewers.
 pub(super) const US: u64 = 1_000;
-/// What the recorded service was called; the store has taken its place.
+/// Holds the recorded service name, which the store's name replaces.
 const SERVICE_NAMESPACE: &str = "service.namespace";
 
-/// A store, or what the recorded service was called where there is none.
+/// The service of an output span: a store, or the recorded service if there is no store.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) struct Service {
     pub(super) store: Option<i64>,
-    /// The recorded service, as an index into the resources of the record.
+    /// The recorded service, as an index into the recorded resources.
     pub(super) recorded: u32,
     /// For spans that stay as they were recorded.
     is_kept: bool,
 }
 
-/// The set that is being made, with a resource for each store.
+/// The output trace set under construction, with a resource for each store.
 pub(super) struct Services<'a> {
     recorded: &'a [Resource],
     places: HashMap<Service, u32, RandomState>,
@@ -58,8 +58,8 @@ impl<'a> Services<'a> {
         place
     }
 
-    /// A span that stays as it was recorded; at another time if the clock of its node was corrected, with
-    /// the recorded one inside.
+    /// Copies a recorded span. If clock skew correction moved it, the original is embedded in the
+    /// copy.
     pub(super) fn keep(&mut self, recorded: &TraceSet, span: &Span, corrected: &Span) {
         let resource =
             self.place_of(&Service { store: None, recorded: span.resource, is_kept: true });
@@ -72,7 +72,7 @@ impl<'a> Services<'a> {
     }
 }
 
-/// A node whose log was read is a service of its own, as a store is.
+/// Makes a node whose spans come from a log a service of its own, like a store.
 fn of_node(recorded: &Resource) -> Resource {
     let mut resource = recorded.clone();
     if is_of_log(recorded) {
@@ -81,7 +81,7 @@ fn of_node(recorded: &Resource) -> Resource {
     resource
 }
 
-/// An attribute that is text.
+/// Builds a string attribute.
 pub(super) fn text(key: impl Into<ArcStr>, value: impl Into<ArcStr>) -> Attribute {
     Attribute { key: key.into(), value: Value::Str(value.into()) }
 }
@@ -111,40 +111,43 @@ pub(super) struct Sheet<'a, 'b> {
     root: SpanId,
     /// The recorded service of the request.
     recorded: u32,
-    /// Parts of a wait that are shorter are not drawn: a fiftieth of the request.
-    pub(super) least_part_ns: u64,
+    /// Minimum duration of a drawn part of a wait: 2% of the request, and at least 10 µs.
+    pub(super) min_part_ns: u64,
     bars: u64,
 }
 
 impl<'a, 'b> Sheet<'a, 'b> {
-    /// Begins with the span that stands for the whole request, and keeps its ids.
+    /// Starts a request with its root span, whose ids are preserved.
     pub(super) fn begin(services: &'b mut Services<'a>, root: Span, store: Option<i64>) -> Self {
         let recorded = root.resource;
         let resource = services.place_of(&Service { store, recorded, is_kept: false });
         let (trace_id, root_id) = (root.trace_id, root.span_id);
-        let least_part_ns = (root.duration_ns() / 50).max(10 * US);
+        let min_part_ns = (root.duration_ns() / 50).max(10 * US);
         services.traces.spans.push(Span {
             resource,
             scope_name: SCOPE.into(),
             scope_version: ArcStr::default(),
-            start_ns: whole(root.start_ns),
-            end_ns: whole(root.end_ns),
+            start_ns: floor_to_us(root.start_ns),
+            end_ns: floor_to_us(root.end_ns),
             ..root
         });
-        Sheet { services, trace_id, root: root_id, recorded, least_part_ns, bars: 0 }
+        Sheet { services, trace_id, root: root_id, recorded, min_part_ns, bars: 0 }
     }
 
-    /// The span that stands for the whole request.
+    /// Returns the id of the root span.
     pub(super) fn root(&self) -> SpanId {
         self.root
     }
 
-    /// Draws a bar under another one; none if it is shorter than what viewers show. With `is_before`,
-    /// something begins where it ends: then it ends a microsecond earlier, since Jaeger's critical path
-    /// leaves out what ends in the very microsecond in which its successor begins.
+    /// Draws a bar under `parent`. Returns `None` if it is shorter than the viewer's resolution.
+    ///
+    /// Set `is_before` if another bar starts where this one ends. It then ends 1 µs earlier,
+    /// because Jaeger's critical path skips a span that ends in the microsecond in which its
+    /// successor starts.
     pub(super) fn draw(&mut self, parent: SpanId, bar: Bar, is_before: bool) -> Option<SpanId> {
         let gap_ns = if is_before { US } else { 0 };
-        let (start_ns, end_ns) = (whole(bar.from_ns), whole(bar.to_ns).saturating_sub(gap_ns));
+        let (start_ns, end_ns) =
+            (floor_to_us(bar.from_ns), floor_to_us(bar.to_ns).saturating_sub(gap_ns));
         if end_ns <= start_ns {
             return None;
         }
@@ -170,12 +173,12 @@ impl<'a, 'b> Sheet<'a, 'b> {
     }
 }
 
-/// The start of the microsecond.
-fn whole(ns: u64) -> u64 {
+/// Rounds nanoseconds down to a whole microsecond.
+fn floor_to_us(ns: u64) -> u64 {
     ns / US * US
 }
 
-/// An id that the same request always gives the same bar (SplitMix64).
+/// Derives a deterministic span id from the root span id and the bar's number (SplitMix64).
 fn id(root: SpanId, number: u64) -> SpanId {
     let mut mixed = root.0.wrapping_add(number.wrapping_mul(0x9e37_79b9_7f4a_7c15));
     mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

@@ -1,15 +1,16 @@
-//! What the bars and tags of the reader's view are called.
+//! Span names and attributes of the reader's view.
 
 use super::sheet::text;
 use crate::explain::{Asked, Facts, Share, Stay, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Value};
 
-/// What the whole read is called: why it took so long, if that is told, and how it was served. Viewers
-/// show little else of a trace in their lists, and cut it at its end.
+/// Names the root span of a read after its verdict, if any, and its mode. A viewer's trace list
+/// shows little else, and truncates the name.
 pub(super) fn root_name(facts: &Facts, verdict: Option<&Verdict>) -> String {
     let what = if facts.asked == Asked::Scan { "scan" } else { "read" };
-    let why = verdict.map(|it| format!(": {}", shorter(&it.sentence))).unwrap_or_default();
+    let why =
+        verdict.map(|verdict| format!(": {}", shorter(&verdict.sentence))).unwrap_or_default();
     match (&facts.mode, &facts.error, &facts.waits_in) {
         (_, Some(_), _) => format!("{what} failed{why}"),
         (Some(mode), None, _) => format!("{what}{why} ({mode})"),
@@ -18,20 +19,19 @@ pub(super) fn root_name(facts: &Facts, verdict: Option<&Verdict>) -> String {
     }
 }
 
-/// Whoever was waited for as far in front as can be: the end is not seen.
+/// Moves the store to the front of a sentence, because the end may be truncated.
 fn shorter(sentence: &str) -> String {
     let of_store = sentence.strip_prefix("the raft thread of store ");
-    match of_store.and_then(|it| it.split_once(' ')) {
+    match of_store.and_then(|rest| rest.split_once(' ')) {
         Some((store, what)) => format!("store {store}'s raft thread {what}"),
         None => sentence.to_owned(),
     }
 }
 
-/// From this time on a stretch that needs no time says that its thread did not run.
+/// A normally instantaneous step that lasts at least this long is labelled as off-CPU time.
 const STALL_NS: u64 = 500_000;
 
-/// What a stretch of a read is called: what was waited for, and on which store. `stay` is what lay in a
-/// mailbox meanwhile.
+/// Names an interval of a read after its wait state and store. `stay` is the matching mailbox wait.
 pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&Stay>) -> String {
     let of = |store: Option<i64>| store.map(|it| format!(" of store {it}")).unwrap_or_default();
     let leader = match facts.leader {
@@ -59,10 +59,10 @@ pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&Stay>) -> S
             Some(stay) if stay.with_sender => {
                 format!("wait: message kept back by the raft thread{}", of(stay.store))
             }
-            stay => format!("wait: message in the mailbox{}", of(stay.and_then(|it| it.store))),
+            stay => format!("wait: message in the mailbox{}", of(stay.and_then(|stay| stay.store))),
         },
         WaitState::Mailbox => {
-            format!("wait: mailbox{}", of(stay.and_then(|it| it.store).or(facts.store)))
+            format!("wait: mailbox{}", of(stay.and_then(|stay| stay.store).or(facts.store)))
         }
         WaitState::PollBatch => {
             format!("wait: raft thread{} served other messages first", of(facts.store))
@@ -89,7 +89,7 @@ pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&Stay>) -> S
     }
 }
 
-/// Why the reader's thread did not answer.
+/// Describes why the local reader rejected a read.
 fn reject(reason: &str) -> String {
     match reason {
         "lease_expire" => "lease expired".to_owned(),
@@ -98,22 +98,24 @@ fn reject(reason: &str) -> String {
     }
 }
 
-/// What people want to know of recorded attributes: no places in source code, and times with units.
+/// Prepares attributes for display: omits `code.*`, `wait.*` and `owner`, and formats durations.
 pub(super) fn readable(attributes: &[Attribute]) -> impl Iterator<Item = Attribute> {
-    let matters = |it: &&Attribute| {
-        let key = &*it.key;
+    let matters = |attribute: &&Attribute| {
+        let key = &*attribute.key;
         !(key.starts_with("code.") || key.starts_with("wait.") || key == "owner")
     };
-    attributes.iter().filter(matters).map(|it| match (it.key.strip_suffix("_ns"), &it.value) {
-        (Some(key), Value::Int(ns)) => {
-            let sign = if *ns < 0 { "-" } else { "" };
-            text(key, format!("{sign}{}", write_duration(ns.unsigned_abs())))
+    attributes.iter().filter(matters).map(|attribute| {
+        match (attribute.key.strip_suffix("_ns"), &attribute.value) {
+            (Some(key), Value::Int(ns)) => {
+                let sign = if *ns < 0 { "-" } else { "" };
+                text(key, format!("{sign}{}", write_duration(ns.unsigned_abs())))
+            }
+            _ => attribute.clone(),
         }
-        _ => it.clone(),
     })
 }
 
-/// What a request that is no read is called.
+/// Returns the display name of a request other than a read.
 pub(super) fn request_name(recorded: &str) -> &str {
     match recorded {
         "async_write" => "write",
@@ -121,7 +123,7 @@ pub(super) fn request_name(recorded: &str) -> &str {
     }
 }
 
-/// Whether a request's name, as it is shown, is that of work that a raft thread did without a request.
+/// Whether a display name denotes background work of a Raft thread.
 pub(super) fn is_background(name: &str) -> bool {
     name == "collect_ready"
 }

@@ -1,37 +1,37 @@
-//! What a viewer could not show of a trace, found by its own rule.
+//! Detects spans that a trace viewer cannot display correctly.
 
 use std::fmt;
 
 use raftlens_model::parents::{Places, by_trace, places, seen_us};
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
-/// What keeps a viewer from showing a span where it belongs.
+/// The reason why a viewer cannot display a span correctly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Fault {
     /// Every span of the trace has a parent, so none is the root: the trace opens as an empty page.
     NoRoot,
-    /// The span's parents lead back to itself: it is not shown, nor what is below it.
+    /// The span's ancestors form a cycle, so neither it nor its descendants are shown.
     Unreached,
-    /// The span's parent begins after it, so that its bar is cut off or lies outside.
+    /// The parent starts after the span, whose bar is then clipped or out of range.
     ParentAfterChild,
 }
 
-/// A span that a viewer cannot show where it belongs.
+/// A span that a viewer cannot display correctly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Unshown {
-    /// Why.
+    /// The reason.
     pub fault: Fault,
-    /// Its trace.
+    /// The trace id.
     pub trace_id: TraceId,
-    /// Itself; the first of the trace if there is no root.
+    /// The span id; that of the trace's first span if there is no root.
     pub span_id: SpanId,
 }
 
 impl Fault {
-    /// All of them.
+    /// All variants.
     pub const ALL: [Fault; 3] = [Fault::NoRoot, Fault::Unreached, Fault::ParentAfterChild];
 
-    /// What so many of them mean, for a person.
+    /// Describes `count` occurrences of this fault.
     pub fn told(self, count: usize) -> String {
         let some = |one: &str, many: &str| match count {
             1 => format!("1 {one}"),
@@ -60,11 +60,13 @@ impl fmt::Display for Unshown {
     }
 }
 
-/// What a viewer could not show of these traces, by the rule of Jaeger's user interface: the parent of
-/// a span is the first of its caller and its links, in this order, that is a span of the trace.
+/// Returns the spans that a viewer cannot display correctly.
 ///
-/// Nothing is found in what raftlens writes, since it shows no link that would be taken for a parent
-/// wrongly (see [`Parents`](super::Parents)).
+/// Applies the rule of the Jaeger UI: a span's parent is the first of its parent id and its links,
+/// in this order, that refers to a span of the trace.
+///
+/// Files that raftlens writes have no such faults, because it hides links that would be mistaken
+/// for parents (see [`Parents`](super::Parents)).
 pub fn check(traces: &TraceSet) -> Vec<Unshown> {
     let mut found = Vec::new();
     for trace in by_trace(traces) {
@@ -108,7 +110,7 @@ fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
     }
 }
 
-/// Whom a viewer takes for a span's parent.
+/// Returns the span that a viewer treats as the parent.
 fn parent(span: &Span, places: &Places) -> Option<usize> {
     let links = span.links.iter().map(|link| link.span_id);
     span.parent_span_id.into_iter().chain(links).find_map(|id| places.get(&id).copied())
@@ -117,30 +119,30 @@ fn parent(span: &Span, places: &Places) -> Option<usize> {
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Reached {
     Unknown,
-    /// On the way that is being followed.
-    Asked,
+    /// On the path that is being followed.
+    Visiting,
     Yes,
     No,
 }
 
-/// Follows the parents of a span up to a root, a ring, or a span that is settled.
+/// Follows the ancestors of a span up to a root, a cycle, or a span whose reachability is known.
 fn settle(start: usize, parents: &[Option<usize>], reached: &mut [Reached]) {
-    let mut way = Vec::new();
+    let mut path = Vec::new();
     let mut next = Some(start);
     let is_reached = loop {
         let Some(at) = next else { break Reached::Yes };
         match reached.get(at) {
             Some(Reached::Unknown) => {}
             Some(Reached::Yes) => break Reached::Yes,
-            Some(Reached::Asked | Reached::No) | None => break Reached::No,
+            Some(Reached::Visiting | Reached::No) | None => break Reached::No,
         }
         if let Some(slot) = reached.get_mut(at) {
-            *slot = Reached::Asked;
+            *slot = Reached::Visiting;
         }
-        way.push(at);
+        path.push(at);
         next = parents.get(at).copied().flatten();
     };
-    for at in way {
+    for at in path {
         if let Some(slot) = reached.get_mut(at) {
             *slot = is_reached;
         }

@@ -1,12 +1,13 @@
-//! Traces without the links that a viewer would take for parents wrongly, for ways on which links cannot
-//! be hidden from it.
+//! Removes links that a viewer would mistake for parents, for transports that cannot hide links.
 
 use raftlens_formats::format::enclosed::{SCOPE, enclose};
 use raftlens_model::parents::Parents;
 use raftlens_model::{Span, TraceSet};
 
-/// The same traces with a root that viewers find. A span that had links which would make a ring has
-/// them packed inside, with all that it was; who reads it with [`format`](mod@raftlens_formats::format) gets it back.
+/// Returns a copy of `traces` in which viewers find a root span.
+///
+/// A span that loses links has its original embedded, and reading it with
+/// [`format`](mod@raftlens_formats::format) restores it.
 pub fn mended(traces: &TraceSet) -> TraceSet {
     let parents = Parents::of(traces);
     let mend = |(at, span): (usize, &Span)| {
@@ -23,7 +24,7 @@ pub fn mended(traces: &TraceSet) -> TraceSet {
     }
 }
 
-/// A span of `traces` with these links alone, by their places, and with all that it was packed inside.
+/// Copies a span of `traces` with only the links at the indices `shown`, and embeds the original.
 #[doc(hidden)]
 pub fn with_links(traces: &TraceSet, span: &Span, shown: &[usize]) -> Span {
     let mut events = span.events.clone();

@@ -1,16 +1,16 @@
-//! What viewers of traces make of a trace: whom they take for a span's parent, what they could not
-//! show, and how a file says it so that they can.
+//! Compatibility with trace viewers: how they choose parents, and how to write traces that they can
+//! show.
 //!
-//! Jaeger's user interface has no links. It takes the first reference of a span that leads to a span
-//! of the same trace for its parent, be it the caller or a span that it follows from, and shows what
-//! it reaches from spans without a parent. So a request that has a link to the work that answered it,
-//! which is its own descendant, is a ring without a root: the trace opens as an empty page.
+//! The Jaeger UI has no concept of links. It treats a span's first reference into the same trace as
+//! its parent, whether child-of or follows-from, and shows the spans reachable from parentless
+//! ones. A request that links to its own descendant, such as the work that served it, therefore
+//! forms a cycle without a root, and the trace opens as an empty page.
 //!
-//! - [`check`] says of any trace what a viewer could not show of it.
-//! - [`Parents`] is the rule, and which links a file must not show as references.
-//! - [`mended`] gives traces without such links.
-//! - [`enclosed`] puts what was recorded into a span that people open in its place, and takes it out
-//!   again when the file is read.
+//! - [`check`] reports the spans that a viewer cannot display.
+//! - [`Parents`] applies the rule and finds the links that must not be written as references.
+//! - [`mended`] removes those links.
+//! - [`enclosed`] embeds recorded spans in the span that replaces them, and extracts them on
+//!   reading.
 
 mod check;
 mod mend;

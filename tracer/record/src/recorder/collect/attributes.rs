@@ -1,4 +1,4 @@
-//! Fields as attributes, and those that mean something else: a name, a kind, a status.
+//! Converts fields to attributes, and applies the special fields for name, kind and status.
 //!
 //! The special names are those of `tracing-opentelemetry`: `otel.name`, `otel.kind`,
 //! `otel.status_code`, `otel.status_description` (and its older form `otel.status_message`), and an
@@ -14,7 +14,7 @@ const STATUS_DESCRIPTION: [&str; 2] = ["otel.status_description", "otel.status_m
 const MESSAGE: &str = "message";
 const ERROR: &str = "error";
 
-/// What fields are given to.
+/// The span or event that receives fields.
 pub(crate) enum Named<'a> {
     Span(&'a mut Span),
     Event(&'a mut SpanEvent),
@@ -43,7 +43,7 @@ impl Named<'_> {
     }
 }
 
-/// Sets an attribute; one that comes again takes the place of the first.
+/// Sets an attribute, replacing an earlier value.
 pub(crate) fn set(attributes: &mut Vec<Attribute>, key: ArcStr, value: Value) {
     match attributes.iter_mut().find(|attribute| attribute.key == key) {
         Some(known) => known.value = value,
@@ -63,7 +63,7 @@ fn take_text(attributes: &mut Vec<Attribute>, key: &str) -> Option<ArcStr> {
     }
 }
 
-/// Takes the special fields of a span out of its attributes.
+/// Applies the special fields of a span and removes them from its attributes.
 pub(crate) fn name_span(span: &mut Span) {
     let attributes = &mut span.attributes;
     if let Some(name) = take_text(attributes, NAME) {
@@ -91,8 +91,8 @@ pub(crate) fn name_span(span: &mut Span) {
     }
 }
 
-/// Names an event: as its macro was told to, else by its message, else `exception` for a bare error,
-/// else by its place in the source.
+/// Names an event after the macro's `name:`, else its message, else `exception` for a bare error,
+/// else its source location.
 pub(crate) fn name_event(event: &mut SpanEvent, callsite: &'static str) {
     if !callsite.starts_with("event ") {
         event.name = callsite.into();

@@ -1,7 +1,8 @@
-//! What is not done on the hot path: turning kept traces into spans and handing them on, looking for
-//! traces that do not end, filling quotas, keeping the clock in step.
+//! The collector, which runs off the hot path: it decodes and exports kept traces, finds
+//! long-running traces, refills quotas and recalibrates the clock.
 //!
-//! A thread of the recorder does it every few milliseconds; [`FlightRecorder::poll`] does it at once.
+//! A background thread runs it every few milliseconds; [`FlightRecorder::poll`] runs it
+//! immediately.
 //!
 //! [`FlightRecorder::poll`]: crate::recorder::FlightRecorder::poll
 
@@ -15,40 +16,40 @@ use crate::recorder::memory::copy::{copy_finished, copy_open};
 use crate::recorder::memory::entry::START;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
-use crate::recorder::rules::Lately;
+use crate::recorder::rules::RecentLatencies;
 use crate::recorder::rules::kept::{KeptTrace, Store, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::{Resource, Span, TraceSet, Value};
 
-/// Where kept traces go, besides the recorder's own memory.
+/// A destination for kept traces, in addition to the recorder's own store.
 pub trait KeptSink: Send + 'static {
-    /// Takes traces that were kept. It is called on the recorder's own thread, which may wait here;
-    /// what is recorded meanwhile is not held up, but more of it may find no room.
+    /// Receives kept traces on the collector thread. It may block: that does not block recording,
+    /// but more data may be dropped for lack of space.
     fn accept(&mut self, traces: &TraceSet);
 
-    /// Delivers what was accepted, as far as that can be done now.
+    /// Delivers the accepted traces, as far as currently possible.
     fn flush(&mut self) {}
 }
 
-/// How often the recorder's thread looks for traces that do not end.
-const LOOK_EVERY: Duration = Duration::from_millis(100);
-/// How often limits and quotas are looked at.
-const OFTEN: Duration = Duration::from_secs(1);
+/// Interval between scans for long-running traces.
+const OPEN_SCAN_INTERVAL: Duration = Duration::from_millis(100);
+/// Interval between updates of the thresholds and the baseline sampling rate.
+const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// The state of the collector.
 pub(crate) struct Collector {
     pub(crate) store: Store,
     pub(crate) sinks: Vec<Box<dyn KeptSink>>,
     pub(crate) resource: Resource,
-    /// Traces that have not ended after so long are reported; `None` for never.
+    /// The age at which an unfinished trace is reported; `None` for never.
     open_after: Option<Duration>,
     normal_per_second: u32,
-    lately: Lately,
+    recent: RecentLatencies,
     refilled: Instant,
     looked: Instant,
     updated: Instant,
     traces_at_update: u64,
-    /// For each block, the trace that was reported open, and from which tick on it is again.
+    /// For each block, the trace last reported as open, and the tick at which to report it again.
     reported: Vec<(u64, u64)>,
 }
 
@@ -65,7 +66,7 @@ impl Collector {
             resource,
             open_after,
             normal_per_second,
-            lately: Lately::default(),
+            recent: RecentLatencies::default(),
             refilled: Instant::now(),
             looked: Instant::now(),
             updated: Instant::now(),
@@ -74,25 +75,24 @@ impl Collector {
         }
     }
 
-    /// Does what is due, and looks for traces that do not end only now and then: that means to touch
-    /// every block.
+    /// Polls, but rate-limits the scan for open traces, which touches every block.
     pub(crate) fn poll_often(&mut self, recording: &Recording) {
-        let looks = self.looked.elapsed() >= LOOK_EVERY;
+        let looks = self.looked.elapsed() >= OPEN_SCAN_INTERVAL;
         self.poll(recording, looks);
     }
 
-    /// Does what is due.
-    pub(crate) fn poll(&mut self, recording: &Recording, looks_for_open: bool) {
+    /// Refills quotas, updates thresholds if due, and exports kept traces.
+    pub(crate) fn poll(&mut self, recording: &Recording, scan_open: bool) {
         let passed = self.refilled.elapsed();
         self.refilled = Instant::now();
         recording.quotas.refill(passed);
         let since_update = self.updated.elapsed();
-        if since_update >= OFTEN {
+        if since_update >= UPDATE_INTERVAL {
             self.updated = Instant::now();
             self.update(recording, since_update);
         }
         let mut traces = self.collect(recording);
-        if looks_for_open {
+        if scan_open {
             self.looked = Instant::now();
             traces.extend(self.find_open(recording));
         }
@@ -105,7 +105,7 @@ impl Collector {
         }
         for trace in traces {
             if let Some(root) = trace.spans.first() {
-                // What was said of it while it was open is now said better.
+                // This version supersedes any earlier snapshot of the open trace.
                 self.store.forget_open(root.trace_id, root.span_id);
             }
             let evicted = self.store.push(trace);
@@ -116,7 +116,7 @@ impl Collector {
     fn update(&mut self, recording: &Recording, passed: Duration) {
         recording.timer.refine();
         let scale = recording.timer.scale();
-        self.lately.update(&recording.limits, &recording.rules, &recording.histograms, scale);
+        self.recent.update(&recording.limits, &recording.rules, &recording.histograms, scale);
         let traces = recording.counters.traces();
         let rate = (traces - self.traces_at_update) as f64 / passed.as_secs_f64();
         self.traces_at_update = traces;
@@ -132,7 +132,7 @@ impl Collector {
         Decoder::new(recording.mixer, recording.timer.scale(), now)
     }
 
-    /// Takes the finished traces that are to be kept.
+    /// Decodes the finished traces that are to be kept, and frees their blocks.
     fn collect(&mut self, recording: &Recording) -> Vec<KeptTrace> {
         let roots = recording.kept.take_all(&recording.pool);
         let list = thread::with(thread::Thread::number);
@@ -150,7 +150,7 @@ impl Collector {
         traces.filter(|trace| !trace.spans.is_empty()).collect()
     }
 
-    /// Finds traces that have been open for too long, each anew whenever it is twice as old.
+    /// Finds traces that have been open too long. Each is reported again whenever its age doubles.
     fn find_open(&mut self, recording: &Recording) -> Vec<KeptTrace> {
         let Some(after) = self.open_after else { return Vec::new() };
         let after = recording.timer.scale().ticks(after);
@@ -185,7 +185,7 @@ impl Collector {
     }
 }
 
-/// A trace that has not ended, as it is now.
+/// Takes a snapshot of an unfinished trace.
 fn open_trace(recording: &Recording, root_block: u32) -> Option<KeptTrace> {
     let copied = copy_open(&recording.pool, root_block)?;
     let mut spans = Collector::decoder(recording).spans(&copied);
@@ -207,7 +207,7 @@ fn is_open(span: &Span) -> bool {
     span.attribute("raftlens.open") == Some(&Value::Bool(true))
 }
 
-/// The span that was begun last of those that have not ended: where the trace is.
+/// Returns the most recently started open span, which shows where the trace is waiting.
 fn innermost_open(spans: &[Span]) -> Option<&Span> {
     spans.iter().filter(|span| is_open(span)).max_by_key(|span| span.start_ns)
 }

@@ -1,4 +1,4 @@
-//! From the words of a trace, copied out of its blocks, to spans.
+//! Decodes the words copied from a trace's blocks into spans.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -20,16 +20,16 @@ use crate::recorder::ticks::Scale;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
-/// What turns copied words into spans.
+/// Decodes copied blocks into spans.
 pub(crate) struct Decoder {
     pub(crate) mixer: Mixer,
     pub(crate) scale: Scale,
-    /// The present moment, for spans that have not ended.
+    /// The current time in ticks, used as the end of open spans.
     pub(crate) now_ticks: u64,
     texts: Texts,
 }
 
-/// Names that come again and again.
+/// An interner for static names.
 #[derive(Default)]
 struct Texts(HashMap<&'static str, ArcStr>);
 
@@ -91,9 +91,9 @@ impl Decoder {
         spans
     }
 
-    /// Why a finished trace is kept.
+    /// Returns the reasons for keeping a finished trace.
     pub(crate) fn reasons(copied: &Copied) -> Reasons {
-        Reasons::of_flags(copied.head[HEAD_FLAGS])
+        Reasons::from_flags(copied.head[HEAD_FLAGS])
     }
 
     fn trace_id(&self, copied: &Copied) -> TraceId {
@@ -104,7 +104,7 @@ impl Decoder {
         })
     }
 
-    /// A span of `copied`, by its address, tag and words.
+    /// Decodes one span from its address, tag and words.
     fn span(
         &mut self,
         copied: &Copied,
@@ -164,7 +164,7 @@ impl Decoder {
         name_span(span);
     }
 
-    /// A span ends when it is left for the last time, or later if something happened after that.
+    /// Decodes an event. An event after the span's last exit extends the span.
     fn event(&mut self, span: &mut Span, tag: Tag, words: &[u64]) {
         let callsite = callsites::find(words[CALLSITE] as u32);
         let time_ns = self.scale.unix_ns(words[EVENT_TIME]);
@@ -208,7 +208,8 @@ impl Decoder {
         marks.collect()
     }
 
-    /// Stages one after the other: each ends where the next begins, the last with its span.
+    /// Converts marks to sequential spans. Each ends where the next starts, the last with its
+    /// parent.
     fn stages(&mut self, span: &Span, marks: &[Mark]) -> Vec<Span> {
         let ends = marks.iter().skip(1).map(|mark| mark.start_ns).chain([span.end_ns]);
         let stages = marks.iter().zip(ends).filter_map(|(mark, end_ns)| {
@@ -230,7 +231,7 @@ impl Decoder {
     }
 }
 
-/// Where a stage begins.
+/// The start of a stage.
 struct Mark {
     callsite: u32,
     start_ns: u64,

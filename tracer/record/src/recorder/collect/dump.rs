@@ -1,4 +1,4 @@
-//! What the recorder has, as a file: on demand, when the program panics, and on a signal.
+//! Dumps the recorder's traces to a file: on demand, on panic, or on a signal.
 
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, TryLockError, Weak};
@@ -11,30 +11,30 @@ use raftlens_analysis::show::reader_view::write_file;
 use raftlens_formats::format::{Format, WriteFileError};
 use raftlens_model::TraceSet;
 
-/// Where a dump goes. The file appears whole, and takes the place of an earlier one.
+/// The destination of a dump. The file is replaced atomically.
 #[derive(Clone, Debug)]
 pub struct DumpTo {
-    /// The file.
+    /// The file path.
     pub path: PathBuf,
-    /// Its format.
+    /// The file format.
     pub format: Format,
 }
 
-/// Why nothing can be dumped on a signal.
+/// An error in setting up a dump on a signal.
 #[derive(Debug, thiserror::Error)]
 pub enum DumpError {
-    /// The system does not let the program handle the signal.
+    /// The signal handler could not be installed.
     #[error("signal {signal} cannot be handled: {source}; take another one, SIGUSR1 for instance")]
     Signal {
-        /// Its number.
+        /// The signal number.
         signal: i32,
-        /// What the system says.
+        /// The OS error.
         source: std::io::Error,
     },
 }
 
-/// How long a panicking thread waits for the collector, which it may itself have interrupted.
-const PATIENCE: Duration = Duration::from_millis(500);
+/// Timeout for a panicking thread to get the collector's lock, which it may hold itself.
+const LOCK_TIMEOUT: Duration = Duration::from_millis(500);
 
 impl FlightRecorder {
     /// Writes the traces that were kept, and those that are still open, to a file.
@@ -46,22 +46,23 @@ impl FlightRecorder {
         write_file(&self.0.everything(), &to.path, to.format)
     }
 
-    /// Writes a dump whenever a thread of the program panics, after whatever else is done then.
+    /// Writes a dump whenever a thread panics, after running the previous panic hook.
     pub fn dump_on_panic(&self, to: DumpTo) {
         let recorder: Weak<Shared> = Arc::downgrade(&self.0);
         let before = std::panic::take_hook();
         std::panic::set_hook(Box::new(move |panic| {
             before(panic);
-            if let Some(traces) = recorder.upgrade().and_then(|recorder| recorder.everything_soon())
+            if let Some(traces) =
+                recorder.upgrade().and_then(|recorder| recorder.everything_with_timeout())
             {
-                // The program has worse problems than a file that cannot be written.
+                // The program is already panicking, so ignore a write error.
                 let _ = write_file(&traces, &to.path, to.format);
             }
         }));
     }
 
-    /// Writes a dump within a moment of each time that the process gets a signal, `SIGUSR1` for
-    /// instance. The recorder's own thread writes it; without one, [`poll`](Self::poll) does.
+    /// Writes a dump shortly after each delivery of `signal`, such as `SIGUSR1`. The collector
+    /// thread writes it; without that thread, [`poll`](Self::poll) does.
     ///
     /// # Errors
     ///
@@ -77,41 +78,41 @@ impl FlightRecorder {
 }
 
 impl Shared {
-    /// What was kept, and what is open.
+    /// Returns the kept and the open traces.
     fn everything(&self) -> TraceSet {
         self.collector().poll(&self.recording, true);
         let open = Collector::open_traces(&self.recording, Duration::ZERO);
         with_open(&self.collector(), open)
     }
 
-    /// The same, unless the collector is busy for long.
-    fn everything_soon(&self) -> Option<TraceSet> {
+    /// Like `everything`, but returns `None` if waiting for the collector times out.
+    fn everything_with_timeout(&self) -> Option<TraceSet> {
         let start = Instant::now();
         let mut collector = loop {
             match self.collector.try_lock() {
                 Ok(collector) => break collector,
                 Err(TryLockError::Poisoned(poisoned)) => break poisoned.into_inner(),
-                Err(TryLockError::WouldBlock) if start.elapsed() > PATIENCE => return None,
-                Err(TryLockError::WouldBlock) => std::thread::sleep(PATIENCE / 100),
+                Err(TryLockError::WouldBlock) if start.elapsed() > LOCK_TIMEOUT => return None,
+                Err(TryLockError::WouldBlock) => std::thread::sleep(LOCK_TIMEOUT / 100),
             }
         };
         collector.poll(&self.recording, true);
         Some(with_open(&collector, Collector::open_traces(&self.recording, Duration::ZERO)))
     }
 
-    /// Writes the dumps that signals have asked for.
-    pub(crate) fn answer_signals(&self) {
+    /// Writes the dumps that signals have requested.
+    pub(crate) fn handle_signals(&self) {
         let signals = self.signals.lock().unwrap_or_else(PoisonError::into_inner).clone();
         for (was_sent, to) in signals {
             if was_sent.swap(false, std::sync::atomic::Ordering::AcqRel) {
-                // There is nobody to tell; the next signal tries again.
+                // There is no caller to report to; the next signal retries.
                 let _ = write_file(&self.everything(), &to.path, to.format);
             }
         }
     }
 }
 
-/// Each trace once: what is open now says more than what was said of it before.
+/// Merges kept and open traces. A current snapshot replaces an earlier one of the same trace.
 fn with_open(collector: &Collector, open: Vec<KeptTrace>) -> TraceSet {
     let id_of = |trace: &KeptTrace| trace.spans.first().map(|root| (root.trace_id, root.span_id));
     let is_open = |trace: &&KeptTrace| !open.iter().any(|open| id_of(open) == id_of(trace));

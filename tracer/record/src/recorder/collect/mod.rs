@@ -1,4 +1,4 @@
-//! What the recorder's own thread does: makes spans of kept traces and hands them on.
+//! The collector thread's work: decoding kept traces into spans and exporting them.
 
 pub(crate) mod attributes;
 pub(crate) mod collector;

@@ -1,4 +1,4 @@
-//! The direct interface: for paths so hot that even the dispatch of `tracing` shows.
+//! The direct API, for paths so hot that `tracing`'s dispatch overhead matters.
 //!
 //! ```
 //! use raftlens_tracer::recorder::{FlightRecorder, Kind};
@@ -41,7 +41,7 @@ use crate::recorder::recording::{Parent, Recording};
 pub struct Values<'a, 'b>(&'a mut Fields<'b>);
 
 impl Values<'_, '_> {
-    /// Sets field `index` to a text.
+    /// Sets field `index` to a string.
     #[inline(always)]
     pub fn text(self, index: usize, value: &str) -> Self {
         self.0.text(index, value);
@@ -69,7 +69,7 @@ impl Values<'_, '_> {
         self
     }
 
-    /// Sets field `index` to a truth value.
+    /// Sets field `index` to a boolean.
     #[inline(always)]
     pub fn truth(self, index: usize, value: bool) -> Self {
         self.0.truth(index, value);
@@ -77,12 +77,12 @@ impl Values<'_, '_> {
     }
 }
 
-/// A span that is small, `Copy`, and may be sent along with a request: what is begun elsewhere as
-/// its child needs only this. It points at nothing when its trace is over.
+/// A small, `Copy` reference to a span, to send with a request and start child spans elsewhere. It
+/// refers to nothing once its trace has finished.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadContext(SpanRef);
 
-/// A span that is open until this is dropped, in whichever thread.
+/// A guard that keeps a span open until it is dropped, on any thread.
 #[must_use = "the span ends when the guard is dropped"]
 pub struct SpanGuard<'a> {
     recording: &'a Recording,
@@ -90,7 +90,7 @@ pub struct SpanGuard<'a> {
     marks: Marks,
 }
 
-/// Where the next mark goes.
+/// The write position of the next mark.
 #[derive(Clone, Copy)]
 struct Marks {
     block: u32,
@@ -102,7 +102,7 @@ struct Marks {
 const NO_MARKS: Marks = Marks { block: 0, at: 0, base: 0, count: MAX_MARKS };
 
 impl FlightRecorder {
-    /// Begins a trace.
+    /// Starts a trace.
     #[inline]
     pub fn start(
         &self,
@@ -112,7 +112,7 @@ impl FlightRecorder {
         begin(&self.0.recording, Parent::None, kind, values)
     }
 
-    /// Begins a span under one that may be open in another thread.
+    /// Starts a child of `parent`, which may be open on another thread.
     #[inline]
     pub fn start_under(
         &self,
@@ -141,7 +141,7 @@ fn begin<'r>(
 }
 
 impl<'r> SpanGuard<'r> {
-    /// Begins a span under this one.
+    /// Starts a child span.
     #[inline]
     pub fn child(
         &self,
@@ -151,12 +151,13 @@ impl<'r> SpanGuard<'r> {
         begin(self.recording, Parent::Span(self.span), kind, values)
     }
 
-    /// What others need to begin spans under this one.
+    /// Returns a reference for starting child spans elsewhere.
     pub fn context(&self) -> ReadContext {
         ReadContext(self.span)
     }
 
-    /// The ids of the span, for messages and links; `None` if it found no room.
+    /// Returns the span's context, for messages and links; `None` if the span was dropped for lack
+    /// of space.
     pub fn trace_context(&self) -> Option<TraceContext> {
         self.recording.context_of(self.span)
     }
@@ -166,15 +167,15 @@ impl<'r> SpanGuard<'r> {
         self.recording.link_here(self.span, from, kind);
     }
 
-    /// Makes this span, a root whose ids nobody has asked for, part of the trace of `from`, linked
-    /// to it. `false` if it is no root, and only linked.
+    /// Moves this root span into the trace of `from`, and links it to `from`. Its context must not
+    /// have been requested yet. Returns `false` if it is not a root span and was only linked.
     pub fn follow(&self, from: TraceContext, kind: &str) -> bool {
         let joined = self.recording.join(self.span, from, false);
         self.link(from, kind);
         joined
     }
 
-    /// Sets a field later: the index is that of the span's kind.
+    /// Sets fields after the span has started. The indices are those of the span's kind.
     pub fn set(&self, values: impl for<'a, 'b> FnOnce(Values<'a, 'b>) -> Values<'a, 'b>) {
         thread::with(|thread| {
             self.recording.record_fields(thread, self.span, |fields| {
@@ -183,7 +184,7 @@ impl<'r> SpanGuard<'r> {
         });
     }
 
-    /// Says that a stage begins here, and that the one before it ends.
+    /// Starts a stage and ends the previous one.
     #[inline]
     pub fn mark(&mut self, stage: &'static Kind) {
         let now = self.recording.timer.clock.now();
@@ -198,7 +199,7 @@ impl<'r> SpanGuard<'r> {
         self.marks.count += 1;
     }
 
-    /// Room for more marks. The last of those before gets its end here.
+    /// Claims an entry for more marks. The next mark ends the last stage of the previous entry.
     #[cold]
     fn more_marks(&mut self, now: u64) -> bool {
         let (recording, span) = (self.recording, self.span);
@@ -225,7 +226,7 @@ impl<'r> SpanGuard<'r> {
 impl Drop for SpanGuard<'_> {
     #[inline]
     fn drop(&mut self) {
-        thread::with(|thread| self.recording.let_go(thread, self.span));
+        thread::with(|thread| self.recording.drop_handle(thread, self.span));
     }
 }
 

@@ -1,6 +1,7 @@
-//! The recorder as a layer on a registry, for programs that have one already. It costs several times
-//! as much as the recorder alone, and almost all of that is the registry's; [`FlightRecorder::tee`]
-//! is the cheaper way to have both.
+//! The recorder as a layer, for programs that already use a `tracing_subscriber` registry.
+//!
+//! It costs several times as much as the standalone recorder, almost all of it in the registry.
+//! [`FlightRecorder::tee`] is the cheaper way to combine the two.
 
 use std::any::TypeId;
 use std::marker::PhantomData;
@@ -26,7 +27,7 @@ pub struct RecorderLayer<S> {
     registry: PhantomData<fn(S)>,
 }
 
-/// Finds the recorder's address of a span that the registry has.
+/// Maps a registry span to its address in the recorder.
 pub(crate) struct Lookup {
     recorder: FlightRecorder,
     find: fn(&Dispatch, &Id) -> Option<SpanRef>,
@@ -38,7 +39,7 @@ impl Lookup {
     }
 }
 
-/// What a span of the registry carries.
+/// The span extension that holds the recorder's address.
 struct Recorded(SpanRef);
 
 impl FlightRecorder {
@@ -79,7 +80,7 @@ where
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
-        // What it does not want may be wanted by others.
+        // Other layers may be interested in a callsite that the recorder is not.
         if self.lookup.recorder.wants(metadata) {
             Interest::always()
         } else {
@@ -96,7 +97,7 @@ where
         let Some(span) = context.span(id).filter(|_| recorder.wants(attributes.metadata())) else {
             return;
         };
-        // The nearest that is recorded: others may be in between.
+        // Use the nearest recorded ancestor, skipping filtered spans.
         let parent = span
             .scope()
             .skip(1)
@@ -145,7 +146,7 @@ where
     fn on_close(&self, id: Id, context: Context<'_, S>) {
         if let Some(span) = address(&context, &id) {
             let recording = &self.lookup.recorder.0.recording;
-            thread::with(|thread| recording.let_go(thread, span));
+            thread::with(|thread| recording.drop_handle(thread, span));
         }
     }
 

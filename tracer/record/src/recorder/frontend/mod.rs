@@ -1,4 +1,4 @@
-//! How spans come in: as a `tracing` subscriber, beside another one, as a layer, or by direct calls.
+//! The recorder's front ends: `tracing` subscriber, tee, layer and direct API.
 
 pub(crate) mod direct;
 pub(crate) mod layer;

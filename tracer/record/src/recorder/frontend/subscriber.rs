@@ -14,7 +14,7 @@ use crate::recorder::memory::thread::{self, Thread};
 use crate::recorder::recording::{Parent, Recording};
 
 impl Recording {
-    /// The parent of a new span, by what its macro was told and by what is current.
+    /// Returns the explicit or contextual parent of a new span.
     #[inline(always)]
     pub(crate) fn parent(&self, thread: &Thread, attributes: &Attributes<'_>) -> Parent {
         let parent = if attributes.is_contextual() {
@@ -25,7 +25,7 @@ impl Recording {
         parent.map_or(Parent::None, Parent::Span)
     }
 
-    /// Writes an event down, if it stands in a span.
+    /// Records an event. Events outside any span are ignored.
     pub(crate) fn event_traced(&self, thread: &Thread, event: &Event<'_>) {
         let span = if event.is_contextual() {
             self.current(thread)
@@ -40,8 +40,8 @@ impl Recording {
     }
 }
 
-// None of these is marked to be inlined: they are called through a table, and compiled here each is
-// one piece with all that it calls.
+// These methods are not `#[inline]`: they are called through a vtable, and compiling them here
+// inlines their callees into each.
 impl Subscriber for FlightRecorder {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
         self.0.level.remember(subscriber);
@@ -97,7 +97,7 @@ impl Subscriber for FlightRecorder {
     }
 
     fn try_close(&self, id: Id) -> bool {
-        thread::with(|thread| self.0.recording.let_go(thread, SpanRef::of(&id)))
+        thread::with(|thread| self.0.recording.drop_handle(thread, SpanRef::of(&id)))
     }
 
     fn current_span(&self) -> Current {

@@ -1,9 +1,9 @@
-//! The recorder together with any other subscriber: the recorder has everything that it wants at its
-//! own price, and the other one gets what *it* wants (a terminal, a log file), spans and events alike.
+//! Combines the recorder with another subscriber, such as a terminal or file logger. Each receives
+//! the spans and events that it enables, and the recorder keeps its low overhead.
 //!
-//! The two have different ids for a span. `tracing` sees the recorder's; the other one's are looked
-//! up in a table that holds only the spans that the other one wanted, and not at all while it has
-//! none. While the other one is called, ids are its own ([`beside`](crate::recorder::frontend::tee_inner)).
+//! The two use different span ids, and `tracing` sees the recorder's. A table maps them for the
+//! spans that the other subscriber enabled, and is skipped while it is empty. During a call into
+//! the other subscriber, ids are its own ([`beside`](crate::recorder::frontend::tee_inner)).
 
 use std::any::TypeId;
 use std::collections::HashMap;
@@ -18,25 +18,25 @@ use tracing::{Event, Metadata, Subscriber};
 use tracing_core::span::Current;
 
 use crate::recorder::FlightRecorder;
-use crate::recorder::frontend::tee_event::retell;
-use crate::recorder::frontend::tee_inner::Beside;
-use crate::recorder::memory::address::{Nameless, SpanRef};
+use crate::recorder::frontend::tee_event::forward_with_parent;
+use crate::recorder::frontend::tee_inner::OtherSubscriber;
+use crate::recorder::memory::address::{SpanRef, Unrecorded};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
 
-/// How many tables there are, so that threads seldom want the same.
+/// The number of shards of the id table, to reduce lock contention.
 const TABLES: usize = 16;
 
 /// The recorder and another subscriber; made by [`FlightRecorder::tee`].
 pub struct Tee<S> {
     recorder: FlightRecorder,
-    other: Beside<S>,
-    /// The other one's ids, by ours.
+    other: OtherSubscriber<S>,
+    /// The other subscriber's span ids, by recorder id.
     ids: [Mutex<HashMap<u64, Id>>; TABLES],
-    /// How many spans the other one has: while there are none, no table has to be looked into.
+    /// The number of spans that the other subscriber has. While it is zero, lookups are skipped.
     known: AtomicU64,
     /// Counts spans that the recorder does not have.
-    nameless: AtomicU64,
+    unrecorded: AtomicU64,
 }
 
 impl FlightRecorder {
@@ -44,32 +44,32 @@ impl FlightRecorder {
     pub fn tee<S: Subscriber>(&self, other: S) -> Tee<S> {
         Tee {
             recorder: self.clone(),
-            other: Beside::new(other),
+            other: OtherSubscriber::new(other),
             ids: std::array::from_fn(|_| Mutex::default()),
             known: AtomicU64::new(0),
-            nameless: AtomicU64::new(0),
+            unrecorded: AtomicU64::new(0),
         }
     }
 }
 
 impl<S: Subscriber> Tee<S> {
     fn table(&self, id: u64) -> MutexGuard<'_, HashMap<u64, Id>> {
-        // Blocks stand in bits 5 to 24 of an id, and differ from span to span.
+        // Shard by the block number, in bits 5 to 24 of an id, which varies between spans.
         let table = (id >> 5) as usize % TABLES;
         // Nothing that can panic happens under the lock.
         self.ids[table].lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The other one's id of a span, if it has the span.
+    /// Returns the other subscriber's id of a span, if it has the span.
     fn other_id(&self, id: &Id) -> Option<Id> {
-        // Whoever has an id of a span that is known got it after it was counted.
+        // Relaxed suffices: a caller can only have obtained the id after the span was counted.
         if self.known.load(Ordering::Relaxed) == 0 {
             return None;
         }
         self.table(id.into_u64()).get(&id.into_u64()).cloned()
     }
 
-    /// Gives the other one a span, under the parent that it knows.
+    /// Creates a span in the other subscriber, translating the parent id.
     fn new_span_of_other(&self, attributes: &Attributes<'_>) -> Id {
         let (metadata, values) = (attributes.metadata(), attributes.values());
         let parent = attributes.parent().map(|parent| self.other_id(parent));
@@ -81,7 +81,7 @@ impl<S: Subscriber> Tee<S> {
     }
 
     fn number(&self) -> u64 {
-        self.nameless.fetch_add(1, Ordering::Relaxed)
+        self.unrecorded.fetch_add(1, Ordering::Relaxed)
     }
 }
 
@@ -101,13 +101,13 @@ impl<S: Subscriber> Subscriber for Tee<S> {
     }
 
     fn max_level_hint(&self) -> Option<LevelFilter> {
-        // Without a hint, the other one wants everything.
+        // Without a hint, the other subscriber may enable any level.
         Some(self.recorder.level().max(self.other.call(Subscriber::max_level_hint)?))
     }
 
     fn new_span(&self, attributes: &Attributes<'_>) -> Id {
         if self.other.called().is_some() {
-            // A span of the other subscriber's own doing: to show it could go on forever.
+            // The other subscriber created this span itself; forwarding it could recurse forever.
             return SpanRef::NOTHING.id();
         }
         let metadata = attributes.metadata();
@@ -121,11 +121,11 @@ impl<S: Subscriber> Subscriber for Tee<S> {
                 recording.begin_traced(thread, parent, attributes)
             })
         } else {
-            SpanRef::nameless(self.number(), Nameless::Unwanted)
+            SpanRef::unrecorded(self.number(), Unrecorded::Unwanted)
         };
         if self.other.wants(metadata) {
             if address == SpanRef::NOTHING {
-                address = SpanRef::nameless(self.number(), Nameless::WithoutRoom);
+                address = SpanRef::unrecorded(self.number(), Unrecorded::WithoutRoom);
             }
             let other = self.new_span_of_other(attributes);
             self.known.fetch_add(1, Ordering::Relaxed);
@@ -155,13 +155,13 @@ impl<S: Subscriber> Subscriber for Tee<S> {
     }
 
     fn event_enabled(&self, _: &Event<'_>) -> bool {
-        // The other one is asked below; the recorder wants what its level says.
+        // `event` asks the other subscriber; the recorder filters by level.
         true
     }
 
     fn event(&self, event: &Event<'_>) {
         if self.other.called().is_some() {
-            // As with a span: whoever logs while logging would never come to an end.
+            // As for spans: logging from within the logger would recurse forever.
             return;
         }
         let metadata = event.metadata();
@@ -173,7 +173,7 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         }
         let parent = event.parent().map(|parent| self.other_id(parent));
         self.other.call(|other| match parent {
-            Some(parent) => retell(event, parent, other),
+            Some(parent) => forward_with_parent(event, parent, other),
             None if other.event_enabled(event) => other.event(event),
             None => {}
         });
@@ -233,9 +233,9 @@ impl<S: Subscriber> Subscriber for Tee<S> {
         }
     }
 
-    // SAFETY: the pointers are to `self` and to a field of it, of the types asked for, and the
-    // caller uses them only while it borrows the subscriber, as the trait demands. The other
-    // subscriber is not looked into: whoever found it there would use our ids with it.
+    // SAFETY: the pointers are to `self` and to one of its fields, with the requested types, and
+    // the trait requires the caller to use them only while it borrows the subscriber. The other
+    // subscriber is not exposed, because a caller would use the recorder's ids with it.
     #[allow(unsafe_code)]
     unsafe fn downcast_raw(&self, id: TypeId) -> Option<*const ()> {
         if id == TypeId::of::<Self>() {

@@ -1,5 +1,4 @@
-//! The same event about another span id: `tracing` gives events away only whole, so one that names
-//! its parent is taken apart and put together again.
+//! Rebuilds an event with a different parent id, because `tracing` events are immutable.
 
 use std::error::Error;
 use std::fmt;
@@ -8,8 +7,12 @@ use tracing::field::{Field, Value, Visit};
 use tracing::{Event, Subscriber};
 use tracing_core::span::Id;
 
-/// Gives `subscriber` the event as one of the span `parent`, or of none.
-pub(crate) fn retell(event: &Event<'_>, parent: Option<Id>, subscriber: &impl Subscriber) {
+/// Sends a copy of `event` to `subscriber`, as a child of `parent` or without a parent.
+pub(crate) fn forward_with_parent(
+    event: &Event<'_>,
+    parent: Option<Id>,
+    subscriber: &impl Subscriber,
+) {
     let fields = event.metadata().fields();
     let mut values = Values((0..fields.len()).map(|_| None).collect());
     event.record(&mut values);
@@ -21,7 +24,7 @@ pub(crate) fn retell(event: &Event<'_>, parent: Option<Id>, subscriber: &impl Su
     }
 }
 
-/// The values of an event, each in its field's place.
+/// The values of an event, by field index.
 struct Values(Vec<Option<Box<dyn Value>>>);
 
 impl Values {
@@ -32,7 +35,7 @@ impl Values {
     }
 }
 
-/// A text that is shown as it is.
+/// A preformatted string whose `Debug` output is verbatim.
 struct Formatted(String);
 
 impl fmt::Debug for Formatted {

@@ -1,9 +1,9 @@
-//! The subscriber beside the recorder in a [tee](crate::recorder::frontend::tee), and whether this thread is inside of it.
+//! The other subscriber of a [tee](crate::recorder::frontend::tee), with re-entrancy tracking.
 //!
-//! While the other one is called, what it asks of the thread's subscriber, which is the tee, is meant
-//! for itself: `tracing_subscriber`'s registry lets go of a span's parent by giving that subscriber its
-//! own id of the parent. If the tee took it for one of its ids, a span of the recorder that happens
-//! to have it would lose a handle, and the registry would never close the parent.
+//! Calls that the other subscriber makes to the thread's default subscriber, the tee, are meant for
+//! itself. For example, `tracing_subscriber`'s registry releases a span's parent by passing its own
+//! id to the default subscriber. If the tee took that for a recorder id, an unrelated span would
+//! lose a handle, and the registry would never close the parent.
 
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
@@ -15,27 +15,27 @@ use tracing::{Metadata, Subscriber};
 use crate::recorder::callsites::{self, MAX_CALLSITES};
 use crate::recorder::memory::address::SpanRef;
 
-const UNASKED: u8 = 0;
+const UNREGISTERED: u8 = 0;
 const NEVER: u8 = 1;
 const SOMETIMES: u8 = 2;
 const ALWAYS: u8 = 3;
 
 thread_local! {
-    /// The tees whose other subscriber this thread is in, a bit each: one tee may stand in another.
+    /// A bitmask of the tees whose other subscriber this thread is executing. Tees may be nested.
     static CALLED: Cell<u64> = const { Cell::new(0) };
 }
 
-/// How many tees there were; more than 64 share bits, which matters only if one stands in another.
+/// The number of tees created. Beyond 64 they share bits, which matters only if they are nested.
 static TEES: AtomicU32 = AtomicU32::new(0);
 
-/// The other subscriber, and what it said of each callsite.
-pub(crate) struct Beside<S> {
+/// The other subscriber, with its cached interest in each callsite.
+pub(crate) struct OtherSubscriber<S> {
     subscriber: S,
     interest: Box<[AtomicU8]>,
     bit: u64,
 }
 
-/// Puts [`CALLED`] back, also when the other one panics.
+/// Restores [`CALLED`] on drop, even if the other subscriber panics.
 struct Restore(u64);
 
 impl Drop for Restore {
@@ -44,16 +44,16 @@ impl Drop for Restore {
     }
 }
 
-impl<S: Subscriber> Beside<S> {
+impl<S: Subscriber> OtherSubscriber<S> {
     pub(crate) fn new(subscriber: S) -> Self {
-        Beside {
+        OtherSubscriber {
             subscriber,
-            interest: (0..MAX_CALLSITES).map(|_| AtomicU8::new(UNASKED)).collect(),
+            interest: (0..MAX_CALLSITES).map(|_| AtomicU8::new(UNREGISTERED)).collect(),
             bit: 1 << (TEES.fetch_add(1, Ordering::Relaxed) % u64::BITS),
         }
     }
 
-    /// Calls the other one.
+    /// Calls the other subscriber.
     #[inline]
     pub(crate) fn call<T>(&self, act: impl FnOnce(&S) -> T) -> T {
         let before = CALLED.get();
@@ -62,20 +62,20 @@ impl<S: Subscriber> Beside<S> {
         act(&self.subscriber)
     }
 
-    /// The other one, if it is being called in this thread: then ids are its own.
+    /// Returns the other subscriber if this thread is executing it. Ids are then its own.
     #[inline(always)]
     pub(crate) fn called(&self) -> Option<&S> {
         (CALLED.get() & self.bit != 0).then_some(&self.subscriber)
     }
 
-    /// The other one, if `id` is its own. What is begun inside of it has no id but
+    /// Returns the other subscriber if `id` is its own. Spans created inside it have the id
     /// [`SpanRef::NOTHING`].
     #[inline(always)]
     pub(crate) fn owner_of(&self, id: &Id) -> Option<&S> {
         self.called().filter(|_| SpanRef::of(id) != SpanRef::NOTHING)
     }
 
-    /// Whether the other one wants spans or events of this callsite.
+    /// Whether the other subscriber enables this callsite.
     pub(crate) fn wants(&self, metadata: &'static Metadata<'static>) -> bool {
         match self.interest(metadata).load(Ordering::Relaxed) {
             NEVER => false,
@@ -84,7 +84,7 @@ impl<S: Subscriber> Beside<S> {
         }
     }
 
-    /// Asks for the other one's interest, and remembers it.
+    /// Queries and caches the other subscriber's interest.
     pub(crate) fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
         let interest = self.call(|other| other.register_callsite(metadata));
         let number = if interest.is_never() {

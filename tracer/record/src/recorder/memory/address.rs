@@ -1,9 +1,9 @@
-//! Where a span lies: the ids that the recorder hands out are addresses, so that no table has to be
-//! searched to find a span again.
+//! Span addresses. The recorder's span ids are generational indices, so finding a span needs no
+//! table.
 //!
-//! `generation:39 | block:20 | cell:5`. A block counts a generation up whenever its trace is over,
-//! so an id that outlived its trace points at nothing. At a million traces a second through one and
-//! the same block, a generation comes again after six days.
+//! The layout is `generation:39 | block:20 | cell:5`. A block's generation is incremented when its
+//! trace finishes, which invalidates stale ids. At a million traces per second through a single
+//! block, the generation wraps after six days.
 
 use std::num::NonZeroU64;
 
@@ -11,38 +11,39 @@ use tracing::span::Id;
 
 const CELL_BITS: u32 = 5;
 const BLOCK_BITS: u32 = 20;
-/// How many bits a place has: a block and a cell.
+/// The width of a location (block and cell), in bits.
 pub(crate) const PLACE_BITS: u32 = BLOCK_BITS + CELL_BITS;
-/// How many bits a generation has.
+/// The width of a generation, in bits.
 pub(crate) const GENERATION_BITS: u32 = 64 - PLACE_BITS;
-/// What a generation is counted within.
+/// The mask at which generations wrap.
 pub(crate) const GENERATION_MASK: u64 = (1 << GENERATION_BITS) - 1;
 /// The most blocks that can be addressed; the last number is that of [`SpanRef::NOTHING`].
 pub(crate) const MAX_BLOCKS: usize = (1 << BLOCK_BITS) - 1;
 
-/// The address of a span; never zero, since no span lies in the first cell of a block.
+/// The address of a span. It is never zero, because a block's first cell holds no span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) struct SpanRef(pub(crate) u64);
 
 impl SpanRef {
-    /// A span that was not recorded: no room, or its trace was over.
+    /// A span that was not recorded, for lack of space or because its trace had finished.
     pub(crate) const NOTHING: SpanRef = SpanRef(u64::MAX);
 
-    /// One more span that was not recorded, which somebody else knows by this address.
-    pub(crate) fn nameless(number: u64, why: Nameless) -> Self {
+    /// Returns a distinct placeholder address for an unrecorded span that another subscriber
+    /// tracks.
+    pub(crate) fn unrecorded(number: u64, why: Unrecorded) -> Self {
         SpanRef::new(number & GENERATION_MASK, MAX_BLOCKS as u32, why as usize)
     }
 
-    /// Whether it names no span, since there was no room for it.
+    /// Whether this is a placeholder for a span that was dropped.
     #[inline]
     pub(crate) fn is_nothing(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() != Nameless::Unwanted as usize
+        self.block() as usize == MAX_BLOCKS && self.cell() != Unrecorded::Unwanted as usize
     }
 
-    /// Whether it names no span, since the recorder was not to have it.
+    /// Whether this is a placeholder for a span that was filtered out.
     #[inline]
     pub(crate) fn is_unwanted(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() == Nameless::Unwanted as usize
+        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Unwanted as usize
     }
 
     #[inline]
@@ -58,7 +59,7 @@ impl SpanRef {
         SpanRef(self.0 & !((1 << CELL_BITS) - 1) | cell as u64)
     }
 
-    /// The same place in another generation.
+    /// The same location in another generation.
     pub(crate) fn in_generation(self, generation: u64) -> Self {
         SpanRef::new(generation, self.block(), self.cell())
     }
@@ -96,21 +97,23 @@ impl SpanRef {
     }
 }
 
-/// Why a span has an address and was not recorded.
+/// The reason why a span has only a placeholder address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Nameless {
-    /// Its level or the filter says so.
+pub(crate) enum Unrecorded {
+    /// The level or the filter rejected it.
     Unwanted = 1,
-    /// There was no room.
+    /// There was no space.
     WithoutRoom = 2,
 }
 
-/// Turns addresses into the ids that other programs see, and back. Ids of a process are spread over
-/// all 64 bits (collectors sample and shard by them) and differ from those of any other process.
+/// A keyed, invertible hash from addresses to external ids.
+///
+/// It spreads ids over all 64 bits, because collectors sample and shard by them, and makes them
+/// differ between processes.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Mixer {
     key: u64,
-    /// The upper half of the trace ids that begin here.
+    /// The upper half of the ids of traces that start in this recorder.
     trace_high: u64,
 }
 
@@ -120,7 +123,7 @@ const SECOND: u64 = 0x94d0_49bb_1331_11eb;
 const FIRST_INVERSE: u64 = inverse(FIRST);
 const SECOND_INVERSE: u64 = inverse(SECOND);
 
-/// Newton's iteration: each round doubles the bits that are right.
+/// Computes the inverse modulo 2^64 by Newton's iteration. Each round doubles the correct bits.
 const fn inverse(odd: u64) -> u64 {
     let mut guess = odd;
     let mut round = 0;
@@ -136,7 +139,8 @@ impl Mixer {
         Mixer { key, trace_high: trace_high.max(1) }
     }
 
-    /// The span id of an address. Zero, which means "no span", would need one address in 2^64.
+    /// Returns the span id of an address. One address in 2^64 hashes to the invalid id zero, and
+    /// gets 1.
     pub(crate) fn span_id(self, address: SpanRef) -> u64 {
         let mut mixed = (address.0 ^ self.key).wrapping_mul(FIRST);
         mixed ^= mixed >> 32;
@@ -145,8 +149,8 @@ impl Mixer {
         mixed.max(1)
     }
 
-    /// The address behind a span id; nonsense if the id was not made here, which the generation
-    /// shows.
+    /// Returns the address of a span id. A foreign id gives garbage, which the generation check
+    /// detects.
     pub(crate) fn address(self, span_id: u64) -> SpanRef {
         let mut mixed = span_id ^ (span_id >> 32);
         mixed = mixed.wrapping_mul(SECOND_INVERSE);
@@ -165,7 +169,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_address_is_its_parts() {
+    fn address_fields_round_trip() {
         let address = SpanRef::new(GENERATION_MASK, 77, 31);
         assert_eq!(
             (address.generation(), address.block(), address.cell()),

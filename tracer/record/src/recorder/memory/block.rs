@@ -1,23 +1,21 @@
-//! A block: the fixed piece of memory that one trace is written to, and the one word that says whose
-//! it is.
+//! A block: the fixed-size buffer that holds one trace, and its lock-free ownership protocol.
 //!
-//! A block is 32 cells of 64 bytes. The first two cells are its head, the others hold entries
-//! (spans, events, links, ...), one after the other. The word [`HEAD_STATE`] of the head is
+//! A block is 32 cells of 64 bytes. The first two are the header; the rest hold consecutive entries
+//! (spans, events, links, ...). The header word [`HEAD_STATE`] is
 //!
 //! ```text
 //! generation:39 | open:1 | live:12 | next:12
 //! ```
 //!
-//! where `next` is the first cell that is free and `live` counts what keeps the trace alive: its
-//! open spans, and whoever is writing to it at this moment. One atomic addition therefore claims
-//! cells, keeps the block from being given to another trace meanwhile, and says whether it still
-//! belonged to the trace that was meant. Whoever takes `live` from one to zero closes the block in
-//! the same step and has it for itself; so any thread may end a trace, threads may come and go, and
-//! nothing is owned by a thread.
+//! where `next` is the first free cell and `live` is a reference count of the trace's open spans
+//! and current writers. A single `fetch_add` therefore claims cells, prevents reuse of the block,
+//! and reveals whether the block still belonged to the intended trace. The thread that takes `live`
+//! to zero closes the block in the same step and owns it exclusively. No block is tied to a thread:
+//! any thread may finish a trace, and threads may come and go.
 //!
-//! Every word is an atomic one, so that a reader which looks at an open trace (one that still waits)
-//! sees old or new words and never undefined behaviour; it compares generations to throw away what
-//! was torn. There is no `unsafe` here. `tracer/loom` tries every interleaving of this file.
+//! Every word is atomic, so a reader of an open trace sees old or new words, never undefined
+//! behaviour. It compares generations to discard torn reads. There is no `unsafe` here, and
+//! `tracer/loom` model-checks every interleaving of this file.
 
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::entry::{Kind, Tag};
@@ -29,7 +27,7 @@ pub(crate) const CELL_WORDS: usize = 8;
 /// Cells of a block.
 #[cfg(not(loom))]
 pub(crate) const CELLS: usize = 32;
-/// A model is small.
+/// Kept small for model checking.
 #[cfg(loom)]
 pub(crate) const CELLS: usize = 4;
 const WORDS: usize = CELLS * CELL_WORDS;
@@ -37,38 +35,39 @@ const WORDS: usize = CELLS * CELL_WORDS;
 pub(crate) const FIRST_CELL: usize = 2;
 /// The most cells that one entry may have.
 pub(crate) const MAX_CELLS: usize = CELLS - FIRST_CELL;
-/// The bytes that a block takes.
+/// The size of a block, in bytes.
 pub(crate) const BLOCK_BYTES: usize = WORDS * 8;
 
-/// Whose block it is; see the top of this file.
+/// The ownership state; see the module docs.
 pub(crate) const HEAD_STATE: usize = 0;
-/// The address of the root span, also in blocks that a long trace continues in.
+/// The address of the root span. Also set in continuation blocks.
 pub(crate) const HEAD_ROOT: usize = 1;
 /// The upper half of the trace id, if it is not made from the root's address.
 pub(crate) const HEAD_TRACE_HIGH: usize = 2;
 /// The lower half; both zero for a trace that begins here.
 pub(crate) const HEAD_TRACE_LOW: usize = 3;
-/// The block that the trace continues in, plus one; zero for none.
+/// The next continuation block, plus one; zero for none.
 pub(crate) const HEAD_CONTINUES: usize = 4;
-/// In the root's block: the block that is written to now, plus one; zero for itself.
+/// In a root block: the block being written, plus one; zero for the root block itself.
 pub(crate) const HEAD_TAIL: usize = 5;
 /// The next block in whatever list this one is in, plus one.
 pub(crate) const HEAD_LIST: usize = 6;
-/// Finished traces that share the fate of this one: the first block of a list, plus one.
+/// The list of finished traces that share this trace's sampling decision: its first block, plus
+/// one.
 pub(crate) const HEAD_ATTACHED: usize = 7;
-/// Why to keep the trace, and what else is known of it: `flags::*`.
+/// The reasons to keep the trace, and other flags; see `rules/reasons.rs`.
 pub(crate) const HEAD_FLAGS: usize = 8;
-/// The root's address while the finished trace waits for someone to link to it, else zero.
+/// The root's address while the finished trace is parked, else zero.
 pub(crate) const HEAD_PARKED: usize = 9;
-/// Spans, events and links of the trace that found no room.
+/// The number of spans, events and links dropped for lack of space.
 pub(crate) const HEAD_DROPPED: usize = 10;
 /// The generation of the last trace that was kept from this block, plus one. Outlives the trace.
 pub(crate) const HEAD_KEPT: usize = 11;
-/// The span that the root was handed over from, if that is a span of this recorder.
+/// The span that handed off the root, if it belongs to this recorder.
 pub(crate) const HEAD_FOLLOWS: usize = 12;
-/// The parent of the root in another process, as it was sent.
+/// The id of the root's remote parent, as received.
 pub(crate) const HEAD_REMOTE_PARENT: usize = 13;
-/// How many blocks came before this one in its trace.
+/// The index of this block within its trace.
 pub(crate) const HEAD_DEPTH: usize = 14;
 /// In a finished trace's root block: the first cell that is free.
 pub(crate) const HEAD_USED: usize = 15;
@@ -80,10 +79,10 @@ const GENERATION_SHIFT: u32 = 25;
 const COUNT_MASK: u64 = (1 << NEXT_BITS) - 1;
 const LIVE_ONE: u64 = 1 << LIVE_SHIFT;
 const OPEN: u64 = 1 << OPEN_SHIFT;
-/// Far from where the count would run over, however many threads come at once.
+/// The limit on `live`. It leaves ample headroom below overflow for concurrent increments.
 const MAX_LIVE: u64 = 3000;
 
-/// The word that says whose a block is.
+/// The ownership state word of a block.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct State(u64);
 
@@ -103,7 +102,7 @@ impl State {
         self.0 >> LIVE_SHIFT & COUNT_MASK
     }
 
-    /// The first free cell; beyond the end when more was asked for than there is.
+    /// The first free cell. It may exceed the block's size after an oversubscribed claim.
     #[inline]
     pub(crate) fn next(self) -> usize {
         (self.0 & COUNT_MASK) as usize
@@ -115,24 +114,24 @@ impl State {
     }
 }
 
-/// Why cells could not be had.
+/// The reason why a claim failed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Refused {
-    /// The trace is over.
+    /// The trace has finished.
     Over,
-    /// The trace ended at this very moment. Another one may have the block by now, and one more is
-    /// counted live in it: [`Block::release`] is due.
+    /// The trace finished during the claim. The block may already belong to another trace, and its
+    /// `live` count was incremented: the caller must call [`Block::release`].
     JustOver,
-    /// So many spans are open that no more can be counted.
+    /// The `live` count is at its limit.
     TooManyOpen,
 }
 
 /// Cells that were claimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Cells {
-    /// The first of them.
+    /// The first cell.
     pub(crate) first: usize,
-    /// How many there are: at least as many as were needed, or none if the block is full.
+    /// The number of cells: at least as many as needed, or zero if the block is full.
     pub(crate) count: usize,
 }
 
@@ -151,10 +150,10 @@ impl Block {
         Block { words: std::array::from_fn(|_| AtomicU64::new(0)) }
     }
 
-    /// A word of the head, or of a cell: `cell * CELL_WORDS + n`.
+    /// Returns the word at `index`, which is `cell * CELL_WORDS + n`.
     #[inline(always)]
     pub(crate) fn word(&self, index: usize) -> &AtomicU64 {
-        // The mask changes no index that is in use and spares the check.
+        // The mask changes no valid index, and eliminates the bounds check.
         &self.words[index & (WORDS - 1)]
     }
 
@@ -175,13 +174,13 @@ impl Block {
         &self.words.as_chunks().0[cell & (CELLS - 1)]
     }
 
-    /// The words from `first` up to that of cell `end`; none if there are no such.
+    /// Returns the words from index `first` up to cell `end`; empty if out of range.
     #[inline(always)]
     pub(crate) fn words(&self, first: usize, end: usize) -> &[AtomicU64] {
         self.words.get(first..end * CELL_WORDS).unwrap_or_default()
     }
 
-    /// Writes words that follow one another, and that are the thread's own.
+    /// Copies thread-local words into the block, starting at `index`.
     #[inline]
     pub(crate) fn copy_in(&self, index: usize, words: &[OwnWord]) {
         let places = self.words.get(index..).unwrap_or_default();
@@ -195,30 +194,34 @@ impl Block {
         State(self.word(HEAD_STATE).load(Ordering::Acquire))
     }
 
-    /// Opens a block that nobody has, for a trace whose first entry takes `cells`; it begins with
-    /// one that is live: the root span, or in a block that a trace continues in, the trace itself.
-    /// The generation of the block.
+    /// Opens an unowned block for a trace whose first entry takes `cells`, and returns its
+    /// generation.
+    ///
+    /// It starts with one live reference: the root span, or the trace itself in a continuation
+    /// block.
     #[inline]
     pub(crate) fn open(&self, cells: usize) -> u64 {
         let word = self.word(HEAD_STATE);
         let mut old = word.load(Ordering::Relaxed);
         loop {
-            // Latecomers of an older trace may be adding and taking off their one just now: it is
-            // counted on, not overwritten. What they add to `next` would be wrong, so it is set.
+            // Late writers of an older trace may be incrementing and decrementing `live`, so add to
+            // it instead of overwriting it. Their additions to `next` are invalid, so reset that.
             let new = (old & !COUNT_MASK | OPEN) + LIVE_ONE + (FIRST_CELL + cells) as u64;
             match word.compare_exchange_weak(old, new, Ordering::AcqRel, Ordering::Relaxed) {
                 Ok(_) => break,
                 Err(now) => old = now,
             }
         }
-        // Whoever sees a word of the new trace must also see that the old one is over.
+        // A reader that sees a word of the new trace must also see that the old one has finished.
         fence(Ordering::Release);
         State(old).generation()
     }
 
-    /// Counts `live` more live, if the block still belongs to `generation`, and claims `needed`
-    /// cells, or more of them up to `wanted`. The trace stays alive until [`release`](Self::release)
-    /// of as many, also if the block is full.
+    /// Adds `live` references if the block still belongs to `generation`, and claims between
+    /// `needed` and `wanted` cells.
+    ///
+    /// The trace stays alive until as many are passed to [`release`](Self::release), even if the
+    /// block is full.
     #[inline(always)]
     pub(crate) fn claim(
         &self,
@@ -228,7 +231,7 @@ impl Block {
         live: u64,
     ) -> Result<Cells, Refused> {
         let word = self.word(HEAD_STATE);
-        // Most that comes too late is turned away here, without disturbing the present owner.
+        // Reject most late claims here, without disturbing the current owner.
         let seen = State(word.load(Ordering::Relaxed));
         if !seen.is_of(generation) {
             return Err(Refused::Over);
@@ -238,7 +241,7 @@ impl Block {
         }
         let count = granted(seen, needed, wanted);
         let old = State(word.fetch_add(live * LIVE_ONE + count as u64, Ordering::AcqRel));
-        let cells = cut_to_block(old, needed, count);
+        let cells = clip_to_block(old, needed, count);
         if !old.is_of(generation) {
             if old.is_open() {
                 // These cells now belong to a trace that will not fill them.
@@ -256,12 +259,12 @@ impl Block {
             0 => Cells::NONE,
             count => {
                 let old = State(word.fetch_add(count as u64, Ordering::AcqRel));
-                cut_to_block(old, needed, count)
+                clip_to_block(old, needed, count)
             }
         }
     }
 
-    /// Counts more live in a trace that the caller knows to be alive; `false` if that are too many.
+    /// Adds `live` references to a trace known to be alive. Returns `false` at the limit.
     pub(crate) fn hold(&self, live: u64) -> bool {
         let word = self.word(HEAD_STATE);
         if State(word.load(Ordering::Relaxed)).live() >= MAX_LIVE {
@@ -271,9 +274,10 @@ impl Block {
         true
     }
 
-    /// Takes `live` off that were live, and gives the cells `unused` back if they were the last that
-    /// were claimed. When nothing is live any more, the block is closed in the same step: the caller
-    /// alone has it, and gets what the state was.
+    /// Drops `live` references, and returns the `unused` cells if they were the last ones claimed.
+    ///
+    /// If no reference remains, the block is closed in the same step. The caller then owns it
+    /// exclusively and gets its final state.
     #[inline(always)]
     pub(crate) fn release(&self, live: u64, unused: Cells) -> Option<State> {
         let word = self.word(HEAD_STATE);
@@ -291,14 +295,14 @@ impl Block {
         }
     }
 
-    /// Closes a block that a finished trace has continued in.
+    /// Closes a continuation block of a finished trace.
     pub(crate) fn close(&self) {
         let word = self.word(HEAD_STATE);
         let mut old = word.load(Ordering::Relaxed);
         loop {
-            // Latecomers may be counted live at this moment, and will take that off again.
-            let latecomers = (old & (COUNT_MASK << LIVE_SHIFT)) - LIVE_ONE;
-            let new = closed(old) | latecomers;
+            // Preserve the references of late writers, which will still drop them.
+            let late_writers = (old & (COUNT_MASK << LIVE_SHIFT)) - LIVE_ONE;
+            let new = closed(old) | late_writers;
             match word.compare_exchange_weak(old, new, Ordering::AcqRel, Ordering::Relaxed) {
                 Ok(_) => return,
                 Err(now) => old = now,
@@ -306,13 +310,13 @@ impl Block {
         }
     }
 
-    /// Says of cells of the present trace that nothing is in them. One must be counted live.
+    /// Marks cells of the current trace as empty. The caller must hold a live reference.
     #[inline(always)]
     pub(crate) fn write_hole(&self, cells: Cells) {
         self.write_hole_of(State(self.get(HEAD_STATE)).generation(), cells);
     }
 
-    /// The same, for whoever knows the generation.
+    /// Marks cells as empty, for a caller that knows the generation.
     #[inline(always)]
     pub(crate) fn write_hole_of(&self, generation: u64, cells: Cells) {
         if cells.count > 0 {
@@ -328,13 +332,13 @@ impl Block {
     }
 }
 
-/// The state after the last one that was live: the next generation, closed and empty.
+/// Returns the state after the last reference is dropped: the next generation, closed and empty.
 #[inline]
 fn closed(state: u64) -> u64 {
     ((State(state).generation() + 1) & GENERATION_MASK) << GENERATION_SHIFT
 }
 
-/// How many cells can be had, of those that are wanted; none if fewer than needed are left.
+/// Returns the number of cells available, up to `wanted`; zero if fewer than `needed` remain.
 #[inline(always)]
 fn granted(state: State, needed: usize, wanted: usize) -> usize {
     match CELLS.checked_sub(state.next()) {
@@ -343,9 +347,10 @@ fn granted(state: State, needed: usize, wanted: usize) -> usize {
     }
 }
 
-/// Of the `count` cells from `old.next()` on, those that the block has: others may have been first.
+/// Clips a claim of `count` cells at `old.next()` to the block, since other claims may have come
+/// first.
 #[inline(always)]
-fn cut_to_block(old: State, needed: usize, count: usize) -> Cells {
+fn clip_to_block(old: State, needed: usize, count: usize) -> Cells {
     match granted(old, needed, count) {
         0 => Cells::NONE,
         count => Cells { first: old.next(), count },

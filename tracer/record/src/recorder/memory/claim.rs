@@ -1,4 +1,4 @@
-//! How an entry gets its cells, and how a trace stays alive while they are written.
+//! Allocates cells for an entry, and keeps the trace alive while they are written.
 //!
 //! ```text
 //! the thread has a lease of the trace (lease.rs)    -> its cells and counts, without an atomic operation
@@ -15,42 +15,43 @@ use crate::recorder::memory::pool::{OnEnd, Pool};
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread::Thread;
 
-/// Where an entry may be written.
+/// The location claimed for an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Place {
-    /// The block of the trace's root, whose `live` was counted up.
+    /// The trace's root block, whose `live` count was incremented.
     pub(crate) root: u32,
     /// The block to write to, in its present generation, and the first of the cells.
     pub(crate) at: SpanRef,
 }
 
-/// Why there is no place.
+/// The reason why no location could be claimed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum NoPlace {
-    /// The trace is over.
+    /// The trace has finished.
     Over,
-    /// The trace has as many blocks, or as many open spans, as it may have.
+    /// The trace has reached its limit of blocks or open spans.
     TraceFull,
     /// No block is free.
     PoolEmpty,
 }
 
-/// What is to be claimed.
+/// A claim request.
 #[derive(Clone, Copy)]
 struct Wanted {
     /// A span of the trace.
     within: SpanRef,
-    /// The trace's root, as that span's block says.
+    /// The trace's root, according to that span's block.
     root: SpanRef,
-    /// Cells: all of them for an entry, whatever is left for a lease.
+    /// The number of cells: exact for an entry, an upper bound for a lease.
     cells: usize,
-    /// Counts of "live": one for an entry, more for a lease.
+    /// The number of live references: one for an entry, more for a lease.
     live: u32,
 }
 
 impl Pool {
-    /// Cells for an entry of the trace that `within` belongs to, which stays alive until
-    /// [`release`](Self::release) of the place's root. With no cells, only that.
+    /// Claims cells for an entry in the trace of `within`, which stays alive until
+    /// [`release`](Self::release) is called with the returned root. With zero cells, it only takes
+    /// the reference.
     #[inline]
     pub(crate) fn claim(
         &self,
@@ -65,7 +66,7 @@ impl Pool {
         }
         let block = self.find(within).ok_or(NoPlace::Over)?;
         let root = SpanRef(block.get(HEAD_ROOT));
-        // What a thread leases stays alive, so `within` still belonged to it just now.
+        // A leased trace stays alive, so `within` still belonged to it when the root was read.
         if lease.is_of(self, root) {
             return self.claim_leased(root, cells, thread);
         }
@@ -92,13 +93,13 @@ impl Pool {
         }
     }
 
-    /// Whether the thread has no lease, and is in that span.
+    /// Whether the thread has no lease and `span` is its current span.
     #[inline(always)]
     pub(crate) fn may_lease(&self, thread: &Thread, span: SpanRef) -> bool {
         thread.lease.is_none() && thread.current(self.number) == Some(span)
     }
 
-    /// Takes a lease of the trace of `span`, which lasts until the thread leaves that span.
+    /// Leases the trace of `span` until the thread exits that span.
     pub(crate) fn lease(
         &self,
         span: SpanRef,
@@ -109,13 +110,13 @@ impl Pool {
         let root = SpanRef(block.get(HEAD_ROOT));
         let wanted = Wanted { within: span, root, cells: LEASED_CELLS, live: LEASED_LIVE };
         let cells = self.claim_shared(wanted, on_end)?;
-        // If there are no cells left, the trace goes on in another block when some are needed.
+        // If no cells are left, a continuation block is added on demand.
         thread.lease.begin(self, root, cells, thread.depth());
         Ok(())
     }
 
-    /// Counts live in the trace and claims cells of its first block: as many as are wanted, or those
-    /// that are left.
+    /// Takes live references and claims cells in the root block: as many as wanted, or those that
+    /// remain.
     #[inline(always)]
     fn claim_shared(
         &self,
@@ -135,8 +136,8 @@ impl Pool {
                 return Err(NoPlace::Over);
             }
         };
-        // The trace of `root` is alive from here on. But `within` may have ended before the root
-        // was read, and then this is the root of another trace.
+        // The trace of `root` is now pinned. But `within` may have finished before the root was
+        // read, in which case this is the root of another trace.
         if block.state().generation() != within.generation() {
             root_block.write_hole(claimed);
             self.release_shared(root.block(), live, Cells::NONE, on_end);
@@ -163,7 +164,7 @@ impl Pool {
     #[cold]
     fn extend_lease(&self, root: SpanRef, cells: usize, thread: &Thread) -> Result<Place, NoPlace> {
         let root_block = self.block(root.block());
-        // What is left of the old cells says already that it is empty.
+        // The remaining old cells are already marked as a hole.
         let wanted = cells + LEASED_CELLS;
         let further = match root_block.claim_more(cells, wanted) {
             Cells::NONE => self.claim_further(root, cells, wanted, thread),
@@ -182,7 +183,7 @@ impl Pool {
         }
     }
 
-    /// Cells beyond the root's block, in one that the trace continues in.
+    /// Claims cells in a continuation block, adding one if necessary.
     #[cold]
     fn claim_further(
         &self,
@@ -220,14 +221,14 @@ impl Pool {
             if word.compare_exchange(tail, new, Ordering::AcqRel, Ordering::Acquire).is_ok() {
                 tail_block.word(HEAD_CONTINUES).store(new, Ordering::Release);
             } else {
-                // Another thread was first.
+                // Another thread won the race.
                 block.close();
                 self.give_back(number, list);
             }
         }
     }
 
-    /// Takes one off that was live in the trace of block `root`; the last one ends the trace.
+    /// Drops one live reference to the trace of block `root`. The last one finishes the trace.
     #[inline(always)]
     pub(crate) fn release(&self, root: u32, thread: &Thread, on_end: &impl OnEnd) {
         if thread.lease.is_of_block(self, root) {
@@ -244,7 +245,7 @@ impl Pool {
         }
     }
 
-    /// Gives back what is left of the thread's lease.
+    /// Returns the unused part of the thread's lease.
     #[inline(never)]
     pub(crate) fn end_lease(&self, thread: &Thread, on_end: &impl OnEnd) {
         let (root, live, unused) = thread.lease.end();

@@ -1,10 +1,10 @@
-//! A trace copied out of its blocks, word by word.
+//! Copies a trace out of its blocks.
 //!
-//! A finished one is the reader's alone. One that is still open may change meanwhile: it may grow, and
-//! it may end, after which its blocks are soon another trace's. So the copy counts only if the trace
-//! was the same before and after; a word of a later trace that got into it shows in the generation,
-//! which changed before that word was written ([`Block::open`](crate::recorder::memory::block::Block::open) has the other
-//! half of that order). `tracer/loom` tries it.
+//! The reader owns a finished trace exclusively. An open trace may grow during the copy, or finish
+//! and have its blocks reused. As with a seqlock, the copy is valid only if the generation is the
+//! same before and after. The generation changes before any word of a later trace is written
+//! ([`Block::open`](crate::recorder::memory::block::Block::open) has the matching release fence),
+//! so a torn copy is detected. `tracer/loom` model-checks this.
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{CELL_WORDS, CELLS, FIRST_CELL, HEAD_ROOT, HEAD_USED};
@@ -19,7 +19,7 @@ pub(crate) struct Copied {
     pub(crate) blocks: Vec<CopiedBlock>,
 }
 
-/// One of these blocks, in the generation in which it was copied.
+/// A copy of one block, with its generation at that time.
 pub(crate) struct CopiedBlock {
     pub(crate) number: u32,
     pub(crate) generation: u64,
@@ -27,19 +27,19 @@ pub(crate) struct CopiedBlock {
     words: Vec<u64>,
 }
 
-/// Copies a finished trace, which is the caller's alone.
+/// Copies a finished trace that the caller owns exclusively.
 pub(crate) fn copy_finished(pool: &Pool, root_block: u32) -> Copied {
     let root = SpanRef(pool.block(root_block).get(HEAD_ROOT));
     let used = pool.block(root_block).get(HEAD_USED) as usize;
     copy(pool, root, used)
 }
 
-/// Copies a trace that may go on meanwhile; `None` if it ended before it was copied whole.
+/// Copies an open trace. Returns `None` if it finished before the copy was complete.
 pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<Copied> {
     let block = pool.block(root_block);
     let before = block.state();
     let root = SpanRef(block.get(HEAD_ROOT));
-    // A block that a trace continues in comes with that trace.
+    // A continuation block is copied with its root block.
     if !before.is_open() || root.block() != root_block || root.generation() != before.generation() {
         return None;
     }
@@ -49,8 +49,8 @@ pub(crate) fn copy_open(pool: &Pool, root_block: u32) -> Option<Copied> {
     (after.is_open() && after.generation() == before.generation()).then_some(copied)
 }
 
-/// Copies the blocks as they are just now; for whoever has the trace for itself, or checks afterwards
-/// that it still was the same.
+/// Copies the blocks without validation. The caller must own the trace or validate the copy
+/// afterwards.
 pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> Copied {
     let root_block = pool.block(root.block());
     let head = std::array::from_fn(|word| root_block.get(word));
@@ -62,7 +62,7 @@ pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> Copied {
             let state = block.state();
             (state.generation(), state.next().min(CELLS))
         };
-        // Tags before the rest: what a tag announces was written before it.
+        // Acquire the tags first: an entry is written before its tag is published.
         let tags: Vec<u64> =
             (0..used).map(|cell| block.word(cell * CELL_WORDS).load(Ordering::Acquire)).collect();
         let mut words: Vec<u64> = (0..used * CELL_WORDS).map(|word| block.get(word)).collect();
@@ -75,7 +75,7 @@ pub(crate) fn copy(pool: &Pool, root: SpanRef, used: usize) -> Copied {
 }
 
 impl Copied {
-    /// The address of a span of this trace, by its place.
+    /// Returns the full address of a span of this trace, given its location.
     pub(crate) fn address(&self, place: SpanRef) -> SpanRef {
         let block = self.blocks.iter().find(|block| block.number == place.block());
         let generation = block.map_or(self.root.generation(), |block| block.generation);
@@ -94,7 +94,7 @@ impl CopiedBlock {
                 && tag.cells() > 0
                 && cell + tag.cells() <= self.used;
             if !is_whole {
-                // Not written yet; what lies behind cannot be found.
+                // Not published yet, so later entries cannot be located.
                 return None;
             }
             let words = self.words.get(start..start + tag.cells() * CELL_WORDS)?;

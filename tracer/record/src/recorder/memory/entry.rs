@@ -1,7 +1,7 @@
-//! Entries: what stands in the cells of a block, from the second cell on.
+//! The layout of the entries that follow a block's header.
 //!
-//! Each entry takes whole cells and begins with a [`Tag`], which is written last: a tag of the
-//! block's present generation says that the rest of the entry is there.
+//! Each entry occupies whole cells and starts with a [`Tag`], which is written last. A tag with the
+//! block's current generation means that the entry is complete.
 //!
 //! | word | span | event | record | link | marks |
 //! |---|---|---|---|---|---|
@@ -25,9 +25,9 @@ pub(crate) const START: usize = 2;
 pub(crate) const END: usize = 3;
 /// The words of a span before its fields.
 pub(crate) const SPAN_WORDS: usize = 4;
-/// The callsite of events and records; of a link, its flags; of marks, how many there are.
+/// The callsite of an event or record, the flags of a link, or the number of marks.
 pub(crate) const CALLSITE: usize = 1;
-/// The word of every entry but a span that names its span.
+/// In entries other than spans, the word with the address of the owning span.
 pub(crate) const SPAN: usize = 2;
 pub(crate) const EVENT_TIME: usize = 3;
 pub(crate) const EVENT_WORDS: usize = 4;
@@ -38,11 +38,11 @@ pub(crate) const LINK_SPAN: usize = 5;
 pub(crate) const LINK_WORDS: usize = 6;
 pub(crate) const MARKS_BASE: usize = 3;
 pub(crate) const MARKS_WORDS: usize = 4;
-/// The cells of an entry of marks, and how many it holds.
+/// The size of a marks entry in cells; `MAX_MARKS` is its capacity.
 pub(crate) const MARKS_CELLS: usize = 2;
 pub(crate) const MAX_MARKS: usize = MARKS_CELLS * CELL_WORDS - MARKS_WORDS;
 
-/// What an entry is.
+/// The type of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     Span,
@@ -50,7 +50,7 @@ pub(crate) enum Kind {
     Record,
     Link,
     Marks,
-    /// Cells that were claimed for a trace that had ended.
+    /// Cells that were claimed but hold no entry.
     Hole,
 }
 
@@ -111,20 +111,22 @@ impl Tag {
 
 const HANDLES_BITS: u32 = 64 - PLACE_BITS - CALLSITE_BITS;
 const CALLSITE_BITS: u32 = 16;
-/// From so many handles on a span is never closed: rather that than a count that runs over. That many
-/// handles take more memory than the recorder.
-const FOREVER: u64 = 1 << (HANDLES_BITS - 1);
+/// The handle count saturates here: the span is never closed, which is safer than an overflow. That
+/// many handles take more memory than the recorder.
+const SATURATED_HANDLES: u64 = 1 << (HANDLES_BITS - 1);
 
-/// What a span is tied to: `parent's block:20 | parent's cell:5 | callsite:16 | handles:23`. Of its
-/// parent's address only the place is kept: both are of one trace, which knows its generations.
+/// A span's parent, callsite and handle count:
+/// `parent's block:20 | parent's cell:5 | callsite:16 | handles:23`.
+///
+/// The parent's generation is omitted, because it can be recovered from the trace's blocks.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct HandleCount(pub(crate) u64);
 
 impl HandleCount {
-    /// One more handle, as a number to add.
+    /// The increment for one handle.
     pub(crate) const HANDLE: u64 = 1;
 
-    /// A new span's, with one handle; a root's parent is zero.
+    /// Creates the word for a new span with one handle. `parent` is zero for a root span.
     #[inline(always)]
     pub(crate) fn new(callsite: u32, parent: u64) -> Self {
         let callsite = u64::from(callsite) & ((1 << CALLSITE_BITS) - 1);
@@ -142,7 +144,7 @@ impl HandleCount {
         self.0 >> (64 - PLACE_BITS) == 0
     }
 
-    /// The place of its parent, without a generation; none for a root.
+    /// Returns the parent's location, without a generation; `None` for a root span.
     pub(crate) fn parent(self) -> Option<SpanRef> {
         (!self.is_root()).then_some(SpanRef(self.0 >> (64 - PLACE_BITS)))
     }
@@ -152,20 +154,20 @@ impl HandleCount {
         self.0 & ((1 << HANDLES_BITS) - 1)
     }
 
-    /// Whether it has so many handles that they are not counted any more.
+    /// Whether the handle count has saturated.
     #[inline(always)]
-    pub(crate) fn is_forever(self) -> bool {
-        self.handles() >= FOREVER
+    pub(crate) fn is_saturated(self) -> bool {
+        self.handles() >= SATURATED_HANDLES
     }
 
-    /// Without any handle.
+    /// Returns the word with a handle count of zero.
     #[inline(always)]
     pub(crate) fn closed(self) -> Self {
         HandleCount(self.0 & !((1 << HANDLES_BITS) - 1))
     }
 }
 
-/// How many cells an entry of so many words takes.
+/// Returns the number of cells that `words` words occupy.
 #[inline(always)]
 pub(crate) fn cells_of(words: usize) -> usize {
     words.div_ceil(CELL_WORDS)
@@ -176,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ties_are_their_parts() {
+    fn handle_count_fields_round_trip() {
         let parent = SpanRef::new(12_345, 0xabcde, 31);
         let ties = HandleCount::new(4095, parent.0);
         assert_eq!((ties.callsite(), ties.handles(), ties.is_root()), (4095, 1, false));
@@ -187,14 +189,15 @@ mod tests {
     }
 
     #[test]
-    fn handles_beyond_counting_touch_nothing_else() {
+    fn saturated_handle_count_preserves_other_fields() {
         let parent = SpanRef::new(9, 1, 2);
-        let many =
-            HandleCount(HandleCount::new(3, parent.0).0 + (FOREVER - 2) * HandleCount::HANDLE);
-        assert!(!many.is_forever());
-        // Threads that looked at the same time may all add one more.
+        let many = HandleCount(
+            HandleCount::new(3, parent.0).0 + (SATURATED_HANDLES - 2) * HandleCount::HANDLE,
+        );
+        assert!(!many.is_saturated());
+        // Threads that checked concurrently may each add one more.
         let more = HandleCount(many.0 + 1_000_000 * HandleCount::HANDLE);
-        assert!(more.is_forever());
+        assert!(more.is_saturated());
         assert_eq!((more.callsite(), more.parent().map(SpanRef::block)), (3, Some(1)));
     }
 }

@@ -1,12 +1,12 @@
-//! Writes the fields of an entry, as words.
+//! Encodes the fields of an entry as words.
 //!
-//! A field is one word, `index:8 | type:8 | bytes:16 | inline:32`, and the words that its type asks
-//! for. Small integers and truth values stand inline; a text begins inline and goes on in the words
-//! that follow, and may be as long as [`MAX_TEXT_BYTES`].
+//! A field is a header word, `index:8 | type:8 | bytes:16 | inline:32`, followed by the words that
+//! its type needs. Small integers and booleans are inline. A string starts inline and continues in
+//! the following words, up to [`MAX_TEXT_BYTES`].
 //!
-//! They are written where they stay, if the thread has leased cells of the trace and they fit; else,
-//! and as soon as a value has to be formatted, which may record something itself, into the thread's
-//! memory (`scratch.rs`), from where they are copied.
+//! Fields are written in place if they fit the thread's leased cells. Otherwise they go to the
+//! thread's scratch buffer (`scratch/`) and are copied later. They also move there as soon as a
+//! value must be formatted, because formatting may itself record.
 
 use std::error::Error;
 use std::fmt;
@@ -16,26 +16,26 @@ use tracing::field::{Field, Visit};
 
 use crate::recorder::memory::scratch::Scratch;
 
-/// The most bytes of one text; longer ones are cut there.
+/// Maximum length of a string in bytes. Longer ones are truncated.
 pub(crate) const MAX_TEXT_BYTES: usize = 1024;
-/// Bytes of a text in the field's first word.
+/// The number of string bytes stored in the header word.
 pub(crate) const INLINE_BYTES: usize = 4;
 
-/// How a field is written.
+/// The encoding of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Type {
     /// An integer of 32 bits, inline.
     Small,
     /// A signed integer, in one word.
     Int,
-    /// An unsigned integer beyond the signed ones, in one word.
+    /// An unsigned integer above `i64::MAX`, in one word.
     Big,
     Float,
     Bool,
     Text,
-    /// A text of which the end is missing.
+    /// A truncated string.
     CutText,
-    /// How many fields found no room, inline.
+    /// The number of fields dropped for lack of space, inline.
     Dropped,
 }
 
@@ -57,14 +57,14 @@ impl Type {
     }
 }
 
-/// How many words of a field follow on its first, which says how many bytes it has: all but the
-/// [`INLINE_BYTES`] of a text, and the eight of a large number.
+/// Returns the number of words after a field's header, from its byte count. They hold all but
+/// [`INLINE_BYTES`] of a string, or the eight bytes of a large number.
 #[inline(always)]
 pub(crate) fn further_words(head: u64) -> usize {
     ((head >> 16 & 0xffff) as usize + 8 - INLINE_BYTES - 1) / 8
 }
 
-/// A field's first word.
+/// Builds a field's header word.
 #[inline(always)]
 fn head(index: usize, of: Type, bytes: usize, inline: u32) -> u64 {
     (index as u64 & 0xff) | (of as u64) << 8 | (bytes as u64) << 16 | u64::from(inline) << 32
@@ -73,7 +73,7 @@ fn head(index: usize, of: Type, bytes: usize, inline: u32) -> u64 {
 /// Writes fields.
 pub(crate) struct Fields<'a> {
     scratch: &'a Scratch,
-    /// All words that there are for them, and those that are free.
+    /// The whole buffer; `rest` is its unused tail.
     words: &'a [AtomicU64],
     rest: &'a [AtomicU64],
     is_in_place: bool,
@@ -81,31 +81,31 @@ pub(crate) struct Fields<'a> {
 }
 
 impl<'a> Fields<'a> {
-    /// A writer to `words`, which are those of a block, or of `scratch`.
+    /// Creates a writer to `words`, which belong to a block or to `scratch`.
     #[inline(always)]
     pub(crate) fn new(scratch: &'a Scratch, words: &'a [AtomicU64], is_in_place: bool) -> Self {
         Fields { scratch, words, rest: words, is_in_place, dropped: 0 }
     }
 
-    /// Whether the fields stand where they stay.
+    /// Whether the fields were written directly into a block.
     #[inline(always)]
     pub(crate) fn is_in_place(&self) -> bool {
         self.is_in_place
     }
 
-    /// How many words are written.
+    /// Returns the number of words written.
     #[inline(always)]
     pub(crate) fn used(&self) -> usize {
         self.words.len() - self.rest.len()
     }
 
-    /// Completes the fields in the thread's memory; how many words they take.
+    /// Completes the fields in the scratch buffer, and returns their length in words.
     #[inline]
     pub(crate) fn finish(&mut self) -> usize {
         let used = self.used();
-        // Five values that record while they are formatted, one inside the other, and all full: then
-        // even this is not said.
-        match self.scratch.behind_others().get(used).filter(|_| self.dropped > 0) {
+        // If five nested values record while being formatted and fill the buffer, even the count of
+        // dropped fields is lost.
+        match self.scratch.free_tail().get(used).filter(|_| self.dropped > 0) {
             Some(word) => {
                 set(word, head(0, Type::Dropped, 0, self.dropped));
                 used + 1
@@ -114,7 +114,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// Whether one of `fields`, a bit each, was written, of which `count` words are.
+    /// Whether the first `count` words contain a field from the bitmask `fields`.
     #[inline]
     pub(crate) fn has_any(&self, fields: u64, count: usize) -> bool {
         let words = self.written(count);
@@ -129,16 +129,16 @@ impl<'a> Fields<'a> {
         false
     }
 
-    /// What was written, which is `count` words.
+    /// Returns the first `count` words written.
     #[inline]
     pub(crate) fn written(&self, count: usize) -> &[AtomicU64] {
-        let words = if self.is_in_place { self.words } else { self.scratch.behind_others() };
+        let words = if self.is_in_place { self.words } else { self.scratch.free_tail() };
         words.get(..count).unwrap_or_default()
     }
 
-    /// Goes on in the thread's memory.
+    /// Moves the fields to the scratch buffer and continues there.
     #[cold]
-    fn leave_place(&mut self) {
+    fn spill_to_scratch(&mut self) {
         let used = self.used();
         let room = self.scratch.room();
         for (to, from) in room.iter().zip(&self.words[..used]) {
@@ -148,7 +148,7 @@ impl<'a> Fields<'a> {
         self.is_in_place = false;
     }
 
-    /// The next `COUNT` words; none if there are not so many.
+    /// Takes the next `COUNT` words, or returns `None` if fewer remain.
     #[inline(always)]
     fn next<const COUNT: usize>(&mut self) -> Option<&'a [AtomicU64; COUNT]> {
         let (words, rest) = self.rest.split_first_chunk()?;
@@ -160,14 +160,14 @@ impl<'a> Fields<'a> {
     fn one(&mut self, word: u64) {
         match self.next() {
             Some([place]) => set(place, word),
-            None => self.one_elsewhere(word),
+            None => self.one_slow(word),
         }
     }
 
     #[cold]
-    fn one_elsewhere(&mut self, word: u64) {
+    fn one_slow(&mut self, word: u64) {
         if self.is_in_place {
-            self.leave_place();
+            self.spill_to_scratch();
             return self.one(word);
         }
         self.dropped += 1;
@@ -180,14 +180,14 @@ impl<'a> Fields<'a> {
                 set(first, word);
                 set(second, value);
             }
-            None => self.two_elsewhere(word, value),
+            None => self.two_slow(word, value),
         }
     }
 
     #[cold]
-    fn two_elsewhere(&mut self, word: u64, value: u64) {
+    fn two_slow(&mut self, word: u64, value: u64) {
         if self.is_in_place {
-            self.leave_place();
+            self.spill_to_scratch();
             return self.two(word, value);
         }
         self.dropped += 1;
@@ -201,14 +201,14 @@ impl<'a> Fields<'a> {
                 set(second, value);
                 set(third, further);
             }
-            None => self.three_elsewhere(word, value, further),
+            None => self.three_slow(word, value, further),
         }
     }
 
     #[cold]
-    fn three_elsewhere(&mut self, word: u64, value: u64, further: u64) {
+    fn three_slow(&mut self, word: u64, value: u64, further: u64) {
         if self.is_in_place {
-            self.leave_place();
+            self.spill_to_scratch();
             return self.three(word, value, further);
         }
         self.dropped += 1;
@@ -240,7 +240,7 @@ impl<'a> Fields<'a> {
         self.one(head(index, Type::Bool, 0, u32::from(value)));
     }
 
-    /// Most texts are names and short values: they are written without a loop.
+    /// Writes a string. Most are names or short values, which take a loop-free path.
     #[inline]
     pub(crate) fn text(&mut self, index: usize, value: &str) {
         let bytes = value.as_bytes();
@@ -265,7 +265,7 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A longer text; most fit, and then are whole words.
+    /// Writes a long string, word by word if it fits.
     #[inline(never)]
     fn long_text(&mut self, index: usize, value: &str) {
         let bytes = value.as_bytes();
@@ -274,8 +274,8 @@ impl<'a> Fields<'a> {
         match split.and_then(|(words, rest)| Some((words.split_first()?, rest))) {
             Some(((head_word, words), rest)) if bytes.len() <= MAX_TEXT_BYTES => {
                 set(head_word, head(index, Type::Text, bytes.len(), first_bytes(bytes)));
-                // There are at least eight bytes: the last of them at once, and away with what stands
-                // in front of those that are left.
+                // There are at least eight bytes, so load the last eight at once and shift out
+                // those already written.
                 let last = bytes.last_chunk().map_or(0, |last| u64::from_le_bytes(*last));
                 let mut left = after;
                 for word in words {
@@ -290,14 +290,14 @@ impl<'a> Fields<'a> {
                 self.rest = rest;
             }
             _ if self.is_in_place => {
-                self.leave_place();
+                self.spill_to_scratch();
                 self.long_text(index, value);
             }
             _ => self.cut_text(index, value),
         }
     }
 
-    /// As much of a text as there is room for.
+    /// Writes a string truncated to the remaining space.
     #[cold]
     fn cut_text(&mut self, index: usize, value: &str) {
         let text = cut(value, self.room());
@@ -310,7 +310,7 @@ impl<'a> Fields<'a> {
         set(word, head(index, Type::CutText, text.len(), inline));
     }
 
-    /// How many bytes of text fit.
+    /// Returns the number of string bytes that still fit.
     fn room(&self) -> usize {
         match self.rest.len().checked_sub(1) {
             Some(words) => (INLINE_BYTES + words * 8).min(MAX_TEXT_BYTES),
@@ -318,10 +318,10 @@ impl<'a> Fields<'a> {
         }
     }
 
-    /// A text that is made piece by piece.
+    /// Writes a formatted string.
     pub(crate) fn formatted(&mut self, index: usize, text: fmt::Arguments<'_>) {
         if self.is_in_place {
-            self.leave_place();
+            self.spill_to_scratch();
         }
         let Some(word) = self.rest.first() else {
             self.dropped += 1;
@@ -341,7 +341,7 @@ fn set(word: &AtomicU64, value: u64) {
     word.store(value, Ordering::Relaxed);
 }
 
-/// The bytes of a text that stand in the field's first word.
+/// Returns the bytes of a string that are stored inline.
 #[inline(always)]
 fn first_bytes(text: &[u8]) -> u32 {
     match *text {
@@ -353,7 +353,7 @@ fn first_bytes(text: &[u8]) -> u32 {
     }
 }
 
-/// The beginning of a text that fits, at a character's boundary.
+/// Truncates a string to at most `room` bytes, at a character boundary.
 #[inline(always)]
 pub(crate) fn cut(text: &str, room: usize) -> &str {
     if text.len() <= room {

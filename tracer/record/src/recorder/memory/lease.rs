@@ -1,12 +1,12 @@
-//! What a thread has taken of a trace in advance, so that it need not ask for every span.
+//! Thread-local leases, which amortize the atomic operations of claiming cells.
 //!
-//! A claim of cells is one atomic addition, and each release another. Within a span that it is in, a
-//! thread does many of both, one after the other; so it then takes a **lease**: some cells more than
-//! it needs, and some counts of "live" in advance, which its next claims come out of and its releases
-//! go back to without any atomic operation. The lease ends when the thread leaves the span in which
-//! it was taken: what is left goes back. So a thread that waits outside of any span holds nothing.
+//! Each claim and each release is an atomic operation, and a thread does many of both inside an
+//! entered span. It therefore takes a **lease**: a batch of cells and live references, from which
+//! later claims and releases are served without atomics. The lease ends when the thread exits the
+//! span in which it was taken, and the remainder is returned. A thread that waits outside any span
+//! holds nothing.
 //!
-//! `claim.rs` takes leases and ends them.
+//! `claim.rs` starts and ends leases.
 
 use std::cell::Cell;
 
@@ -15,40 +15,40 @@ use crate::recorder::memory::block::{Block, CELL_WORDS, Cells};
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::AtomicU64;
 
-/// How many cells a lease has at first, and how many it gets when those are used up: for twelve spans
-/// with a few small fields.
+/// Cells per lease and per refill: enough for twelve spans with a few small fields.
 #[cfg(not(loom))]
 pub(crate) const LEASED_CELLS: usize = 12;
 #[cfg(loom)]
 pub(crate) const LEASED_CELLS: usize = 1;
-/// How many counts of "live" a lease takes at once.
+/// Live references per lease and per refill.
 #[cfg(not(loom))]
 pub(crate) const LEASED_LIVE: u32 = 16;
 #[cfg(loom)]
 pub(crate) const LEASED_LIVE: u32 = 2;
 
-/// The pool of a thread that has no lease.
+/// The pool number of a thread without a lease.
 const NO_POOL: u32 = u32::MAX;
 
-/// What a thread has taken of one trace in advance. It fits into a cache line with what else is
-/// looked at for each span.
+/// A thread's reserved cells and references in one trace. It shares a cache line with the other
+/// per-span thread state.
 pub(crate) struct Lease {
-    /// The pool by its number, or [`NO_POOL`]: then nothing else counts.
+    /// The pool number, or [`NO_POOL`], in which case the other fields are invalid.
     pool: Cell<u32>,
-    /// How deep in spans the thread was.
+    /// The thread's span stack depth when the lease was taken.
     depth: Cell<u32>,
     /// The trace's root.
     root: Cell<SpanRef>,
     /// The block with the cells, in its present generation; its cell is zero.
     block: Cell<SpanRef>,
-    /// The cells that are left.
+    /// The remaining cells are `next..end`.
     next: Cell<u32>,
     end: Cell<u32>,
-    /// The counts that are left, at least one: it keeps the trace alive, and its addresses true.
+    /// The remaining references. At least one stays, which keeps the trace alive and its addresses
+    /// valid.
     live: Cell<u32>,
 }
 
-/// Where a thread may write an entry without asking anybody: the cells that its lease has left.
+/// The remaining cells of a lease, which the thread may write without synchronization.
 #[derive(Clone, Copy)]
 pub(crate) struct Room<'a> {
     pub(crate) block: &'a Block,
@@ -79,7 +79,7 @@ impl Lease {
         }
     }
 
-    /// Whether there is none.
+    /// Whether the thread has no lease.
     #[inline(always)]
     pub(crate) fn is_none(&self) -> bool {
         self.pool.get() == NO_POOL
@@ -102,8 +102,8 @@ impl Lease {
         self.is_in(pool) && self.root.get() == root
     }
 
-    /// Whether it is a lease of the trace of `span`, as can be told without looking further: long
-    /// traces have other blocks, too.
+    /// Whether `span` is in the leased trace's root block. This fast check misses continuation
+    /// blocks.
     #[inline(always)]
     pub(crate) fn covers(&self, pool: &Pool, span: SpanRef) -> bool {
         self.is_in(pool) && self.root.get().shares_block_with(span)
@@ -115,7 +115,7 @@ impl Lease {
         self.is_in(pool) && depth < self.depth.get() as usize
     }
 
-    /// The first cell of a span that is open, if the lease is known at once to be of its trace.
+    /// Returns the first cell of an open span, if the lease covers it.
     #[inline(always)]
     pub(crate) fn entry<'a>(
         &self,
@@ -129,20 +129,20 @@ impl Lease {
         Some(block.cell(span.cell()))
     }
 
-    /// Takes the count of an entry of the lease's trace back.
+    /// Returns one live reference to the lease.
     #[inline(always)]
     pub(crate) fn give_back(&self) {
         self.live.set(self.live.get() + 1);
     }
 
-    /// Whether the counts of the trace in block `root` go back to this lease.
+    /// Whether this is a lease of the trace in root block `root`.
     #[inline(always)]
     pub(crate) fn is_of_block(&self, pool: &Pool, root: u32) -> bool {
         self.is_in(pool) && self.root.get().block() == root
     }
 
-    /// The cells that are left for an entry that stays alive within `span`, if it is a span of this
-    /// lease's trace: at least one, which an entry without fields fits into.
+    /// Returns the remaining cells, if the lease covers `span` and has a spare reference. There is
+    /// at least one cell, which fits an entry without fields.
     #[inline(always)]
     pub(crate) fn room<'a>(&self, pool: &'a Pool, span: SpanRef) -> Option<Room<'a>> {
         if !self.covers(pool, span) || self.live.get() <= 1 {
@@ -157,7 +157,7 @@ impl Lease {
         Some(Room { block, address, first, end })
     }
 
-    /// Takes the first `cells` of `room`, which has as many, for an entry that is counted live.
+    /// Takes one reference and the first `cells` of `room`, which must have that many.
     #[inline(always)]
     pub(crate) fn take(&self, room: &Room<'_>, cells: usize) -> SpanRef {
         let next = room.first + cells;
@@ -168,8 +168,8 @@ impl Lease {
         room.address.with_cell(room.first)
     }
 
-    /// Begins a lease of the trace that begins at `root`: these cells of its block, and
-    /// [`LEASED_LIVE`] counts, in a thread that is `depth` deep in spans.
+    /// Starts a lease of the trace at `root`, with `cells` of its block and [`LEASED_LIVE`]
+    /// references, at span stack depth `depth`.
     #[inline]
     pub(crate) fn begin(&self, pool: &Pool, root: SpanRef, cells: Cells, depth: usize) {
         self.pool.set(pool.number);
@@ -179,8 +179,8 @@ impl Lease {
         self.go_on(pool, root, cells, 0);
     }
 
-    /// Ends the lease: the trace's root, the counts that were left, and the cells that were left of
-    /// the root's block. Those of a block that the trace continues in stay empty, as they say.
+    /// Ends the lease. Returns the trace's root, the remaining references, and the unused cells of
+    /// the root block. Unused cells of a continuation block remain a hole.
     #[inline]
     pub(crate) fn end(&self) -> (SpanRef, u32, Cells) {
         self.pool.set(NO_POOL);
@@ -190,19 +190,19 @@ impl Lease {
         (root, self.live.get(), unused)
     }
 
-    /// Whether only the count is left that stays with the lease.
+    /// Whether only the lease's own reference remains.
     #[inline(always)]
     pub(crate) fn is_used_up(&self) -> bool {
         self.live.get() == 1
     }
 
-    /// Takes further counts in.
+    /// Adds references to the lease.
     pub(crate) fn add_live(&self, live: u32) {
         self.live.set(self.live.get() + live);
     }
 
-    /// Takes one count, and cells for an entry: its address; `None` if not so many cells are left.
-    /// Nothing is taken then.
+    /// Takes one reference and `cells` cells, and returns their address. Returns `None` and takes
+    /// nothing if too few cells remain.
     #[inline(always)]
     pub(crate) fn next(&self, pool: &Pool, cells: usize) -> Option<SpanRef> {
         let cell = self.next.get() as usize;
@@ -215,7 +215,7 @@ impl Lease {
         Some(self.block.get().with_cell(cell))
     }
 
-    /// Goes on with other cells of a block, of which the first `used` are taken, with one count.
+    /// Switches to newly claimed cells, taking the first `used` of them and one reference.
     pub(crate) fn extend(&self, pool: &Pool, block: SpanRef, cells: Cells, used: usize) {
         self.live.set(self.live.get() - 1);
         self.go_on(pool, block, cells, used);
@@ -228,7 +228,7 @@ impl Lease {
         self.write_hole(pool);
     }
 
-    /// Says that nothing is in the cells that are left.
+    /// Marks the remaining cells as a hole.
     #[inline(always)]
     fn write_hole(&self, pool: &Pool) {
         let (block, unused) = (self.block.get(), self.unused());

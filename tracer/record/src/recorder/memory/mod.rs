@@ -1,5 +1,5 @@
-//! The memory that traces are recorded into: blocks of fixed size from a fixed pool, their cells, and
-//! what is written there. `make loom` tries every interleaving of these files.
+//! The recorder's memory: a preallocated pool of fixed-size blocks, and the encoding of their
+//! entries. `make loom` model-checks every interleaving of these files.
 
 pub(crate) mod address;
 pub(crate) mod block;

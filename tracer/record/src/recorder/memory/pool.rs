@@ -1,10 +1,9 @@
-//! The fixed pool of blocks: which are free, and how a trace gets its first and further ones.
+//! The preallocated block pool and its free lists.
 //!
-//! Free blocks stand in several lists, last in first out: a thread takes the block that it gave back
-//! a moment ago, which its cache still has. Each list is a Treiber stack (IBM RJ 5118, 1986) whose
-//! head carries a count, so that a block that left and came back is not mistaken for one that
-//! stayed. An empty list borrows from the others; when all are empty there is no room, and nobody
-//! waits.
+//! Free blocks are kept in several LIFO lists, so a thread reuses the block that is still in its
+//! cache. Each list is a Treiber stack (IBM RJ 5118, 1986) whose head has a version counter against
+//! the ABA problem. A thread whose list is empty steals from the others. If all are empty,
+//! allocation fails without blocking.
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{
@@ -14,19 +13,20 @@ use crate::recorder::memory::block::{
 };
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 
-/// How many lists of free blocks there are.
+/// The number of free lists.
 #[cfg(not(loom))]
 pub(crate) const LISTS: usize = 16;
 #[cfg(loom)]
 pub(crate) const LISTS: usize = 1;
 
-/// A list of free blocks: `count:32 | first block + 1:32`. On a cache line pair of its own.
+/// A free list head: `count:32 | first block + 1:32`. Padded to two cache lines against false
+/// sharing.
 #[repr(align(128))]
 struct FreeList(AtomicU64);
 
-/// All blocks.
+/// The block pool of one recorder.
 pub(crate) struct Pool {
-    /// The recorder's number, which tells the pools of a program apart.
+    /// The recorder's number, which distinguishes the pools of a process.
     pub(crate) number: u32,
     blocks: Box<[Block]>,
     free: Box<[FreeList; LISTS]>,
@@ -34,7 +34,7 @@ pub(crate) struct Pool {
     pub(crate) most_depth: u64,
 }
 
-/// What is done with a trace that has ended: the caller of [`Pool::release`] has it for itself.
+/// The callback for a finished trace, which the caller of [`Pool::release`] then owns exclusively.
 pub(crate) trait OnEnd {
     fn ended(&self, root: u32, state: State);
 }
@@ -63,20 +63,20 @@ impl Pool {
         &self.blocks
     }
 
-    /// The block of that number, which was one of this pool.
+    /// Returns a block by number, which must belong to this pool.
     #[inline(always)]
     pub(crate) fn block(&self, number: u32) -> &Block {
         &self.blocks[number as usize]
     }
 
-    /// The block that an address names, if it names one.
+    /// Returns the block of an address, or `None` if the address is invalid or stale.
     #[inline(always)]
     pub(crate) fn find(&self, address: SpanRef) -> Option<&Block> {
         let block = self.blocks.get(address.block() as usize)?;
         (block.state().generation() == address.generation()).then_some(block)
     }
 
-    /// A free block, from list `list` or another.
+    /// Takes a free block, preferably from list `list`.
     #[inline]
     pub(crate) fn take(&self, list: usize) -> Option<u32> {
         (0..LISTS).find_map(|step| self.pop((list + step) % LISTS))
@@ -97,7 +97,7 @@ impl Pool {
         }
     }
 
-    /// Puts a block that is closed and nobody has into a list.
+    /// Pushes a closed, unowned block onto a free list.
     #[inline]
     pub(crate) fn give_back(&self, number: u32, list: usize) {
         let head = &self.free[list % LISTS].0;
@@ -113,7 +113,8 @@ impl Pool {
         }
     }
 
-    /// A block for a new trace, whose root takes the first `cells` and is counted live.
+    /// Opens a block for a new trace, whose root span takes the first `cells` and one live
+    /// reference.
     #[inline]
     pub(crate) fn open(&self, list: usize, cells: usize) -> Option<SpanRef> {
         let number = self.take(list)?;
@@ -139,12 +140,12 @@ impl Pool {
         Some(root)
     }
 
-    /// The blocks of a trace, its root's first. For whoever has the trace for itself, or checks
-    /// afterwards that it still was the same.
+    /// Iterates over the blocks of a trace, root block first. The caller must own the trace or
+    /// validate its generation afterwards.
     #[inline]
     pub(crate) fn chain(&self, root: u32) -> impl Iterator<Item = u32> {
         let mut next = Some(root);
-        // The bound is for a reader who looks at a trace while it changes.
+        // The bound protects a reader of a trace that changes concurrently.
         std::iter::from_fn(move || {
             let number = next?;
             let block = self.blocks.get(number as usize)?;
@@ -155,7 +156,7 @@ impl Pool {
         .take(self.most_depth as usize)
     }
 
-    /// The finished traces that are attached to one: the blocks of their roots.
+    /// Iterates over the root blocks of the finished traces attached to `root`.
     #[inline]
     pub(crate) fn attached(&self, root: u32) -> impl Iterator<Item = u32> {
         let mut next = self.block(root).get(HEAD_ATTACHED);
@@ -167,7 +168,7 @@ impl Pool {
         .take(self.blocks.len())
     }
 
-    /// Gives the blocks of a finished trace back, and those of the finished traces attached to it.
+    /// Frees the blocks of a finished trace and of the traces attached to it.
     #[inline]
     pub(crate) fn recycle(&self, root: u32, list: usize) {
         let mut attached = self.block(root).get(HEAD_ATTACHED);
@@ -194,7 +195,7 @@ impl Pool {
         self.give_back(root, list);
     }
 
-    /// How many blocks are in no list; exact only while nothing is recorded.
+    /// Returns the number of allocated blocks. Exact only while nothing is being recorded.
     pub(crate) fn in_use(&self) -> usize {
         let free: usize = (0..LISTS).map(|list| self.length(list)).sum();
         self.len().saturating_sub(free)

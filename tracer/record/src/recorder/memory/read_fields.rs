@@ -1,8 +1,8 @@
-//! Fields on their way out of a block: what `fields.rs` wrote, read back when a trace is kept.
+//! Decodes the fields that `fields.rs` encoded, when a trace is kept.
 
 use crate::recorder::memory::fields::{Type, further_words};
 
-/// A field that was read back from words.
+/// A decoded field value.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum Read {
     Int(i64),
@@ -13,11 +13,11 @@ pub(crate) enum Read {
         text: String,
         is_cut: bool,
     },
-    /// So many fields found no room.
+    /// The number of fields dropped for lack of space.
     Dropped(u32),
 }
 
-/// Reads fields back: their index and value, as far as the words make sense.
+/// Decodes fields into index and value, stopping at the first malformed one.
 pub(crate) fn read(words: &[u64]) -> Vec<(usize, Read)> {
     let mut fields = Vec::new();
     let mut at = 0;

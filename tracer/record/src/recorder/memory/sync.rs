@@ -1,5 +1,4 @@
-//! The atomics that the recorder is built on: the standard ones, or loom's where every interleaving
-//! is tried (`tracer/loom`).
+//! The recorder's atomics: those of `std`, or loom's for model checking (`tracer/loom`).
 
 #[cfg(loom)]
 pub(crate) use loom::sync::atomic::{AtomicU64, Ordering, fence};

@@ -1,6 +1,6 @@
-//! What the recorder keeps of each thread: which spans are entered, memory for fields, and a number.
+//! Per-thread state: the stack of entered spans, the scratch buffer and a thread number.
 //!
-//! All of it is plain memory of the thread without a destructor, which is the cheapest to reach.
+//! It is a thread-local without a destructor, which is the cheapest kind to access.
 
 use std::cell::{Cell, RefCell};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -9,11 +9,11 @@ use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::lease::Lease;
 use crate::recorder::memory::scratch::Scratch;
 
-/// Spans entered at the same time in one thread that need no heap.
-const SHALLOW: usize = 64;
-/// How many threads have a number of their own at the same time; all others share the last.
+/// The depth of the inline span stack. Deeper entries spill to the heap.
+const INLINE_DEPTH: usize = 64;
+/// The number of concurrent threads with an exclusive number. All others share one.
 pub(crate) const OWN_NUMBERS: usize = 64;
-/// The number of threads that have none of their own.
+/// The number shared by threads without an exclusive one.
 pub(crate) const SHARED_NUMBER: usize = OWN_NUMBERS;
 /// The thread has not asked for a number yet.
 const UNNUMBERED: u32 = u32::MAX;
@@ -25,8 +25,8 @@ struct Entered {
     by: By,
 }
 
-/// The recorder that an entered span belongs to, and whether the span was entered before and not
-/// left since: then it is not the current one again.
+/// The recorder of an entered span, plus a re-entry flag. Re-entering a span that is already on the
+/// stack does not make it current.
 #[derive(Clone, Copy, PartialEq, Eq)]
 struct By(u32);
 
@@ -40,30 +40,30 @@ impl By {
 
 const NOBODY: Entered = Entered { span: SpanRef::NOTHING, by: By(By::AGAIN) };
 
-/// One thread. What is looked at for each span comes first, and is one cache line.
+/// The state of one thread. Fields used for every span come first, in one cache line.
 #[repr(C, align(64))]
 pub(crate) struct Thread {
     pub(crate) lease: Lease,
     depth: Cell<u32>,
-    /// The recorder of the span below.
+    /// The recorder of `fresh`.
     fresh_of: Cell<u32>,
-    /// The span that was begun here last and has not been entered since.
+    /// The span last created on this thread, if it has not been entered yet.
     fresh: Cell<SpanRef>,
     number: Cell<u32>,
-    owners: [Cell<By>; SHALLOW],
-    spans: [Cell<SpanRef>; SHALLOW],
+    owners: [Cell<By>; INLINE_DEPTH],
+    spans: [Cell<SpanRef>; INLINE_DEPTH],
     pub(crate) scratch: Scratch,
 }
 
 thread_local! {
     static THREAD: Thread = const { Thread::new() };
-    /// Spans entered beyond [`SHALLOW`].
+    /// Spans entered beyond [`INLINE_DEPTH`].
     static DEEP: RefCell<Vec<Entered>> = const { RefCell::new(Vec::new()) };
     /// Gives the thread's number back when the thread ends.
     static NUMBER: RefCell<Option<Number>> = const { RefCell::new(None) };
 }
 
-/// Gives `act` this thread.
+/// Calls `act` with the current thread's state.
 #[inline(always)]
 pub(crate) fn with<T>(act: impl FnOnce(&Thread) -> T) -> T {
     THREAD.with(act)
@@ -78,34 +78,34 @@ impl Thread {
             fresh_of: Cell::new(0),
             fresh: Cell::new(SpanRef::NOTHING),
             number: Cell::new(UNNUMBERED),
-            owners: [const { Cell::new(NOBODY.by) }; SHALLOW],
-            spans: [const { Cell::new(SpanRef::NOTHING) }; SHALLOW],
+            owners: [const { Cell::new(NOBODY.by) }; INLINE_DEPTH],
+            spans: [const { Cell::new(SpanRef::NOTHING) }; INLINE_DEPTH],
             scratch: Scratch::new(),
         }
     }
 
     #[inline]
     fn at(&self, depth: usize) -> Entered {
-        if depth < SHALLOW {
+        if depth < INLINE_DEPTH {
             return Entered { span: self.spans[depth].get(), by: self.owners[depth].get() };
         }
-        let deep = DEEP.try_with(|deep| deep.borrow().get(depth - SHALLOW).copied());
+        let deep = DEEP.try_with(|deep| deep.borrow().get(depth - INLINE_DEPTH).copied());
         deep.ok().flatten().unwrap_or(NOBODY)
     }
 
     #[inline]
     fn put(&self, depth: usize, entered: Entered) {
-        if depth < SHALLOW {
+        if depth < INLINE_DEPTH {
             self.spans[depth].set(entered.span);
             self.owners[depth].set(entered.by);
             return;
         }
-        // While the thread ends there is no more room; such spans are not current.
+        // During thread exit the spill vector is gone; such spans do not become current.
         let _ = DEEP.try_with(|deep| {
             let mut deep = deep.borrow_mut();
-            let length = deep.len().max(depth - SHALLOW + 1);
+            let length = deep.len().max(depth - INLINE_DEPTH + 1);
             deep.resize(length, NOBODY);
-            deep[depth - SHALLOW] = entered;
+            deep[depth - INLINE_DEPTH] = entered;
         });
     }
 
@@ -115,7 +115,7 @@ impl Thread {
         entered.span == span && entered.by.recorder() == recorder
     }
 
-    /// Remembers a span that was begun just now: it cannot have been entered.
+    /// Notes a newly created span, which cannot be on the stack yet.
     #[inline(always)]
     pub(crate) fn began(&self, recorder: u32, span: SpanRef) {
         self.fresh.set(span);
@@ -125,7 +125,7 @@ impl Thread {
     #[inline(always)]
     pub(crate) fn enter(&self, recorder: u32, span: SpanRef) {
         let depth = self.depth();
-        if self.fresh.get() == span && self.fresh_of.get() == recorder && depth < SHALLOW {
+        if self.fresh.get() == span && self.fresh_of.get() == recorder && depth < INLINE_DEPTH {
             self.fresh.set(SpanRef::NOTHING);
             self.spans[depth].set(span);
             self.owners[depth].set(By(recorder));
@@ -137,20 +137,21 @@ impl Thread {
 
     #[inline(never)]
     fn enter_any(&self, recorder: u32, span: SpanRef, depth: usize) {
-        let again = self.spans[..depth.min(SHALLOW)].iter().any(|entered| entered.get() == span)
-            || depth > SHALLOW;
+        let again =
+            self.spans[..depth.min(INLINE_DEPTH)].iter().any(|entered| entered.get() == span)
+                || depth > INLINE_DEPTH;
         let again = again && (0..depth).any(|depth| self.is(depth, recorder, span));
         let by = By(recorder | if again { By::AGAIN } else { 0 });
         self.put(depth, Entered { span, by });
         self.depth.set(depth as u32 + 1);
     }
 
-    /// Leaves a span, if it was the last that was entered and not entered again; else the way is
-    /// [`exit_any`](Self::exit_any).
+    /// Exits a span if it is on top of the stack and was not re-entered. Otherwise returns `false`,
+    /// and the caller must use [`exit_any`](Self::exit_any).
     #[inline(always)]
     pub(crate) fn exit(&self, recorder: u32, span: SpanRef) -> bool {
         let top = self.depth().wrapping_sub(1);
-        let is_last = top < SHALLOW
+        let is_last = top < INLINE_DEPTH
             && self.spans[top].get() == span
             && self.owners[top].get() == By(recorder);
         if is_last {
@@ -159,7 +160,7 @@ impl Thread {
         is_last
     }
 
-    /// Leaves a span wherever it stands.
+    /// Exits a span at any position in the stack.
     #[cold]
     pub(crate) fn exit_any(&self, recorder: u32, span: SpanRef) {
         let depth = self.depth();
@@ -170,7 +171,7 @@ impl Thread {
         }
     }
 
-    /// How many spans are entered.
+    /// Returns the number of entered spans.
     #[inline(always)]
     pub(crate) fn depth(&self) -> usize {
         self.depth.get() as usize
@@ -181,8 +182,8 @@ impl Thread {
     pub(crate) fn current(&self, recorder: u32) -> Option<SpanRef> {
         match self.depth().checked_sub(1) {
             None => None,
-            // Entered again is another number.
-            Some(top) if top < SHALLOW && self.owners[top].get() == By(recorder) => {
+            // A re-entered span has the `AGAIN` bit set, and does not match.
+            Some(top) if top < INLINE_DEPTH && self.owners[top].get() == By(recorder) => {
                 Some(self.spans[top].get())
             }
             Some(_) => self.current_below(recorder),
@@ -221,10 +222,10 @@ impl Thread {
     }
 }
 
-/// Which numbers are taken, a bit each.
+/// A bitmask of the thread numbers in use.
 static TAKEN: AtomicU64 = AtomicU64::new(0);
 
-/// A number that is given back.
+/// An exclusive thread number, released on drop.
 struct Number(u32);
 
 impl Number {
@@ -233,7 +234,7 @@ impl Number {
         loop {
             let free = taken.trailing_ones();
             let bit = 1u64.checked_shl(free)?;
-            // Together with the release below: the next thread sees what the last one counted.
+            // Pairs with the release in `drop`, so the next owner sees the previous owner's counts.
             match TAKEN.compare_exchange_weak(
                 taken,
                 taken | bit,
@@ -249,7 +250,7 @@ impl Number {
 
 impl Drop for Number {
     fn drop(&mut self) {
-        // Destructors of this thread that run later, and record something, share a number.
+        // Later destructors on this thread that record must use the shared number.
         let _ = THREAD.try_with(|thread| thread.number.set(SHARED_NUMBER as u32));
         TAKEN.fetch_and(!(1 << self.0), Ordering::Release);
     }
@@ -288,7 +289,7 @@ mod tests {
     }
 
     #[test]
-    fn depth_has_no_end() {
+    fn span_stack_depth_is_unbounded() {
         // Miri takes a thousand times as long.
         let deepest = if cfg!(miri) { 100 } else { 1000 };
         with(|thread| {
@@ -306,7 +307,7 @@ mod tests {
     }
 
     #[test]
-    fn threads_get_their_numbers_back() {
+    fn thread_numbers_are_reused() {
         let number = || std::thread::spawn(|| with(Thread::number)).join().ok();
         let first = number();
         // Other tests run threads too, so only this is certain: numbers do not run out.

@@ -1,5 +1,4 @@
-//! Traces on their way out: the list of finished ones that the collector has not looked at yet, and
-//! the store of those that it has.
+//! Kept traces: the queue to the collector, and the bounded store of decoded traces.
 
 use std::collections::VecDeque;
 
@@ -9,23 +8,23 @@ use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::rules::reasons::{Reason, Reasons};
 use raftlens_model::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value};
 
-/// Finished traces that wait for the collector; any thread puts in, the collector takes all.
+/// A lock-free stack of finished traces. Any thread pushes, and the collector takes all at once.
 pub(crate) struct KeptList {
     /// The first root's block, plus one.
     head: AtomicU64,
     waiting: AtomicU64,
-    most_waiting: u64,
+    max_backlog: u64,
 }
 
 impl KeptList {
-    pub(crate) fn new(most_waiting: usize) -> Self {
+    pub(crate) fn new(max_backlog: usize) -> Self {
         let (head, waiting) = (AtomicU64::new(0), AtomicU64::new(0));
-        KeptList { head, waiting, most_waiting: most_waiting as u64 }
+        KeptList { head, waiting, max_backlog: max_backlog as u64 }
     }
 
-    /// Puts a finished trace in, unless too many wait already.
+    /// Pushes a finished trace. Returns `false` if the backlog is full.
     pub(crate) fn push(&self, pool: &Pool, root: u32) -> bool {
-        if self.waiting.fetch_add(1, Ordering::Relaxed) >= self.most_waiting {
+        if self.waiting.fetch_add(1, Ordering::Relaxed) >= self.max_backlog {
             self.waiting.fetch_sub(1, Ordering::Relaxed);
             return false;
         }
@@ -40,9 +39,9 @@ impl KeptList {
         }
     }
 
-    /// Takes everything out, the oldest first.
+    /// Removes all traces and returns them oldest first.
     pub(crate) fn take_all(&self, pool: &Pool) -> Vec<u32> {
-        // Since all are taken at once, no block can leave and come back in between.
+        // Swapping out the whole list avoids the ABA problem.
         let mut next = self.head.swap(0, Ordering::AcqRel);
         let mut roots = Vec::new();
         while let Some(root) = (next as u32).checked_sub(1) {
@@ -58,14 +57,14 @@ impl KeptList {
 /// A trace that was kept.
 #[derive(Clone, Debug)]
 pub struct KeptTrace {
-    /// Why.
+    /// The reasons for keeping it.
     pub reasons: Reasons,
-    /// Its spans, the root first. Traces that were handed over from it come after.
+    /// The spans, root first, followed by those of handed-off work.
     pub spans: Vec<Span>,
 }
 
 impl KeptTrace {
-    /// About how many bytes it takes.
+    /// Returns the approximate size in bytes.
     fn bytes(&self) -> usize {
         self.spans.iter().map(bytes_of).sum::<usize>() + size_of::<KeptTrace>()
     }
@@ -91,22 +90,22 @@ fn bytes_of_value(value: &Value) -> usize {
     }
 }
 
-/// The traces that were kept last, within a bound in bytes.
+/// The most recently kept traces, bounded in bytes.
 pub(crate) struct Store {
-    /// Each with the reason that it counts for, and its size.
+    /// Each trace with the reason that it is charged to, and its size in bytes.
     traces: VecDeque<(Reason, usize, KeptTrace)>,
     bytes: usize,
-    most_bytes: usize,
+    max_bytes: usize,
     by_reason: [usize; Reason::ALL.len()],
 }
 
 impl Store {
-    pub(crate) fn new(most_bytes: usize) -> Self {
-        Store { traces: VecDeque::new(), bytes: 0, most_bytes, by_reason: [0; Reason::ALL.len()] }
+    pub(crate) fn new(max_bytes: usize) -> Self {
+        Store { traces: VecDeque::new(), bytes: 0, max_bytes, by_reason: [0; Reason::ALL.len()] }
     }
 
-    /// Adds a trace; how many others had to leave. They leave from the reason that has the most,
-    /// the oldest first.
+    /// Adds a trace and returns the number evicted. Eviction takes the oldest trace of the reason
+    /// that uses the most bytes.
     pub(crate) fn push(&mut self, trace: KeptTrace) -> u64 {
         let bytes = trace.bytes();
         let reason = trace.reasons.iter().next().unwrap_or(Reason::Baseline);
@@ -114,14 +113,14 @@ impl Store {
         self.bytes += bytes;
         self.by_reason[reason as usize] += bytes;
         let mut evicted = 0;
-        // The last one stays, however large: it is what somebody waits for.
-        while self.bytes > self.most_bytes && self.traces.len() > 1 && self.remove_one() {
+        // Never empty the store, however large the last trace is: a caller may be waiting for it.
+        while self.bytes > self.max_bytes && self.traces.len() > 1 && self.remove_one() {
             evicted += 1;
         }
         evicted
     }
 
-    /// Removes what was said of a trace while it was open.
+    /// Removes the snapshot taken while a trace was open.
     pub(crate) fn forget_open(&mut self, trace: TraceId, root: SpanId) {
         let is_it = |trace_of: &KeptTrace| {
             trace_of
@@ -160,13 +159,13 @@ impl Store {
         self.traces.drain(..).map(|(_, _, trace)| trace).collect()
     }
 
-    /// The bytes that the traces take, about.
+    /// Returns the approximate total size in bytes.
     pub(crate) fn bytes(&self) -> usize {
         self.bytes
     }
 }
 
-/// Traces as one set, of the service `resource`.
+/// Combines traces into one set with the given resource.
 pub(crate) fn trace_set<'a>(
     traces: impl Iterator<Item = &'a KeptTrace>,
     resource: &Resource,
@@ -185,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_of_one_reason_does_not_wash_away_another() {
+    fn one_reason_does_not_evict_another() {
         let size = trace(Reason::Slow, "").bytes();
         let mut store = Store::new(10 * size);
         store.push(trace(Reason::Error, "the error"));

@@ -1,4 +1,4 @@
-//! The rules by which traces are kept, and what of them is looked up for each callsite.
+//! The tail sampling rules, and their precomputed per-callsite thresholds.
 
 pub(crate) mod kept;
 pub(crate) mod parked;
@@ -13,48 +13,49 @@ use crate::recorder::callsites::{self, ByCallsite, Callsite};
 use crate::recorder::histogram::{Distribution, Histograms};
 use crate::recorder::ticks::Scale;
 
-/// A callsite that has not been looked at.
+/// Marks a callsite whose rules have not been resolved yet.
 const UNSEEN: u64 = u64::MAX;
 /// No limit.
 const NEVER: u64 = u64::MAX;
-/// Spans that a percentile needs before it says anything.
-const ENOUGH_SPANS: u64 = 500;
-/// The fields that say that something went wrong, whatever is flagged besides.
+/// Minimum sample size for a percentile threshold.
+const MIN_SAMPLES: u64 = 500;
+/// Fields that indicate an error. They are watched in addition to the configured flags.
 pub(crate) const ERROR_FIELDS: [&str; 2] = ["error", "otel.status_code"];
 
-/// What was asked for.
+/// The configured sampling rules.
 #[derive(Clone, Debug)]
 pub(crate) struct Rules {
-    /// The longest that spans of a name may take, roots or not.
+    /// Latency thresholds by span name, for root and non-root spans.
     pub(crate) limits: HashMap<String, Duration>,
-    /// The longest that any trace may take.
+    /// The latency threshold for all root spans.
     pub(crate) longest: Option<Duration>,
-    /// The share of traces of each kind that is normal, and how many times as long as that one may
-    /// take: `(0.99, 1.5)`.
+    /// The quantile and multiplier of the moving threshold for root spans, such as `(0.99, 1.5)`.
     pub(crate) percentile: Option<(f64, f64)>,
-    /// The same for spans inside.
+    /// The same for non-root spans.
     pub(crate) stage_percentile: Option<(f64, f64)>,
-    /// Fields that mark a trace.
+    /// Fields that cause a trace to be kept.
     pub(crate) flags: Vec<String>,
     pub(crate) keep_errors: bool,
 }
 
-/// What the rules say of each callsite, ready to be compared. Callsites of one path have numbers that
-/// follow one another: what is asked for every span lies together, apart from what is for roots.
+/// The rules, resolved per callsite.
+///
+/// Callsites on one code path have consecutive numbers, so the data needed for every span is stored
+/// contiguously, apart from the data for root spans.
 pub(crate) struct Limits {
-    /// The fields to look at, a bit each.
+    /// A bitmask of the watched fields.
     fields: ByCallsite<AtomicU64>,
-    /// In ticks: the longest as a span inside, by a fixed limit and lately.
+    /// The threshold for non-root spans in ticks: the lower of the fixed and the moving one.
     stages: ByCallsite<AtomicU64>,
-    /// The longest as a root.
-    roots: ByCallsite<OfRoots>,
+    /// The thresholds for root spans.
+    roots: ByCallsite<RootThresholds>,
 }
 
-/// In ticks.
-struct OfRoots {
-    /// By a fixed limit.
+/// The thresholds of a root span, in ticks.
+struct RootThresholds {
+    /// The fixed threshold.
     longest: AtomicU64,
-    lately: AtomicU64,
+    recent: AtomicU64,
 }
 
 impl Limits {
@@ -63,11 +64,11 @@ impl Limits {
         Limits {
             fields: ByCallsite::new(|| AtomicU64::new(UNSEEN)),
             stages: ByCallsite::new(never),
-            roots: ByCallsite::new(|| OfRoots { longest: never(), lately: never() }),
+            roots: ByCallsite::new(|| RootThresholds { longest: never(), recent: never() }),
         }
     }
 
-    /// The fields of a callsite that may mark a trace, a bit each.
+    /// Returns the bitmask of the callsite's watched fields.
     #[inline(always)]
     pub(crate) fn fields(&self, callsite: u32, rules: &Rules, scale: impl Fn() -> Scale) -> u64 {
         match self.fields.at(callsite).load(Ordering::Relaxed) {
@@ -80,7 +81,7 @@ impl Limits {
     fn look_up(&self, callsite: u32, rules: &Rules, scale: Scale) -> u64 {
         let Some(found) = callsites::find(callsite) else { return 0 };
         self.set_limits(callsite, found, rules, scale);
-        // The last bit is never used, so that no callsite looks unseen.
+        // The top bit stays clear, so that no mask equals `UNSEEN`.
         let named = found.fields().into_iter().take(63).enumerate();
         let watched = named.filter(|(_, name)| {
             ERROR_FIELDS.contains(name) || rules.flags.iter().any(|flag| flag == name)
@@ -98,31 +99,32 @@ impl Limits {
         self.stages.at(number).store(ticks(limit), Ordering::Relaxed);
     }
 
-    /// Whether a root took longer than it may, and longer than its kind does lately.
+    /// Returns whether a root span exceeded its fixed threshold, and whether it exceeded its moving
+    /// one.
     #[inline(always)]
     pub(crate) fn root_is_slow(&self, callsite: u32, ticks: u64) -> (bool, bool) {
         let limits = self.roots.at(callsite);
         (
             ticks > limits.longest.load(Ordering::Relaxed),
-            ticks > limits.lately.load(Ordering::Relaxed),
+            ticks > limits.recent.load(Ordering::Relaxed),
         )
     }
 
-    /// Whether a span inside took too long.
+    /// Whether a non-root span exceeded its threshold.
     #[inline(always)]
     pub(crate) fn stage_is_slow(&self, callsite: u32, ticks: u64) -> bool {
         ticks > self.stages.at(callsite).load(Ordering::Relaxed)
     }
 }
 
-/// How long each kind of span took lately: half of what it was each time, and what came since.
+/// Exponentially decaying latency distributions per callsite, halved on each update.
 #[derive(Default)]
-pub(crate) struct Lately {
+pub(crate) struct RecentLatencies {
     of: HashMap<u32, (Distribution, Distribution)>,
 }
 
-impl Lately {
-    /// Takes in what was counted since the last time, and sets the limits anew.
+impl RecentLatencies {
+    /// Adds the spans counted since the last update, and recomputes the thresholds.
     pub(crate) fn update(
         &mut self,
         limits: &Limits,
@@ -139,20 +141,20 @@ impl Lately {
             if total.count() == 0 {
                 continue;
             }
-            let (seen, lately) = self.of.entry(number).or_default();
-            lately.fade_and_add(&total.since(seen));
+            let (seen, recent) = self.of.entry(number).or_default();
+            recent.decay_and_add(&total.since(seen));
             *seen = total;
-            if lately.count() < ENOUGH_SPANS {
+            if recent.count() < MIN_SAMPLES {
                 continue;
             }
             let limit = |rule: Option<(f64, f64)>| {
                 let (share, times) = rule?;
-                Some((lately.quantile(share)? as f64 * times) as u64)
+                Some((recent.quantile(share)? as f64 * times) as u64)
             };
             let of_roots = limit(rules.percentile).unwrap_or(NEVER);
-            limits.roots.at(number).lately.store(of_roots, Ordering::Relaxed);
-            if let Some(lately) = limit(rules.stage_percentile) {
-                limits.stages.at(number).fetch_min(lately, Ordering::Relaxed);
+            limits.roots.at(number).recent.store(of_roots, Ordering::Relaxed);
+            if let Some(recent) = limit(rules.stage_percentile) {
+                limits.stages.at(number).fetch_min(recent, Ordering::Relaxed);
             }
         }
     }

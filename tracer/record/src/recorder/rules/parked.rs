@@ -1,18 +1,17 @@
-//! Finished traces that nobody has kept yet, but that others may still link to.
+//! Parks finished, unkept traces that other traces may still link to.
 //!
-//! A read-index round is over before the reads that waited on it, and a carrier before those that
-//! were batched with it. Whether such a trace is worth keeping shows only when one of the others
-//! ends. So a finished trace whose ids were asked for waits here until so many others have come
-//! after it.
+//! A ReadIndex round finishes before the reads that waited for it, and a batch leader before the
+//! reads batched with it. Whether to keep such a trace is known only when those finish. A trace
+//! whose context was requested therefore stays in a ring buffer until newer ones evict it.
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{HEAD_PARKED, HEAD_ROOT};
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 
-/// The finished traces that came last.
+/// A ring buffer of recently finished traces.
 pub(crate) struct Parked {
-    /// The addresses of their roots; some were taken out since.
+    /// The root addresses. Some are stale, because their trace has been taken.
     ring: Box<[AtomicU64]>,
     next: AtomicU64,
 }
@@ -25,7 +24,7 @@ impl Parked {
         }
     }
 
-    /// Puts a finished trace in; the block of the one that has to leave for it.
+    /// Parks a finished trace. Returns the root block of the trace that it evicts.
     pub(crate) fn put(&self, pool: &Pool, root: SpanRef) -> Option<u32> {
         pool.block(root.block()).word(HEAD_PARKED).store(root.0, Ordering::Release);
         let place = self.next.fetch_add(1, Ordering::Relaxed) as usize % self.ring.len();
@@ -33,7 +32,7 @@ impl Parked {
         (old != 0 && take(pool, SpanRef(old))).then(|| SpanRef(old).block())
     }
 
-    /// Takes the finished trace that `span` belongs to out; the block of its root.
+    /// Removes the parked trace that contains `span`, and returns its root block.
     pub(crate) fn take_trace_of(&self, pool: &Pool, span: SpanRef) -> Option<u32> {
         let block = pool.blocks().get(span.block() as usize)?;
         let root = SpanRef(block.get(HEAD_ROOT));
@@ -47,7 +46,7 @@ impl Parked {
     }
 }
 
-/// Whether the trace waited, and is now the caller's alone.
+/// Unparks a trace. Returns `true` if it was parked; the caller then owns it exclusively.
 fn take(pool: &Pool, root: SpanRef) -> bool {
     let Some(block) = pool.blocks().get(root.block() as usize) else { return false };
     let word = block.word(HEAD_PARKED);

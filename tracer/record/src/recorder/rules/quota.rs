@@ -1,28 +1,28 @@
-//! How many traces may be kept for each reason: an incident that gives thousands of slow traces must
-//! not crowd out the one with the error.
+//! Per-reason rate limits for kept traces, so that thousands of slow traces in an incident cannot
+//! displace the one with the error.
 
 use std::sync::atomic::{AtomicI64, AtomicU64, Ordering};
 use std::time::Duration;
 
 use crate::recorder::rules::reasons::{Reason, Reasons};
 
-/// A bucket of tokens for each reason, filled as time passes.
+/// A token bucket for each reason.
 pub(crate) struct Quotas([Quota; Reason::ALL.len()]);
 
 struct Quota {
-    /// Traces that may still be kept, times [`ONE`]; below zero is none.
+    /// The available tokens, scaled by [`ONE`]. A negative value means none.
     tokens: AtomicI64,
-    /// How many tokens come each second; no limit if `None`.
+    /// The refill rate in tokens per second; `None` is unlimited.
     per_second: Option<u32>,
     refused: AtomicU64,
     kept: AtomicU64,
 }
 
-/// Tokens are counted in thousandths, so that short pauses fill them too.
+/// One token. Tokens are counted in thousandths, so that short intervals also refill.
 const ONE: i64 = 1000;
 
 impl Quotas {
-    /// Quotas by reason; those that are not named have no limit.
+    /// Creates full buckets. A reason for which `per_second` returns `None` is unlimited.
     pub(crate) fn new(per_second: impl Fn(Reason) -> Option<u32>) -> Self {
         Quotas(Reason::ALL.map(|reason| {
             let per_second = per_second(reason);
@@ -31,7 +31,7 @@ impl Quotas {
         }))
     }
 
-    /// The reasons of `reasons` for which one more trace may be kept.
+    /// Takes a token for each of `reasons`, and returns those that had one.
     #[inline]
     pub(crate) fn admit(&self, reasons: Reasons) -> Reasons {
         if reasons.is_empty() { reasons } else { self.admit_some(reasons) }
@@ -55,19 +55,19 @@ impl Quotas {
         admitted
     }
 
-    /// Fills the tokens of so much time; at most a second's worth is saved up.
+    /// Adds the tokens for the elapsed time. A bucket holds at most one second's worth.
     pub(crate) fn refill(&self, passed: Duration) {
         for quota in &self.0 {
             let Some(per_second) = quota.per_second.map(i64::from) else { continue };
             let most = per_second * ONE;
             let new = (passed.as_secs_f64() * most as f64) as i64;
             let add = |tokens: i64| Some((tokens.max(0) + new).min(most));
-            // The closure always gives a value.
+            // Cannot fail: the closure always returns `Some`.
             let _ = quota.tokens.fetch_update(Ordering::Relaxed, Ordering::Relaxed, add);
         }
     }
 
-    /// How many traces were kept for a reason, and how many were not since it had no tokens left.
+    /// Returns the numbers of traces kept and rejected for a reason.
     pub(crate) fn counts(&self, reason: Reason) -> (u64, u64) {
         let quota = &self.0[reason as usize];
         (quota.kept.load(Ordering::Relaxed), quota.refused.load(Ordering::Relaxed))

@@ -1,33 +1,33 @@
-//! Why a trace is kept.
+//! The reasons for keeping a trace.
 
 use std::fmt;
 
 /// A reason to keep a trace.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Reason {
-    /// Somebody asked for it: [`FlightRecorder::keep`](crate::recorder::FlightRecorder::keep) and
+    /// Requested through [`FlightRecorder::keep`](crate::recorder::FlightRecorder::keep) or
     /// [`keep_all_for`](crate::recorder::FlightRecorder::keep_all_for).
     Manual,
     /// One of its spans ended with an error, or an event of level `ERROR` was recorded.
     Error,
     /// A field was recorded that marks a trace, see [`Builder::flag_on`](crate::recorder::Builder::flag_on).
     Flagged,
-    /// One of its spans took longer than spans of that name may.
+    /// A non-root span exceeded its latency threshold.
     Stage,
-    /// It took longer than such traces may.
+    /// The root span exceeded its fixed latency threshold.
     Slow,
-    /// It took longer than most of its own kind did lately.
+    /// The root span exceeded the moving percentile threshold of its kind.
     Percentile,
-    /// A trace that is kept links to it, or it was handed over from one.
+    /// A kept trace links to this trace or handed it off.
     Linked,
-    /// A normal one, to compare the others with.
+    /// A baseline sample, for comparison.
     Baseline,
-    /// It has not ended yet, for too long.
+    /// The trace has been open too long.
     Open,
 }
 
 impl Reason {
-    /// All reasons, the most telling first.
+    /// All reasons, most informative first.
     pub const ALL: [Reason; 9] = [
         Reason::Manual,
         Reason::Error,
@@ -67,13 +67,13 @@ impl fmt::Display for Reason {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Reasons(u64);
 
-/// Somebody has asked for the ids of one of the trace's spans, so others may link to it. Stands in
-/// the same word as the reasons.
+/// Flag: the context of one of the trace's spans was requested, so other traces may link to it.
+/// Shares a word with the reasons.
 pub(crate) const SHARED: u64 = 1 << 32;
 
 impl Reasons {
-    /// Those that are set in a block's word of flags.
-    pub(crate) fn of_flags(flags: u64) -> Reasons {
+    /// Extracts the reasons from a block's flags word.
+    pub(crate) fn from_flags(flags: u64) -> Reasons {
         Reasons(flags & ((1 << Reason::ALL.len()) - 1))
     }
 
@@ -89,17 +89,17 @@ impl Reasons {
         self.0 |= 1 << reason as u64;
     }
 
-    /// Whether there is none.
+    /// Whether the set is empty.
     pub fn is_empty(self) -> bool {
         self.0 == 0
     }
 
-    /// Whether `reason` is among them.
+    /// Whether the set contains `reason`.
     pub fn has(self, reason: Reason) -> bool {
         self.0 & 1 << reason as u64 != 0
     }
 
-    /// The reasons, the most telling first.
+    /// Iterates over the reasons, most informative first.
     pub fn iter(self) -> impl Iterator<Item = Reason> {
         Reason::ALL.into_iter().filter(move |reason| self.has(*reason))
     }

@@ -1,30 +1,30 @@
-//! Memory of a thread for fields whose place is not known yet.
+//! A thread-local scratch buffer for fields that have no cells yet.
 //!
-//! How many cells fields need is known only when all are written, and a trace that the thread has no
-//! lease of has no cells for them before. `Debug` of a value may itself make spans. Each writer
-//! therefore appends behind what others have written, and takes its own off at the end.
+//! The size of the fields is known only after they are written, and without a lease there are no
+//! cells before then. A value's `Debug` may itself create spans, so the buffer is a stack: each
+//! writer appends after the enclosing ones, and pops its data at the end.
 //!
-//! `fields.rs` writes to it, and straight into a block where that is possible.
+//! `fields.rs` writes here when it cannot write directly into a block.
 
 use std::cell::Cell;
 use std::fmt;
-// What is written here is the thread's alone; atomic words, since those of a block are, and a writer
-// of fields has either.
+// The buffer is thread-local. Its words are atomic only so that one field writer can target either
+// it or a block.
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::memory::block::{CELL_WORDS, MAX_CELLS};
 use crate::recorder::memory::entry::SPAN_WORDS;
 use crate::recorder::memory::fields::{Fields, INLINE_BYTES, cut};
 
-/// A word that only one thread has.
+/// A word that only one thread accesses.
 pub(crate) type OwnWord = AtomicU64;
 
 /// The most words that the fields of one entry take.
 pub(crate) const MAX_WORDS: usize = MAX_CELLS * CELL_WORDS - SPAN_WORDS;
-/// Room for values whose formatting records spans of their own, three deep.
+/// Capacity for three nested levels of values that record spans while being formatted.
 const SCRATCH_WORDS: usize = 3 * MAX_WORDS;
 
-/// The thread's memory for fields.
+/// A thread's scratch buffer for fields.
 pub(crate) struct Scratch {
     words: [AtomicU64; SCRATCH_WORDS],
     used: Cell<usize>,
@@ -35,13 +35,13 @@ impl Scratch {
         Scratch { words: [const { AtomicU64::new(0) }; SCRATCH_WORDS], used: Cell::new(0) }
     }
 
-    /// A writer of fields, behind those that are being written.
+    /// Returns a field writer that appends after those in progress.
     #[inline]
     pub(crate) fn fields(&self) -> Fields<'_> {
         Fields::new(self, self.room(), false)
     }
 
-    /// The words that are free, but for the last, which is for saying what found no room.
+    /// Returns the free words, except the last, which is reserved for the count of dropped fields.
     #[inline]
     pub(crate) fn room(&self) -> &[AtomicU64] {
         let start = self.used.get();
@@ -49,15 +49,15 @@ impl Scratch {
         self.words.get(start..end).unwrap_or_default()
     }
 
-    /// All words behind those that others have written.
+    /// Returns all words after those of the enclosing writers.
     #[inline]
-    pub(crate) fn behind_others(&self) -> &[AtomicU64] {
+    pub(crate) fn free_tail(&self) -> &[AtomicU64] {
         self.words.get(self.used.get()..).unwrap_or_default()
     }
 
-    /// Writes a text piece by piece: its bytes begin in the upper half of the word that lies `used`
-    /// words behind what others have written. How many of at most `room` bytes there are, and
-    /// whether the end is missing.
+    /// Formats a string, starting in the upper half of the word at offset `used` after the
+    /// enclosing writers' data. Returns its length, at most `room` bytes, and whether it was
+    /// truncated.
     pub(crate) fn format(
         &self,
         used: usize,
@@ -68,16 +68,16 @@ impl Scratch {
         let at = start + used;
         self.words[at].store(0, Ordering::Relaxed);
         self.used.set(at + 1);
-        // Also when the formatting panics.
+        // Restores the length even if formatting panics.
         let _restored = Restored(&self.used, start);
         let mut pieces = Pieces { scratch: self, at, bytes: 0, room, is_cut: false };
-        // A value that cannot be formatted is as far as it came.
+        // On a formatting error, keep the partial output.
         let _ = fmt::Write::write_fmt(&mut pieces, text);
         (pieces.bytes, pieces.is_cut)
     }
 }
 
-/// Sets a cell back when it goes.
+/// Restores the value of a `Cell` on drop.
 struct Restored<'a>(&'a Cell<usize>, usize);
 
 impl Drop for Restored<'_> {

@@ -1,4 +1,4 @@
-//! Fields that are written into the thread's memory come back as they were.
+//! Round-trip tests for fields in the scratch buffer.
 
 use super::*;
 use crate::recorder::memory::fields::MAX_TEXT_BYTES;
@@ -28,7 +28,7 @@ fn whole(text: &str) -> Read {
 }
 
 #[test]
-fn every_value_comes_back() {
+fn every_value_round_trips() {
     let fields = written(|fields| {
         for (index, value) in
             [0, -1, i64::from(i32::MAX), i64::MAX, i64::MIN].into_iter().enumerate()
@@ -57,7 +57,7 @@ fn every_value_comes_back() {
 }
 
 #[test]
-fn texts_of_every_length_come_back() {
+fn strings_of_every_length_round_trip() {
     let text = "0123456789abcdefghijklmnopqrstuvwxyzABCDEFGH";
     for length in 0..=text.len() {
         let fields = written(|fields| {
@@ -69,7 +69,7 @@ fn texts_of_every_length_come_back() {
 }
 
 #[test]
-fn what_is_too_long_is_cut_and_what_finds_no_room_is_counted() {
+fn long_strings_are_truncated_and_dropped_fields_counted() {
     let long = "é".repeat(3000);
     let fields = written(|fields| {
         fields.text(0, &long);
@@ -87,7 +87,7 @@ fn what_is_too_long_is_cut_and_what_finds_no_room_is_counted() {
 }
 
 #[test]
-fn a_value_whose_formatting_writes_fields_disturbs_nobody() {
+fn nested_formatting_preserves_outer_fields() {
     struct Nested<'a>(&'a Scratch);
     impl fmt::Display for Nested<'_> {
         fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
