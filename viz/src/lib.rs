@@ -1,15 +1,18 @@
-//! raftlens-viz draws the flow of traced services: as SVG with nothing installed, and as DOT.
+//! raftlens-viz draws flow graphs of traced services, as SVG (without external tools) or as DOT.
 //!
 //! ```text
 //! TraceSet --FlowGraph::from_trace--> FlowGraph --measure--> sizes --Layout--> Placed --> SVG
 //! *.dot --FlowGraph::from_dot-------> FlowGraph --------------------------------------> DOT
 //! ```
 //!
-//! [`FlowGraph`] is the one graph in the middle: boxes in nested clusters of owners, and arrows with
-//! counts and latencies. It is made from spans ([`FlowGraph::from_trace`]), from DOT as people write
-//! it ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] writes it. A
-//! [`Layout`] only sees sizes, so engines can be exchanged: [`Embedded`] and, for pictures of time,
-//! [`Lanes`] are built in, [`Graphviz`] runs an installed `dot`.
+//! [`FlowGraph`] is the intermediate representation: nodes in nested clusters by owner, and edges
+//! with counts and latencies. In the public API, [`FlowBox`] means node and [`Arrow`] means edge,
+//! as do `box` and `arrow` in other names.
+//!
+//! A graph is built from spans ([`FlowGraph::from_trace`]), from hand-written DOT
+//! ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] renders it. A
+//! [`Layout`] sees only sizes, so engines are interchangeable: [`Embedded`] (a Sugiyama layout) and
+//! [`Lanes`] (swimlanes, for timelines) are built in, and [`Graphviz`] runs an installed `dot`.
 //!
 //! ```
 //! use raftlens_viz::{Arrow, ArrowKind, DrawOptions, FlowBox, FlowGraph, draw};
@@ -28,32 +31,38 @@
 //! # Ok::<(), raftlens_viz::DrawError>(())
 //! ```
 //!
-//! The folders follow a picture: `input` reads what is drawn into the one graph of `graph`, `change` puts
-//! boxes together, compares and checks, `layout` gives places, `output` writes. `dot` is the language
-//! DOT, read and written; `page` is what `raftlens view` shows.
+//! Modules follow the pipeline: `input` builds the graph defined in `graph`; `change` collapses,
+//! diffs and checks it; `layout` assigns coordinates; `output` renders it. `dot` reads and writes
+//! the DOT language, and `page` is the web page of `raftlens view`.
 //!
-//! The crate knows nothing of Raft and nothing of how spans are recorded.
+//! The crate is independent of Raft and of how spans are recorded.
 
 //!
 //! # The SVG, for scripts and style sheets
-//! Ids and classes stay the same from release to release; ids are made of names only.
+//! IDs and classes are stable across releases. IDs are derived from names only.
 //!
 //! | element | id | classes | attributes |
 //! |---|---|---|---|
-//! | a box | `box-Peer.inspect` | `box`, then `function`, `case`, `variable` or `struct` | `data-identity`, `data-calls`, `data-p50-ns`, `data-p99-ns`, `data-file`, `data-line` |
-//! | an arrow | `call-TAIL--HEAD`, `data-TAIL--HEAD` | `arrow`, then `call` or `data` | `data-from`, `data-to` (ids), `data-count`, `data-p50-ns`, `data-p99-ns` |
+//! | a node | `box-Peer.inspect` | `box`, then `function`, `case`, `variable` or `struct` | `data-identity`, `data-calls`, `data-p50-ns`, `data-p99-ns`, `data-file`, `data-line` |
+//! | an edge | `call-TAIL--HEAD`, `data-TAIL--HEAD` | `arrow`, then `call` or `data` | `data-from`, `data-to` (ids), `data-count`, `data-p50-ns`, `data-p99-ns` |
 //! | a cluster | | `cluster`, `depth0` to `depth2` | `data-owner` |
-//! | a label of an arrow | | `label` | |
+//! | an edge label | | `label` | |
 //! | the legend | | `legend` | |
 //!
-//! More classes say more: `wrong`; `target`, `external` and `wait` for those nodes; `end` for a label at
-//! the end of an arrow; `faint` for what a measured run never took; `heat0` to `heat4`
-//! ([`Heat`]); `never-taken`, `silent`, `gone`, `undocumented`
-//! `code-only`, and of two graphs `added`, `removed`, `slower`, `faster` ([`Provenance`]); `data-seen` names the views that have a part ([`Seen`]). Every colour is a variable
-//! on `.raftlens-chart` that a page can set: `--ground`, `--ink`, `--quiet`, `--call`, `--data`,
-//! `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so on for each
-//! kind, `--heat0-fill`, `--heat0-line` and so on. Boxes stand in the file, and take the keyboard's
-//! focus, in the order in which they are read.
+//! Additional classes:
+//!
+//! - `wrong`; `target`, `external` and `wait` for those nodes
+//! - `end` for an edge endpoint label
+//! - `faint` for elements that a measured run never executed
+//! - `heat0` to `heat4` ([`Heat`])
+//! - `never-taken`, `silent`, `gone`, `undocumented`, `code-only` and, in a diff, `added`,
+//!   `removed`, `slower`, `faster` ([`Provenance`])
+//!
+//! `data-seen` lists the views that contain an element ([`Seen`]). Every colour is a CSS variable
+//! on `.raftlens-chart` that a page can override: `--ground`, `--ink`, `--quiet`, `--call`,
+//! `--data`, `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so
+//! on for each kind, `--heat0-fill`, `--heat0-line` and so on. Nodes appear in the file, and
+//! receive keyboard focus, in reading order.
 
 #![forbid(unsafe_code)]
 

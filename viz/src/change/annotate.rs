@@ -1,11 +1,11 @@
-//! Copies what the author of a DOT chart explains to a measured graph of the same functions.
+//! Copies the author's annotations from a DOT chart to a measured graph of the same functions.
 
 use std::collections::HashMap;
 
 use crate::graph::authored::DotAttribute;
 use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
 
-/// Gap between annotated boxes, in points: smaller than usual, to make up for the height of notes.
+/// Gap between annotated nodes, in points: smaller than usual, to make up for the height of notes.
 const BOX_GAP: f64 = 6.0;
 
 impl FlowGraph {

@@ -1,5 +1,5 @@
-//! The three views of one program in one chart: what is documented, what the code has, and what a run
-//! did. Every box and arrow knows which of them have it ([`Seen`]).
+//! Merges three views of a program into one chart: documentation, source code and a recorded run.
+//! Every node and edge records which views contain it ([`Seen`]).
 //!
 //! ```text
 //! Chart (documented) --+
@@ -7,11 +7,11 @@
 //! FlowGraph of a run --+
 //! ```
 //!
-//! The documented charts decide what is shown: their boxes, and the arrows between those. A box is
-//! known again by its identity (`Peer::inspect`), whatever clusters it stands in. A run adds its
-//! counts and latencies, and arrows that no chart has; the source adds calls between two boxes that
-//! no chart has. What a view cannot tell it does not deny: no call is known of a variable, and a run
-//! has no span of a function outside of it.
+//! The documented charts determine the nodes shown and the edges between them. Nodes are matched by
+//! identity (`Peer::inspect`), regardless of cluster. A run adds counts, latencies and undocumented
+//! edges; the source adds undocumented calls between charted nodes. A view does not report as
+//! absent what it cannot observe: a variable has no known calls, and a run has no spans for
+//! external functions.
 
 mod place;
 
@@ -24,18 +24,18 @@ use crate::input::chart::{Chart, ChartArrow, ChartBox};
 use crate::input::from_source::SourceGraph;
 use place::{Places, arrows};
 
-/// What is laid over each other.
+/// The views to merge.
 #[derive(Clone, Copy, Debug)]
 pub struct Views<'a> {
-    /// The documented charts; a box that several have is one.
+    /// The documented charts. A node in several of them is merged into one.
     pub documented: &'a [Chart],
     /// The code.
     pub source: Option<&'a SourceGraph>,
-    /// A run, best one made of the charts' boxes alone: what else it has is left out.
+    /// A run, ideally restricted to the charts' nodes; its other nodes are omitted.
     pub run: Option<&'a FlowGraph>,
 }
 
-/// Lays the views over each other; `title` stands above the picture.
+/// Merges the views into one graph titled `title`.
 pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
     let mut merged = Merged {
         graph: FlowGraph::new(title),
@@ -46,7 +46,7 @@ pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
     let arrows: Vec<Vec<ArrowId>> =
         views.documented.iter().map(|chart| merged.document(chart)).collect();
     if let Some(source) = views.source {
-        // The calls that no chart has come last, when all arrows are known.
+        // Add undocumented calls last, once all edges are known.
         let options = CheckOptions::default();
         let checked: Vec<Checked> =
             views.documented.iter().map(|chart| check(chart, source, None, options)).collect();
@@ -63,8 +63,8 @@ pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
     merged.finish()
 }
 
-/// Lays what a log tells over documented charts. A log tells little of what ran: it is silent about a
-/// box, which may have run as well.
+/// Merges a graph derived from a log with documented charts. A log covers little of what ran, so a
+/// node that it does not mention is marked as silent: it may still have run.
 pub fn merge_log(title: &str, documented: &[Chart], told: &FlowGraph) -> FlowGraph {
     let views = Views { documented, source: None, run: Some(told) };
     let mut graph = merge(title, &views);
@@ -85,7 +85,7 @@ pub fn merge_log(title: &str, documented: &[Chart], told: &FlowGraph) -> FlowGra
     graph
 }
 
-/// The graph in the making.
+/// The merged graph under construction.
 struct Merged {
     graph: FlowGraph,
     places: Places,
@@ -94,7 +94,7 @@ struct Merged {
 }
 
 impl Merged {
-    /// Adds a documented chart; the arrow of each of its own.
+    /// Adds a documented chart; returns the merged ID of each of its edges.
     fn document(&mut self, chart: &Chart) -> Vec<ArrowId> {
         let boxes: Vec<BoxId> = chart.boxes.iter().map(|of| self.document_box(of)).collect();
         let arrow = |of: &ChartArrow| {
@@ -128,7 +128,7 @@ impl Merged {
         self.places.get_or(&of.id, || self.graph.add_box(flow_box))
     }
 
-    /// Takes back what the code does not have.
+    /// Marks the elements that the code lacks.
     fn deny(&mut self, chart: &Chart, arrows: &[ArrowId], checked: &Checked) {
         for fault in &checked.faults {
             match fault {
@@ -145,7 +145,7 @@ impl Merged {
                 Fault::Moved { .. } | Fault::NotDrawn { .. } | Fault::Taken { .. } => {}
             }
         }
-        // What leads to or from a box that is gone is gone as well.
+        // The edges of a missing node are missing too.
         for (arrow, id) in chart.arrows.iter().zip(arrows) {
             let ends = [arrow.from, arrow.to].map(|of| self.places.get(&chart.boxes[of].id));
             let is_gone = |end: &BoxId| {
@@ -157,7 +157,7 @@ impl Merged {
         }
     }
 
-    /// Adds the calls between two boxes that no chart has.
+    /// Adds undocumented calls between charted nodes.
     fn add_calls(&mut self, chart: &Chart, checked: &Checked) {
         for fault in &checked.faults {
             let Fault::NotDrawn { of: (from, to), .. } = fault else { continue };
@@ -175,7 +175,7 @@ impl Merged {
         }
     }
 
-    /// Adds what a run did.
+    /// Adds the measurements of a run.
     fn measure(&mut self, run: &FlowGraph) {
         let mut known: HashMap<BoxId, BoxId> = HashMap::new();
         for (id, measured) in run.boxes() {
@@ -198,9 +198,8 @@ impl Merged {
         }
     }
 
-    /// The arrow that a measured one belongs to: of the same kind if there is one, else any between
-    /// the same boxes, else a new one that is not documented. A function's call of itself, which no
-    /// chart draws, is one too.
+    /// Finds the edge for a measured one: one of the same kind, else any between the same nodes,
+    /// else a new undocumented edge. This includes self-calls, which charts do not draw.
     fn arrow_for(&mut self, from: BoxId, to: BoxId, measured: &Arrow) -> ArrowId {
         let same = arrows(&self.graph, from, to);
         let of_kind = same.iter().find(|id| self.graph.arrow(**id).kind == measured.kind);
@@ -217,7 +216,7 @@ impl Merged {
         arrows(&self.graph, from, to).first().copied()
     }
 
-    /// Says of each part how it is drawn.
+    /// Sets the provenance of every element.
     fn finish(mut self) -> FlowGraph {
         let boxes: Vec<BoxId> = self.graph.boxes().map(|(id, _)| id).collect();
         for id in boxes {
@@ -233,8 +232,8 @@ impl Merged {
     }
 }
 
-/// Whether code and a run can tell of an arrow: a call of one function by another, or the branch that
-/// a function took.
+/// Whether code and runs can verify an edge: a call between functions, or a branch taken by a
+/// function.
 fn can_call(from: &ChartBox, to: &ChartBox, kind: ArrowKind) -> bool {
     let is_inside = !from.is_external() && !to.is_external();
     let is_function = from.kind == BoxKind::Function;

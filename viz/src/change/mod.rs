@@ -1,4 +1,4 @@
-//! What is done to graphs between reading and drawing: folding, comparing, merging, and checking charts
+//! Graph transformations between input and output: collapse, diff, merge, and checking a chart
 //! against code and runs.
 
 mod annotate;

@@ -1,4 +1,4 @@
-//! How boxes, clusters and arrows look in DOT: the same colours as in our SVG.
+//! DOT attributes of nodes, clusters and edges, with the same colours as the SVG output.
 
 use super::escape::{quoted, quoted_lines, record_field};
 use super::names::port_names;
@@ -9,8 +9,8 @@ use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Re
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, ARROW_LABEL_SIZE, CLUSTER_SIZE, FONT, TITLE_SIZE};
 
-/// Defaults of the chart.
-pub(super) fn of_graph(graph: &FlowGraph) -> Attributes {
+/// Graph-level default attributes.
+pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
     let title = &graph.title;
     let rankdir = match graph.reading {
         Reading::Flow => graph.direction().unwrap_or_default().rankdir(),
@@ -33,8 +33,8 @@ pub(super) fn of_graph(graph: &FlowGraph) -> Attributes {
     attributes
 }
 
-/// Defaults of boxes.
-pub(super) fn of_nodes() -> Attributes {
+/// Default node attributes.
+pub(super) fn node_defaults() -> Attributes {
     vec![
         ("fontname", quoted(FONT)),
         ("fontsize", quoted(&TITLE_SIZE.to_string())),
@@ -45,8 +45,8 @@ pub(super) fn of_nodes() -> Attributes {
     ]
 }
 
-/// Defaults of arrows.
-pub(super) fn of_edges() -> Attributes {
+/// Default edge attributes.
+pub(super) fn edge_defaults() -> Attributes {
     vec![
         ("fontname", quoted(FONT)),
         ("fontsize", quoted(&ARROW_LABEL_SIZE.to_string())),
@@ -56,7 +56,7 @@ pub(super) fn of_edges() -> Attributes {
 }
 
 /// A cluster with its title.
-pub(super) fn of_cluster(title: &str, path: &[String]) -> Attributes {
+pub(super) fn for_cluster(title: &str, path: &[String]) -> Attributes {
     let depth = path.len() - 1;
     vec![
         ("label", quoted(title)),
@@ -71,8 +71,8 @@ pub(super) fn of_cluster(title: &str, path: &[String]) -> Attributes {
     ]
 }
 
-/// A box: identity, link and look by its kind.
-pub(super) fn of_box(
+/// A node's attributes: identity, link, and style by kind.
+pub(super) fn for_node(
     graph: &FlowGraph,
     flow_box: &FlowBox,
     source_url: Option<&str>,
@@ -112,15 +112,15 @@ fn label(flow_box: &FlowBox) -> String {
         lines.extend(describe::notes(flow_box));
         return quoted_lines(&lines);
     };
-    // In a chart from left to right the fields of a record stand below each other.
+    // In a left-to-right chart, record fields are stacked vertically.
     let rows = port_names(flow_box).into_iter().zip(fields);
     let rows = rows.map(|(port, field)| format!("<{port}> {}", record_field(field)));
     let all: Vec<String> = std::iter::once(record_field(&flow_box.title)).chain(rows).collect();
     format!("\"{}\"", all.join("|"))
 }
 
-/// An arrow: grey for calls, dashed green for data, thicker where more time goes.
-pub(super) fn of_arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox), share: f64) -> Attributes {
+/// An edge's attributes: grey for calls, dashed green for data, thicker for more time.
+pub(super) fn for_edge(arrow: &Arrow, ends: (&FlowBox, &FlowBox), share: f64) -> Attributes {
     let (class, style) = match (arrow.kind, arrow.tone) {
         (ArrowKind::Call, Tone::Plain) => ("call", "solid"),
         (ArrowKind::Data, Tone::Plain) => ("data", "dashed"),

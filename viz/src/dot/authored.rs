@@ -1,8 +1,7 @@
-//! Writes a graph that came from DOT as DOT again: the same boxes in the same order, with all that
-//! their author said of them.
+//! Round-trips a graph that was read from DOT, preserving node order and all authored attributes.
 //!
-//! Boxes come first, so that their order stays; clusters and ranks then name them. Attributes of a
-//! cluster stand behind what is in it, which would inherit them otherwise.
+//! Nodes are written first to keep their order; clusters and rank constraints then refer to them by
+//! name. A cluster's attributes follow its contents, which would otherwise inherit them.
 
 use std::collections::HashMap;
 
@@ -10,7 +9,7 @@ use super::escape::raw;
 use crate::graph::authored::{AuthoredGraph, DotAttribute};
 use crate::graph::flow_graph::{Cluster, FlowGraph};
 
-/// `graph` as DOT text; `names` are those of its boxes.
+/// Serializes `graph` as DOT; `names` are its node names.
 pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String]) -> String {
     let strict = if authored.is_strict { "strict " } else { "" };
     let (word, sign) = if authored.is_undirected { ("graph", "--") } else { ("digraph", "->") };
@@ -26,24 +25,24 @@ pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String
         };
         out.push_str(&format!("  {}{list}\n", raw(&names[id.index()])));
     }
-    let (clusters, of_box) = graph.clusters();
-    Groups::new(authored, &clusters, &of_box).write(None, 1, names, &mut out);
+    let (clusters, for_node) = graph.clusters();
+    Groups::new(authored, &clusters, &for_node).write(None, 1, names, &mut out);
     for (_, from, to, arrow) in graph.arrows() {
         let author = arrow.authored.as_deref();
         let end = |name: &str, port: Option<&String>| {
             let port = port.map(|port| format!(":{}", raw(port))).unwrap_or_default();
             format!("{}{port}", raw(name))
         };
-        let tail = end(&names[from.index()], author.and_then(|it| it.from_port.as_ref()));
-        let head = end(&names[to.index()], author.and_then(|it| it.to_port.as_ref()));
-        let list = author.map(|it| attributes(&it.attributes)).unwrap_or_default();
+        let tail = end(&names[from.index()], author.and_then(|author| author.from_port.as_ref()));
+        let head = end(&names[to.index()], author.and_then(|author| author.to_port.as_ref()));
+        let list = author.map(|author| attributes(&author.attributes)).unwrap_or_default();
         out.push_str(&format!("  {tail} {sign} {head}{list}\n"));
     }
     out.push_str(&format!("  graph{}\n}}\n", bracketed(&authored.attributes)));
     out
 }
 
-/// What stands directly in each cluster; the last entry is for the chart itself.
+/// The direct members of each cluster; the last entry is the root graph.
 struct Groups<'a> {
     authored: &'a AuthoredGraph,
     clusters: &'a [Cluster],
@@ -56,13 +55,13 @@ impl<'a> Groups<'a> {
     fn new(
         authored: &'a AuthoredGraph,
         clusters: &'a [Cluster],
-        of_box: &[Option<usize>],
+        for_node: &[Option<usize>],
     ) -> Groups<'a> {
         let top = clusters.len();
         let empty = || vec![Vec::new(); top + 1];
         let mut groups =
             Groups { authored, clusters, boxes: empty(), inner: empty(), ranks: empty() };
-        for (index, cluster) in of_box.iter().enumerate() {
+        for (index, cluster) in for_node.iter().enumerate() {
             groups.boxes[cluster.unwrap_or(top)].push(index);
         }
         for (index, cluster) in clusters.iter().enumerate() {
@@ -77,7 +76,7 @@ impl<'a> Groups<'a> {
         groups
     }
 
-    /// A cluster with what is in it; as deep as charts are nested, which reading bounds.
+    /// Writes a cluster and its contents. Recursion depth is bounded by the parser's nesting limit.
     fn write(&self, cluster: Option<usize>, depth: usize, names: &[String], out: &mut String) {
         let indent = "  ".repeat(depth);
         let index = cluster.unwrap_or(self.clusters.len());

@@ -1,23 +1,23 @@
-//! Text as DOT wants it.
+//! String escaping for DOT.
 //!
-//! Graphviz reads a quoted string in up to three steps: quotes, then backslash escapes, then (in
-//! labels) HTML entities; fields of records have marks of their own on top.
+//! Graphviz decodes a quoted string in up to three steps: quotes, backslash escapes, then (in
+//! labels) HTML entities. Record fields have additional metacharacters.
 
 use crate::graph::text::printable;
 
-/// Text for any quoted attribute, with its quotes.
+/// Escapes and quotes an attribute value.
 pub(crate) fn quoted(text: &str) -> String {
     format!("\"{}\"", plain(text))
 }
 
-/// Text that is already as DOT takes it, but for its quotes: backslashes stay what they are.
+/// Quotes text that is already DOT-escaped, preserving its backslashes.
 pub(super) fn raw(text: &str) -> String {
     let mut out = String::with_capacity(text.len() + 2);
     out.push('"');
     let mut is_escaping = false;
     for character in text.chars() {
         if character == '"' {
-            // A lone backslash before a quote would take the quote's own away.
+            // A lone backslash before a quote would cancel the quote's escape.
             out.push_str(if is_escaping { "\\\\" } else { "\\" });
         }
         is_escaping = character == '\\' && !is_escaping;
@@ -33,7 +33,7 @@ pub(super) fn quoted_lines(lines: &[String]) -> String {
     format!("\"{}\"", lines.join("\\n"))
 }
 
-/// Text of one field of a record, without quotes.
+/// Escapes one record field, without quotes.
 pub(super) fn record_field(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for character in entities(&printable(text)).chars() {
@@ -54,7 +54,7 @@ fn plain(text: &str) -> String {
     entities(&printable(text)).replace('\\', "\\\\").replace('"', "\\\"")
 }
 
-/// Makes text that looks like an entity show as itself.
+/// Escapes text that looks like an HTML entity.
 fn entities(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for (at, character) in text.char_indices() {
@@ -85,7 +85,7 @@ mod tests {
     const HOSTILE: &[&str] =
         &["a\"b", "a\\", "\\n", "<b>|{x} y</b>", "a & b &lt; c", "读 🦀", "}\"];b[", "\\\"", ""];
 
-    /// The label of a box that is written with this value.
+    /// Returns the parsed label of a node written with this value.
     fn label_of(written: &str) -> String {
         let source = Source::plain(format!("digraph {{ a [label={written}] }}"), None);
         let document = read::document(&source).unwrap();
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn quoted_text_comes_back() {
+    fn quoted_text_round_trips() {
         for text in HOSTILE {
             let raw = label_of(&quoted(text));
             assert_eq!(joined(&lines(&raw, &Names::default()), " "), *text);
@@ -101,7 +101,7 @@ mod tests {
     }
 
     #[test]
-    fn record_fields_come_back() {
+    fn record_fields_round_trip() {
         for text in HOSTILE {
             let raw = label_of(&format!("\"{}|<p> {}\"", record_field(text), record_field("x")));
             let cell = record::cells(&raw, &Names::default(), true, &[]);
@@ -117,11 +117,11 @@ mod tests {
     }
 
     #[test]
-    fn raw_text_comes_back_as_it_was() {
+    fn raw_text_round_trips() {
         for text in ["a\\nb\\l", "say \"x\"", "\\\\", "\\\\\"", "two\nlines", "读"] {
             assert_eq!(label_of(&raw(text)), text);
         }
-        // What only HTML can hold is not lost either, but gets its backslash doubled.
+        // Text that only an HTML label can hold is kept, with its backslash doubled.
         assert_eq!(label_of(&raw("a\\")), "a\\\\");
     }
 }

@@ -1,7 +1,6 @@
-//! DOT: writes a [`FlowGraph`] as a file that Graphviz accepts and people can read.
+//! DOT writer: serializes a [`FlowGraph`] as a human-readable file that Graphviz accepts.
 //!
-//! One box, cluster or arrow a line, in the graph's order, so that two versions can be compared
-//! line by line.
+//! Writes one node, cluster or edge per line, in graph order, so that versions diff cleanly.
 
 mod attributes;
 mod authored;
@@ -17,19 +16,19 @@ use crate::graph::style;
 pub(crate) use names::box_names;
 pub use read::{DotError, DotFault};
 
-/// `graph` as DOT text; `source_url` is the template of links to source lines.
+/// Serializes `graph` as DOT; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     if let Some(said) = &graph.authored {
         return authored::write(graph, said, &box_names(graph));
     }
-    let (clusters, of_box) = graph.clusters();
-    let members = FlowGraph::cluster_members(&clusters, &of_box);
+    let (clusters, for_node) = graph.clusters();
+    let members = FlowGraph::cluster_members(&clusters, &for_node);
     let cluster_names = names::cluster_names(&clusters);
     let writer = Writer { graph, source_url, names: box_names(graph), cluster_names };
     let mut stmts = vec![
-        syntax::graph_defaults(attributes::of_graph(graph)),
-        syntax::node_defaults(attributes::of_nodes()),
-        syntax::edge_defaults(attributes::of_edges()),
+        syntax::graph_defaults(attributes::for_graph(graph)),
+        syntax::node_defaults(attributes::node_defaults()),
+        syntax::edge_defaults(attributes::edge_defaults()),
     ];
     stmts.extend(writer.inside(clusters.len(), &clusters, &members));
     stmts.extend(writer.arrows());
@@ -37,7 +36,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     syntax::print(name, stmts)
 }
 
-/// Writes one graph; all names are made beforehand, so that arrows and boxes agree on them.
+/// Writes one graph. All names are generated up front, so that edges and nodes agree on them.
 struct Writer<'a> {
     graph: &'a FlowGraph,
     source_url: Option<&'a str>,
@@ -46,7 +45,7 @@ struct Writer<'a> {
 }
 
 impl Writer<'_> {
-    /// Boxes and clusters directly inside `parent`.
+    /// Returns the nodes and clusters directly inside `parent`.
     fn inside(
         &self,
         parent: usize,
@@ -56,27 +55,28 @@ impl Writer<'_> {
         let mut stmts = Vec::new();
         for id in &members[parent].boxes {
             let attributes =
-                attributes::of_box(self.graph, self.graph.flow_box(*id), self.source_url);
+                attributes::for_node(self.graph, self.graph.flow_box(*id), self.source_url);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
         for index in &members[parent].clusters {
             let path = &clusters[*index].path;
             let attributes =
-                attributes::of_cluster(&self.graph.cluster_title(&clusters[*index]), path);
+                attributes::for_cluster(&self.graph.cluster_title(&clusters[*index]), path);
             let inner = self.inside(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }
         stmts
     }
 
-    /// All arrows, after all boxes: an arrow that came first would place its boxes.
+    /// Returns all edges. They follow the nodes, because an earlier edge would implicitly declare
+    /// its endpoints.
     fn arrows(&self) -> Vec<syntax::tree::Stmt> {
         let shares = style::time_shares(self.graph);
         let arrow = |(id, from, to, arrow): (ArrowId, BoxId, BoxId, &Arrow)| {
             let (tail, head) = (self.graph.flow_box(from), self.graph.flow_box(to));
             let from_port = names::port_name(tail, arrow.from_port.as_deref());
             let to_port = names::port_name(head, arrow.to_port.as_deref());
-            let mut attributes = attributes::of_arrow(arrow, (tail, head), shares[id.index()]);
+            let mut attributes = attributes::for_edge(arrow, (tail, head), shares[id.index()]);
             let head_label = self.graph.head_label(from, to, arrow);
             attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));
             syntax::edge(

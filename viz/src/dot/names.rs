@@ -1,18 +1,18 @@
-//! Names of boxes and ports in a DOT file: readable, unique, and never read as something else.
+//! Node and port IDs for DOT output: readable, unique and unambiguous to a parser.
 
 use std::collections::HashSet;
 
 use crate::graph::flow_graph::{BoxKind, Cluster, FlowBox, FlowGraph};
 
-/// Where an arrow may also end at a box; a port of such a name would be taken for one.
+/// Compass point names. A port with such a name would be parsed as a compass point.
 const COMPASS: &[&str] = &["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];
 
-/// A unique name for each box: its identity, with its owner in front where that is taken.
+/// Returns a unique name for each node: its identity, prefixed with its owner on a collision.
 pub(crate) fn box_names(graph: &FlowGraph) -> Vec<String> {
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(graph.box_count());
     for (_, flow_box) in graph.boxes() {
-        // A name from a DOT file stays what it is, even an empty one.
+        // A name from a DOT file is preserved, even if empty.
         let is_unnamed = flow_box.identity.is_empty() && flow_box.authored.is_none();
         let identity = if is_unnamed { "unnamed" } else { &flow_box.identity };
         let owner = flow_box.owner.join("/");
@@ -29,8 +29,8 @@ pub(crate) fn box_names(graph: &FlowGraph) -> Vec<String> {
     names
 }
 
-/// A unique name for each cluster: its path. Names of services may hold slashes, and Graphviz would
-/// make one cluster of two with the same name.
+/// Returns a unique name for each cluster, based on its path. Service names may contain slashes,
+/// and Graphviz merges clusters with the same name.
 pub(super) fn cluster_names(clusters: &[Cluster]) -> Vec<String> {
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(clusters.len());
@@ -62,7 +62,7 @@ pub(crate) fn port_names(flow_box: &FlowBox) -> Vec<String> {
     names
 }
 
-/// The port that an arrow names, as the name in the file.
+/// Returns the DOT name of the port that an edge refers to.
 pub(super) fn port_name(flow_box: &FlowBox, field: Option<&str>) -> Option<String> {
     let BoxKind::Struct { fields } = &flow_box.kind else { return None };
     let at = fields.iter().position(|name| Some(name.as_str()) == field)?;

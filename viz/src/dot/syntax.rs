@@ -12,12 +12,12 @@ pub(crate) use graphviz_rust::dot_structures as tree;
 /// Attributes as key and value; values are DOT text that is already quoted.
 pub(crate) type Attributes = Vec<(&'static str, String)>;
 
-/// A box with its attributes.
+/// A node statement.
 pub(crate) fn node(name: &str, attributes: Attributes) -> Stmt {
     Stmt::Node(Node::new(NodeId(escaped(name), None), list(attributes)))
 }
 
-/// An arrow; ends are names with an optional port.
+/// An edge statement; endpoints are names with an optional port.
 pub(crate) fn edge(
     from: (&str, Option<&str>),
     to: (&str, Option<&str>),
@@ -30,14 +30,14 @@ pub(crate) fn edge(
     Stmt::Edge(Edge { ty: EdgeTy::Pair(end(from), end(to)), attributes: list(attributes) })
 }
 
-/// A cluster with what is in it.
+/// A cluster with its contents.
 pub(crate) fn cluster(name: &str, attributes: Attributes, inside: Vec<Stmt>) -> Stmt {
     let mut stmts = vec![graph_defaults(attributes)];
     stmts.extend(inside);
     Stmt::Subgraph(Subgraph { id: escaped(&format!("cluster_{name}")), stmts })
 }
 
-/// `graph[...]`, for the chart or the cluster that it stands in.
+/// `graph[...]`, for the enclosing graph or cluster.
 pub(crate) fn graph_defaults(attributes: Attributes) -> Stmt {
     Stmt::GAttribute(GraphAttributes::Graph(list(attributes)))
 }

@@ -1,20 +1,20 @@
-//! Presentation hints that the maker of a graph leaves for the layout and the writers.
+//! Presentation hints from a graph's producer to the layout engine and the writers.
 
 use std::collections::HashMap;
 
-/// Hints that refer to boxes and clusters by name, so they survive selection and folding.
+/// Hints that refer to nodes and clusters by name, so they survive selection and collapsing.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Annotations {
     /// Titles of clusters, by path, that differ from the last name of the path.
     pub(crate) cluster_titles: HashMap<Vec<String>, String>,
-    /// Boxes with a look of their own, by identity.
+    /// Specially styled nodes, by identity.
     pub(crate) marks: HashMap<String, Mark>,
-    /// Labels at the heads of arrows, by the identities of tail and head.
+    /// Edge head labels, by the identities of tail and head.
     pub(crate) head_labels: HashMap<(String, String), String>,
-    /// Whether the first arrow into each box comes from its parent in a call tree, and siblings must
-    /// keep their order.
+    /// Whether each node's first incoming edge comes from its parent in a call tree, and siblings
+    /// must keep their order.
     pub(crate) is_call_tree: bool,
-    /// Gap between neighbouring boxes in points, instead of the layout's own.
+    /// Node separation in points, overriding the layout's default.
     pub(crate) box_gap: Option<f64>,
     /// Additional entries of the legend.
     pub(crate) legend: Vec<String>,
@@ -22,7 +22,7 @@ pub(crate) struct Annotations {
     pub(crate) warnings: Vec<String>,
 }
 
-/// A role that changes the look of a box.
+/// A role that changes the style of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mark {
     /// The function that a chart leads to.

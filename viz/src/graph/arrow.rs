@@ -1,11 +1,11 @@
-//! An arrow of a `FlowGraph`: what it says, and what was measured of it.
+//! An edge of a `FlowGraph`, with its attributes and measurements.
 
 use crate::graph::authored::AuthoredArrow;
 use crate::graph::flow_graph::Tone;
 use crate::graph::latency::Latency;
 use crate::graph::provenance::{Provenance, Seen};
 
-/// What an arrow says.
+/// The kind of an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum ArrowKind {
     /// The tail calls the head.
@@ -14,35 +14,35 @@ pub enum ArrowKind {
     Data,
 }
 
-/// One arrow; its ends are kept by the graph.
+/// An edge. The graph stores its endpoints.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Arrow {
     /// Call or data.
     pub kind: ArrowKind,
-    /// Whether it is as it should be.
+    /// Normal, or marked as an error.
     pub tone: Tone,
-    /// Where it is known from.
+    /// Provenance or diff status.
     pub provenance: Provenance,
-    /// Which views have it, where several were laid over each other.
+    /// The views that contain the edge, in a merged graph.
     pub seen: Option<Seen>,
-    /// What is written at it, line by line, in front of what was measured.
+    /// Label lines, shown before the measurements.
     pub words: Vec<String>,
-    /// The hand-over that it goes through, e.g. `mailbox`.
+    /// The hand-off mechanism, e.g. `mailbox`.
     pub via: Option<String>,
-    /// The field of the tail's record that it leaves.
+    /// Record field at the tail.
     pub from_port: Option<String>,
-    /// The field of the head's record that it meets.
+    /// Record field at the head.
     pub to_port: Option<String>,
-    /// How often it was taken; zero when nothing was measured.
+    /// Traversal count; zero if not measured.
     pub count: u64,
-    /// Call: how long the callee took. Data: how long the hand-over waited.
+    /// The callee's duration for a call; the hand-off's wait time for data.
     pub latency: Latency,
-    /// How its author drew it, if it comes from a DOT file.
+    /// Authored attributes, if the edge comes from a DOT file.
     pub authored: Option<Box<AuthoredArrow>>,
 }
 
 impl Arrow {
-    /// An arrow without ports and measurements.
+    /// Creates an edge without ports or measurements.
     pub fn new(kind: ArrowKind) -> Self {
         Arrow {
             kind,
@@ -59,12 +59,12 @@ impl Arrow {
         }
     }
 
-    /// Counts one passage that took `duration_ns`.
+    /// Records one traversal that took `duration_ns`.
     pub fn record(&mut self, duration_ns: u64) {
         self.count += 1;
         self.latency.record(duration_ns);
     }
-    /// Whether both are the same arrow between the same boxes, measurements aside.
+    /// Whether two edges between the same nodes are equal, ignoring measurements.
     pub(super) fn is_same(&self, other: &Arrow) -> bool {
         self.kind == other.kind
             && self.tone == other.tone

@@ -1,21 +1,21 @@
-//! What the author of a chart said beyond boxes and arrows: shapes, cells, colours, ranks, titles.
+//! Authored chart attributes beyond topology: shapes, cells, colours, rank constraints and titles.
 //!
-//! Values are checked when they are read, so that writers can use them as they are. The attributes
-//! of the file are kept beside them, whole, so that a chart can be written again without loss.
+//! Values are validated on input, so writers can use them directly. The raw attributes are kept as
+//! well, so that a chart round-trips without loss.
 
 use std::collections::HashMap;
 
 use crate::graph::flow_graph::BoxId;
 use crate::graph::geometry::{ArrowHints, Direction, RankKind, Side, Splines};
 
-/// An attribute of a DOT file: its value with quotes undone and backslashes as they stand.
+/// A DOT attribute. Its value is unquoted, with backslash escapes preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct DotAttribute {
     /// Its name.
     pub name: String,
     /// Its value.
     pub value: String,
-    /// Whether the value stands in angle brackets.
+    /// Whether the value is an HTML string, in angle brackets.
     pub is_html: bool,
 }
 
@@ -28,16 +28,16 @@ pub struct Rgba {
     pub alpha: u8,
 }
 
-/// Colours and lines that the author chose; what is `None` or `false` is left to the palette.
+/// Authored colours and line styles. `None` or `false` falls back to the palette.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Look {
-    /// Inside (`fillcolor`, or `bgcolor` of a cluster), only where it is filled.
+    /// Fill colour (`fillcolor`, or a cluster's `bgcolor`); set only if filled.
     pub fill: Option<Rgba>,
-    /// Lines (`color`).
+    /// Stroke colour (`color`).
     pub line: Option<Rgba>,
-    /// Text (`fontcolor`).
+    /// Text colour (`fontcolor`).
     pub ink: Option<Rgba>,
-    /// Broken lines.
+    /// Dashed lines.
     pub is_dashed: bool,
     /// Dotted lines.
     pub is_dotted: bool,
@@ -45,16 +45,16 @@ pub struct Look {
     pub is_bold: bool,
     /// Round corners.
     pub is_rounded: bool,
-    /// Takes its room and is not drawn.
+    /// Occupies space but is not drawn.
     pub is_invisible: bool,
-    /// Width of lines in tenths of a point.
+    /// Stroke width in tenths of a point.
     pub pen_tenths: Option<u16>,
 }
 
-/// The outline of a box.
+/// The shape of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Shape {
-    /// An ellipse or circle, what Graphviz draws unasked.
+    /// An ellipse or circle, the Graphviz default.
     #[default]
     Ellipse,
     /// A rectangle.
@@ -69,11 +69,11 @@ pub enum Shape {
     Plain,
     /// A sheet with a folded corner.
     Note,
-    /// A drum.
+    /// A cylinder.
     Cylinder,
-    /// Six sides.
+    /// A hexagon.
     Hexagon,
-    /// A leaning rectangle.
+    /// A parallelogram.
     Parallelogram,
     /// A dot without text.
     Point,
@@ -81,7 +81,7 @@ pub enum Shape {
     Underline,
 }
 
-/// What stands at the end of an arrow.
+/// The shape of an arrowhead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum HeadShape {
     /// A triangle.
@@ -103,7 +103,7 @@ pub enum HeadShape {
     Tee,
 }
 
-/// A head with its ground.
+/// An arrowhead: shape and fill.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub struct ArrowHead {
     /// Its shape.
@@ -112,15 +112,15 @@ pub struct ArrowHead {
     pub is_open: bool,
 }
 
-/// Where a line of text stands in its room.
+/// Horizontal alignment of a text line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Align {
-    /// In the middle.
+    /// Centred.
     #[default]
     Center,
-    /// At the left.
+    /// Left-aligned.
     Left,
-    /// At the right.
+    /// Right-aligned.
     Right,
 }
 
@@ -129,83 +129,83 @@ pub enum Align {
 pub struct TextLine {
     /// Its text.
     pub text: String,
-    /// Where it stands.
+    /// Its alignment.
     pub align: Align,
 }
 
-/// What stands in a box, or in a part of one: lines of text, or cells.
+/// The content of a node or of a part of one: text lines or nested cells.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct Cell {
-    /// The name by which arrows meet it.
+    /// Port name that edges can attach to.
     pub port: Option<String>,
-    /// Text; none where there are cells.
+    /// Text lines; empty if there are nested cells.
     pub lines: Vec<TextLine>,
-    /// Cells inside.
+    /// Nested cells.
     pub grid: Vec<GridCell>,
-    /// Its own ground.
+    /// Background colour.
     pub fill: Option<Rgba>,
-    /// Whether a line runs round it.
+    /// Whether the cell has a border.
     pub has_border: bool,
 }
 
-/// A cell at its place among others, which may reach over several columns and rows.
+/// A cell in a grid, which may span several columns and rows.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct GridCell {
     /// First column and row, from 0.
     pub at: (usize, usize),
-    /// Columns and rows that it takes, at least 1.
+    /// Column span and row span, at least 1.
     pub span: (usize, usize),
     /// The cell.
     pub cell: Cell,
 }
 
-/// What the author said of a box.
+/// Authored attributes of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct AuthoredBox {
     /// All attributes of the file, defaults included.
     pub attributes: Vec<DotAttribute>,
-    /// Its outline.
+    /// Its shape.
     pub shape: Shape,
     /// Its colours.
     pub look: Look,
-    /// Least width and height in points (`width`, `height`).
+    /// Minimum width and height in points (`width`, `height`).
     pub least: (u32, u32),
-    /// How many lines run round it (`peripheries`).
+    /// Number of outlines (`peripheries`).
     pub outlines: u8,
-    /// Size of its letters in tenths of a point (`fontsize`), where the author says one.
+    /// Font size in tenths of a point (`fontsize`), if specified.
     pub font_tenths: Option<u16>,
-    /// What stands in it.
+    /// Its content.
     pub cell: Cell,
-    /// What the pointer shows, in place of our own words.
+    /// Tooltip that replaces the generated one.
     pub tooltip: Option<String>,
 }
 
-/// What the author said of an arrow.
+/// Authored attributes of an edge.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct AuthoredArrow {
     /// All attributes of the file, defaults included.
     pub attributes: Vec<DotAttribute>,
     /// Its colours.
     pub look: Look,
-    /// The side of the tail that it leaves (a compass point).
+    /// Attachment side at the tail (a compass point).
     pub from_side: Option<Side>,
-    /// The side of the head that it meets.
+    /// Attachment side at the head.
     pub to_side: Option<Side>,
-    /// Port and compass point of the tail, as the file has them.
+    /// Port and compass point of the tail, as written in the file.
     pub from_port: Option<String>,
-    /// Port and compass point of the head, as the file has them.
+    /// Port and compass point of the head, as written in the file.
     pub to_port: Option<String>,
-    /// Whether there is a head at its beginning.
+    /// Whether the tail end has an arrowhead.
     pub has_tail_head: bool,
-    /// Whether there is no head at its end.
+    /// Whether the head end has no arrowhead.
     pub is_headless: bool,
-    /// The head at its beginning, where there is one.
+    /// The arrowhead at the tail end, if drawn.
     pub tail: ArrowHead,
-    /// The head at its end, where there is one.
+    /// The arrowhead at the head end, if drawn.
     pub head: ArrowHead,
-    /// Where it leads to (`edgeURL`, `URL`).
+    /// Link target (`edgeURL`, `URL`).
     pub url: Option<String>,
-    /// Its way; the clusters in it are those below.
+    /// Routing hints. Their clusters are given by the two fields below.
     pub hints: ArrowHints,
     /// Path of the cluster whose border it starts at.
     pub from_cluster: Option<Vec<String>>,
@@ -213,10 +213,10 @@ pub struct AuthoredArrow {
     pub to_cluster: Option<Vec<String>>,
 }
 
-/// What the author said of a cluster.
+/// Authored attributes of a cluster.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct AuthoredCluster {
-    /// What was said of it in the file, and what it inherits from the graphs around it.
+    /// Its own attributes and those inherited from enclosing graphs.
     pub attributes: Vec<DotAttribute>,
     /// Its title.
     pub title: Vec<TextLine>,
@@ -224,50 +224,50 @@ pub struct AuthoredCluster {
     pub look: Look,
 }
 
-/// Boxes that stand in one rank.
+/// A rank constraint: nodes that share a rank.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct AuthoredRank {
-    /// Which rank.
+    /// The constraint kind.
     pub kind: RankKind,
-    /// The word of the file: `same`, `min`, `max`, `source` or `sink`.
+    /// The keyword in the file: `same`, `min`, `max`, `source` or `sink`.
     pub word: String,
-    /// Path of the cluster in which it was said.
+    /// Path of the cluster that declares it.
     pub owner: Vec<String>,
-    /// The boxes.
+    /// The constrained nodes.
     pub boxes: Vec<BoxId>,
 }
 
-/// What the author said of the chart as a whole.
+/// Authored graph-level attributes.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct AuthoredGraph {
     /// Name of the graph in the file.
     pub name: String,
     /// All attributes of the file.
     pub attributes: Vec<DotAttribute>,
-    /// A `graph` and no `digraph`: arrows have no heads.
+    /// A `graph` rather than a `digraph`: edges have no arrowheads.
     pub is_undirected: bool,
-    /// At most one arrow between two boxes.
+    /// At most one edge between two nodes.
     pub is_strict: bool,
-    /// Which way it is read; Graphviz reads from the top unasked.
+    /// Rank direction; Graphviz defaults to top to bottom.
     pub direction: Direction,
-    /// How arrows run.
+    /// Edge routing style.
     pub splines: Splines,
-    /// Room between neighbours in a rank, in points.
+    /// Separation between neighbours in a rank, in points.
     pub box_gap: Option<f64>,
-    /// Room between ranks, in points.
+    /// Separation between ranks, in points.
     pub rank_gap: Option<f64>,
-    /// Ranks, in the order of the file.
+    /// Rank constraints, in file order.
     pub ranks: Vec<AuthoredRank>,
     /// Clusters, by their paths.
     pub clusters: HashMap<Vec<String>, AuthoredCluster>,
 }
 
 impl AuthoredGraph {
-    /// Reads the chart another way, in its file as well.
+    /// Sets the rank direction, including in the raw attributes.
     pub(crate) fn turn(&mut self, direction: Direction) {
         self.direction = direction;
         let value = direction.rankdir().to_owned();
-        match self.attributes.iter_mut().find(|it| it.name == "rankdir") {
+        match self.attributes.iter_mut().find(|attribute| attribute.name == "rankdir") {
             Some(known) => known.value = value,
             None => self.attributes.push(DotAttribute {
                 name: "rankdir".to_owned(),

@@ -1,4 +1,4 @@
-//! Boxes and arrows in words: labels and tooltips, the same in every format.
+//! Label and tooltip text for nodes and edges, shared by all output formats.
 
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox};
 use crate::graph::folded_box::{Fold, Member};
@@ -6,17 +6,17 @@ use crate::graph::provenance::{Provenance, Seen};
 use crate::graph::text::{has_right_to_left, printable};
 use crate::graph::units;
 
-/// Longest tooltip, in characters: what is longer is no name any more.
+/// Maximum tooltip length, in characters; no real name is longer.
 const MAX_LENGTH: usize = 4_000;
 
-/// What stands below the title of a box: what was measured of it, then what was noted.
+/// Returns the lines below a node's title: measurements, then notes.
 pub(crate) fn notes(flow_box: &FlowBox) -> Vec<String> {
     let mut lines: Vec<String> = measured(flow_box).into_iter().collect();
     lines.extend(flow_box.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
     lines
 }
 
-/// What was measured of a box, in one line.
+/// Formats a node's measurements as one line.
 pub(crate) fn measured(flow_box: &FlowBox) -> Option<String> {
     if flow_box.calls == 0 {
         return None;
@@ -28,7 +28,7 @@ pub(crate) fn measured(flow_box: &FlowBox) -> Option<String> {
     }
 }
 
-/// The label of an arrow: its words, then how often, and p50 and p99; empty without any of them.
+/// Returns an edge's label: its text, then count, p50 and p99; empty if it has none of them.
 pub(crate) fn arrow_label(arrow: &Arrow) -> Vec<String> {
     let mut lines: Vec<String> = arrow.words.iter().map(|line| cut(line)).collect();
     if arrow.count == 0 {
@@ -39,9 +39,10 @@ pub(crate) fn arrow_label(arrow: &Arrow) -> Vec<String> {
     lines
 }
 
-/// The tooltip of a box.
+/// Returns a node's tooltip.
 pub(crate) fn flow_box(flow_box: &FlowBox) -> Vec<String> {
-    if let Some(words) = flow_box.authored.as_ref().and_then(|it| it.tooltip.as_deref()) {
+    if let Some(words) = flow_box.authored.as_ref().and_then(|authored| authored.tooltip.as_deref())
+    {
         return vec![cut(words)];
     }
     let mut lines = vec![name(&flow_box.identity)];
@@ -63,10 +64,10 @@ pub(crate) fn flow_box(flow_box: &FlowBox) -> Vec<String> {
     lines
 }
 
-/// Of a fold the tooltip names so many members.
+/// Maximum number of members listed in a collapsed group's tooltip.
 const MEMBERS_MAX: usize = 20;
 
-/// What the tooltip of a fold says beside that of its box.
+/// Returns the additional tooltip lines of a collapsed group.
 pub(crate) fn fold(fold: &Fold) -> Vec<String> {
     let member = |member: &Member| {
         let calls = match member.calls {
@@ -83,9 +84,9 @@ pub(crate) fn fold(fold: &Fold) -> Vec<String> {
     lines
 }
 
-/// The tooltip of an arrow between these ends.
+/// Returns the tooltip of an edge between these endpoints.
 pub(crate) fn arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox)) -> Vec<String> {
-    // The field stands behind its record, as in `RaftCommand . term`.
+    // The field follows its record, as in `RaftCommand . term`.
     let field = |port: &Option<String>| {
         port.as_ref().map(|port| format!(" . {}", name(port))).unwrap_or_default()
     };
@@ -105,7 +106,7 @@ pub(crate) fn arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox)) -> Vec<String> {
     lines
 }
 
-/// Where it is known from, if that is said.
+/// Describes the provenance, if set.
 fn said(provenance: Provenance, seen: Option<Seen>) -> Option<String> {
     let words = match seen {
         Some(seen) => seen.words(),
@@ -114,7 +115,7 @@ fn said(provenance: Provenance, seen: Option<Seen>) -> Option<String> {
     (!words.is_empty()).then_some(words)
 }
 
-/// `ran 3×, p50 1.20 µs, p99 4.00 µs`; without times only how often.
+/// Formats `ran 3×, p50 1.20 µs, p99 4.00 µs`, or only the count if there are no latencies.
 fn times(count: u64, verb: &str, latency: &crate::graph::latency::Latency) -> String {
     let often = format!("{verb} {}×", units::count(count));
     match (latency.p50_ns(), latency.p99_ns()) {
@@ -125,7 +126,7 @@ fn times(count: u64, verb: &str, latency: &crate::graph::latency::Latency) -> St
     }
 }
 
-/// `text`, cut where it is longer than any name, and without marks that would turn its neighbours.
+/// Truncates overlong `text` and removes bidirectional control characters.
 pub(crate) fn cut(text: &str) -> String {
     match text.char_indices().nth(MAX_LENGTH) {
         Some((at, _)) => format!("{}…", printable(&text[..at])),
@@ -133,7 +134,7 @@ pub(crate) fn cut(text: &str) -> String {
     }
 }
 
-/// As [`cut`], and a name that is read from right to left does not turn what stands beside it.
+/// Like [`cut`], and isolates a right-to-left name from the surrounding text.
 fn name(text: &str) -> String {
     let text = cut(text);
     if has_right_to_left(&text) { format!("\u{2068}{text}\u{2069}") } else { text }

@@ -1,17 +1,17 @@
-//! Failures in words: how many runs of a box, and passages of an arrow, ended with an error.
+//! Formats error counts: failed executions of a node and failed traversals of an edge.
 
 use crate::graph::flow_graph::FlowGraph;
 
-/// How the line of a box and of an arrow ends that tells of failures.
+/// Suffix of the label line that reports failures of a node or edge.
 const FAILED: &str = " failed";
 
-/// Whether a line of a box or arrow with so many failures tells of them. Notes of people may end like
-/// that as well.
+/// Whether `line` is the failure line of an element with this failure count. User notes may have
+/// the same suffix.
 pub(crate) fn is_told_by(line: &str, failures: u64) -> bool {
     failures > 0 && line.ends_with(FAILED)
 }
 
-/// The graph with its failures written at its boxes and arrows; `None` if it has none.
+/// Returns the graph with failure rates added to its labels; `None` if it has no failures.
 pub(crate) fn written(graph: &FlowGraph) -> Option<FlowGraph> {
     if !graph.has_failures() {
         return None;
@@ -34,7 +34,7 @@ pub(crate) fn written(graph: &FlowGraph) -> Option<FlowGraph> {
     Some(written)
 }
 
-/// `3 % failed`; a few of very many are not rounded away.
+/// Formats an error rate such as `3 % failed`. A small nonzero rate is not rounded to zero.
 fn words(failures: u64, all: u64) -> Option<String> {
     if failures == 0 {
         return None;
@@ -42,7 +42,7 @@ fn words(failures: u64, all: u64) -> Option<String> {
     let percent = failures as f64 / all.max(failures) as f64 * 100.0;
     let share = match percent {
         0.0..0.1 => "under 0.1".to_owned(),
-        // All is said only of all.
+        // Report 100% only if everything failed.
         99.5..100.0 => "over 99".to_owned(),
         0.1..9.95 => format!("{percent:.1}").trim_end_matches(".0").to_owned(),
         _ => format!("{percent:.0}"),

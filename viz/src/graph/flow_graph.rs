@@ -1,9 +1,9 @@
-//! `FlowGraph`: the one graph of this crate, filled by a maker (spans, a chart) and taken by every
-//! writer.
+//! `FlowGraph`: the intermediate representation that every input produces and every writer
+//! consumes.
 //!
-//! Boxes are functions, branches, values and records, standing in nested clusters of owners; arrows
-//! are calls and hand-overs of data. Each carries what was measured of it. Boxes and arrows keep the
-//! order in which they were first seen, so the same input always gives the same bytes.
+//! Nodes are functions, branches, values and records, in nested clusters by owner. Edges are calls
+//! and data hand-offs. Both carry their measurements and keep insertion order, so the same input
+//! always produces byte-identical output.
 
 use std::collections::HashMap;
 
@@ -18,7 +18,7 @@ use crate::graph::latency::Latency;
 use crate::graph::provenance::{Provenance, Seen};
 use crate::graph::timings::Timings;
 
-/// What a box stands for.
+/// The kind of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub enum BoxKind {
     /// A function that can be called.
@@ -35,63 +35,64 @@ pub enum BoxKind {
     Case,
 }
 
-/// Whether something is as it should be.
+/// Marks an element as normal or as an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Tone {
-    /// Nothing is said.
+    /// Normal.
     #[default]
     Plain,
-    /// What must not be: drawn in red, whatever its kind.
+    /// An error or violation: drawn in red, regardless of kind.
     Wrong,
 }
 
-/// How a picture is read.
+/// The reading mode of a chart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Reading {
-    /// From left to right: boxes call each other.
+    /// A call graph, from left to right.
     #[default]
     Flow,
-    /// From top to bottom: each outermost cluster is a place, and boxes happened in their order.
+    /// A timeline, from top to bottom: each top-level cluster is a location, and nodes are in
+    /// chronological order.
     Time,
 }
 
-/// One box.
+/// A node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
 pub struct FlowBox {
-    /// What the box is, independent of the picture: `Peer::inspect`.
+    /// Identity, independent of any chart: `Peer::inspect`.
     pub identity: String,
-    /// What is written into it: `inspect`.
+    /// Displayed title: `inspect`.
     pub title: String,
-    /// What it stands for.
+    /// Node kind.
     pub kind: BoxKind,
-    /// Whether it is as it should be.
+    /// Normal, or marked as an error.
     pub tone: Tone,
-    /// Where it is known from.
+    /// Provenance or diff status.
     pub provenance: Provenance,
-    /// Which views have it, where several were laid over each other.
+    /// The views that contain the node, in a merged graph.
     pub seen: Option<Seen>,
-    /// A line of it in small, below what was measured.
+    /// A line of small text below the measurements.
     pub note: Option<String>,
-    /// The clusters that it stands in, outermost first.
+    /// Enclosing clusters, outermost first.
     pub owner: Vec<String>,
     /// The source file, as a path.
     pub file: Option<String>,
     /// The line in [`FlowBox::file`], from 1.
     pub line: Option<u32>,
-    /// How often it ran; zero when nothing was measured.
+    /// Call count; zero if not measured.
     pub calls: u64,
-    /// How long each call took.
+    /// Distribution of call durations.
     pub latency: Latency,
-    /// How its author drew it, if it comes from a DOT file.
+    /// Authored attributes, if the node comes from a DOT file.
     pub authored: Option<Box<AuthoredBox>>,
 }
 
-/// The place of a box in its graph, stable while the graph lives.
+/// Index of a node, stable for the lifetime of its graph.
 pub type BoxId = NodeIndex<u32>;
-/// The place of an arrow in its graph, stable while the graph lives.
+/// Index of an edge, stable for the lifetime of its graph.
 pub type ArrowId = EdgeIndex<u32>;
 
-/// A cluster: one owner path that some box, or some other cluster, stands in.
+/// A cluster: an owner path that contains a node or another cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cluster {
     /// Names from the outermost owner to this one; never empty.
@@ -107,51 +108,52 @@ pub(crate) struct ClusterMembers {
     pub(crate) clusters: Vec<usize>,
 }
 
-/// What of the input could not be drawn. Nothing is left out silently.
+/// Counts of input that could not be drawn. Nothing is dropped silently.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct LeftOut {
-    /// Spans whose parent is not in the input: drawn, but without the arrow to them.
+    /// Orphan spans, whose parent is not in the input. They are drawn without an incoming edge.
     pub unknown_parents: u64,
     /// Links to spans that are not in the input.
     pub unknown_links: u64,
-    /// Events whose `from` names no box: their arrow starts at the span's function instead.
+    /// Events whose `from` names no node. Their edge starts at the span's function instead.
     pub unknown_from: u64,
-    /// Graphs behind the first one of a DOT file.
+    /// Graphs after the first in a DOT file.
     pub more_graphs: u64,
-    /// Colours of a DOT file that no scheme has: drawn in ours.
+    /// DOT colours that are in no colour scheme. They fall back to the palette.
     pub colors: u64,
-    /// Heads of arrows of a DOT file that are drawn more simply: the first of several, a whole for a half.
+    /// DOT arrowheads that were simplified: only the first of a compound shape, or a full shape for
+    /// a half one.
     pub heads: u64,
-    /// Functions of a source that are beyond the depth or the number that was asked for.
+    /// Source functions beyond the requested depth or node limit.
     pub functions: u64,
 }
 
-/// Boxes and arrows with what was measured of them.
+/// A graph of nodes and edges with their measurements.
 #[derive(Clone, Debug, Default)]
 pub struct FlowGraph {
-    /// What the picture is called.
+    /// Chart title.
     pub title: String,
-    /// How it is read.
+    /// Reading mode.
     pub reading: Reading,
-    /// What a box is, where it is no function.
+    /// The noun for nodes, if they are not functions.
     pub(crate) boxes_are: Option<&'static str>,
     /// Outermost clusters that come before all others, in this order.
     pub first_owners: Vec<String>,
-    /// What could not be drawn.
+    /// Counts of input that could not be drawn.
     pub left_out: LeftOut,
-    /// What the author of a DOT file said of the whole.
+    /// Graph-level attributes, if the graph comes from a DOT file.
     pub authored: Option<Box<AuthoredGraph>>,
     pub(crate) annotations: Annotations,
-    /// Which way it is read, if somebody chose that; see [`FlowGraph::turn`].
+    /// The explicit rank direction, if any; see [`FlowGraph::turn`].
     direction: Option<Direction>,
     graph: DiGraph<FlowBox, Arrow>,
-    // Owner and identity together: `inspect` of `Lease` and of `Peer` are two boxes.
+    // Keyed by owner and identity: `inspect` of `Lease` and of `Peer` are two nodes.
     by_key: HashMap<(Vec<String>, String), BoxId>,
-    // The newest arrow between two boxes, and for each arrow the one before it between the same two.
-    // petgraph would scan all arrows of the tail, which is quadratic for a box with many callees.
+    // The newest edge between two nodes, and for each edge its predecessor between the same two.
+    // petgraph would scan all edges of the tail, which is quadratic for a node with many callees.
     newest_between: foldhash::HashMap<(BoxId, BoxId), ArrowId>,
     older_parallel: Vec<Option<ArrowId>>,
-    // Beside the boxes and arrows, since programs fill those field by field.
+    // Stored outside nodes and edges, because callers construct those field by field.
     failures: HashMap<BoxId, u64>,
     arrow_failures: HashMap<ArrowId, u64>,
     pub(crate) timings: Timings,
@@ -165,8 +167,8 @@ impl FlowGraph {
         FlowGraph { title: title.into(), ..Self::default() }
     }
 
-    /// Chooses which way the picture is read; nobody chooses it by what fits a screen then. A picture of
-    /// time is read from top to bottom in any case.
+    /// Sets the rank direction, which disables choosing it by screen fit. A timeline always runs
+    /// from top to bottom.
     pub fn turn(&mut self, direction: Direction) {
         self.direction = Some(direction);
         if let Some(authored) = &mut self.authored {
@@ -174,7 +176,7 @@ impl FlowGraph {
         }
     }
 
-    /// Which way it is read, if somebody chose that: its author, or whoever turned it.
+    /// Returns the rank direction set by the author or the caller, if any.
     pub(crate) fn direction(&self) -> Option<Direction> {
         self.direction.or(self.authored.as_ref().map(|authored| authored.direction))
     }
@@ -185,7 +187,7 @@ impl FlowGraph {
             && self.direction().unwrap_or_default() == Direction::LeftRight
     }
 
-    /// Returns, for each arrow, whether it is a call of a box that a call tree draws below another caller.
+    /// Returns, for each edge, whether it calls a node that a call tree draws below another caller.
     pub(crate) fn repeated_calls(&self) -> Vec<bool> {
         let mut is_called = vec![false; self.box_count()];
         let is_repeated = |(_, from, to, arrow): (ArrowId, BoxId, BoxId, &Arrow)| {
@@ -195,7 +197,7 @@ impl FlowGraph {
         self.arrows().map(is_repeated).collect()
     }
 
-    /// Returns the label at the head of a call that has no author.
+    /// Returns the head label of a call edge without authored attributes.
     pub(crate) fn head_label(&self, from: BoxId, to: BoxId, arrow: &Arrow) -> Option<&str> {
         let labels = &self.annotations.head_labels;
         if labels.is_empty() || arrow.kind != ArrowKind::Call {
@@ -205,11 +207,10 @@ impl FlowGraph {
         labels.get(&ends).map(String::as_str)
     }
 
-    /// Adds a box, or finds the one with the same owner and identity.
+    /// Adds a node, or merges it into the one with the same owner and identity.
     ///
-    /// What the known box lacks (file, line, fields) is taken over from `flow_box`, calls and
-    /// latencies are added, and a function stays a function: an event that names a function points
-    /// at it.
+    /// Merging fills in a missing file, line and fields from `flow_box` and adds up calls and
+    /// latencies. A function stays a function, so an event that names a function points to it.
     pub fn add_box(&mut self, flow_box: FlowBox) -> BoxId {
         let key = (flow_box.owner.clone(), flow_box.identity.clone());
         if let Some(id) = self.by_key.get(&key) {
@@ -222,7 +223,8 @@ impl FlowGraph {
         id
     }
 
-    /// Adds an arrow, or adds its counts to the one with the same ends, kind, hand-over and ports.
+    /// Adds an edge, or adds its counts to the one with the same endpoints, kind, hand-off and
+    /// ports.
     pub fn add_arrow(&mut self, from: BoxId, to: BoxId, arrow: Arrow) -> ArrowId {
         let same = self.arrows_between(from, to).find(|id| self.graph[*id].is_same(&arrow));
         if let Some(id) = same {
@@ -234,67 +236,67 @@ impl FlowGraph {
         self.add_parallel(from, to, arrow)
     }
 
-    /// Adds an arrow beside any other of the same ends: each arrow of a file is drawn.
+    /// Adds a parallel edge without merging, so that every edge of a file is drawn.
     pub fn add_parallel(&mut self, from: BoxId, to: BoxId, arrow: Arrow) -> ArrowId {
         let id = self.graph.add_edge(from, to, arrow);
         self.older_parallel.push(self.newest_between.insert((from, to), id));
         id
     }
 
-    /// The box with this owner and identity.
+    /// Returns the node with this owner and identity.
     pub fn find(&self, owner: &[String], identity: &str) -> Option<BoxId> {
         self.by_key.get(&(owner.to_vec(), identity.to_owned())).copied()
     }
 
-    /// The first box with this identity, whatever its owner.
+    /// Returns the first node with this identity, under any owner.
     pub fn find_identity(&self, identity: &str) -> Option<BoxId> {
         self.graph.node_indices().find(|id| self.graph[*id].identity == identity)
     }
 
-    /// All boxes, in the order in which they were first seen.
+    /// Iterates over all nodes in insertion order.
     pub fn boxes(&self) -> impl ExactSizeIterator<Item = (BoxId, &FlowBox)> {
         self.graph.node_indices().map(|id| (id, &self.graph[id]))
     }
 
-    /// All arrows with their tail and head, in the order in which they were first seen.
+    /// Iterates over all edges, with their tail and head, in insertion order.
     pub fn arrows(&self) -> impl ExactSizeIterator<Item = (ArrowId, BoxId, BoxId, &Arrow)> {
         let ends = |id| self.graph.edge_endpoints(id).unwrap_or_default();
         self.graph.edge_indices().map(move |id| (id, ends(id).0, ends(id).1, &self.graph[id]))
     }
 
-    /// One box.
+    /// Returns the node `id`.
     pub fn flow_box(&self, id: BoxId) -> &FlowBox {
         &self.graph[id]
     }
 
-    /// One box, to count on.
+    /// Returns a node for updating its counts.
     pub(crate) fn flow_box_mut(&mut self, id: BoxId) -> &mut FlowBox {
         &mut self.graph[id]
     }
 
-    /// How many runs of a box ended with an error.
+    /// Returns the number of failed executions of a node.
     pub fn failures(&self, id: BoxId) -> u64 {
         self.failures.get(&id).copied().unwrap_or(0)
     }
 
-    /// How many passages of an arrow led to a run that ended with an error.
+    /// Returns the number of traversals of an edge that led to a failed execution.
     pub fn arrow_failures(&self, id: ArrowId) -> u64 {
         self.arrow_failures.get(&id).copied().unwrap_or(0)
     }
 
-    /// Whether anything in it has failed.
+    /// Whether the graph records any failure.
     pub fn has_failures(&self) -> bool {
         !self.failures.is_empty() || !self.arrow_failures.is_empty()
     }
 
-    /// Counts runs of a box that ended with an error.
+    /// Adds `count` failed executions to a node.
     pub fn count_failures(&mut self, id: BoxId, count: u64) {
         if count > 0 {
             *self.failures.entry(id).or_default() += count;
         }
     }
 
-    /// Counts passages of an arrow that led to a run that ended with an error.
+    /// Adds `count` traversals that led to a failed execution to an edge.
     pub fn count_arrow_failures(&mut self, id: ArrowId, count: u64) {
         if count > 0 {
             *self.arrow_failures.entry(id).or_default() += count;
@@ -306,12 +308,12 @@ impl FlowGraph {
         &self.annotations.warnings
     }
 
-    /// The boxes that stand for several.
+    /// Returns the collapsed groups.
     pub fn folds(&self) -> &[Fold] {
         &self.folds
     }
 
-    /// What a box stands for, if it is a fold.
+    /// Returns the collapsed group that a node represents, if any.
     pub fn fold(&self, id: BoxId) -> Option<&Fold> {
         self.fold_index.get(&id).map(|index| &self.folds[*index])
     }
@@ -321,46 +323,46 @@ impl FlowGraph {
         self.folds.push(fold);
     }
 
-    /// One arrow.
+    /// Returns the edge `id`.
     pub fn arrow(&self, id: ArrowId) -> &Arrow {
         &self.graph[id]
     }
 
-    /// All arrows from one box to another, in no order.
+    /// Iterates over all edges from one node to another, in unspecified order.
     pub fn arrows_between(&self, from: BoxId, to: BoxId) -> impl Iterator<Item = ArrowId> {
         let newest = self.newest_between.get(&(from, to)).copied();
         std::iter::successors(newest, |id| self.older_parallel[id.index()])
     }
 
-    /// One arrow, to count on.
+    /// Returns an edge for updating its counts.
     pub(crate) fn arrow_mut(&mut self, id: ArrowId) -> &mut Arrow {
         &mut self.graph[id]
     }
 
-    /// How many boxes there are.
+    /// Returns the number of nodes.
     pub fn box_count(&self) -> usize {
         self.graph.node_count()
     }
 
-    /// How many arrows there are.
+    /// Returns the number of edges.
     pub fn arrow_count(&self) -> usize {
         self.graph.edge_count()
     }
 
-    /// Whether several views were laid over each other.
+    /// Whether the graph was merged from several views.
     pub fn is_merged(&self) -> bool {
         self.boxes().any(|(_, flow_box)| flow_box.seen.is_some())
             || self.arrows().any(|(.., arrow)| arrow.seen.is_some())
     }
 
-    /// Whether anything in it must not be.
+    /// Whether any element is marked as an error.
     pub fn has_wrong(&self) -> bool {
         let mut boxes = self.boxes().map(|(_, flow_box)| flow_box.tone);
         boxes.any(|tone| tone == Tone::Wrong)
             || self.arrows().any(|(.., arrow)| arrow.tone == Tone::Wrong)
     }
 
-    /// Only the boxes that `keep` wants, and the arrows between them, in the same order.
+    /// Returns the subgraph induced by the nodes that `keep` accepts, in the same order.
     pub fn select(&self, mut keep: impl FnMut(&FlowBox) -> bool) -> FlowGraph {
         let mut selected = self.without_parts();
         let mut places = vec![None; self.box_count()];
@@ -388,7 +390,7 @@ impl FlowGraph {
         selected
     }
 
-    /// What is said of the whole, with no boxes and arrows yet.
+    /// Returns a copy with the graph-level data but no nodes or edges.
     pub(crate) fn without_parts(&self) -> FlowGraph {
         FlowGraph {
             title: self.title.clone(),
@@ -402,14 +404,14 @@ impl FlowGraph {
         }
     }
 
-    /// Ranks of an author name boxes by their place, which is another one now, or none.
+    /// Remaps the node indices of authored rank constraints, dropping removed nodes.
     pub(crate) fn keep_ranks(&mut self, places: &[Option<BoxId>]) {
         for rank in self.authored.iter_mut().flat_map(|authored| &mut authored.ranks) {
             rank.boxes = rank.boxes.iter().filter_map(|id| places[id.index()]).collect();
         }
     }
 
-    /// All clusters, outer ones before inner ones, and for each box the cluster it stands in.
+    /// Returns all clusters, parents before children, and the cluster of each node.
     pub fn clusters(&self) -> (Vec<Cluster>, Vec<Option<usize>>) {
         let mut clusters: Vec<Cluster> = Vec::new();
         let mut by_path: HashMap<&[String], usize> = HashMap::new();
@@ -439,8 +441,8 @@ impl FlowGraph {
 }
 
 impl FlowGraph {
-    /// Returns the boxes and the clusters directly inside each of `clusters`; the last entry is the
-    /// top level. The arguments are those that [`FlowGraph::clusters`] returns.
+    /// Returns the nodes and clusters directly inside each of `clusters`; the last entry is the top
+    /// level. The arguments are those that [`FlowGraph::clusters`] returns.
     pub(crate) fn cluster_members(
         clusters: &[Cluster],
         of_box: &[Option<usize>],
@@ -456,9 +458,10 @@ impl FlowGraph {
         members
     }
 
-    /// What stands above a cluster: what its author wrote, else the name of the owner.
+    /// Returns a cluster's title: the authored one, or else the owner's name.
     pub(crate) fn cluster_title(&self, cluster: &Cluster) -> String {
-        let authored = self.authored.as_ref().and_then(|it| it.clusters.get(&cluster.path));
+        let authored =
+            self.authored.as_ref().and_then(|authored| authored.clusters.get(&cluster.path));
         match authored {
             Some(authored) => {
                 let lines: Vec<&str> = authored.title.iter().map(|line| line.text.trim()).collect();
@@ -473,7 +476,7 @@ impl FlowGraph {
 }
 
 impl FlowBox {
-    /// Takes over what `other` knows of the same box.
+    /// Merges `other`, which describes the same node, into this one.
     fn absorb(&mut self, other: FlowBox) {
         self.calls += other.calls;
         self.latency.merge(&other.latency);
@@ -482,7 +485,7 @@ impl FlowBox {
             self.line = other.line;
         }
         match (&mut self.kind, other.kind) {
-            // Fields that one event did not tell are added behind those already known.
+            // Append new fields after the known ones.
             (BoxKind::Struct { fields }, BoxKind::Struct { fields: more }) => {
                 for field in more {
                     if !fields.contains(&field) {

@@ -1,39 +1,39 @@
-//! A box that stands for several, and what it stands for.
+//! A collapsed group node and its members.
 
 use serde::Serialize;
 
 use crate::graph::flow_graph::BoxId;
 
-/// A box that stands for several.
+/// A collapsed group: one node that represents several.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Fold {
-    /// Its place among the boxes of the folded graph.
+    /// Its node in the collapsed graph.
     #[serde(serialize_with = "place")]
     pub at: BoxId,
-    /// The name that opens it.
+    /// The name used to expand it.
     pub name: String,
-    /// What it stands for, the most time first.
+    /// Its members, by descending time.
     pub members: Vec<Member>,
-    /// How often they ran.
+    /// Total call count of the members.
     pub calls: u64,
-    /// How many of those runs failed.
+    /// Number of those calls that failed.
     pub failures: u64,
-    /// How long they took as seen by their callers outside, in nanoseconds.
+    /// Total duration as seen by callers outside the group, in nanoseconds.
     pub total_ns: u64,
 }
 
-/// One of the boxes of a fold.
+/// A member node of a collapsed group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Member {
-    /// The clusters that it stood in, outermost first.
+    /// Its original enclosing clusters, outermost first.
     pub owner: Vec<String>,
-    /// What it is.
+    /// Its identity.
     pub identity: String,
-    /// How often it ran.
+    /// Call count.
     pub calls: u64,
-    /// How long it took, with all that it called, in nanoseconds.
+    /// Total duration, including callees, in nanoseconds.
     pub total_ns: u64,
 }
 

@@ -1,28 +1,29 @@
-//! Sizes in, places out: the one geometry that every layout engine takes and gives.
+//! Geometry types: the input and output of every layout engine.
 //!
-//! Unit is the SVG point, x grows to the right and y downwards. [`SizedGraph`] knows no text and no
-//! measurements, only sizes; [`Placed`] has the same boxes, clusters and arrows in the same order.
+//! The unit is the SVG point; x grows rightwards and y downwards. [`SizedGraph`] holds only sizes,
+//! without text or measurements. [`Placed`] has the same nodes, clusters and edges in the same
+//! order.
 
-/// A place.
+/// A position, in points.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Point {
-    /// From the left.
+    /// Distance from the left.
     pub x: f64,
-    /// From the top.
+    /// Distance from the top.
     pub y: f64,
 }
 
 /// Width and height.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Size {
-    /// Left to right.
+    /// Horizontal extent.
     pub width: f64,
-    /// Top to bottom.
+    /// Vertical extent.
     pub height: f64,
 }
 
 impl Size {
-    /// The largest part of its size at which this fits into `room`; 1 if it fits as it is.
+    /// Returns the largest scale, at most 1, at which this fits into `room`.
     pub(crate) fn scale_into(self, room: Size) -> f64 {
         let (along, across) =
             (room.width / self.width.max(1.0), room.height / self.height.max(1.0));
@@ -37,9 +38,9 @@ pub struct Rect {
     pub x: f64,
     /// Top edge.
     pub y: f64,
-    /// Left to right.
+    /// Horizontal extent.
     pub width: f64,
-    /// Top to bottom.
+    /// Vertical extent.
     pub height: f64,
 }
 
@@ -54,12 +55,12 @@ impl Rect {
         self.y + self.height
     }
 
-    /// The middle.
+    /// The centre.
     pub fn center(&self) -> Point {
         Point { x: self.x + self.width / 2.0, y: self.y + self.height / 2.0 }
     }
 
-    /// Whether both share more than an edge of `slack` points.
+    /// Whether the rectangles overlap by more than `slack` points.
     pub fn overlaps(&self, other: &Rect, slack: f64) -> bool {
         self.x + slack < other.right()
             && other.x + slack < self.right()
@@ -67,7 +68,7 @@ impl Rect {
             && other.y + slack < self.bottom()
     }
 
-    /// Whether `inner` lies inside, give or take `slack` points.
+    /// Whether `inner` lies inside, within a tolerance of `slack` points.
     pub fn contains(&self, inner: &Rect, slack: f64) -> bool {
         inner.x >= self.x - slack
             && inner.y >= self.y - slack
@@ -75,13 +76,13 @@ impl Rect {
             && inner.bottom() <= self.bottom() + slack
     }
 
-    /// The rectangle moved to the right and down.
+    /// The rectangle translated by `dx` and `dy`.
     pub fn moved(&self, dx: f64, dy: f64) -> Rect {
         Rect { x: self.x + dx, y: self.y + dy, ..*self }
     }
 }
 
-/// Where a picture begins and which way it is read.
+/// The rank direction (DOT `rankdir`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Direction {
     /// Callers at the left (`rankdir=LR`).
@@ -96,7 +97,7 @@ pub enum Direction {
 }
 
 impl Direction {
-    /// The word of DOT, and of Mermaid, for it.
+    /// Returns the DOT and Mermaid keyword.
     pub(crate) fn rankdir(self) -> &'static str {
         match self {
             Direction::LeftRight => "LR",
@@ -107,21 +108,21 @@ impl Direction {
     }
 }
 
-/// How arrows run.
+/// The edge routing style (DOT `splines`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Splines {
-    /// Shortest ways round everything, with smooth corners.
+    /// Shortest paths around obstacles, with rounded corners.
     #[default]
     Curved,
-    /// The same ways with sharp corners.
+    /// The same paths with sharp corners.
     Polyline,
-    /// Along and across only.
+    /// Axis-aligned segments only.
     Orthogonal,
-    /// Straight from box to box, whatever is between them.
+    /// Straight lines, ignoring obstacles.
     Straight,
 }
 
-/// A side of a box.
+/// A side of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Side {
     /// The left side.
@@ -134,77 +135,77 @@ pub enum Side {
     South,
 }
 
-/// A part of a box that arrows can meet, e.g. a field of a record.
+/// A port: a part of a node that edges can attach to, e.g. a record field.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct SizedPort {
-    /// The part, from the top left corner of the box.
+    /// The port's area, relative to the node's top-left corner.
     pub area: Rect,
-    /// The side that arrows must use (a compass point); `None` lets the engine choose.
+    /// The required attachment side (a compass point); `None` lets the engine choose.
     pub side: Option<Side>,
 }
 
-/// The line that a box is drawn with; arrows end on it.
+/// The outline of a node, on which edges end.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Default)]
 pub enum Outline {
     /// The whole rectangle.
     #[default]
     Rect,
-    /// The largest ellipse in it.
+    /// The inscribed ellipse.
     Ellipse,
-    /// The largest diamond in it.
+    /// The inscribed diamond.
     Diamond,
 }
 
-/// A box to be placed.
+/// A node to lay out.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedBox {
     /// Its size, which no engine may change.
     pub size: Size,
     /// Index of the innermost cluster around it.
     pub cluster: Option<usize>,
-    /// Rows that arrows can meet.
+    /// Rows that edges can attach to.
     pub ports: Vec<SizedPort>,
-    /// Where arrows meet that name no port, from the top; `None` lets the engine choose. Set on
-    /// records, so that their arrows do not end at a field that they have nothing to do with.
+    /// Attachment offset from the top for edges without a port; `None` lets the engine choose. Set
+    /// on records, so that such edges do not end at an unrelated field.
     pub anchor: Option<f64>,
-    /// The line that it is drawn with.
+    /// Its outline.
     pub outline: Outline,
 }
 
-/// A cluster to be placed.
+/// A cluster to lay out.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedCluster {
-    /// Index of the cluster around it; always smaller than its own.
+    /// Index of the parent cluster; always smaller than its own.
     pub parent: Option<usize>,
-    /// Room for its title, kept free at its top left.
+    /// Space reserved for its title, at the top left.
     pub title: Size,
 }
 
-/// An arrow to be routed.
+/// An edge to route.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedArrow {
-    /// Index of the box it starts at.
+    /// Index of the tail node.
     pub from: usize,
-    /// Index of the box it ends at.
+    /// Index of the head node.
     pub to: usize,
-    /// Index into the ports of the first box.
+    /// Index into the tail's ports.
     pub from_port: Option<usize>,
-    /// Index into the ports of the second box.
+    /// Index into the head's ports.
     pub to_port: Option<usize>,
-    /// Room for its label.
+    /// Size of its label.
     pub label: Option<Size>,
-    /// What the author of a chart said of its way.
+    /// Authored routing hints.
     pub hints: ArrowHints,
 }
 
-/// What the author of a chart said of an arrow's way; each as Graphviz means it.
+/// Authored routing hints of an edge, with Graphviz semantics.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct ArrowHints {
-    /// How much it pays to draw the arrow short and straight; 1 is usual, 0 is nothing.
+    /// Priority of keeping the edge short and straight; the default is 1, and 0 means none.
     pub weight: f64,
-    /// How many ranks its head stands behind its tail at least.
+    /// Minimum number of ranks from tail to head.
     pub min_len: u32,
-    /// Whether it orders its ends at all.
+    /// Whether the edge constrains rank assignment.
     pub constraint: bool,
     /// The cluster whose border it starts at (`ltail`), which must hold its tail.
     pub from_cluster: Option<usize>,
@@ -224,7 +225,7 @@ impl Default for ArrowHints {
     }
 }
 
-/// Boxes that the author of a chart put into one rank.
+/// The kind of an authored rank constraint.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum RankKind {
     /// All in the same rank (`rank=same`).
@@ -235,52 +236,52 @@ pub enum RankKind {
     Last,
 }
 
-/// What the author of a chart said of the picture as a whole; each as Graphviz means it.
+/// Authored graph-level layout hints, with Graphviz semantics.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Hints {
-    /// Which way the picture is read.
+    /// Rank direction.
     pub direction: Direction,
-    /// How arrows run.
+    /// Edge routing style.
     pub splines: Splines,
-    /// Room between neighbours in a rank, in points (`nodesep`); `None` for the engine's own.
+    /// Separation within a rank, in points (`nodesep`); `None` for the engine's default.
     pub box_gap: Option<f64>,
-    /// Room between ranks, in points (`ranksep`); `None` for the engine's own.
+    /// Separation between ranks, in points (`ranksep`); `None` for the engine's default.
     pub rank_gap: Option<f64>,
-    /// Boxes that share a rank, by index.
+    /// Rank constraints, with node indices.
     pub ranks: Vec<(RankKind, Vec<usize>)>,
-    /// Width over height that is asked for.
+    /// Requested aspect ratio (width / height).
     pub aspect: Option<f64>,
-    /// Middles of the boxes in an earlier picture, in the order of the boxes and as far as they
-    /// were there: what stayed moves little. May be shorter than the list of boxes.
+    /// Node centres in a previous layout, in node order, for the nodes that it had. Keeps the
+    /// layout stable. May be shorter than the node list.
     pub previous: Vec<Option<Point>>,
 }
 
-/// All that a layout engine is told.
+/// The input of a layout engine.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedGraph {
-    /// Boxes, first-seen first: where nothing else decides, this order does.
+    /// Nodes in insertion order, which breaks ties.
     pub boxes: Vec<SizedBox>,
-    /// Clusters, outer ones before inner ones.
+    /// Clusters, parents before children.
     pub clusters: Vec<SizedCluster>,
-    /// Arrows.
+    /// Edges.
     pub arrows: Vec<SizedArrow>,
-    /// What the author said of the picture as a whole.
+    /// Graph-level layout hints.
     pub hints: Hints,
 }
 
-/// The way of one arrow.
+/// The route of an edge.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct PlacedArrow {
-    /// A polyline of at least two points, from the edge of one box to that of the other.
+    /// A polyline of at least two points, from the tail's border to the head's.
     pub points: Vec<Point>,
-    /// Where its label stands.
+    /// Bounding box of its label.
     pub label: Option<Rect>,
 }
 
-/// All that a layout engine answers.
+/// The output of a layout engine.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct Placed {
-    /// Size of the whole picture; everything lies between the origin and this.
+    /// Size of the drawing; everything lies between the origin and this.
     pub size: Size,
     /// Same order as in the input.
     pub boxes: Vec<Rect>,
@@ -291,7 +292,7 @@ pub struct Placed {
 }
 
 impl SizedGraph {
-    /// The clusters around a box, innermost first.
+    /// Returns the clusters that enclose a node, innermost first.
     pub fn clusters_of(&self, index: usize) -> Vec<usize> {
         let mut around = Vec::new();
         let mut next = self.boxes[index].cluster;
@@ -304,7 +305,7 @@ impl SizedGraph {
 }
 
 impl Placed {
-    /// Moves everything so that the picture begins at the origin, and sets its size.
+    /// Translates the layout to the origin and sets its size.
     pub(crate) fn fit(&mut self) {
         let (mut left, mut top) = (f64::INFINITY, f64::INFINITY);
         let (mut right, mut bottom) = (f64::NEG_INFINITY, f64::NEG_INFINITY);

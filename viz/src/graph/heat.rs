@@ -1,28 +1,28 @@
-//! Heat: one measure of boxes and arrows as five steps of a colour.
+//! Heat map: maps one metric of nodes and edges to a five-step colour scale.
 
 use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
 use crate::graph::latency::Latency;
 use crate::graph::style::Color;
 use crate::graph::units;
 
-/// What the colours of boxes and arrows tell. In a graph made from spans, the time of a box is its self
+/// The metric that colours nodes and edges. In a graph built from spans, a node's time is its self
 /// time, so that a wrapper is not hot because of its callees.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Heat {
-    /// Nothing; thicker arrows took more of the time.
+    /// No colouring; edge thickness shows the share of time.
     #[default]
     None,
-    /// How often: steps of the logarithm.
+    /// Call count, on a log scale.
     Count,
-    /// The median, in nanoseconds: steps of the logarithm.
+    /// The median, in nanoseconds, on a log scale.
     P50,
-    /// The 99th percentile, in nanoseconds: steps of the logarithm.
+    /// The 99th percentile, in nanoseconds, on a log scale.
     P99,
-    /// The share of the time, against the part that took most: even steps.
+    /// Time relative to the element with the most time, on a linear scale.
     Share,
 }
 
-/// How many times the hottest part must be what the coolest step stands for.
+/// Minimum ratio between the hottest value and the bottom of the scale.
 const MIN_SPAN: f64 = 10.0;
 /// Steps of the scale.
 pub(crate) const STEPS: usize = 5;
@@ -35,7 +35,7 @@ const fn color(light: &'static str, dark: &'static str) -> Color {
     Color { light, dark }
 }
 
-/// Ground and line of each step, coolest first. Lightness alone tells the steps apart.
+/// Fill and stroke of each step, coolest first. The steps are distinguishable by lightness alone.
 pub(crate) const SCALE: [(Color, Color); STEPS] = [
     pair(color("#fff8ef", "#2a2620"), color("#d9c7ae", "#6f6350")),
     pair(color("#ffeed7", "#3a2e1f"), color("#e2b070", "#94713f")),
@@ -44,7 +44,7 @@ pub(crate) const SCALE: [(Color, Color); STEPS] = [
     pair(color("#ffbd86", "#6e3d17"), color("#a43b0c", "#ffab55")),
 ];
 
-/// The step of every box and arrow; `None` where nothing was measured.
+/// The heat step of every node and edge; `None` if not measured.
 pub(crate) struct Heated {
     heat: Heat,
     is_self_time: bool,
@@ -60,7 +60,7 @@ impl Heated {
         let of_box = |(id, node): (BoxId, &FlowBox)| {
             value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency))
         };
-        // The time of a call is in its callee's colour already; what remains is the time in transit.
+        // The callee's colour already shows a call's time, so the edge shows transit time.
         let of_arrow = |(id, _, _, arrow): (ArrowId, BoxId, BoxId, &Arrow)| match arrow.kind {
             ArrowKind::Call if is_self_time => {
                 graph.transit_time(id).map_or(0.0, |transit| value(heat, arrow.count, transit))
@@ -71,7 +71,7 @@ impl Heated {
         let arrows: Vec<f64> = graph.arrows().map(of_arrow).collect();
         let most = boxes.iter().chain(&arrows).copied().fold(0.0, f64::max);
         let measured = boxes.iter().chain(&arrows).copied().filter(|value| *value > 0.0);
-        // Small differences stay small: the coolest step is well below the hottest part.
+        // Keep small differences small: the coolest step is well below the hottest value.
         let least = measured.fold(most / MIN_SPAN, f64::min);
         Heated { heat, is_self_time, boxes, arrows, least, most }
     }
@@ -84,7 +84,7 @@ impl Heated {
         self.step(self.arrows[index])
     }
 
-    /// What the legend says of the scale; nothing if there is none.
+    /// Returns the legend text for the scale, if there is one.
     pub(crate) fn words(&self) -> Option<String> {
         let (least, most) = (self.least as u64, self.most as u64);
         let words = match self.heat {
@@ -107,7 +107,7 @@ impl Heated {
         let share = match self.heat {
             Heat::None => return None,
             Heat::Share => value / self.most,
-            // Latencies and counts of one picture often differ by orders of magnitude.
+            // Latencies and counts in one chart often differ by orders of magnitude.
             Heat::Count | Heat::P50 | Heat::P99 => {
                 (value / self.least).ln() / (self.most / self.least).ln()
             }
@@ -144,7 +144,7 @@ mod tests {
     fn the_scale_spans_what_was_measured() {
         assert_eq!(steps(&[10_000, 100_000, 0]), [Some(0), Some(4), None]);
         assert_eq!(steps(&[10, 1_000, 100_000]), [Some(0), Some(2), Some(4)]);
-        // A tenth more is no other colour, and one value alone is the hottest.
+        // A 10% difference keeps the colour, and a single value is the hottest.
         assert_eq!(steps(&[100, 110]), [Some(4), Some(4)]);
         assert_eq!(steps(&[7]), [Some(4)]);
         assert_eq!(steps(&[u64::MAX, 1]), [Some(4), Some(0)]);

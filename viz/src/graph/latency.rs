@@ -1,16 +1,16 @@
-//! Latency of one box or arrow: a mergeable sketch of durations, from which p50 and p99 are read.
+//! Latency of a node or edge: a mergeable quantile sketch that provides p50 and p99.
 //!
-//! Durations below 128 ns are kept exactly. Above, each power of two is cut into 64 buckets and a
-//! bucket answers with its middle, so a quantile is off by at most 1/128 (0.8 %) of the duration
-//! that has that rank. Smallest, largest and sum are exact. Integers only: the same durations in
-//! any order, or merged from any parts, give the same sketch.
+//! The sketch is a log-linear histogram. Durations below 128 ns are exact. Above that, each power
+//! of two has 64 buckets and a quantile is reported as its bucket's midpoint, so the relative error
+//! is at most 1/128 (0.8%). Minimum, maximum and sum are exact. All arithmetic is on integers, so
+//! the result does not depend on insertion or merge order.
 
-/// Buckets per power of two, as a power of two.
+/// Log2 of the number of buckets per power of two.
 const PRECISION_BITS: u32 = 6;
-/// With counts in more buckets than this, a sketch keeps all buckets.
-const FEW: usize = 128;
+/// Maximum number of non-empty buckets in the sparse representation.
+const MAX_SPARSE_BUCKETS: usize = 128;
 
-/// Counts of durations in nanoseconds.
+/// A histogram of durations in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
     buckets: Buckets,
@@ -21,12 +21,12 @@ pub struct Latency {
 }
 
 impl Latency {
-    /// A sketch without durations.
+    /// Creates an empty sketch.
     pub fn new() -> Self {
         Self::default()
     }
 
-    /// Counts one duration.
+    /// Records one duration.
     pub fn record(&mut self, duration_ns: u64) {
         self.buckets.add(bucket_of(duration_ns), 1);
         self.min_ns = if self.count == 0 { duration_ns } else { self.min_ns.min(duration_ns) };
@@ -50,7 +50,7 @@ impl Latency {
         self.sum_ns += other.sum_ns;
     }
 
-    /// How many durations were counted.
+    /// Returns the number of recorded durations.
     pub fn count(&self) -> u64 {
         self.count
     }
@@ -65,9 +65,10 @@ impl Latency {
         self.buckets.counts()
     }
 
-    /// The duration below which the share `quantile` (0 to 1) of all lies; `None` without any.
+    /// Returns the `quantile` (0 to 1) in nanoseconds, or `None` if the sketch is empty.
     ///
-    /// By nearest rank, with at most 0.8 % error; 0 and 1 are the exact smallest and largest.
+    /// Uses the nearest-rank method, with at most 0.8% error; 0 and 1 give the exact minimum and
+    /// maximum.
     pub fn quantile_ns(&self, quantile: f64) -> Option<u64> {
         if self.count == 0 {
             return None;
@@ -87,31 +88,31 @@ impl Latency {
         Some(self.max_ns)
     }
 
-    /// The median.
+    /// The median, in nanoseconds.
     pub fn p50_ns(&self) -> Option<u64> {
         self.quantile_ns(0.50)
     }
 
-    /// The duration that 99 of 100 stay below.
+    /// The 99th percentile, in nanoseconds.
     pub fn p99_ns(&self) -> Option<u64> {
         self.quantile_ns(0.99)
     }
 }
 
-/// Counts by bucket. Most boxes of a large picture have a few durations and pay for those alone; a
-/// box with many finds its bucket without a search. Which of both it is depends on the counts alone,
-/// so equal sketches are equal.
+/// Bucket counts, sparse or dense. Most nodes of a large graph have few durations, so sparse
+/// storage saves memory; dense storage finds a bucket without a search. The representation depends
+/// only on the counts, so equal sketches compare equal.
 #[derive(Clone, Debug, PartialEq, Eq)]
 enum Buckets {
-    /// Those that have counts, sorted.
-    Few(Vec<(u16, u64)>),
-    /// All up to the last that has counts.
-    Many(Vec<u64>),
+    /// Sparse: the non-empty buckets, sorted.
+    Sparse(Vec<(u16, u64)>),
+    /// Dense: all buckets up to the last non-empty one.
+    Dense(Vec<u64>),
 }
 
 impl Default for Buckets {
     fn default() -> Self {
-        Buckets::Few(Vec::new())
+        Buckets::Sparse(Vec::new())
     }
 }
 
@@ -119,30 +120,30 @@ impl Buckets {
     fn add(&mut self, bucket: u16, count: u64) {
         let place = usize::from(bucket);
         match self {
-            Buckets::Many(counts) => {
+            Buckets::Dense(counts) => {
                 if counts.len() <= place {
                     counts.resize(place + 1, 0);
                 }
                 counts[place] += count;
             }
-            Buckets::Few(counts) => {
+            Buckets::Sparse(counts) => {
                 match counts.binary_search_by_key(&bucket, |known| known.0) {
                     Ok(place) => counts[place].1 += count,
                     Err(place) => counts.insert(place, (bucket, count)),
                 }
-                if counts.len() > FEW {
-                    let few = std::mem::replace(self, Buckets::Many(Vec::new()));
+                if counts.len() > MAX_SPARSE_BUCKETS {
+                    let few = std::mem::replace(self, Buckets::Dense(Vec::new()));
                     few.counts().for_each(|(bucket, count)| self.add(bucket, count));
                 }
             }
         }
     }
 
-    /// Those that have counts, shortest durations first.
+    /// Iterates over the non-empty buckets, shortest durations first.
     fn counts(&self) -> impl Iterator<Item = (u16, u64)> {
         let (few, many) = match self {
-            Buckets::Few(counts) => (counts.as_slice(), [].as_slice()),
-            Buckets::Many(counts) => ([].as_slice(), counts.as_slice()),
+            Buckets::Sparse(counts) => (counts.as_slice(), [].as_slice()),
+            Buckets::Dense(counts) => ([].as_slice(), counts.as_slice()),
         };
         let many = (0..=u16::MAX).zip(many.iter().copied()).filter(|(_, count)| *count > 0);
         few.iter().copied().chain(many)
@@ -158,7 +159,7 @@ fn bucket_of(duration_ns: u64) -> u16 {
     ((shift as u16) << PRECISION_BITS) + leading
 }
 
-/// The middle of a bucket, the inverse of [`bucket_of`].
+/// The midpoint of a bucket, the inverse of [`bucket_of`].
 fn middle_of(bucket: u16) -> u64 {
     let per_power = 1u16 << PRECISION_BITS;
     let shift = (bucket >> PRECISION_BITS).saturating_sub(1);
@@ -205,7 +206,7 @@ mod tests {
             whole.record(duration);
             right.record(1_000_000 / 1_234 * 1_234 - duration);
         }
-        assert!(matches!(whole.buckets, Buckets::Many(_)));
+        assert!(matches!(whole.buckets, Buckets::Dense(_)));
         assert_eq!(right, whole);
         let mut fresh = Latency::new();
         fresh.merge(&whole);

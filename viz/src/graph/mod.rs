@@ -1,4 +1,4 @@
-//! The one graph in the middle: boxes, arrows and clusters, what is known of them, and how it is said.
+//! The graph model: nodes, edges and clusters, with their measurements and text formatting.
 
 pub(crate) mod annotations;
 pub(crate) mod arrow;

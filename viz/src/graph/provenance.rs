@@ -1,51 +1,51 @@
-//! Where a box or an arrow is known from, or what became of it, and how every part of a picture
-//! shows it.
+//! Provenance and diff status of a node or edge, and how each is styled.
 //!
-//! Set by whoever lays a documented chart, the source and a run over each other; graphs of one
-//! source say nothing. A run that was measured tells by itself what it never took.
+//! Set when a documented chart, the source and a run are overlaid; single-source graphs leave it
+//! unset. In a measured run, elements that were never executed are identified from the
+//! measurements.
 
 use crate::graph::flow_graph::{ArrowId, BoxId, FlowGraph, Reading};
 
-/// Where a part of a graph is known from.
+/// The provenance or diff status of a node or edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub enum Provenance {
-    /// Nothing is said.
+    /// No provenance is set.
     #[default]
     Unsaid,
     /// Documented and never taken by the run: dashed.
     NeverTaken,
-    /// Documented, but not there any more: red.
+    /// Documented, but no longer in the code: red.
     Gone,
-    /// Taken, but documented nowhere: blue.
+    /// Executed, but undocumented: blue.
     Undocumented,
     /// In the code alone: neither documented nor taken. Dashed and faint.
     CodeOnly,
-    /// Of two graphs, only the second has it.
+    /// In a diff, only in the second graph.
     Added,
-    /// Of two graphs, only the first has it: dashed.
+    /// In a diff, only in the first graph: dashed.
     Removed,
-    /// In the second of two runs it takes longer.
+    /// Slower in the second run.
     Slower,
-    /// In the second of two runs it takes less long.
+    /// Faster in the second run.
     Faster,
-    /// Documented, and the log that was laid over it says nothing of it: dashed.
+    /// Documented, but not mentioned by the merged log: dashed.
     Silent,
 }
 
-/// Which of the three views of a program have a box or an arrow; `None` where a view was not asked,
-/// or cannot tell.
+/// Presence of a node or edge in each of the three views of a program. `None` means that the view
+/// was not consulted or cannot determine it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
 pub struct Seen {
-    /// The documented chart has it.
+    /// Present in the documented chart.
     pub documented: Option<bool>,
-    /// The source has it.
+    /// Present in the source.
     pub coded: Option<bool>,
-    /// A run took it.
+    /// Executed in a run.
     pub measured: Option<bool>,
 }
 
 impl Seen {
-    /// How it is drawn.
+    /// Returns the provenance that determines its style.
     pub fn provenance(self) -> Provenance {
         match (self.documented, self.coded, self.measured) {
             (Some(true), Some(false), measured) if measured != Some(true) => Provenance::Gone,
@@ -56,7 +56,7 @@ impl Seen {
         }
     }
 
-    /// What each view says, for tooltips: `documented · in the code · never taken`.
+    /// Formats each view's status for tooltips: `documented · in the code · never taken`.
     pub(crate) fn words(self) -> String {
         let word = |view, yes, no| match view {
             Some(true) => Some(yes),
@@ -71,7 +71,7 @@ impl Seen {
         words.into_iter().flatten().collect::<Vec<_>>().join(" · ")
     }
 
-    /// The views that have it, for scripts: `documented code run`.
+    /// Lists the views that contain it, for scripts: `documented code run`.
     pub(crate) fn told(self) -> String {
         let views = [(self.documented, "documented"), (self.coded, "code"), (self.measured, "run")];
         let has = views.into_iter().filter(|(view, _)| *view == Some(true)).map(|(_, name)| name);
@@ -80,7 +80,7 @@ impl Seen {
 }
 
 impl Provenance {
-    /// All that say something, in the order of the legend.
+    /// All variants except `Unsaid`, in legend order.
     pub(crate) const SAID: [Provenance; 9] = [
         Provenance::NeverTaken,
         Provenance::Gone,
@@ -104,7 +104,7 @@ impl Provenance {
         )
     }
 
-    /// The class of its parts; empty when nothing is said.
+    /// Returns the CSS class; empty if no provenance is set.
     pub(crate) fn class(self) -> &'static str {
         match self {
             Provenance::Unsaid => "",
@@ -120,7 +120,7 @@ impl Provenance {
         }
     }
 
-    /// In words, for legend and tooltip.
+    /// Returns the text for the legend and tooltips.
     pub(crate) fn words(self) -> &'static str {
         match self {
             Provenance::Unsaid => "",
@@ -137,7 +137,7 @@ impl Provenance {
     }
 }
 
-/// What a measured run passed by: neither counted itself nor reached by an arrow that was taken.
+/// Elements that a measured run did not execute: neither counted nor reached by a traversed edge.
 pub(crate) struct NotExecuted {
     boxes: Vec<bool>,
     arrows: Vec<bool>,
@@ -153,14 +153,14 @@ impl NotExecuted {
                 boxes[to.index()] = false;
             }
         }
-        // Where views were laid over each other, they say what was never taken.
+        // In a merged graph, the provenance determines what was never executed.
         let never = |provenance: Provenance| provenance.is_dashed();
         if graph.is_merged() {
             boxes = graph.boxes().map(|(_, it)| never(it.provenance)).collect();
             arrows = graph.arrows().map(|(.., it)| never(it.provenance)).collect();
             return NotExecuted { boxes, arrows };
         }
-        // A chart that nothing was measured of is no run that took nothing.
+        // A chart without measurements is not a run that executed nothing.
         let is_measured = arrows.iter().any(|not_executed| !not_executed);
         if !is_measured || graph.reading == Reading::Time {
             boxes.fill(false);

@@ -1,13 +1,13 @@
-//! The link from a box to its source line, by a template such as
+//! Links from a node to its source line, built from a URL template such as
 //! `https://example.org/blob/main/{file}#L{line}`.
 
 use crate::graph::flow_graph::FlowBox;
 
-/// Schemes that may stand in a link. A picture is opened in browsers, so nothing that runs there.
+/// Allowed URL schemes. Charts are opened in browsers, so executable schemes are excluded.
 const SCHEMES: &[&str] =
     &["http", "https", "file", "vscode", "vscodium", "idea", "jetbrains", "zed"];
 
-/// Longest path in bytes; what is longer names no file on any system.
+/// Maximum path length in bytes; no system has longer file paths.
 const MAX_LENGTH: usize = 4_096;
 
 /// The link of `flow_box`: its file put into `template`, or the plain file without one.
@@ -24,13 +24,13 @@ pub(crate) fn source_link(flow_box: &FlowBox, template: Option<&str>) -> Option<
     plain_link(&link)
 }
 
-/// A link as it may stand in a picture; `None` for one that a browser would run.
+/// Sanitizes a link; returns `None` if a browser would execute it.
 pub(crate) fn plain_link(link: &str) -> Option<String> {
     let link: String = link.chars().map(encoded).collect();
     (link.len() <= MAX_LENGTH && is_plain(&link)).then_some(link)
 }
 
-/// Characters that end or break a link are written as in any URL.
+/// Percent-encodes characters that would end or break a link.
 fn encoded(character: char) -> String {
     match character {
         ' ' | '"' | '<' | '>' | '\\' | '`' | '{' | '}' | '|' | '^' => {

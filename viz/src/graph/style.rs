@@ -1,14 +1,14 @@
-//! One palette and one set of sizes for every writer.
+//! The palette and dimensions shared by all writers.
 //!
-//! Each colour has a light and a dark form. Colour is never the only sign: data arrows are dashed,
-//! and each kind of box has a shape of its own.
+//! Each colour has a light and a dark variant. Colour is never the only cue: data edges are dashed,
+//! and each node kind has its own shape.
 
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 
-/// The font that is asked for; text is measured with its metrics (those of Arial and Helvetica).
+/// The requested font; text is measured with its metrics (those of Arial and Helvetica).
 pub(crate) const FONT: &str = "Arial";
 /// The first name of [`FONT_STACK`].
 #[cfg(feature = "png")]
@@ -16,18 +16,18 @@ pub(crate) const ASKED_FAMILY: &str = "Liberation Sans";
 /// The fonts that a viewer may use, best first; all but the last few are as wide as [`FONT`].
 pub(crate) const FONT_STACK: &str = "'Liberation Sans', Arial, Helvetica, Arimo, 'Noto Sans', \
      'Noto Sans CJK SC', 'PingFang SC', 'Microsoft YaHei', 'WenQuanYi Micro Hei', sans-serif";
-/// Size of a box's title.
+/// Font size of a node title, in points.
 pub(crate) const TITLE_SIZE: f64 = 12.0;
-/// Size of what was measured of a box, and of the fields of a record.
+/// Font size of node measurements and record fields, in points.
 pub(crate) const NOTE_SIZE: f64 = 9.5;
-/// Size of a label on an arrow.
+/// Font size of an edge label, in points.
 pub(crate) const ARROW_LABEL_SIZE: f64 = 9.0;
-/// Size of a cluster's title.
+/// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
-/// Size of the picture's title.
+/// Font size of the chart title, in points.
 pub(crate) const HEADING_SIZE: f64 = 17.0;
 
-/// A colour on light and on dark ground.
+/// A colour with light-mode and dark-mode variants.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Color {
     pub(crate) light: &'static str,
@@ -38,11 +38,11 @@ const fn color(light: &'static str, dark: &'static str) -> Color {
     Color { light, dark }
 }
 
-/// The ground.
+/// Background.
 pub(crate) const GROUND: Color = color("#ffffff", "#14181d");
-/// Text that is read first.
+/// Primary text.
 pub(crate) const INK: Color = color("#1f2933", "#e4e9ee");
-/// Text that is read second.
+/// Secondary text.
 pub(crate) const QUIET: Color = color("#55636f", "#9fb0bd");
 /// Border of a cluster.
 pub(crate) const CLUSTER_LINE: Color = color("#cdd6de", "#37424d");
@@ -50,14 +50,14 @@ pub(crate) const CLUSTER_LINE: Color = color("#cdd6de", "#37424d");
 pub(crate) const CLUSTER_FILLS: [Color; 3] =
     [color("#f5f8fa", "#1a2027"), color("#eaf0f4", "#212932"), color("#dfe8ee", "#28323d")];
 
-/// Look of one kind of box.
+/// The style of one node kind.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct BoxStyle {
-    /// Class and name of its variables.
+    /// CSS class and variable prefix.
     pub(crate) class: &'static str,
-    /// What the legend calls it.
+    /// Name in the legend.
     pub(crate) name: &'static str,
-    /// Inside.
+    /// Fill colour.
     pub(crate) fill: Color,
     /// Border.
     pub(crate) line: Color,
@@ -88,7 +88,7 @@ const STRUCT: BoxStyle = BoxStyle {
     line: color("#8a7fc0", "#8379b8"),
 };
 
-/// Of a box that must not be, whatever its kind.
+/// Style of a node marked as an error, of any kind.
 pub(crate) const WRONG: BoxStyle = BoxStyle {
     class: "wrong",
     name: "must not be",
@@ -96,7 +96,7 @@ pub(crate) const WRONG: BoxStyle = BoxStyle {
     line: color("#c62828", "#ef6b62"),
 };
 
-/// Of what is documented nowhere.
+/// Style of an undocumented node.
 pub(crate) const UNDOCUMENTED: BoxStyle = BoxStyle {
     class: "undocumented",
     name: "not documented",
@@ -104,7 +104,7 @@ pub(crate) const UNDOCUMENTED: BoxStyle = BoxStyle {
     line: color("#1565c0", "#64a8f0"),
 };
 
-/// Of what is new, in a picture of two graphs.
+/// Style of a node added in a diff.
 pub(crate) const ADDED: BoxStyle = BoxStyle {
     class: "added",
     name: "new",
@@ -112,7 +112,7 @@ pub(crate) const ADDED: BoxStyle = BoxStyle {
     line: color("#7b1fa2", "#c58be0"),
 };
 
-/// Of what takes longer than before.
+/// Style of a node that became slower.
 pub(crate) const SLOWER: BoxStyle = BoxStyle {
     class: "slower",
     name: "slower than before",
@@ -120,7 +120,7 @@ pub(crate) const SLOWER: BoxStyle = BoxStyle {
     line: color("#d95f02", "#f09a4a"),
 };
 
-/// Returns the look of a marked box. Its colours are those of existing CSS variables, named by
+/// Returns the style of a marked node. Its colours are those of existing CSS variables, named by
 /// [`mark_variable`].
 pub(crate) fn mark_style(mark: Mark) -> BoxStyle {
     match mark {
@@ -139,7 +139,7 @@ pub(crate) fn mark_variable(mark: Mark) -> &'static str {
     }
 }
 
-/// Returns the SVG attribute that sets a marked box apart without colour.
+/// Returns the SVG attribute that distinguishes a marked node without colour.
 pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
     match mark {
         Mark::Target => ("stroke-width", "2.5"),
@@ -148,10 +148,10 @@ pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
     }
 }
 
-/// The looks that provenances have of their own.
+/// The provenance-specific styles.
 pub(crate) const PROVENANCE_STYLES: [BoxStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];
 
-/// The look that a provenance gives, if it is not the one of the kind.
+/// Returns the style with which a provenance overrides that of the node kind, if any.
 pub(crate) fn provenance_style(provenance: Provenance) -> Option<BoxStyle> {
     match provenance {
         Provenance::Gone | Provenance::Removed => Some(WRONG),
@@ -167,7 +167,7 @@ pub(crate) fn provenance_style(provenance: Provenance) -> Option<BoxStyle> {
 /// All kinds, in the order of the legend.
 pub(crate) const BOX_STYLES: [BoxStyle; 4] = [FUNCTION, CASE, VARIABLE, STRUCT];
 
-/// The look of a box: that of its kind, in red where it must not be.
+/// Returns a node's style: that of its kind, or red if it is marked as an error.
 pub(crate) fn look_of(flow_box: &FlowBox) -> BoxStyle {
     let look = box_style(&flow_box.kind);
     let special = match flow_box.tone {
@@ -180,7 +180,7 @@ pub(crate) fn look_of(flow_box: &FlowBox) -> BoxStyle {
     }
 }
 
-/// The look of a kind of box.
+/// Returns the style of a node kind.
 pub(crate) fn box_style(kind: &BoxKind) -> BoxStyle {
     match kind {
         BoxKind::Function => FUNCTION,
@@ -190,7 +190,7 @@ pub(crate) fn box_style(kind: &BoxKind) -> BoxStyle {
     }
 }
 
-/// The ground of a cluster that stands in `depth` others.
+/// Returns the fill of a cluster at nesting level `depth`.
 pub(crate) fn cluster_fill(depth: usize) -> Color {
     CLUSTER_FILLS[depth % CLUSTER_FILLS.len()]
 }
@@ -203,7 +203,7 @@ pub(crate) fn arrow_color(kind: ArrowKind) -> Color {
     }
 }
 
-/// The colour of an arrow: that of its kind, or red.
+/// Returns an edge's colour: that of its kind, or red.
 pub(crate) fn color_of(kind: ArrowKind, tone: Tone) -> Color {
     match tone {
         Tone::Plain => arrow_color(kind),
@@ -211,7 +211,7 @@ pub(crate) fn color_of(kind: ArrowKind, tone: Tone) -> Color {
     }
 }
 
-/// As [`color_of`], after what is said of where it is known from.
+/// Like [`color_of`], but takes provenance into account.
 pub(crate) fn color_of_arrow(arrow: &Arrow) -> Color {
     match provenance_style(arrow.provenance) {
         Some(special) => special.line,
@@ -219,7 +219,7 @@ pub(crate) fn color_of_arrow(arrow: &Arrow) -> Color {
     }
 }
 
-/// Stroke of an arrow: what must not be is seen first.
+/// Returns an edge's stroke width, emphasizing edges marked as errors.
 pub(crate) fn width_of(arrow: &Arrow, share: f64) -> f64 {
     match arrow.tone {
         Tone::Plain => arrow_width(share),
@@ -227,13 +227,13 @@ pub(crate) fn width_of(arrow: &Arrow, share: f64) -> f64 {
     }
 }
 
-/// Stroke of an arrow, by its share of the time: from 1.1 to 3.2 points, so that the hot ones are
-/// seen and no arrow hides another.
+/// Returns the stroke width for a share of time: 1.1 to 3.2 points, so that hot edges stand out
+/// without hiding others.
 pub(crate) fn arrow_width(share: f64) -> f64 {
     1.1 + 2.1 * share.clamp(0.0, 1.0).sqrt()
 }
 
-/// For each arrow, its time as a share of the longest arrow's; zero where nothing was measured.
+/// Returns each edge's time as a fraction of the longest edge's; zero if not measured.
 pub(crate) fn time_shares(graph: &FlowGraph) -> Vec<f64> {
     let sums: Vec<u128> = graph.arrows().map(|(.., arrow)| arrow.latency.sum_ns()).collect();
     let most = sums.iter().copied().max().unwrap_or(0).max(1);

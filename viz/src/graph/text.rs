@@ -1,12 +1,12 @@
-//! Text sizes, measured by us, and text cut to the room that it has.
+//! Text measurement, wrapping and truncation.
 //!
-//! Two widths are known for every line. `width` is that of the font we ask for (Liberation Sans,
-//! with the metrics of Arial and Helvetica); the SVG pins it, so viewers that honour `textLength`
-//! show exactly that. `room` is that of the widest font that a viewer is likely to put in its place;
-//! boxes are sized by it, so the text stays inside where the pin is ignored.
+//! Each line has two widths. `width` is measured in the requested font (Liberation Sans,
+//! metric-compatible with Arial and Helvetica); the SVG pins it, so viewers that honour
+//! `textLength` render exactly that width. `room` is measured in the widest likely fallback font;
+//! nodes are sized by it, so text still fits where `textLength` is ignored.
 //!
-//! Lines break and end between grapheme clusters (what a reader takes for one letter, by UAX #29),
-//! never inside an accent, a flag or a family of emoji.
+//! Text is wrapped and truncated only at grapheme cluster boundaries (UAX #29), never inside an
+//! accented character, a flag or an emoji sequence.
 
 mod widths;
 
@@ -15,13 +15,13 @@ use unicode_width::UnicodeWidthChar;
 
 use widths::WIDTHS;
 
-/// Longest text that is looked at, in letters; more never fits into a box.
+/// Maximum text length considered, in grapheme clusters; more never fits into a node.
 const MAX_LENGTH: usize = 600;
-/// The same in characters, for letters of a thousand marks.
+/// The same limit in `char`s, for clusters with very many combining marks.
 const MAX_CHARACTERS: usize = 8 * MAX_LENGTH;
-/// Most marks above and below one letter; taller stacks leave the line.
+/// Maximum combining marks per character; taller stacks overflow the line.
 const MARKS: usize = 4;
-/// What joins emoji to one, and what says that a character is shown as one.
+/// The zero-width joiner and the emoji presentation selector.
 const JOINER: char = '\u{200d}';
 const AS_EMOJI: char = '\u{fe0f}';
 const AS_TEXT: char = '\u{fe0e}';
@@ -33,14 +33,14 @@ const EMOJI: (u16, u16) = (1250, 1400);
 pub(crate) struct Line {
     /// Printable text without line breaks.
     pub(crate) text: String,
-    /// Width in the font that is asked for.
+    /// Width in the requested font.
     pub(crate) width: f64,
     /// Width in the widest font that may be used.
     pub(crate) room: f64,
 }
 
 impl Line {
-    /// Measures `text`, cleaned of what cannot be shown, at `size` points.
+    /// Measures `text` at `size` points, after removing unprintable characters.
     pub(crate) fn new(text: &str, size: f64) -> Line {
         let text = tamed(&printable(text));
         let (mut width, mut room) = (0u64, 0u64);
@@ -53,7 +53,7 @@ impl Line {
         Line { width: points(width), room: points(room), text }
     }
 
-    /// The longest beginning of `text` that has room, with an ellipsis if anything is missing.
+    /// Returns the longest prefix of `text` that fits, with an ellipsis if truncated.
     pub(crate) fn shortened(text: &str, size: f64, room: f64) -> Line {
         let head = head(text);
         let whole = Line::new(head, size);
@@ -72,19 +72,19 @@ impl Line {
         Line::new(&format!("{}…", whole.text[..kept].trim_end()), size)
     }
 
-    /// Whether it is read from right to left: its first letter with a direction says so (UAX #9,
-    /// rules P2 and P3).
+    /// Whether the base direction is right to left, by the first strong character (UAX #9, rules P2
+    /// and P3).
     pub(crate) fn is_right_to_left(&self) -> bool {
         self.text.chars().find_map(direction) == Some(Direction::RightToLeft)
     }
 
-    /// Whether any part of it is read from right to left.
+    /// Whether any part is right to left.
     pub(crate) fn turns(&self) -> bool {
         has_right_to_left(&self.text)
     }
 }
 
-/// Whether any letter of `text` is read from right to left.
+/// Whether `text` has a right-to-left character.
 pub(crate) fn has_right_to_left(text: &str) -> bool {
     text.chars().any(|character| direction(character) == Some(Direction::RightToLeft))
 }
@@ -95,8 +95,9 @@ enum Direction {
     RightToLeft,
 }
 
-/// The direction of a letter; digits and marks have none. By blocks: Hebrew to Arabic Extended,
-/// their presentation forms, and the right-to-left part of the first supplementary plane.
+/// Returns a character's strong direction; digits and marks have none. Right to left is decided by
+/// Unicode block: Hebrew to Arabic Extended, their presentation forms, and the right-to-left part
+/// of the first supplementary plane.
 fn direction(character: char) -> Option<Direction> {
     match character {
         '\u{590}'..='\u{8ff}'
@@ -104,14 +105,14 @@ fn direction(character: char) -> Option<Direction> {
         | '\u{fe70}'..='\u{fefc}'
         | '\u{10800}'..='\u{10fff}'
         | '\u{1e800}'..='\u{1efff}' => {
-            // Arabic digits and punctuation take the direction of what stands around them.
+            // Arabic digits and punctuation take the direction of their context.
             character.is_alphabetic().then_some(Direction::RightToLeft)
         }
         _ => character.is_alphabetic().then_some(Direction::LeftToRight),
     }
 }
 
-/// Breaks `text` into at most `most` lines that have `room`; the last is shortened if need be.
+/// Wraps `text` into at most `most` lines of width `room`, truncating the last if needed.
 pub(crate) fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     let mut current = String::new();
@@ -132,7 +133,7 @@ pub(crate) fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<Line> {
         current = longer;
         rest = after;
         if !fits {
-            // A piece without a place to break: cut where the room ends.
+            // No break opportunity: cut at the width limit.
             break;
         }
     }
@@ -143,8 +144,7 @@ pub(crate) fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<Line> {
     lines
 }
 
-/// Text as it can be shown: no control characters, no marks that turn the direction of what
-/// follows, nothing that XML forbids.
+/// Removes control characters, bidirectional overrides and characters that XML forbids.
 pub(crate) fn printable(text: &str) -> String {
     text.chars()
         .filter(|character| {
@@ -159,7 +159,7 @@ fn is_blank(character: char) -> bool {
     character.is_control() || matches!(character, '\u{2028}' | '\u{2029}')
 }
 
-/// `text` with no letter under more marks than a line is high.
+/// Limits the combining marks per character, so that they fit the line height.
 fn tamed(text: &str) -> String {
     let mut marks = 0;
     let keep = |character: &char| {
@@ -171,16 +171,16 @@ fn tamed(text: &str) -> String {
     text.chars().filter(keep).collect()
 }
 
-/// The part of `text` that is looked at: whole letters.
+/// Returns the prefix of `text` within the length limit, in whole grapheme clusters.
 fn head(text: &str) -> &str {
     let few = text.char_indices().nth(MAX_CHARACTERS).map_or(text, |(at, _)| &text[..at]);
     few.grapheme_indices(true).nth(MAX_LENGTH).map_or(few, |(at, _)| &few[..at])
 }
 
-/// Length in bytes of the beginning of `text` up to the first place where a line may break.
+/// Returns the length in bytes of `text` up to the first line break opportunity.
 ///
-/// Behind spaces and the marks that join words in names, and between ideographs; but no line
-/// begins with a closing mark or ends with an opening one.
+/// Lines may break after spaces and word separators in names, and between ideographs, but never
+/// before closing or after opening punctuation.
 fn piece_len(text: &str) -> usize {
     let mut clusters = text.grapheme_indices(true).peekable();
     while let Some((at, cluster)) = clusters.next() {
@@ -198,12 +198,12 @@ fn piece_len(text: &str) -> usize {
     text.len()
 }
 
-/// Full-width marks that belong to what follows.
+/// Whether this is full-width opening punctuation.
 fn opens(cluster: &str) -> bool {
     matches!(cluster, "（" | "「" | "『" | "【" | "《" | "〈" | "［" | "｛" | "〔" | "“" | "‘")
 }
 
-/// Marks that belong to what they stand behind.
+/// Whether this is closing punctuation.
 fn closes(cluster: &str) -> bool {
     matches!(
         cluster,
@@ -237,7 +237,7 @@ fn closes(cluster: &str) -> bool {
     )
 }
 
-/// Drawn and widest width of what a reader takes for one letter, in thousandths of the font size.
+/// Returns the rendered and maximum width of a grapheme cluster, in thousandths of the font size.
 fn width_of_cluster(cluster: &str) -> (u64, u64) {
     let mut characters = cluster.chars();
     let (Some(first), None) = (characters.next(), characters.next()) else {
@@ -247,7 +247,7 @@ fn width_of_cluster(cluster: &str) -> (u64, u64) {
     (drawn.into(), widest.into())
 }
 
-/// One that is made of several characters.
+/// The same for a cluster of several characters.
 fn width_of_several(cluster: &str) -> (u64, u64) {
     let each = |character: char| width_of(character);
     let widest: u64 = cluster.chars().map(|character| u64::from(each(character).1)).sum();
@@ -255,7 +255,7 @@ fn width_of_several(cluster: &str) -> (u64, u64) {
     let is_toned = cluster.chars().any(|character| matches!(character, '\u{1f3fb}'..='\u{1f3ff}'));
     let is_emoji = is_flag || is_toned || cluster.contains(JOINER) && each_is_wide(cluster);
     if is_emoji || cluster.contains(AS_EMOJI) {
-        // A font that knows the whole draws one; one that does not draws its parts side by side.
+        // A font that supports the sequence draws one glyph; others draw its parts side by side.
         return (EMOJI.0.into(), widest.max(EMOJI.1.into()));
     }
     (cluster.chars().map(|character| u64::from(each(character).0)).sum(), widest)
@@ -265,12 +265,12 @@ fn each_is_wide(cluster: &str) -> bool {
     cluster.chars().any(|character| u32::from(character) >= 0x1f000)
 }
 
-/// Drawn and widest width of a character, in thousandths of the font size.
+/// Returns the rendered and maximum width of a character, in thousandths of the font size.
 fn width_of(character: char) -> (u16, u16) {
     let code = u32::from(character);
     for (first, widths) in WIDTHS {
         if let Some(found) = code.checked_sub(*first).and_then(|at| widths.get(at as usize)) {
-            // Zero says that no measured font has it; the estimate below stands in.
+            // Zero means that no measured font has the glyph; use the estimate below.
             if found.1 > 0 {
                 return *found;
             }

@@ -1,4 +1,4 @@
-//! Times beside the durations of boxes and arrows: self time, waits and transit time.
+//! Additional timings of nodes and edges: self time, wait time and transit time.
 
 use std::collections::{BTreeMap, HashMap};
 
@@ -7,7 +7,7 @@ use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGr
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
-/// A wait is drawn if it is at least 1/10 of the longest wait of its box, and a transit time if it is
+/// A wait is drawn if it is at least 1/10 of its node's longest wait, and a transit time if it is
 /// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
 const SIGNIFICANT_PARTS: u128 = 10;
 
@@ -17,12 +17,12 @@ pub(crate) struct Timings {
     pub(crate) self_times: HashMap<BoxId, Latency>,
     /// By the name in the attribute `wait.NAME_ns`.
     pub(crate) waits: HashMap<BoxId, BTreeMap<String, Latency>>,
-    /// Of calls between processes.
+    /// Transit times of calls between processes.
     pub(crate) transits: HashMap<ArrowId, Latency>,
 }
 
 impl Timings {
-    /// Adds the times of box `from` in `other` to box `to`.
+    /// Adds the times of node `from` in `other` to node `to`.
     pub(crate) fn merge_box(&mut self, to: BoxId, other: &Timings, from: BoxId) {
         if let Some(times) = other.self_times.get(&from) {
             self.self_times.entry(to).or_default().merge(times);
@@ -32,7 +32,7 @@ impl Timings {
         }
     }
 
-    /// Adds the times of arrow `from` in `other` to arrow `to`.
+    /// Adds the times of edge `from` in `other` to edge `to`.
     pub(crate) fn merge_arrow(&mut self, to: ArrowId, other: &Timings, from: ArrowId) {
         if let Some(times) = other.transits.get(&from) {
             self.transits.entry(to).or_default().merge(times);
@@ -41,14 +41,15 @@ impl Timings {
 }
 
 impl FlowGraph {
-    /// Returns the self time of each run of a box: its duration minus the time covered by its child
-    /// spans and by the waits that it records. None if the graph was not made from spans.
+    /// Returns the self time of each execution of a node: its duration minus the time covered by
+    /// its child spans and by the waits that it records. `None` if the graph was not built from
+    /// spans.
     pub fn self_time(&self, id: BoxId) -> Option<&Latency> {
         self.timings.self_times.get(&id)
     }
 
-    /// Returns the time that each call along an arrow spent between two processes. None for a call
-    /// within one process.
+    /// Returns the time that each call along an edge spent in transit between two processes. `None`
+    /// for a call within one process.
     pub fn transit_time(&self, id: ArrowId) -> Option<&Latency> {
         self.timings.transits.get(&id)
     }
@@ -86,7 +87,8 @@ impl FlowGraph {
         }
     }
 
-    /// Returns the graph with significant transit times written at its arrows; none if it has none.
+    /// Returns the graph with significant transit times as edge labels, or `None` if there are
+    /// none.
     pub(crate) fn with_transit_labels(&self) -> Option<FlowGraph> {
         let mut labelled = None;
         for (id, transit) in &self.timings.transits {

@@ -1,4 +1,4 @@
-//! Numbers as people read them: `1,204`, `850 ns`, `12.3 / 81.0 µs`.
+//! Human-readable number formatting: `1,204`, `850 ns`, `12.3 / 81.0 µs`.
 
 use crate::graph::latency::Latency;
 
@@ -11,7 +11,7 @@ pub(crate) fn count(number: u64) -> String {
     }
 }
 
-/// A duration with three digits in the unit that fits.
+/// Formats a duration with three significant digits and a suitable unit.
 pub fn duration(nanoseconds: u64) -> String {
     let unit = Unit::of(nanoseconds);
     format!("{} {}", unit.digits(nanoseconds), unit.name)
@@ -20,7 +20,7 @@ pub fn duration(nanoseconds: u64) -> String {
 /// Median and 99th percentile, with one unit for both where that reads well.
 pub(crate) fn p50_p99(latency: &Latency) -> Option<String> {
     let (p50, p99) = (latency.p50_ns()?, latency.p99_ns()?);
-    // Zero has no unit of its own and takes that of the other.
+    // Zero takes the unit of the other value.
     if Unit::of(p50).name != Unit::of(p99).name && p50 != 0 {
         return Some(format!("{} / {}", duration(p50), duration(p99)));
     }
@@ -70,7 +70,7 @@ fn separated(number: u64) -> String {
     out
 }
 
-/// A whole number of things: `1 box`, `2 boxes`.
+/// Formats a count with a singular or plural noun: `1 box`, `2 boxes`.
 pub(crate) fn counted(number: usize, one: &str, many: &str) -> String {
     format!("{number} {}", if number == 1 { one } else { many })
 }

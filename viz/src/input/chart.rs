@@ -1,9 +1,11 @@
-//! Reads a reference chart: what our own files in `dot/` say of boxes, beyond how they are drawn.
+//! Reads a reference chart: the node semantics that the files in `dot/` encode in addition to
+//! appearance.
 //!
-//! A box is a node with `id="Peer::inspect"`, its owners are the labels of the clusters around it,
-//! `URL` is its source file, `code` its name there if that is another one, and `class` its kind
-//! (`function`, `variable`, `struct`, `case`; further words such as `external` are kept). An arrow is `data` by `class="data"` or when it is dashed.
-//! Any DOT is read; to draw one as its author meant it, [`FlowGraph::from_dot`] is the way.
+//! A node has `id="Peer::inspect"`. Its owners are the labels of the enclosing clusters, `URL` is
+//! its source file, `code` is its name in the source if that differs, and `class` is its kind
+//! (`function`, `variable`, `struct`, `case`; other classes such as `external` are kept). An edge
+//! is `data` if it has `class="data"` or is dashed. Any DOT file is accepted; to draw one as
+//! authored, use [`FlowGraph::from_dot`].
 
 mod walk;
 
@@ -20,28 +22,28 @@ pub struct Chart {
     pub name: String,
     /// Its label, or its name without one.
     pub title: String,
-    /// Boxes in the order of the file.
+    /// Nodes in file order.
     pub boxes: Vec<ChartBox>,
-    /// Arrows in the order of the file.
+    /// Edges in file order.
     pub arrows: Vec<ChartArrow>,
 }
 
-/// A box of a reference chart.
+/// A node of a reference chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct ChartBox {
     /// Name of the node in the file.
     pub name: String,
-    /// What it stands for: `Peer::inspect`; the name where the file states no `id`.
+    /// Its identity, such as `Peer::inspect`; defaults to the name if there is no `id`.
     pub id: String,
-    /// What it is called in the code, where that differs: its `code` attribute.
+    /// Its name in the code, if different: the `code` attribute.
     pub code: Option<String>,
-    /// What is written in it.
+    /// Displayed title.
     pub title: String,
     /// Titles of the clusters around it, outermost first.
     pub owner: Vec<String>,
-    /// What kind of box it is; fields of a record without its title.
+    /// Node kind. A record's fields exclude its title.
     pub kind: BoxKind,
-    /// Where its source is.
+    /// URL of its source.
     pub url: Option<String>,
     /// All words of its `class`.
     pub classes: Vec<String>,
@@ -54,34 +56,34 @@ impl ChartBox {
     }
 }
 
-/// An arrow of a reference chart.
+/// An edge of a reference chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ChartArrow {
-    /// Index of the box it starts at.
+    /// Index of the tail node.
     pub from: usize,
-    /// Index of the box it ends at.
+    /// Index of the head node.
     pub to: usize,
     /// Call or data.
     pub kind: ArrowKind,
-    /// The field it leaves.
+    /// Record field at the tail.
     pub from_port: Option<String>,
-    /// The field it meets.
+    /// Record field at the head.
     pub to_port: Option<String>,
 }
 
-/// Why a chart could not be read.
+/// A failure to read a reference chart.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum ChartError {
     /// The file is not DOT.
     #[error(transparent)]
     Dot(#[from] DotError),
-    /// A graph without directions.
+    /// The graph is undirected.
     #[error("the chart is a `graph`: arrows need a `digraph`")]
     Undirected,
-    /// An arrow names a field that its box does not have.
+    /// An edge names a field that its node does not have.
     #[error("an arrow names the field {port:?} of {name:?}, which has no such field")]
     NoSuchField {
-        /// Name of the box.
+        /// Name of the node.
         name: String,
         /// Name of the port.
         port: String,
@@ -89,10 +91,10 @@ pub enum ChartError {
 }
 
 impl Chart {
-    /// Reads a chart from the text of a DOT file; see [`Chart::from_dot`] for one with includes.
+    /// Parses a chart from DOT text; see [`Chart::from_dot`] for files with includes.
     ///
     /// # Errors
-    /// When the text is not DOT, or an arrow has no direction or names a field that is not there.
+    /// Fails if the text is not DOT, or an edge is undirected or names an unknown field.
     pub fn parse(text: &str) -> Result<Chart, ChartError> {
         Chart::from_dot(text.as_bytes(), &DotOptions::default())
     }
@@ -128,7 +130,7 @@ impl From<&Chart> for FlowGraph {
 }
 
 impl From<&ChartBox> for FlowBox {
-    /// The box without measurements.
+    /// Converts to a node without measurements.
     fn from(of: &ChartBox) -> FlowBox {
         flow_box(of)
     }

@@ -1,4 +1,4 @@
-//! What a graph is made from: reference charts, anybody's DOT, Rust source, spans, and an earlier picture.
+//! Graph inputs: reference charts, arbitrary DOT, Rust source, spans and a previous layout.
 
 pub(crate) mod chart;
 pub(crate) mod from_dot;

@@ -1,8 +1,7 @@
-//! An earlier picture as `layout-json` wrote it, so that the next one of nearly the same graph keeps
-//! its boxes about where they were.
+//! Reads a previous layout in `layout-json` format, so that nodes stay near their old positions
+//! when a similar graph is laid out.
 //!
-//! Read before drawing and given to [`draw`](crate::draw) in its options; boxes are known again by
-//! their names.
+//! It is passed to [`draw`](crate::draw) in the options. Nodes are matched by name.
 
 use std::collections::HashMap;
 
@@ -13,49 +12,49 @@ use crate::dot;
 use crate::graph::flow_graph::FlowGraph;
 use crate::layout::{Direction, Point};
 
-/// Where the boxes of an earlier picture stood.
+/// Node positions from a previous layout.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Previous {
     is_upright: bool,
-    // Middles by name, in points from the top left.
+    // Node centres by name, in points from the top left.
     places: HashMap<String, Point>,
 }
 
-/// Why a file is no earlier picture.
+/// A failure to parse a previous layout.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum PreviousError {
     /// It is not JSON at all.
     #[error("line {line}, column {column}: not JSON ({reason}); write one with -f layout-json")]
     NotJson {
-        /// Line of the fault, from 1.
+        /// Line of the error, from 1.
         line: usize,
-        /// Column of the fault, from 1.
+        /// Column of the error, from 1.
         column: usize,
-        /// What is wrong there.
+        /// The parser's error message.
         reason: String,
     },
-    /// It is JSON of another kind.
+    /// The JSON is not a layout.
     #[error("the JSON has no {missing}, so it is no layout: write one with -f layout-json")]
     NoLayout {
-        /// What every layout has.
+        /// The missing field.
         missing: &'static str,
     },
-    /// A box of it has no name or no place.
+    /// A node lacks a name or position.
     #[error("box {index} (of `nodes`, from 0) has no {missing}: write the layout anew")]
     BadBox {
-        /// Which one.
+        /// Index of the node.
         index: usize,
-        /// What every box has.
+        /// The missing field.
         missing: &'static str,
     },
 }
 
 impl Previous {
-    /// Reads what [`Format::LayoutJson`](crate::Format::LayoutJson) wrote: an object with `rankdir`
-    /// and `nodes`, each node with `name` (or a text as `id`), `x` and `y`.
+    /// Parses [`Format::LayoutJson`](crate::Format::LayoutJson) output: an object with `rankdir`
+    /// and `nodes`, each node with `name` (or a string `id`), `x` and `y`.
     ///
     /// # Errors
-    /// When `text` is not JSON, or not of a layout.
+    /// Fails if `text` is not JSON or does not describe a layout.
     pub fn parse(text: &str) -> Result<Previous, PreviousError> {
         let json: Value = serde_json::from_str(text).map_err(|error| PreviousError::NotJson {
             line: error.line(),
@@ -78,33 +77,34 @@ impl Previous {
             let number = |key| node[key].as_f64();
             let x = number("x").ok_or_else(|| bad("number `x`"))?;
             let y = number("y").ok_or_else(|| bad("number `y`"))?;
-            // Of boxes with one name the first is the one that has the name to itself.
+            // For duplicate names, the first node wins.
             places.entry(name.to_owned()).or_insert(Point { x, y });
         }
         Ok(Previous { is_upright, places })
     }
 
-    /// How a picture is read that is to look like it and that nobody chose a direction for.
+    /// Returns the rank direction to use when none is specified, to match the previous layout.
     pub(crate) fn direction(&self) -> Direction {
         if self.is_upright { Direction::TopDown } else { Direction::LeftRight }
     }
 
-    /// How many boxes it has.
+    /// Returns the number of nodes.
     pub fn len(&self) -> usize {
         self.places.len()
     }
 
-    /// Whether it has no box.
+    /// Whether there are no nodes.
     pub fn is_empty(&self) -> bool {
         self.places.is_empty()
     }
 
-    /// How many boxes of `graph` were there.
+    /// Returns the number of nodes of `graph` that the previous layout contains.
     pub fn known(&self, graph: &FlowGraph) -> usize {
         dot::box_names(graph).iter().filter(|name| self.places.contains_key(*name)).count()
     }
 
-    /// Earlier middles of the boxes of `graph`, in their order, for a picture read in `direction`.
+    /// Returns the previous centres of the nodes of `graph`, in node order, for a layout in
+    /// `direction`.
     pub(crate) fn places(&self, graph: &FlowGraph, direction: Direction) -> Vec<Option<Point>> {
         let is_upright = matches!(direction, Direction::TopDown | Direction::BottomUp);
         let names = dot::box_names(graph);
@@ -112,7 +112,7 @@ impl Previous {
         if is_upright == self.is_upright {
             return places.collect();
         }
-        // The reading direction was turned: what stood above stands at the left now.
+        // The rank direction changed, so transpose the coordinates.
         places.map(|place| place.map(|Point { x, y }| Point { x: y, y: x })).collect()
     }
 }
@@ -126,7 +126,7 @@ mod tests {
         {"id":"c","x":3,"y":4}]}"#;
 
     #[test]
-    fn boxes_are_known_again_by_name_and_turned_with_the_picture() {
+    fn nodes_match_by_name_and_follow_the_rank_direction() {
         let mut graph = FlowGraph::new("");
         for name in ["a", "b", "c"] {
             let (identity, title) = (name.to_owned(), name.to_owned());
@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_layout_is_refused_with_what_it_lacks() {
+    fn invalid_layout_is_rejected_with_the_missing_field() {
         let rows = [
             ("{\n  nodes", "line 2"),
             ("[]", "rankdir"),

@@ -1,11 +1,11 @@
 //! Lays out a call tree from left to right, with siblings from top to bottom in input order.
 //!
-//! The layered engine reorders boxes to avoid crossings; here the order carries meaning. The first
-//! arrow into a box from an earlier box is its tree edge. Each depth is one column, in which the
-//! children of a box form a group that is centred on it as far as the neighbouring groups allow. An
-//! only child that has children itself goes below its parent, so chains of wrappers cost no width. Tree
-//! edges share one vertical trunk per parent. Other arrows run through the gutters between columns
-//! and cross a column in the gaps between its boxes.
+//! The layered engine reorders nodes to reduce crossings; here the order is meaningful. A node's
+//! first incoming edge from an earlier node is its tree edge. Each depth is one column, in which a
+//! node's children form a group, centred on the parent as far as neighbouring groups allow. An only
+//! child that has children itself goes below its parent, so wrapper chains add no width. Tree edges
+//! share one vertical trunk per parent. Non-tree edges run through the gutters between columns and
+//! cross a column in the gaps between its nodes.
 //!
 //! Clusters must hold consecutive siblings only.
 
@@ -14,7 +14,7 @@ use std::collections::HashMap;
 use super::geometry::{Placed, PlacedArrow, Point, Rect, SizedGraph};
 use super::{Layout, LayoutError, labels, validate};
 
-/// Distances in points: between siblings, between groups, and between a box and the child below it.
+/// Gaps in points: between siblings, between groups, and between a node and the child below it.
 const SIBLING_GAP: f64 = 9.0;
 const GROUP_GAP: f64 = 18.0;
 const CHAIN_GAP: f64 = 20.0;
@@ -22,10 +22,10 @@ const CHAIN_GAP: f64 = 20.0;
 const PADDING: f64 = 7.0;
 /// Distance between vertical lines in a gutter, in points.
 const LANE: f64 = 7.0;
-/// Length of the horizontal part of an arrow before and after a gutter's lanes, in points.
+/// Length of an edge's horizontal stubs before and after a gutter's lanes, in points.
 const STUB: (f64, f64) = (10.0, 18.0);
 
-/// Length of the detour, in points, that an arrow takes rather than share a passage with another.
+/// Length of the detour, in points, that an edge takes rather than share a passage with another.
 const DETOUR: f64 = 400.0;
 
 /// The call-tree engine.
@@ -51,7 +51,7 @@ impl Layout for CallTree {
     }
 }
 
-/// The children of one box, or the roots, with everything stacked below them.
+/// The children of one node, or the roots, with everything stacked below them.
 struct Group {
     parent: Option<usize>,
     boxes: Vec<usize>,
@@ -60,15 +60,15 @@ struct Group {
     top: f64,
 }
 
-/// The vertical parts of an arrow that is not a tree edge: gutter, lane, and the height where it leaves.
+/// The vertical segments of a non-tree edge: gutter, lane, and exit height.
 type Route = Vec<(usize, usize, f64)>;
 
-/// The lanes of a gutter, each with the vertical ranges that are taken and the heads of their arrows.
+/// The lanes of a gutter, each with its occupied vertical ranges and the heads of their edges.
 type Lanes = Vec<Vec<(f64, f64, usize)>>;
 
 struct Tree<'a> {
     graph: &'a SizedGraph,
-    /// The tree edge into each box.
+    /// The tree edge into each node.
     edge_in: Vec<Option<usize>>,
     children: Vec<Vec<usize>>,
     column_of: Vec<usize>,
@@ -107,7 +107,7 @@ impl<'a> Tree<'a> {
         (is_free(parent) && is_free(only) && !self.children[only].is_empty()).then_some(only)
     }
 
-    /// Returns the height at which arrows meet a box.
+    /// Returns the height at which edges attach to a node.
     fn port_y(&self, index: usize) -> f64 {
         let rect = &self.boxes[index];
         rect.y + self.graph.boxes[index].anchor.unwrap_or(rect.height / 2.0)
@@ -246,18 +246,18 @@ impl<'a> Tree<'a> {
         lanes
     }
 
-    /// Returns the heights at which an arrow that is not a tree edge leaves and enters its boxes: a
-    /// little below the tree edges.
+    /// Returns the heights at which a non-tree edge attaches to its endpoints: slightly below the
+    /// tree edges.
     fn cross_ends(&self, arrow: usize) -> (f64, f64) {
         let end = |index: usize| (self.port_y(index) + LANE + 1.0).min(self.boxes[index].bottom());
         (end(self.graph.arrows[arrow].from), end(self.graph.arrows[arrow].to))
     }
 
-    /// Routes the arrows that are not tree edges. Gutter `g` lies to the left of column `g`.
+    /// Routes the non-tree edges. Gutter `g` lies to the left of column `g`.
     fn cross_routes(&self, lanes: &mut [Lanes]) -> Vec<Route> {
         let passages: Vec<Vec<f64>> =
             self.columns.iter().map(|groups| self.passages(groups)).collect();
-        // Arrows to one box share their lanes and passages; others keep apart.
+        // Edges to the same node share lanes and passages; others stay apart.
         let mut passage_heads: Vec<Vec<Option<usize>>> =
             passages.iter().map(|ys| vec![None; ys.len()]).collect();
         let mut known: HashMap<(usize, usize), usize> = HashMap::new();
@@ -304,7 +304,7 @@ impl<'a> Tree<'a> {
         routes
     }
 
-    /// Returns the heights at which a line can cross a column without touching a box or a cluster.
+    /// Returns the heights at which a line can cross a column without touching a node or a cluster.
     fn passages(&self, groups: &[Group]) -> Vec<f64> {
         let mut taken: Vec<(f64, f64)> = Vec::new();
         for group in groups {
@@ -415,7 +415,7 @@ impl<'a> Tree<'a> {
     }
 }
 
-/// Takes the first lane in which `range` is free of arrows to other boxes than `head`, trying
+/// Takes the first lane in which `range` is free of edges to nodes other than `head`, trying
 /// `preferred` first.
 fn take_lane(lanes: &mut Lanes, range: (f64, f64), preferred: Option<usize>, head: usize) -> usize {
     let is_free = |lane: &usize| {

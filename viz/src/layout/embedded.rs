@@ -1,11 +1,11 @@
-//! The layout that needs nothing installed: our own layered engine (`layered`), and places for the
-//! labels that it has no rank for (`labels`).
+//! The built-in layout engine: the Sugiyama layout in `layered`, followed by placement of the
+//! labels that have no rank (`labels`).
 
 use super::geometry::{Placed, SizedGraph};
 use super::labels;
 use super::{Layout, LayoutError, layered, validate};
 
-/// The embedded layered engine.
+/// The built-in layered (Sugiyama) layout engine.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Embedded;
 

@@ -1,18 +1,18 @@
-//! Chooses how a picture is read that nobody chose it for: from left to right, or from top to bottom
-//! where that fits a screen better.
+//! Chooses the rank direction when none is specified: left to right, or top to bottom if that fits
+//! a screen better.
 
 use super::{Direction, Layout, LayoutError, Placed, Size, SizedGraph};
 
-/// The width of a screen, in points, and its width over its height.
+/// Screen width in points, and its aspect ratio.
 const SCREEN_WIDTH: f64 = 1_600.0;
 const SCREEN_ASPECT: f64 = 16.0 / 9.0;
-/// A picture that is shown at this part of its size or larger can be read.
+/// Minimum scale at which a chart is legible.
 const READABLE: f64 = 0.8;
-/// What is larger does not fit a screen either way.
+/// Node count above which a graph fits a screen in neither direction.
 const BOXES_MAX: usize = 500;
 
-/// Places `graph` from left to right, or from top to bottom if it is then larger on a screen. The
-/// hints of `graph` say afterwards which one it was.
+/// Lays out `graph` from left to right, or from top to bottom if that displays larger on a screen.
+/// The chosen direction is stored in the hints of `graph`.
 pub(crate) fn place_to_fit(
     engine: &dyn Layout,
     graph: &mut SizedGraph,
@@ -21,7 +21,7 @@ pub(crate) fn place_to_fit(
     place_to_fit_room(engine, graph, Size { width: SCREEN_WIDTH, height: SCREEN_WIDTH / aspect })
 }
 
-/// As [`place_to_fit`], with another room than a screen.
+/// Like [`place_to_fit`], for a custom viewport.
 pub(crate) fn place_to_fit_room(
     engine: &dyn Layout,
     graph: &mut SizedGraph,
@@ -47,10 +47,11 @@ pub(crate) fn place_to_fit_room(
     }
 }
 
-/// A chart that begins beyond this part of its width is mirrored, since people read from the left.
+/// A chart whose entry node lies beyond this fraction of its width is mirrored, since people read
+/// from the left.
 const BEGIN_MAX: f64 = 0.6;
 
-/// Whether the box that a picture from top to bottom begins with stands at its right.
+/// Whether the entry node of a top-to-bottom layout is on the right.
 fn begins_right(graph: &SizedGraph, placed: &Placed) -> bool {
     let mut calls = vec![(0, 0); graph.boxes.len()];
     for arrow in graph.arrows.iter().filter(|arrow| arrow.from != arrow.to) {
@@ -65,7 +66,7 @@ fn begins_right(graph: &SizedGraph, placed: &Placed) -> bool {
     first.is_some_and(|at| placed.boxes[at].center().x > placed.size.width * BEGIN_MAX)
 }
 
-/// The same picture with left and right exchanged.
+/// Mirrors a layout horizontally.
 fn mirror(placed: &mut Placed) {
     let width = placed.size.width;
     let labels = placed.arrows.iter_mut().filter_map(|arrow| arrow.label.as_mut());
@@ -82,7 +83,7 @@ mod tests {
     use super::*;
     use crate::layout::{Embedded, SizedArrow, SizedBox};
 
-    /// So many boxes behind one another, and so many beside the last one.
+    /// A chain of `deep` nodes, with `wide` nodes beside the last one.
     fn graph(deep: usize, wide: usize) -> SizedGraph {
         let size = Size { width: 150.0, height: 40.0 };
         let arrow = |from, to| SizedArrow { from, to, ..SizedArrow::default() };
@@ -115,7 +116,7 @@ mod tests {
         let mut graph = graph(20, 6);
         place_to_fit(&Embedded, &mut graph).unwrap();
         let mut placed = Embedded.place(&graph).unwrap();
-        // Half of the calls lead to the left of the way down, so it begins in the middle.
+        // Half of the calls go to the left of the main path, so it starts in the middle.
         assert!(!begins_right(&graph, &placed));
         placed.size.width *= 1.5;
         let before = placed.clone();
@@ -126,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn the_shape_that_is_asked_for_decides() {
+    fn requested_aspect_ratio_decides_packing() {
         let mut graph = graph(20, 1);
         graph.hints.aspect = Some(20.0);
         place_to_fit(&Embedded, &mut graph).unwrap();

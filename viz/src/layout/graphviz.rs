@@ -1,7 +1,7 @@
-//! The layout of an installed Graphviz: `dot` places what we measured, and only that.
+//! Layout engine that runs an installed Graphviz `dot`, for positioning only.
 //!
-//! Boxes, rows, labels and titles are given as cells of fixed size, so `dot` never measures text;
-//! it answers with coordinates as JSON, which are turned round here (its y grows upwards).
+//! Nodes, rows, labels and titles are passed as fixed-size cells, so `dot` never measures text. It
+//! returns coordinates as JSON; the y axis, which points up in Graphviz, is flipped here.
 
 use std::io::{ErrorKind, Write};
 use std::process::{Command, Stdio};
@@ -16,10 +16,10 @@ use crate::dot::syntax::{self, Attributes};
 
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
-/// Straight pieces that stand for one piece of a curve.
+/// Number of line segments per curve segment.
 const CURVE_STEPS: usize = 8;
 
-/// `dot` of an installed Graphviz.
+/// Layout engine that runs an installed Graphviz `dot`.
 #[derive(Clone, Debug)]
 pub struct Graphviz {
     program: String,
@@ -32,12 +32,12 @@ impl Default for Graphviz {
 }
 
 impl Graphviz {
-    /// Uses another program than the `dot` on the PATH.
+    /// Runs `program` instead of the `dot` on the PATH.
     pub fn with_program(program: impl Into<String>) -> Self {
         Graphviz { program: program.into() }
     }
 
-    /// Feeds `input` to the program and takes what it prints.
+    /// Runs the program with `input` on stdin and returns its stdout.
     fn run(&self, input: &str) -> Result<Vec<u8>, LayoutError> {
         let failed = |reason: String| LayoutError::DotFailed { reason };
         let mut child = Command::new(&self.program)
@@ -87,7 +87,7 @@ impl Layout for Graphviz {
     }
 }
 
-/// The graph as DOT with sizes in place of texts.
+/// Serializes the graph as DOT, with sizes in place of text.
 fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
     let mut stmts = vec![
         syntax::graph_defaults(vec![
@@ -116,7 +116,7 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
     syntax::print("chart", stmts)
 }
 
-/// Boxes and clusters of one level, in reading order: `dot` breaks ties by the order of the file.
+/// Writes one level's nodes and clusters in reading order, because `dot` breaks ties by file order.
 fn inside(graph: &SizedGraph, order: &ReadingOrder, level: usize) -> Vec<syntax::tree::Stmt> {
     let stmt = |child: &Child| match child {
         Child::Box(index) => syntax::node(&format!("b{index}"), sized_box(&graph.boxes[*index])),
@@ -130,7 +130,7 @@ fn inside(graph: &SizedGraph, order: &ReadingOrder, level: usize) -> Vec<syntax:
     order.levels[level].iter().map(stmt).collect()
 }
 
-/// A box of exactly the measured size. An empty label keeps `dot` from measuring any font.
+/// A node of exactly the measured size. An empty label keeps `dot` from measuring any font.
 fn sized_box(sized: &SizedBox) -> Attributes {
     let Size { width, height } = sized.size;
     let mut attributes = vec![
@@ -149,10 +149,10 @@ fn sized_box(sized: &SizedBox) -> Attributes {
     attributes
 }
 
-/// Cells for the rows of a box, so that arrows end at their heights.
+/// Builds cells for a node's rows, so that edges attach at the right heights.
 fn rows(sized: &SizedBox) -> String {
     let mut cells = Vec::new();
-    // Cells are cut at the borders of rows: a head without port, then one cell a row.
+    // Split cells at row boundaries: a header without a port, then one cell per row.
     let mut down = 0.0;
     let mut cell = |from: f64, to: f64, port: String| {
         let (width, height) = (sized.size.width.floor(), (to - from).floor().max(1.0));
@@ -174,13 +174,14 @@ fn rows(sized: &SizedBox) -> String {
     table(&cells.concat())
 }
 
-/// The cell that an arrow end meets; boxes without rows have none, arrows meet their border.
+/// Returns the cell that an edge attaches to. Nodes without rows have none; edges attach to their
+/// border.
 fn port(sized: &SizedBox, port: Option<usize>) -> Option<String> {
     let anchor = || sized.anchor.filter(|_| !sized.ports.is_empty()).map(|_| "anchor".to_owned());
     port.map(|index| format!("p{index}")).or_else(anchor)
 }
 
-/// Room of a given size, in place of a text.
+/// A blank of a given size, in place of text.
 fn blank(size: Size) -> String {
     let (width, height) = (size.width.ceil(), size.height.ceil());
     table(&format!("<TR><TD FIXEDSIZE=\"TRUE\" WIDTH=\"{width}\" HEIGHT=\"{height}\"></TD></TR>"))
@@ -193,7 +194,7 @@ fn table(rows: &str) -> String {
     )
 }
 
-/// Reads coordinates; `None` if a box, cluster or arrow has none.
+/// Parses coordinates; `None` if a node, cluster or edge has none.
 fn read(graph: &SizedGraph, answer: &Value) -> Option<Placed> {
     let top = *numbers(answer.get("bb")?.as_str()?)?.get(3)?;
     let mut boxes = vec![None; graph.boxes.len()];
@@ -226,7 +227,8 @@ fn read(graph: &SizedGraph, answer: &Value) -> Option<Placed> {
     })
 }
 
-/// The way of one arrow. Its label is centred on `lp`, with our size rather than the rounded one.
+/// Parses one edge's route. Its label is centred on `lp`, with our size rather than the rounded
+/// one.
 fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedArrow> {
     let at = |pair: &str| {
         let numbers = numbers(pair)?;
@@ -234,7 +236,7 @@ fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedArrow
     };
     let mut curve = Vec::new();
     for pair in edge.get("pos")?.as_str()?.split_whitespace() {
-        // `s,x,y` and `e,x,y` are tips of arrow heads, which we draw ourselves.
+        // `s,x,y` and `e,x,y` are arrowhead tips, which we draw ourselves.
         if !pair.starts_with(['s', 'e']) {
             curve.push(at(pair)?);
         }
@@ -251,7 +253,7 @@ fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedArrow
     Some(PlacedArrow { points: flattened(&curve)?, label })
 }
 
-/// Points along a chain of cubic curves.
+/// Flattens a chain of cubic Bézier curves.
 fn flattened(curve: &[Point]) -> Option<Vec<Point>> {
     let mut points = vec![*curve.first()?];
     for [a, b, c, d] in curve.windows(4).step_by(3).filter_map(|piece| piece.first_chunk()) {
@@ -267,13 +269,14 @@ fn flattened(curve: &[Point]) -> Option<Vec<Point>> {
     (points.len() > 1).then_some(points)
 }
 
-/// Numbers between commas; `None` if any is not finite, so that no such coordinate gets further.
+/// Parses comma-separated numbers; `None` if any is not finite, so that such coordinates do not
+/// propagate.
 fn numbers(text: &str) -> Option<Vec<f64>> {
     let number = |part: &str| part.parse::<f64>().ok().filter(|number| number.is_finite());
     text.split(',').map(|part| number(part.trim())).collect()
 }
 
-/// The number in a name of ours, such as `b12`.
+/// Parses the index in a generated name such as `b12`.
 fn index_behind(name: &str, prefix: &str) -> Option<usize> {
     name.strip_prefix(prefix)?.parse().ok()
 }
@@ -287,7 +290,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_program_is_said_to_be_missing() {
+    fn a_missing_program_is_reported() {
         let graph = SizedGraph { boxes: vec![SizedBox::default()], ..SizedGraph::default() };
         let error = Graphviz::with_program("no-such-dot").place(&graph).unwrap_err();
         assert!(matches!(error, LayoutError::DotNotInstalled), "{error}");

@@ -1,15 +1,15 @@
-//! A placed graph as neutral JSON, by which layouts of different engines are measured.
+//! Engine-neutral JSON export of a layout, for comparing layout engines.
 //!
 //! `{"rankdir", "w", "h", "nodes": [{"id", "x", "y", "w", "h"}], "clusters": [{"id", "bb", "nodes",
-//! "parent"}], "edges": [{"tail", "head", "pts"}]}`: `x` and `y` are the middle of a box, y grows
-//! downwards, `nodes` of a cluster include those of nested clusters, `pts` is the way as it
-//! is drawn, its round corners as short pieces.
+//! "parent"}], "edges": [{"tail", "head",
+//! "pts"}]}`: `x` and `y` are a node's centre, y grows downwards, a cluster's `nodes` include those of nested clusters, and `pts`
+//! is the route as drawn, with rounded corners flattened to short segments.
 
 use serde_json::{Value, json};
 
 use super::geometry::{Placed, Point, SizedGraph};
 
-/// Writes `placed` as one line of JSON; `names` are the boxes' names, in order.
+/// Serializes `placed` as one line of JSON; `names` are the node names, in order.
 pub fn layout_json(graph: &SizedGraph, placed: &Placed, names: &[String]) -> String {
     let name = |index: usize| names.get(index).cloned().unwrap_or_else(|| format!("box {index}"));
     let nodes = placed.boxes.iter().enumerate().map(|(index, rect)| {

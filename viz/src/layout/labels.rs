@@ -1,23 +1,23 @@
-//! Puts labels where they hide nothing: not on boxes, titles of clusters or each other.
+//! Label placement that avoids overlaps with nodes, cluster titles and other labels.
 //!
-//! Engines reserve room for most labels. What they left out, or put onto something, is moved along
-//! its arrow to the nearest free place, and if there is none, beside it.
+//! Engines reserve space for most labels. A label that is unplaced or overlaps something is moved
+//! along its edge to the nearest free position or, if there is none, beside the edge.
 
 use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedGraph};
 
-/// Places tried along an arrow, from its middle outwards.
+/// Number of positions tried along an edge, from its midpoint outwards.
 const STEPS_ALONG: usize = 24;
-/// Rings tried around the middle of an arrow when there is no place on it.
+/// Number of rings tried around an edge's midpoint if no position on the edge is free.
 const RINGS: usize = 200;
 
-/// Between an arrow to its own box and its label.
+/// Gap between a self-loop and its label, in points.
 const LOOP_GAP: f64 = 2.0;
 
-/// Gives every label of `graph` a place of its own.
+/// Gives every label of `graph` a non-overlapping position.
 pub(crate) fn settle(graph: &SizedGraph, placed: &mut Placed) {
     let mut taken = Taken::new(graph, placed);
     let wanted: Vec<Option<Size>> = graph.arrows.iter().map(|arrow| arrow.label).collect();
-    // Labels that already stand well go first, so that they need not give way.
+    // Well-placed labels go first, so that they are not displaced.
     let mut homeless = Vec::new();
     for (index, size) in wanted.iter().enumerate() {
         let Some(size) = size else {
@@ -39,12 +39,12 @@ pub(crate) fn settle(graph: &SizedGraph, placed: &mut Placed) {
     }
 }
 
-/// Rectangles that no label may touch, in a grid so that many are searched fast.
+/// Spatial index of the rectangles that labels must avoid.
 struct Taken {
     cells: std::collections::HashMap<(i64, i64), Vec<Rect>>,
 }
 
-/// Side of a grid cell in points; about the size of a box.
+/// Side of a grid cell in points; about the size of a node.
 const CELL: f64 = 120.0;
 
 impl Taken {
@@ -78,13 +78,13 @@ fn cells(rect: &Rect) -> impl Iterator<Item = (i64, i64)> {
     range(rect.x, rect.right()).flat_map(move |column| rows.clone().map(move |row| (column, row)))
 }
 
-/// Where the title of a cluster is drawn.
+/// Returns the bounding box of a cluster's title.
 pub(crate) fn title_rect(cluster: &Rect, title: Size) -> Rect {
     let width = (title.width + 16.0).min(cluster.width);
     Rect { x: cluster.x, y: cluster.y, width, height: title.height + 8.0 }
 }
 
-/// A free place beside an arrow to its own box, which is so short that a label on it would hide it.
+/// Finds a free position beside a self-loop, which is so short that a label on it would hide it.
 fn beside_loop(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Option<Rect> {
     let (first, others) = arrow.points.split_first()?;
     let (mut low, mut high) = (*first, *first);
@@ -103,7 +103,7 @@ fn beside_loop(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Option<Rect> {
     places.into_iter().map(|center| around(center, size)).find(|rect| taken.is_free(rect))
 }
 
-/// The free place nearest to the middle of the arrow.
+/// Finds the free position nearest to the edge's midpoint.
 fn free_place(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Rect {
     for step in 0..STEPS_ALONG {
         // 0, +1, -1, +2, -2 and so on, as shares of half the length.
@@ -114,7 +114,7 @@ fn free_place(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Rect {
             return rect;
         }
     }
-    // No room on the line: the nearest free place beside it, ring by ring.
+    // No space on the edge: search outwards, ring by ring.
     let middle = along(&arrow.points, 0.5);
     for ring in 1..=RINGS {
         let far = ring as f64 * 6.0;
@@ -130,7 +130,7 @@ fn free_place(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Rect {
     around(middle, size)
 }
 
-/// A rectangle of this size with its middle here.
+/// Returns a rectangle of this size and centre.
 fn around(center: Point, size: Size) -> Rect {
     let (x, y) = (center.x - size.width / 2.0, center.y - size.height / 2.0);
     Rect { x, y, width: size.width, height: size.height }

@@ -1,31 +1,31 @@
-//! The layout of a picture in time: one column a place, one row a box, in the order of the graph.
+//! Swimlane layout for timelines: one column per location and one row per node, in graph order.
 //!
 //! ```text
 //!   clients      n1          n2
 //!   [called] ---->+
 //!                [proposed]
-//!                 +- - - - ->+         an arrow leaves in the row of its tail,
+//!                 +- - - - ->+         an edge leaves in the row of its tail,
 //!                           [appended] goes down beside the column of its head,
 //! ```
 //!
-//! and comes in in the row of its head: since every row has one box alone, no arrow meets another
-//! box on its way. Columns are the outermost clusters, in the order of the graph.
+//! An edge enters its head in the head's row. Each row holds one node, so no edge passes through
+//! another node. Columns are the top-level clusters, in graph order.
 
 use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedGraph};
 use super::{Layout, LayoutError, labels, validate};
 
-/// Room between two rows.
+/// Gap between rows, in points.
 const ROW_GAP: f64 = 15.0;
-/// Room between a box and the edge of its column.
+/// Padding between a node and its column's border, in points.
 const PAD: f64 = 12.0;
-/// Room between an arrow that goes down beside a column and whatever is next to it.
+/// Clearance around a vertical edge track beside a column, in points.
 const TRACK: f64 = 10.0;
-/// Least room between two columns.
+/// Minimum gap between columns, in points.
 const MIN_GUTTER: f64 = 26.0;
-/// How far two arrows lie apart that leave or meet the same side of a box.
+/// Spacing between two edges on the same side of a node, in points.
 const ENDS_APART: f64 = 7.0;
 
-/// The layout of pictures in time.
+/// The swimlane layout engine, for timelines.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Lanes;
 
@@ -55,26 +55,26 @@ enum Side {
     Right,
 }
 
-/// How an arrow goes.
+/// The route shape of an edge.
 #[derive(Clone, Copy, Debug)]
 enum Way {
-    /// Straight down to the next box of the same column, without words.
+    /// Straight down to the next node in the same column, without a label.
     Down,
     /// Out of `leaves`, down on a track beside the head's column, into `meets`.
     Around { leaves: Side, meets: Side, track: usize },
 }
 
-/// What is known before anything has a place. Gutter `n` lies left of column `n`, and one behind
-/// the last.
+/// The routing plan, computed before any coordinates. Gutter `n` is left of column `n`, and one
+/// more follows the last column.
 struct Plan<'a> {
     graph: &'a SizedGraph,
-    /// The column of each box; boxes without a cluster share one in front.
+    /// The column of each node; nodes without a cluster share the first.
     column: Vec<usize>,
     has_loose: bool,
     ways: Vec<Way>,
-    /// Of each column, how many tracks lie on its left and on its right.
+    /// Number of tracks to the left and right of each column.
     tracks: Vec<[usize; 2]>,
-    /// Of each gutter, the room that labels need.
+    /// Space that labels need in each gutter.
     label_room: Vec<f64>,
 }
 
@@ -109,7 +109,7 @@ impl<'a> Plan<'a> {
             std::cmp::Ordering::Greater => (Side::Left, Side::Right),
             std::cmp::Ordering::Equal => {
                 let between = (from.min(to) + 1..from.max(to)).any(|at| self.column[at] == here);
-                // There is no room for words between two rows.
+                // A label does not fit between two rows.
                 if from < to && !between && !has_label {
                     return Way::Down;
                 }
@@ -164,7 +164,7 @@ impl<'a> Plan<'a> {
         columns
     }
 
-    /// The top of each box's row.
+    /// Returns the top of each node's row.
     fn rows(&self) -> Vec<f64> {
         let titles = self.graph.clusters.iter().map(|cluster| cluster.title.height);
         let mut top = titles.fold(0.0, f64::max) + 2.0 * PAD;
@@ -205,7 +205,7 @@ impl<'a> Plan<'a> {
         placed
     }
 
-    /// A label stands in the gutter that its arrow leaves into, behind the tracks beside the column.
+    /// Places a label in the gutter that its edge exits into, beyond the column's tracks.
     fn label(
         &self,
         column: usize,
@@ -224,10 +224,10 @@ impl<'a> Plan<'a> {
     }
 }
 
-/// Gives every end of an arrow a place of its own at the side of its box.
+/// Assigns each edge endpoint its own position on the side of its node.
 struct Ends<'a> {
     boxes: &'a [Rect],
-    /// How many ends each side of each box has, left and right, and how many have their place.
+    /// Endpoint counts on the left and right of each node: total, and assigned so far.
     all: Vec<[usize; 2]>,
     given: Vec<[usize; 2]>,
 }
@@ -281,7 +281,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_follow_the_order_and_no_arrow_meets_another_box() {
+    fn rows_follow_graph_order_and_edges_avoid_other_nodes() {
         let columns = [0, 1, 2, 1, 0, 2, 1, 0];
         let arrows = [
             (0, 1),
@@ -310,7 +310,7 @@ mod tests {
                     height: (one.y - two.y).abs(),
                 };
                 for (other, rect) in placed.boxes.iter().enumerate() {
-                    // A line has no area; a hair's breadth gives it one.
+                    // A line has no area, so give it a tiny width.
                     let hair =
                         Rect { width: piece.width + 0.1, height: piece.height + 0.1, ..piece };
                     let met = other != *from && other != *to && rect.overlaps(&hair, 0.0);
@@ -324,7 +324,7 @@ mod tests {
     }
 
     #[test]
-    fn every_box_stands_in_its_column_and_columns_keep_apart() {
+    fn nodes_stay_in_their_columns_and_columns_do_not_overlap() {
         let graph = graph(&[0, 2, 1, 1], &[(0, 1), (1, 2)]);
         let placed = Lanes.place(&graph).unwrap();
         for (sized, rect) in graph.boxes.iter().zip(&placed.boxes) {

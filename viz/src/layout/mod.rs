@@ -1,7 +1,8 @@
-//! Places boxes, clusters, arrows and labels: the `Layout` trait and its engines.
+//! Graph layout: the `Layout` trait and the engines that position nodes, clusters, edges and
+//! labels.
 //!
-//! Every engine takes a [`SizedGraph`] and answers with a [`Placed`]; sizes are measured before and
-//! drawing comes after, so engines can be exchanged and measured against each other.
+//! Every engine takes a [`SizedGraph`] and returns a [`Placed`]. Measurement happens before and
+//! rendering after, so engines are interchangeable and can be compared.
 
 mod call_tree;
 mod embedded;
@@ -34,94 +35,94 @@ pub use quality::{Quality, quality};
 pub(crate) use rounding::{Corner, corners};
 pub use verify::faults;
 
-/// The largest side that a box or label may have, in points.
+/// Maximum width or height of a node or label, in points.
 const MAX_SIDE: f64 = 100_000.0;
 
-/// An engine that places graphs, reading from left to right.
+/// A layout engine for left-to-right graphs.
 pub trait Layout {
     /// The name that `--layout` takes.
     fn name(&self) -> &'static str;
 
-    /// Places everything in `graph`.
+    /// Lays out `graph`.
     ///
     /// # Errors
-    /// When the graph contradicts itself, or when the engine is missing or fails.
+    /// Fails if the graph is inconsistent, or the engine is missing or fails.
     fn place(&self, graph: &SizedGraph) -> Result<Placed, LayoutError>;
 }
 
-/// Most boxes and arrows that an engine is given.
+/// Maximum number of nodes and edges passed to an engine.
 const MAX_BOXES: usize = 250_000;
 const MAX_ARROWS: usize = 500_000;
 
-/// Why a graph could not be placed.
+/// A layout failure.
 #[derive(Debug, Error)]
 pub enum LayoutError {
-    /// A size is not a number, not positive, or larger than any picture.
+    /// A size is NaN, not positive, or too large.
     #[error(
         "{what} {index} has the size {width} x {height}: sides must be from 0 to 100000 points"
     )]
     BadSize {
         /// `box`, `cluster title` or `label of arrow`.
         what: &'static str,
-        /// Which one.
+        /// Its index.
         index: usize,
         /// Its width.
         width: f64,
         /// Its height.
         height: f64,
     },
-    /// More than can be placed within minutes.
+    /// The graph is too large to lay out within minutes.
     #[error(
         "{boxes} boxes and {arrows} arrows are more than can be placed ({MAX_BOXES} and {MAX_ARROWS}): draw a part of the graph, or write it as DOT"
     )]
     TooLarge {
-        /// Boxes of the graph.
+        /// Number of nodes.
         boxes: usize,
-        /// Its arrows.
+        /// Number of edges.
         arrows: usize,
     },
-    /// An index points at nothing, or a cluster stands inside itself.
+    /// An index is out of range, or a cluster contains itself.
     #[error(
         "{what} {index} refers to {refers_to}, which does not exist or does not come before it"
     )]
     BadReference {
-        /// What holds the reference.
+        /// The kind of element that holds the reference.
         what: &'static str,
-        /// Which one.
+        /// Its index.
         index: usize,
-        /// What it refers to.
+        /// The target of the reference.
         refers_to: String,
     },
-    /// Graphviz is asked for but not there.
+    /// Graphviz was requested but is not installed.
     #[error("`dot` is not on the PATH: install Graphviz, or draw with `--layout embedded`")]
     DotNotInstalled,
-    /// Graphviz is there but failed.
+    /// Graphviz is installed but failed.
     #[error("`dot` failed: {reason}")]
     DotFailed {
-        /// What it or the system said.
+        /// The error message from Graphviz or the OS.
         reason: String,
     },
-    /// A picture of time has clusters inside clusters.
+    /// A swimlane layout has nested clusters.
     #[error(
         "cluster {cluster} stands inside another one: a picture of time has one column a place"
     )]
     NestedLanes {
-        /// Which one.
+        /// Index of the nested cluster.
         cluster: usize,
     },
     /// The embedded engine failed on this graph.
     #[error("the embedded layout failed on {boxes} boxes and {arrows} arrows: {reason}")]
     EmbeddedFailed {
-        /// How many boxes the graph has.
+        /// Number of nodes.
         boxes: usize,
-        /// How many arrows the graph has.
+        /// Number of edges.
         arrows: usize,
-        /// What went wrong.
+        /// The error message.
         reason: String,
     },
 }
 
-/// Refuses graphs that no engine could place.
+/// Rejects graphs that no engine could lay out.
 pub(crate) fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
     let (boxes, arrows) = (graph.boxes.len(), graph.arrows.len());
     if boxes > MAX_BOXES || arrows > MAX_ARROWS {
@@ -129,7 +130,7 @@ pub(crate) fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
     }
     for (index, cluster) in graph.clusters.iter().enumerate() {
         check_size("cluster title", index, cluster.title)?;
-        // Only smaller indices: a cluster can then never be inside itself.
+        // Allow only smaller indices, so that a cluster cannot contain itself.
         check_reference("cluster", index, "cluster", cluster.parent, index)?;
     }
     for (index, sized) in graph.boxes.iter().enumerate() {

@@ -1,20 +1,19 @@
-//! The order in which a chart is read: what is called first stands left, inside every cluster and
-//! between clusters.
+//! Reading order of a chart: earlier calls go to the left, both within and between clusters.
 //!
-//! An engine breaks cycles between clusters where it likes, which can put the entry of a chart into
-//! its middle. So on every level (the whole chart, and the inside of each cluster) the children are
-//! ordered here from the entry on; `graphviz` hands them to `dot` in that order.
+//! An engine breaks cycles between clusters arbitrarily, which can put a chart's entry point in the
+//! middle. This module orders the children of each level (the root and each cluster) starting from
+//! the entry point, and `graphviz` passes them to `dot` in that order.
 
 use super::geometry::SizedGraph;
 
-/// A box or a cluster, as a child of some level.
+/// A node or cluster, as a child of some level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Child {
     Box(usize),
     Cluster(usize),
 }
 
-/// What was decided.
+/// The computed reading order.
 #[derive(Debug)]
 pub(crate) struct ReadingOrder {
     /// Children of the whole chart (first entry), then those of each cluster, in reading order.
@@ -39,7 +38,7 @@ pub(crate) fn reading_order(graph: &SizedGraph) -> ReadingOrder {
     ReadingOrder { levels }
 }
 
-/// A number for every box and cluster.
+/// A number for every node and cluster.
 struct Ranks {
     boxes: Vec<usize>,
     clusters: Vec<usize>,
@@ -59,8 +58,9 @@ impl Ranks {
     }
 }
 
-/// Numbers boxes depth first from the entries: boxes that nothing points at, and of these the one
-/// first that leads to most. A trace begins with whatever ran first, often some background task.
+/// Numbers nodes depth-first from the entry nodes (those without incoming edges), starting with the
+/// one that reaches the most nodes. Input order is unsuitable, because a trace starts with whatever
+/// ran first, often a background task.
 fn discovery(graph: &SizedGraph) -> Vec<usize> {
     let mut next = vec![Vec::new(); graph.boxes.len()];
     let mut has_caller = vec![false; graph.boxes.len()];
@@ -72,7 +72,7 @@ fn discovery(graph: &SizedGraph) -> Vec<usize> {
         (0..graph.boxes.len()).partition(|index| !has_caller[*index]);
     if entries.len() * (graph.boxes.len() + graph.arrows.len()) <= MAX_STEPS {
         let mut seen = vec![usize::MAX; graph.boxes.len()];
-        // The sort is stable: entries that lead to equally many stay in first-seen order.
+        // The sort is stable, so entries with equal reach stay in insertion order.
         entries.sort_by_cached_key(|entry| {
             std::cmp::Reverse(walk(&next, *entry, |index| {
                 std::mem::replace(&mut seen[index], *entry) != *entry
@@ -94,10 +94,11 @@ fn discovery(graph: &SizedGraph) -> Vec<usize> {
     number
 }
 
-/// Steps that may be spent on comparing entries; beyond that, first-seen order decides.
+/// Step budget for comparing entries; beyond it, insertion order decides.
 const MAX_STEPS: usize = 2_000_000;
 
-/// Walks depth first from `start` through the boxes that `enter` says are new; how many there were.
+/// Runs a depth-first search from `start` over the nodes that `enter` reports as new; returns their
+/// number.
 fn walk(next: &[Vec<usize>], start: usize, mut enter: impl FnMut(usize) -> bool) -> usize {
     let mut entered = 0;
     let mut stack = vec![start];
@@ -110,7 +111,7 @@ fn walk(next: &[Vec<usize>], start: usize, mut enter: impl FnMut(usize) -> bool)
     entered
 }
 
-/// The earliest discovered box inside every child.
+/// Returns the earliest discovered node inside each child.
 fn first_discovered(graph: &SizedGraph, discovered: &[usize]) -> Ranks {
     let mut first = Ranks::new(graph);
     first.boxes.copy_from_slice(discovered);
@@ -135,7 +136,8 @@ fn children(graph: &SizedGraph) -> Vec<Vec<Child>> {
     levels
 }
 
-/// The level on which the ends of an arrow are in different children, and these; `None` for a loop.
+/// Returns the level at which an edge's endpoints are in different children, and those children;
+/// `None` for a self-loop.
 fn parting(graph: &SizedGraph, from: usize, to: usize) -> Option<(usize, Child, Child)> {
     if from == to {
         return None;
@@ -152,10 +154,10 @@ fn parting(graph: &SizedGraph, from: usize, to: usize) -> Option<(usize, Child, 
     Some((level, child(&from_around, from), child(&to_around, to)))
 }
 
-/// Sorts `level` so that as few arrows as a depth-first search finds run backwards.
+/// Sorts `level` topologically, ignoring the back edges of a depth-first search.
 ///
-/// Kahn's algorithm over the arrows that the search does not find closing a cycle; of the children
-/// that could come next, the one discovered first does.
+/// Uses Kahn's algorithm on the remaining edges. Among ready children, the one discovered first
+/// comes next.
 fn topological(level: &[Child], arrows: &[(Child, Child)]) -> Vec<Child> {
     let mut sorted = level.to_vec();
     sorted.sort_unstable();
@@ -171,7 +173,7 @@ fn topological(level: &[Child], arrows: &[(Child, Child)]) -> Vec<Child> {
     let finished = finish_times(&next);
     let mut waiting = vec![0usize; level.len()];
     for (from, targets) in next.iter_mut().enumerate() {
-        // Forward arrows of the search lead to what was finished earlier.
+        // All edges but back edges lead to a child that finished earlier.
         targets.retain(|to| finished[*to] < finished[from]);
         for to in targets.iter() {
             waiting[*to] += 1;
@@ -192,8 +194,8 @@ fn topological(level: &[Child], arrows: &[(Child, Child)]) -> Vec<Child> {
     order
 }
 
-/// When a depth-first search from the first child on leaves each child. No recursion: charts may
-/// be chains of any length.
+/// Returns depth-first finish times, starting at the first child. It is iterative, because charts
+/// may be arbitrarily long chains.
 fn finish_times(next: &[Vec<usize>]) -> Vec<usize> {
     let mut finished = vec![0; next.len()];
     let mut seen = vec![false; next.len()];
@@ -220,7 +222,7 @@ fn finish_times(next: &[Vec<usize>]) -> Vec<usize> {
 }
 
 #[cfg(test)]
-/// Numbers boxes by walking through all levels in their order.
+/// Numbers nodes by traversing all levels in order.
 fn places(levels: &[Vec<Child>], boxes: usize) -> Vec<usize> {
     let mut place = vec![0; boxes];
     let mut count = 0;
@@ -266,7 +268,7 @@ mod tests {
 
     #[test]
     fn a_call_back_between_clusters_leaves_the_entry_first() {
-        // Boxes 0 and 1 in cluster 0, entry 2 and its callback 3 in cluster 1: 2 -> 0 -> 1 -> 3.
+        // Nodes 0 and 1 in cluster 0, entry 2 and its callback 3 in cluster 1: 2 -> 0 -> 1 -> 3.
         let graph =
             graph(&[None, None], &[Some(0), Some(0), Some(1), Some(1)], &[(2, 0), (0, 1), (1, 3)]);
         let order = reading_order(&graph);
@@ -276,14 +278,14 @@ mod tests {
 
     #[test]
     fn the_entry_that_leads_to_most_comes_first() {
-        // Box 0 is seen first and leads to 1; the flow that starts at 2 leads to 3, 1 and 4.
+        // Node 0 is seen first and leads to 1; the flow that starts at 2 leads to 3, 1 and 4.
         let graph = graph(&[], &[None; 5], &[(0, 1), (2, 3), (3, 1), (3, 4)]);
         let order = reading_order(&graph);
         assert_eq!(order.levels[0][..2], [Child::Box(2), Child::Box(3)]);
     }
 
     #[test]
-    fn every_box_of_a_tangle_has_one_place() {
+    fn every_node_of_a_cyclic_graph_has_one_position() {
         let graph = graph(
             &[None, Some(0), None],
             &[Some(1), Some(0), Some(2), None, Some(2)],

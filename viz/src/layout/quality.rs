@@ -1,9 +1,9 @@
-//! Figures of a placed graph: how many arrows cross, run through things or turn back, and how much
-//! way and paper they need. Whatever the engine, the same rules, so that engines can be compared.
+//! Layout quality metrics: edge crossings, edges through obstacles, back edges, edge length and
+//! area. The same rules apply to every engine, so that engines can be compared.
 //!
-//! Where [`faults`](super::faults) asks whether a picture is right, this asks how good it is. The
-//! limits (a hit needs 2 points of way inside a box, crossings closer than 3 points are one, ...) are
-//! those that the published figures of other engines were made with.
+//! [`faults`](super::faults) checks that a layout is valid; this module measures how good it is.
+//! The thresholds (a hit needs 2 points of path inside a node, crossings closer than 3 points count
+//! once, ...) match those used for the published figures of other engines.
 
 mod grid;
 mod shapes;
@@ -16,54 +16,55 @@ use super::geometry::{Direction, Placed, Point, Rect, SizedGraph};
 use grid::Grid;
 use shapes::{Corners, bend, distance, has_place, length, meeting, way_in};
 
-/// Way inside a foreign box from which on an arrow passes through it, in points.
+/// Minimum length inside an unrelated node, in points, for an edge to count as passing through it.
 const THROUGH_BOX: f64 = 2.0;
-/// The same for a foreign cluster.
+/// The same for an unrelated cluster.
 const THROUGH_CLUSTER: f64 = 4.0;
-/// Boxes and clusters are made smaller by this on each side before arrows are held against them.
+/// Inset applied to nodes and clusters before testing edges against them, in points.
 const SKIN: f64 = 1.0;
-/// Crossings of two arrows closer than this are one.
+/// Crossings of two edges closer than this many points count once.
 const SAME_CROSSING: f64 = 3.0;
-/// Around a box that two arrows share, they run together: no crossing is counted there.
+/// Distance from a shared node, in points, within which two edges converge and crossings are not
+/// counted.
 const NEAR_SHARED_BOX: f64 = 14.0;
-/// Edge of the smallest cell of a grid, in points.
+/// Minimum grid cell size, in points.
 const MIN_CELL: f64 = 60.0;
-/// A picture has at most this many cells side by side, however large it is.
+/// Maximum grid cells per axis, for any layout size.
 const MAX_CELLS: f64 = 2_000.0;
 
-/// What was counted in one picture, or in many: qualities can be added.
+/// Quality metrics of one layout. They can be summed over several layouts.
 #[derive(Clone, Copy, Debug, PartialEq, Default)]
 pub struct Quality {
-    /// Boxes with a place.
+    /// Number of positioned nodes.
     pub boxes: usize,
-    /// Arrows with a way.
+    /// Number of routed edges.
     pub arrows: usize,
-    /// Clusters with a place.
+    /// Number of positioned clusters.
     pub clusters: usize,
-    /// Crossings of two arrows, except near a box that both meet.
+    /// Edge crossings, except near a node that both edges share.
     pub crossings: usize,
-    /// Those of them where the two arrows have no box in common.
+    /// Crossings of edges that share no node.
     pub independent_crossings: usize,
-    /// How often an arrow passes through a box that is not its end.
+    /// Number of times that an edge passes through a node other than its endpoints.
     pub through_boxes: usize,
-    /// How often an arrow passes through a cluster that holds neither of its ends.
+    /// Number of times that an edge passes through a cluster that contains neither endpoint.
     pub through_clusters: usize,
-    /// Pairs of boxes that overlap.
+    /// Pairs of nodes that overlap.
     pub box_overlaps: usize,
     /// Pairs of clusters that overlap without being nested.
     pub cluster_overlaps: usize,
-    /// Boxes that stick out of their clusters or touch foreign ones.
+    /// Nodes that extend outside their clusters or touch unrelated ones.
     pub containment: usize,
-    /// Arrows whose head stands before their tail in the reading direction.
+    /// Back edges: the head precedes the tail in the rank direction.
     pub against: usize,
-    /// Way of all arrows, in points.
+    /// Total edge length, in points.
     pub length: f64,
-    /// Turns of an arrow in all its corners, in radians; the mean over the arrows of a picture, and
-    /// the sum of those means over several pictures.
+    /// Total bend angle of an edge, in radians: the mean over a layout's edges, or the sum of those
+    /// means over several layouts.
     pub bend: f64,
     /// Width times height, in millions of square points.
     pub area: f64,
-    /// Boxes, clusters and arrows that have no finite place.
+    /// Nodes, clusters and edges without finite coordinates.
     pub lost: usize,
 }
 
@@ -97,8 +98,8 @@ impl Sum for Quality {
     }
 }
 
-/// Counts what can be counted in `placed` as a picture of `graph`, read in the direction of
-/// `graph.hints.direction`. A graph that contradicts itself gives figures of what is left of it.
+/// Computes the metrics of `placed` as a layout of `graph`, in the direction
+/// `graph.hints.direction`. For an inconsistent graph, the metrics cover its valid part.
 pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
     let Placed { size, .. } = placed;
     let picture = Picture::new(graph, placed);
@@ -131,21 +132,21 @@ pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
     quality
 }
 
-/// An arrow that was drawn.
+/// A routed edge.
 struct Way {
     from: usize,
     to: usize,
     points: Vec<Point>,
-    /// What all its points lie in.
+    /// Its bounding box.
     around: Corners,
 }
 
-/// What has a place, and who stands in which cluster.
+/// The positioned elements and their cluster membership.
 struct Picture {
     boxes: Vec<Option<Rect>>,
     clusters: Vec<Option<Rect>>,
     ways: Vec<Way>,
-    /// For each box, the clusters around it.
+    /// The enclosing clusters of each node.
     around: Vec<Vec<usize>>,
     parents: Vec<Option<usize>>,
 }
@@ -167,7 +168,7 @@ impl Picture {
             let around = Corners::around(&points);
             Some(Way { from, to, points, around })
         });
-        // Only smaller indices are followed: a cluster inside itself would never end.
+        // Follow only smaller indices, so that a cluster inside itself cannot loop forever.
         let parent = |index: usize| graph.clusters[index].parent.filter(|parent| *parent < index);
         let parents: Vec<_> = (0..graph.clusters.len()).map(parent).collect();
         let chain = |innermost: Option<usize>| {
@@ -207,7 +208,7 @@ impl Picture {
         way.from != way.to && forward < -1.0
     }
 
-    /// Edge of a cell: about four cells for each box.
+    /// Returns the cell size that gives about four cells per node.
     fn cell(&self, area: f64) -> f64 {
         let wanted = ((area.max(1.0) / self.boxes.len().max(1) as f64).sqrt() / 2.0).max(MIN_CELL);
         let boxes = self.all_boxes().map(|(_, rect)| Corners::of(rect));
@@ -218,7 +219,7 @@ impl Picture {
         wanted.max(farthest.fold(0.0, f64::max) / MAX_CELLS)
     }
 
-    /// Crossings of all arrows, and of those without a common box.
+    /// Counts all edge crossings, and those between edges without a shared node.
     fn crossings(&self, cell: f64) -> (usize, usize) {
         let mut grid = Grid::new(cell);
         let mut pieces = Vec::new();
@@ -240,7 +241,7 @@ impl Picture {
                         continue;
                     }
                     let Some(at) = meeting((from, to), (other_from, other_to)) else { continue };
-                    // Two long pieces share several cells but meet once.
+                    // Two long segments share several cells but intersect once.
                     if !seen.insert((*first, *second)) {
                         continue;
                     }
@@ -327,7 +328,8 @@ impl Picture {
 
     fn box_overlaps(&self, grid: &Grid) -> usize {
         let mut pairs = HashSet::new();
-        let edges = |index: usize| self.boxes[index].as_ref().map(|it| Corners::of(it).shrunk(0.5));
+        let edges =
+            |index: usize| self.boxes[index].as_ref().map(|rect| Corners::of(rect).shrunk(0.5));
         for inhabitants in &grid.cells {
             for (place, one) in inhabitants.iter().enumerate() {
                 for other in &inhabitants[place + 1..] {

@@ -1,22 +1,23 @@
-//! Smooth corners: how the polyline of an arrow is drawn, so that what is measured is what is drawn.
+//! Corner rounding for edge polylines, shared by rendering and metrics so that both see the same
+//! curve.
 //!
-//! Behind every layout engine: the SVG writes each corner as a quadratic curve, and
-//! [`PlacedArrow::flattened`] gives the same curves as short pieces to all that measures.
+//! Applied after every layout engine: the SVG writer emits each corner as a quadratic Bézier curve,
+//! and [`PlacedArrow::flattened`] returns the same curves as short segments for measurement.
 
 use super::geometry::{PlacedArrow, Point};
 
-/// Largest way that a corner is cut short by on either side, in points.
+/// Maximum length that rounding removes on either side of a corner, in points.
 const CORNER: f64 = 16.0;
-/// Most that a curve keeps off its polyline. Engines lead arrows past things at a distance of at
-/// least 5 points, and 2 must be left.
+/// Maximum deviation of a curve from its polyline, in points. Engines keep edges at least 5 points
+/// from obstacles, and 2 must remain.
 const DEPTH: f64 = 3.0;
-/// Way before a tip that its head covers.
+/// Length of an edge that its arrowhead covers, in points.
 const HEAD: f64 = 8.0;
-/// Corners that turn less than this, as a sine, are no corners.
+/// Sine of the bend angle below which a corner is treated as straight.
 const STRAIGHT: f64 = 0.02;
-/// Pieces that each curve is measured by.
+/// Number of segments per flattened curve.
 const PIECES: u32 = 4;
-/// Points closer than this are one: their direction would be a matter of rounding.
+/// Points closer than this are merged, because their direction would be rounding noise.
 const SAME: f64 = 0.25;
 
 /// A corner drawn as the quadratic curve from `enter` to `leave` with its control point in `at`.
@@ -27,7 +28,8 @@ pub(crate) struct Corner {
     pub(crate) leave: Point,
 }
 
-/// The rounding at each inner point of a polyline, in order; `None` where it is as good as straight.
+/// Returns the rounding at each interior vertex of a polyline, in order; `None` where it is nearly
+/// straight.
 pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> {
     points.windows(3).enumerate().map(|(index, three)| {
         let [before, at, after] = [three[0], three[1], three[2]];
@@ -37,7 +39,7 @@ pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> 
         if turn.abs() < STRAIGHT && together < 1.0 {
             return None;
         }
-        // A quadratic curve stays a quarter of both cuts, as one arrow, away from its corner.
+        // A quadratic curve's distance from its corner is a quarter of the vector sum of both cuts.
         let most = CORNER.min(4.0 * DEPTH / together.max(1e-6));
         let is_end = (index == 0, index + 3 == points.len());
         Some(Corner {
@@ -48,7 +50,7 @@ pub(crate) fn corners(points: &[Point]) -> impl Iterator<Item = Option<Corner>> 
     })
 }
 
-/// One of the two pieces at a corner, seen from there: its direction and its length.
+/// One of the two segments at a corner: its direction from the corner, and its length.
 struct Leg {
     x: f64,
     y: f64,
@@ -62,7 +64,8 @@ impl Leg {
         Leg { x: x / length, y: y / length, length }
     }
 
-    /// How much of it may be cut: the next corner has the other half, and a head wants to be straight.
+    /// Returns the length available for rounding. The next corner gets the other half, and an
+    /// arrowhead needs a straight segment.
     fn room(&self, is_end: bool) -> f64 {
         let half = self.length / 2.0;
         if is_end { half.min((self.length - HEAD).max(0.0)) } else { half }
@@ -74,7 +77,7 @@ impl Leg {
 }
 
 impl Corner {
-    /// The point of the curve at `share` of its way, from 0 to 1.
+    /// Evaluates the curve at parameter `share`, from 0 to 1.
     fn point(&self, share: f64) -> Point {
         let rest = 1.0 - share;
         let [first, middle, last] = [rest * rest, 2.0 * rest * share, share * share];
@@ -86,8 +89,8 @@ impl Corner {
 }
 
 impl PlacedArrow {
-    /// The way as it is drawn, in points: a polyline with the same ends as `points` and a few points
-    /// for each rounded corner.
+    /// Returns the route as drawn, in points: a polyline with the same endpoints as `points` and a
+    /// few vertices per rounded corner.
     pub fn flattened(&self) -> Vec<Point> {
         let (Some(first), Some(last)) = (self.points.first(), self.points.last()) else {
             return Vec::new();
@@ -108,7 +111,7 @@ impl PlacedArrow {
             }
         }
         if self.points.len() > 1 {
-            // The tip itself stays; what is too near to it goes.
+            // Keep the tip, and drop a point that is too close to it.
             if way.len() > 1 && way.last().is_some_and(|point| distance(*point, *last) < SAME) {
                 way.pop();
             }
@@ -162,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn corners_are_rounded_and_straight_ways_stay() {
+    fn corners_are_rounded_and_straight_routes_are_unchanged() {
         let (_, square) = way(&[(0.0, 0.0), (50.0, 0.0), (50.0, 50.0)]);
         assert!(square.len() > 4 && !square.contains(&Point { x: 50.0, y: 0.0 }), "{square:?}");
         let (arrow, straight) = way(&[(0.0, 0.0), (50.0, 0.1), (100.0, 0.0)]);

@@ -1,15 +1,16 @@
-//! Checks a placed graph: whatever the engine, nothing overlaps and everything is where it belongs.
+//! Validates a layout from any engine: no overlaps, and every element where it belongs.
 
 use super::geometry::{Placed, Point, Rect, SizedGraph};
 
-/// Rounding that is no fault, in points.
+/// Tolerance for rounding errors, in points.
 const SLACK: f64 = 0.5;
 
-/// What is wrong with `placed` as a picture of `graph`; empty when nothing is.
+/// Returns the violations in `placed` as a layout of `graph`; empty if it is valid.
 ///
-/// Checked: sizes kept, everything inside the picture, no two boxes overlap, boxes and clusters lie
-/// inside their cluster and outside all others, arrows end at their boxes and pass through no other
-/// and through no cluster that has neither of their ends, labels touch no box and no other label.
+/// Checks that sizes are preserved; everything is inside the drawing; no nodes overlap; nodes and
+/// clusters are inside their own cluster and outside all others; edges end at their nodes and pass
+/// through no other node and no cluster that contains neither endpoint; and labels touch no node or
+/// other label.
 pub fn faults(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
     let mut faults = Vec::new();
     // With lists of other lengths, the comparisons below would silently skip some.
@@ -25,12 +26,12 @@ pub fn faults(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
     faults
 }
 
-/// Everything has a finite place inside the picture.
+/// Checks that everything has finite coordinates inside the drawing.
 fn frame(placed: &Placed, faults: &mut Vec<String>) {
     let whole = Rect { x: 0.0, y: 0.0, width: placed.size.width, height: placed.size.height };
     let labels = placed.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
     for rect in placed.boxes.iter().chain(&placed.clusters).chain(labels) {
-        // Not-a-number fails every comparison, so it is caught here as well.
+        // NaN fails every comparison, so it is caught here as well.
         if !whole.contains(rect, SLACK) {
             faults.push(format!("{rect:?} is outside the picture"));
         }
@@ -43,7 +44,7 @@ fn frame(placed: &Placed, faults: &mut Vec<String>) {
     }
 }
 
-/// Boxes keep their sizes, keep apart, and are inside exactly their own clusters.
+/// Checks that nodes keep their sizes, do not overlap, and are inside exactly their own clusters.
 fn boxes(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     for (index, (sized, rect)) in graph.boxes.iter().zip(&placed.boxes).enumerate() {
         let same = (sized.size.width - rect.width).abs() < SLACK
@@ -69,7 +70,7 @@ fn boxes(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     }
 }
 
-/// Clusters have room for their titles, and are nested or apart, never half across.
+/// Checks that clusters fit their titles and are either nested or disjoint.
 fn clusters(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     let holds = |outer: usize, inner: usize| {
         let mut next = Some(inner);
@@ -98,7 +99,7 @@ fn clusters(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     }
 }
 
-/// Arrows begin and end at their boxes, and go round everything that is not theirs.
+/// Checks that edges attach to their endpoints and avoid unrelated nodes and clusters.
 fn arrows(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     for (index, (sized, arrow)) in graph.arrows.iter().zip(&placed.arrows).enumerate() {
         let (Some(first), Some(last)) = (arrow.points.first(), arrow.points.last()) else {
@@ -110,7 +111,7 @@ fn arrows(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
             (last, sized.to, sized.hints.to_cluster),
         ];
         for (point, end, border) in ends {
-            // An arrow may be asked to end at the border of a cluster around its box.
+            // An edge may be clipped to the border of a cluster around its endpoint.
             let border = border.and_then(|cluster| placed.clusters.get(cluster));
             let meets_border = border.is_some_and(|cluster| distance(point, cluster) < 2.0);
             if distance(point, &placed.boxes[end]) > 2.0 && !meets_border {
@@ -134,7 +135,7 @@ fn arrows(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     }
 }
 
-/// Labels are all there, and hide neither boxes nor each other.
+/// Checks that all labels are placed and overlap neither nodes nor each other.
 fn labels(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     let labels: Vec<(usize, &Rect)> = (placed.arrows.iter().enumerate())
         .filter_map(|(index, arrow)| arrow.label.as_ref().map(|rect| (index, rect)))
@@ -154,15 +155,15 @@ fn labels(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     }
 }
 
-/// How far a point is from the border of a rectangle that it should lie on; zero inside counts too,
-/// because some engines end arrows a little inside rounded shapes.
+/// Returns the distance from a point to a rectangle. It is zero inside too, because some engines
+/// end edges slightly inside rounded shapes.
 fn distance(point: &Point, rect: &Rect) -> f64 {
     let dx = (rect.x - point.x).max(point.x - rect.right()).max(0.0);
     let dy = (rect.y - point.y).max(point.y - rect.bottom()).max(0.0);
     dx.hypot(dy)
 }
 
-/// Whether a piece of line runs through the inside of `rect` (clipped by Liang and Barsky).
+/// Whether a segment crosses the interior of `rect` (Liang-Barsky clipping).
 pub(crate) fn crosses(a: &Point, b: &Point, rect: &Rect) -> bool {
     let (dx, dy) = (b.x - a.x, b.y - a.y);
     let (mut from, mut to) = (0.0f64, 1.0f64);
@@ -190,7 +191,8 @@ mod tests {
     use super::super::geometry::{PlacedArrow, Size, SizedArrow, SizedBox};
     use super::*;
 
-    /// Two boxes side by side and an arrow between them, then spoilt by `spoil`.
+    /// Returns the faults of two adjacent nodes and an edge between them, after `spoil` corrupts
+    /// the layout.
     fn spoilt(spoil: impl FnOnce(&mut Placed)) -> Vec<String> {
         let size = Size { width: 10.0, height: 10.0 };
         let sized = SizedBox { size, ..SizedBox::default() };
@@ -216,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_good_picture_has_no_faults() {
+    fn a_valid_layout_has_no_faults() {
         assert_eq!(spoilt(|_| {}), Vec::<String>::new());
     }
 

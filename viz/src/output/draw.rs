@@ -1,4 +1,4 @@
-//! The pipeline: a [`FlowGraph`] is measured, placed by a layout and written in a format.
+//! The rendering pipeline: measures a [`FlowGraph`], lays it out and writes it in an output format.
 
 use thiserror::Error;
 
@@ -14,7 +14,7 @@ use crate::output::measure::measure;
 use crate::output::mermaid;
 use crate::output::svg;
 
-/// Why a graph could not be drawn.
+/// A rendering failure.
 #[derive(Debug, Error)]
 pub enum DrawError {
     /// The layout failed.
@@ -22,16 +22,16 @@ pub enum DrawError {
     Layout(#[from] LayoutError),
 }
 
-/// Draws `graph`: the text of an SVG, DOT, Mermaid or JSON file, the same bytes for the same graph.
+/// Renders `graph` as SVG, DOT, Mermaid or JSON text. The output is deterministic.
 ///
 /// # Errors
-/// When the layout fails: `dot` is asked for and missing, or an engine cannot cope with the graph.
+/// Fails if layout fails: `dot` is requested but missing, or the engine cannot handle the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
     match (options.engine, graph.reading) {
         (Engine::Embedded, Reading::Flow) if graph.is_call_tree() && options.previous.is_none() => {
             draw_with(graph, options, &CallTree)
         }
-        // Who wrote a chart, turned it, or drew it before, has chosen how it is read.
+        // An authored chart, an explicit direction or a previous layout fixes the rank direction.
         (Engine::Embedded, Reading::Flow)
             if graph.direction().is_none() && options.previous.is_none() =>
         {
@@ -43,10 +43,10 @@ pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawErro
     }
 }
 
-/// As [`draw`], with any layout; `options.engine` is not looked at.
+/// Like [`draw`], with a custom layout engine; `options.engine` is ignored.
 ///
 /// # Errors
-/// When `engine` fails.
+/// Fails if `engine` fails.
 pub fn draw_with(
     graph: &FlowGraph,
     options: &DrawOptions,
@@ -87,7 +87,7 @@ fn draw_placed(
     })
 }
 
-/// The sizes of everything in the picture of `graph`: what a [`Layout`] is given by [`draw`].
+/// Measures every element of `graph`. This is the input that [`draw`] passes to a [`Layout`].
 pub fn sized(graph: &FlowGraph) -> SizedGraph {
     measure(graph).sized
 }

@@ -1,15 +1,15 @@
-//! How a graph is drawn: the format, the engine, and what people may choose.
+//! Rendering options: output format, layout engine and other user settings.
 
 use crate::graph::heat::Heat;
 use crate::input::previous::Previous;
 
-/// What to write.
+/// The output format.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Format {
-    /// A picture for any browser.
+    /// SVG, for any browser.
     #[default]
     Svg,
-    /// A file for Graphviz.
+    /// DOT, for Graphviz.
     Dot,
     /// A flowchart that wikis and code hosts draw themselves.
     Mermaid,
@@ -17,30 +17,30 @@ pub enum Format {
     LayoutJson,
 }
 
-/// Which engine places the picture; DOT and Mermaid files need none.
+/// The layout engine. DOT and Mermaid output need none.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Engine {
-    /// Ours; needs nothing installed.
+    /// The built-in engine; needs no external tools.
     #[default]
     Embedded,
     /// `dot` of an installed Graphviz.
     Dot,
 }
 
-/// How to draw.
+/// Rendering options.
 #[derive(Clone, Debug, Default)]
 pub struct DrawOptions {
-    /// What to write.
+    /// Output format.
     pub format: Format,
-    /// Which engine places it.
+    /// Layout engine.
     pub engine: Engine,
     /// Template of links to source lines with `{file}` and `{line}`; the plain path without it.
     pub source_url: Option<String>,
-    /// What the colours of an SVG tell of measured boxes and arrows.
+    /// The metric that colours measured nodes and edges in SVG.
     pub heat: Heat,
-    /// An earlier picture of nearly the same graph: what stayed moves little.
+    /// A previous layout of a similar graph, used to keep node positions stable.
     pub previous: Option<Previous>,
-    /// Width over height that is wanted, as far as independent parts can be put beside or below each
-    /// other. Both are heard by [`Embedded`](crate::Embedded) alone.
+    /// Target aspect ratio (width / height), as far as packing the connected components allows.
+    /// Only [`Embedded`](crate::Embedded) honours this and `previous`.
     pub aspect: Option<f64>,
 }

@@ -1,4 +1,4 @@
-//! Whether the names in a picture can be read on a laptop, and folding a graph until they can.
+//! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
 
 use crate::change::fold::{FoldOptions, NothingToOpen};
 use crate::graph::flow_graph::FlowGraph;
@@ -7,18 +7,18 @@ use crate::layout::{CallTree, Embedded, Layout as _, LayoutError, Size, place_to
 use crate::output::measure::measure;
 use crate::output::svg;
 
-/// A laptop's window.
+/// Size of a laptop window, in points.
 const SCREEN: Size = Size { width: 1440.0, height: 800.0 };
-/// The smallest letters that are read without effort, in points.
+/// Minimum legible font size, in points.
 const READABLE_POINTS: f64 = 8.0;
-/// If the names are too small, so many of the boxes that there may be are tried one after the other, in percent.
+/// Percentages of the node limit to try in turn while names are too small.
 const PERCENT_TRIED: [usize; 5] = [90, 75, 55, 40, 30];
 
-/// How large the names of boxes are, in points, when the picture of `graph` is fitted to a laptop's window of
-/// 1440 by 800 points, with its title and legend; never larger than they are drawn.
+/// Returns the font size of node names, in points, when the chart of `graph` with title and legend
+/// is scaled to fit a 1440 by 800 point laptop window. It never exceeds the unscaled size.
 ///
 /// # Errors
-/// When the layout fails.
+/// Fails if layout fails.
 pub fn name_points(graph: &FlowGraph) -> Result<f64, LayoutError> {
     let mut scene = measure(graph);
     let placed = match graph.direction() {
@@ -30,17 +30,17 @@ pub fn name_points(graph: &FlowGraph) -> Result<f64, LayoutError> {
 }
 
 impl FlowGraph {
-    /// As [`FlowGraph::folded`], and folded on until the names in the picture can be read on a laptop
-    /// without zooming in, as far as that can be had.
+    /// Like [`FlowGraph::folded`], but keeps collapsing until node names are legible on a laptop
+    /// without zooming, if possible.
     ///
     /// # Errors
-    /// When there is nothing of a name that is to be opened.
+    /// Fails if a name to expand matches nothing.
     pub fn folded_to_read(&self, options: &FoldOptions) -> Result<FlowGraph, NothingToOpen> {
-        // A picture that cannot be placed is refused when it is drawn.
+        // A layout failure is reported later, when the graph is drawn.
         self.folded_until_read(options, |graph| name_points(graph).unwrap_or(f64::INFINITY))
     }
 
-    /// As [`FlowGraph::folded_to_read`], for a picture whose names have so many `points`.
+    /// Like [`FlowGraph::folded_to_read`], with `points` computing the font size of names.
     pub(crate) fn folded_until_read(
         &self,
         options: &FoldOptions,

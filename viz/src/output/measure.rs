@@ -1,4 +1,4 @@
-//! From a [`FlowGraph`] to sizes: which lines of text stand in each box, and what room they need.
+//! Measures a [`FlowGraph`]: computes the text lines of each node and the size they need.
 
 pub(crate) mod cells;
 pub(crate) mod end_labels;
@@ -18,50 +18,50 @@ use crate::layout::{
 use cells::DrawnCells;
 use hints::Ports;
 
-/// Room left and right of the text in a box.
+/// Horizontal text padding in a node, in points.
 pub(crate) const PAD_X: f64 = 9.0;
-/// Room above and below the text in a box.
+/// Vertical text padding in a node, in points.
 pub(crate) const PAD_Y: f64 = 6.0;
 /// Height of a line of a title.
 pub(crate) const TITLE_LINE: f64 = 15.0;
-/// Height of the line with what was measured.
+/// Height of the measurements line.
 pub(crate) const NOTE_LINE: f64 = 12.0;
 /// Height of a field of a record.
 pub(crate) const FIELD_ROW: f64 = 17.0;
-/// Height of a line of a label on an arrow.
+/// Line height of an edge label.
 pub(crate) const LABEL_LINE: f64 = 11.0;
 /// Height of a cluster's title.
 pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
-/// Longest line in a box; longer titles are broken.
+/// Maximum line width in a node; longer titles wrap.
 const BOX_ROOM: f64 = 250.0;
 /// The same in a call tree, whose titles are qualified names and whose height is the limit.
 const TREE_ROOM: f64 = 340.0;
-/// The same where boxes stand in columns, several beside each other.
+/// The same in a swimlane layout, where several columns share the width.
 const LANE_ROOM: f64 = 176.0;
-/// Longest title of a cluster.
+/// Maximum width of a cluster title.
 const CLUSTER_ROOM: f64 = 400.0;
-/// Most lines of a title.
+/// Maximum lines in a title.
 const TITLE_LINES: usize = 4;
-/// Most lines of a note.
+/// Maximum lines in a note.
 const NOTE_LINES: usize = 3;
-/// Most fields of a record that are shown; the tooltip has all.
+/// Maximum record fields shown; the tooltip lists all.
 const FIELDS: usize = 40;
-/// The fold of a value's corner and the round ends of a branch need room of their own.
+/// Extra width for a value's folded corner or a branch's round ends.
 const SHAPE_ROOM: f64 = 5.0;
-/// Least gap between ranks where arrows have labels at their ends: the layout's own default.
+/// Minimum rank separation when edges have endpoint labels: the layout's default.
 const END_LABEL_GAP: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
 
-/// The texts of a box.
+/// The text of a node.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct BoxText {
     pub(crate) title: Vec<Line>,
-    /// What was measured or noted.
+    /// Measurements and notes.
     pub(crate) notes: Vec<Line>,
     /// Rows of a record.
     pub(crate) fields: Vec<Line>,
-    /// What stands in a box that has an author, in place of title and fields.
+    /// The content of an authored node, which replaces title and fields.
     pub(crate) cells: Option<DrawnCells>,
 }
 
@@ -72,11 +72,11 @@ pub(crate) struct Scene {
     pub(crate) boxes: Vec<BoxText>,
     pub(crate) clusters: Vec<Line>,
     pub(crate) arrows: Vec<Vec<Line>>,
-    /// The labels at the tail and at the head of each arrow.
+    /// The tail and head labels of each edge.
     pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
 }
 
-/// Measures everything that is written in the picture of `graph`.
+/// Measures all text in the chart of `graph`.
 pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     let (clusters, of_box) = graph.clusters();
     let mut scene = Scene {
@@ -88,7 +88,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     };
     for cluster in &clusters {
         let title = Line::shortened(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_ROOM);
-        // A cluster without a title keeps no room for one.
+        // Reserve no title space for an untitled cluster.
         let height = if title.text.is_empty() { 0.0 } else { CLUSTER_LINE };
         let size = Size { width: title.room, height };
         scene.sized.clusters.push(SizedCluster { parent: cluster.parent, title: size });
@@ -116,12 +116,15 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.sized.boxes.push(SizedBox { cluster, ..sized });
         scene.boxes.push(text);
     }
-    scene.sized.hints = hints::of_graph(graph);
+    scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
     ports.resize_with(graph.box_count(), Ports::default);
     for (_, from, to, arrow) in graph.arrows() {
-        let lines =
-            if is_told_by_box(graph.flow_box(to), arrow) { Vec::new() } else { arrow_lines(arrow) };
+        let lines = if duplicates_head_label(graph.flow_box(to), arrow) {
+            Vec::new()
+        } else {
+            arrow_lines(arrow)
+        };
         let (ends, lines) = end_labels::split(graph, (from, to), arrow, lines);
         widen_ranks(&mut scene.sized.hints, &ends);
         scene.end_labels.push(ends);
@@ -133,7 +136,7 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     scene
 }
 
-/// Keeps the ranks far enough apart for the labels at both ends of an arrow.
+/// Widens the rank separation to fit the labels at both ends of an edge.
 fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
     let is_horizontal = matches!(hints.direction, Direction::LeftRight | Direction::RightLeft);
     let along = |lines: &Vec<Line>| {
@@ -147,12 +150,12 @@ fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
     }
 }
 
-/// Height of the part of a box above its fields.
+/// Returns the height of a node's header, above its fields.
 pub(crate) fn head_height(text: &BoxText) -> f64 {
     2.0 * PAD_Y + TITLE_LINE * text.title.len() as f64 + NOTE_LINE * text.notes.len() as f64
 }
 
-/// Ends and hints of an arrow whose author named ports or sides.
+/// Returns the endpoints and hints of an edge with authored ports or sides.
 fn authored_ends(
     scene: &mut Scene,
     ports: &mut [Ports],
@@ -174,9 +177,9 @@ fn authored_ends(
     }
 }
 
-/// What was measured or noted of a box, below its title.
+/// Returns the measurement and note lines below a node's title.
 fn notes(flow_box: &FlowBox, room: f64) -> Vec<Line> {
-    // What was measured is one line by its making; what was noted may be longer.
+    // Measurements always fit one line; notes may wrap.
     let measured = describe::measured(flow_box);
     let mut lines: Vec<Line> =
         measured.iter().map(|line| Line::shortened(line, NOTE_SIZE, room)).collect();
@@ -211,7 +214,7 @@ fn size_of(text: &BoxText, kind: &BoxKind) -> SizedBox {
         BoxKind::Variable | BoxKind::Case => 2.0 * SHAPE_ROOM,
     };
     let head = head_height(text);
-    // Whole points keep the bytes of a picture short and its edges sharp.
+    // Whole points keep the output small and borders sharp.
     let width = (widest + 2.0 * PAD_X + shape).ceil().max(MIN_WIDTH);
     let port = |index: usize| {
         let y = head + FIELD_ROW * index as f64;
@@ -226,8 +229,8 @@ fn size_of(text: &BoxText, kind: &BoxKind) -> SizedBox {
     }
 }
 
-/// Whether the box that an arrow leads to says the same: all its calls came this way.
-fn is_told_by_box(called: &FlowBox, arrow: &Arrow) -> bool {
+/// Whether an edge's label would duplicate its head's, because all calls came by this edge.
+fn duplicates_head_label(called: &FlowBox, arrow: &Arrow) -> bool {
     let is_call = arrow.kind == ArrowKind::Call && arrow.words.is_empty();
     is_call && arrow.count > 0 && arrow.count == called.calls
 }
@@ -254,12 +257,13 @@ fn sized_arrow(
         from_port: port_of(graph.flow_box(from), arrow.from_port.as_deref()),
         to_port: port_of(graph.flow_box(to), arrow.to_port.as_deref()),
         label,
-        // What must not be leads against the way of all else, and orders nothing.
+        // An edge marked as an error is a back edge, so it must not constrain ranks.
         hints: ArrowHints { constraint: arrow.tone == Tone::Plain, ..ArrowHints::default() },
     }
 }
 
-/// The row of a named field; an arrow that names none, or one that is not shown, meets the head.
+/// Returns the row of a named field. An edge with no field, or a hidden one, attaches to the
+/// header.
 fn port_of(flow_box: &FlowBox, field: Option<&str>) -> Option<usize> {
     if flow_box.authored.is_some() {
         return None;

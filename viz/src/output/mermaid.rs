@@ -1,8 +1,8 @@
-//! Mermaid: writes a [`FlowGraph`] as a flowchart that wikis and code hosts draw themselves.
+//! Mermaid writer: serializes a [`FlowGraph`] as a flowchart that wikis and code hosts render.
 //!
-//! Mermaid places everything by its own rules and knows no fields of records: an arrow that meets one
-//! meets the whole record, and the file says how many do. Every text stands in quotes with whatever
-//! Mermaid or HTML would read written as an entity, so that a label is only ever a label.
+//! Mermaid does its own layout and has no record fields: an edge to a field attaches to the whole
+//! record, and the output reports the number of such edges. All text is quoted, with Mermaid and
+//! HTML metacharacters escaped as entities, so a label cannot inject markup.
 
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
@@ -14,12 +14,12 @@ use crate::graph::source_link::source_link;
 use crate::graph::style::{self, BOX_STYLES, BoxStyle};
 use crate::graph::text::printable;
 
-/// `graph` as a Mermaid flowchart; `source_url` is the template of links to source lines.
+/// Serializes `graph` as a Mermaid flowchart; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     let (clusters, of_box) = graph.clusters();
     let mut out = String::new();
     if !graph.title.trim().is_empty() {
-        // YAML takes a text in JSON's form.
+        // A JSON string is valid YAML.
         let title = serde_json::Value::from(printable(&graph.title));
         out.push_str(&format!("---\ntitle: {title}\n---\n"));
     }
@@ -51,7 +51,7 @@ fn direction(graph: &FlowGraph) -> &'static str {
     graph.direction().unwrap_or_default().rankdir()
 }
 
-/// Boxes and clusters directly inside `parent`, `depth` steps in.
+/// Writes the nodes and clusters directly inside `parent`, at indentation `depth`.
 fn inside(
     graph: &FlowGraph,
     parent: usize,
@@ -60,7 +60,7 @@ fn inside(
     members: &[ClusterMembers],
     out: &mut String,
 ) {
-    // Names of owners nest as deep as somebody writes them, and a file need not show it.
+    // Owner paths can nest arbitrarily deep, so cap the indentation.
     let indent = " ".repeat(2 * depth.min(20));
     for id in &members[parent].boxes {
         let flow_box = graph.flow_box(*id);
@@ -85,7 +85,7 @@ fn shape(kind: &BoxKind) -> (&'static str, &'static str) {
     }
 }
 
-/// What stands in a box: its title, the fields of a record, what was measured.
+/// Returns a node's label: title, record fields and measurements.
 fn label(flow_box: &FlowBox) -> String {
     let mut lines = vec![describe::cut(&flow_box.title)];
     if let BoxKind::Struct { fields } = &flow_box.kind {
@@ -106,7 +106,7 @@ fn line(from: BoxId, to: BoxId, arrow: &Arrow) -> String {
     format!("b{} {shaft}{label} b{}", from.index(), to.index())
 }
 
-/// Colours of kinds, and of what views or two graphs say of a part.
+/// Writes the styles for node kinds, provenance and diff status.
 fn looks(graph: &FlowGraph, out: &mut String) {
     let look = |name: &str, look: BoxStyle| {
         format!("  classDef {name} fill:{},stroke:{}\n", look.fill.light, look.line.light)
@@ -117,7 +117,7 @@ fn looks(graph: &FlowGraph, out: &mut String) {
         ids.collect::<Vec<_>>().join(",")
     };
     for kind in BOX_STYLES {
-        let ids = list(&|it| style::box_style(&it.kind).class == kind.class);
+        let ids = list(&|node| style::box_style(&node.kind).class == kind.class);
         if !ids.is_empty() {
             out.push_str(&look(kind.class, kind));
             out.push_str(&format!("  class {ids} {}\n", kind.class));
@@ -134,7 +134,7 @@ fn looks(graph: &FlowGraph, out: &mut String) {
         }
     }
     for provenance in Provenance::SAID {
-        let ids = list(&|it| it.provenance == provenance);
+        let ids = list(&|node| node.provenance == provenance);
         if ids.is_empty() {
             continue;
         }
@@ -153,10 +153,10 @@ fn looks(graph: &FlowGraph, out: &mut String) {
     }
 }
 
-/// A text in quotes: what Mermaid, its Markdown or HTML would read is an entity in it.
+/// Quotes text, escaping Mermaid, Markdown and HTML metacharacters as entities.
 fn quoted(text: &str) -> String {
     if text.trim().is_empty() {
-        // Mermaid takes no empty text.
+        // Mermaid rejects empty strings.
         return "\" \"".to_owned();
     }
     let mut out = String::from("\"");

@@ -1,4 +1,4 @@
-//! How a graph is written: sizes, then SVG, DOT, Mermaid, or a picture made of pixels.
+//! Graph output: measurement, then SVG, DOT, Mermaid or a raster image.
 
 pub(crate) mod draw;
 pub(crate) mod draw_options;

@@ -1,7 +1,7 @@
-//! PNG and PDF: a finished SVG becomes pixels or a page, in Rust alone.
+//! Converts a finished SVG to PNG or PDF in pure Rust.
 //!
-//! Behind the features `png` and `pdf`. Both read the SVG that [`draw`](crate::draw) wrote, so that
-//! every format shows the same picture; PDF keeps text as text, and loses tooltips and links.
+//! Requires the `png` or `pdf` feature. Both convert the SVG from [`draw`](crate::draw), so all
+//! formats look the same. PDF keeps text as text but loses tooltips and links.
 
 mod fonts;
 
@@ -11,44 +11,44 @@ use thiserror::Error;
 
 pub use fonts::PictureFonts;
 
-/// Most pixels of a PNG: at four bytes each, 256 MB while it is made.
+/// Maximum pixels in a PNG: 256 MB during rendering, at four bytes each.
 const MAX_PIXELS: f64 = 64.0e6;
 /// Longest side of a PNG in pixels; many programs open none that is longer.
 const MAX_SIDE: f64 = 32_000.0;
 /// Longest side of a page in points, by the PDF reference (version 1.7, annex C).
 #[cfg(feature = "pdf")]
 const MAX_PAGE: f64 = 14_400.0;
-/// A picture in smaller pixels than this shows no text any more, so none is made.
+/// Minimum scale; below it text is illegible, so rendering fails.
 const MIN_SCALE: f64 = 0.1;
-/// Pixels for each point of the SVG, if nothing else is asked for: sharp on dense screens.
+/// Default pixels per SVG point: sharp on high-DPI screens.
 const DEFAULT_SCALE: f64 = 2.0;
 
-/// How a picture is made of an SVG.
+/// Options for converting SVG to PNG or PDF.
 #[derive(Clone, Debug, Default)]
 pub struct PictureOptions {
-    /// Pixels for each point of the SVG (PNG, 2 without it), or the size of the page as a multiple
-    /// of the SVG's (PDF, 1 without it).
+    /// For PNG, pixels per SVG point (default 2). For PDF, page size as a multiple of the SVG's
+    /// size (default 1).
     pub scale: Option<f64>,
-    /// Where letters come from.
+    /// Font sources.
     pub fonts: PictureFonts,
 }
 
-/// A finished picture.
+/// A rendered PNG or PDF.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Picture {
-    /// The file.
+    /// The file contents.
     pub bytes: Vec<u8>,
-    /// What is not as it was asked for, in sentences for whoever asked.
+    /// User-facing notes on any deviation from the request.
     pub notes: Vec<String>,
 }
 
-/// Why a picture could not be made.
+/// A PNG or PDF conversion failure.
 #[derive(Debug, Error)]
 pub enum PictureError {
-    /// A scale that is no positive number.
+    /// The scale is not a positive number.
     #[error("the scale {0} is none: give a number from 0.1 to 100, such as 2")]
     BadScale(f64),
-    /// The picture would be unreadable at any size that can be made.
+    /// The image would be illegible at any supported size.
     #[error(
         "the picture is {width:.0} x {height:.0} points, too large for {format}: draw a part of it, \
          or write SVG"
@@ -61,26 +61,26 @@ pub enum PictureError {
         /// Height of the SVG.
         height: f64,
     },
-    /// The input is no SVG.
+    /// The input is not valid SVG.
     #[error("the SVG could not be read: {0}")]
     BadSvg(String),
-    /// The picture was drawn, but the file could not be written.
+    /// Rendering succeeded, but encoding the file failed.
     #[error("the {format} could not be written: {reason}")]
     NotWritten {
         /// `PNG` or `PDF`.
         format: &'static str,
-        /// What its writer said.
+        /// The encoder's error message.
         reason: String,
     },
 }
 
-/// `svg` as a PNG, on its own ground, in light colours.
+/// Renders `svg` as a PNG with its own background, in the light theme.
 ///
-/// A picture that would take more than 64 million pixels is made smaller, and a note says so.
+/// An image above 64 million pixels is scaled down, with a note.
 ///
 /// # Errors
-/// When the scale is no positive number, when the picture is so large that it would be unreadable,
-/// or when `svg` is none.
+/// Fails if the scale is not a positive number, the image is too large to stay legible, or `svg` is
+/// not valid SVG.
 pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
     let asked = checked_scale(options.scale.unwrap_or(DEFAULT_SCALE))?;
     let tree = parse(svg, options)?;
@@ -101,12 +101,12 @@ pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError>
     Ok(Picture { bytes: written.map_err(|error| not_written(&error))?, notes })
 }
 
-/// `svg` as one page of a PDF, with text that can be selected and searched.
+/// Renders `svg` as a one-page PDF with selectable, searchable text.
 ///
-/// A page can be 14,400 points wide or high; a larger picture is made smaller, and a note says so.
+/// A page is at most 14,400 points wide or high; a larger image is scaled down, with a note.
 ///
 /// # Errors
-/// As [`png`].
+/// Same as [`png`].
 #[cfg(feature = "pdf")]
 pub fn pdf(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
     let asked = checked_scale(options.scale.unwrap_or(1.0))?;
@@ -133,7 +133,7 @@ fn parse(svg: &str, options: &PictureOptions) -> Result<Tree, PictureError> {
     let mut reading =
         usvg::Options { fontdb: options.fonts.database(), ..usvg::Options::default() };
     reading.font_resolver.select_font = options.fonts.selector();
-    // A picture of ours refers to nothing outside itself; one of somebody else's must not.
+    // Our SVGs have no external references, and other SVGs must not load any.
     reading.image_href_resolver.resolve_string = Box::new(|_, _| None);
     Tree::from_str(svg, &reading).map_err(|error| PictureError::BadSvg(error.to_string()))
 }
@@ -143,7 +143,7 @@ fn size_of(tree: &Tree) -> (f64, f64) {
     (f64::from(size.width()).max(1.0), f64::from(size.height()).max(1.0))
 }
 
-/// The scale that is asked for, or the largest there is room for, with a note that says so.
+/// Returns the requested scale, or the largest that fits, with a note.
 fn fitted(
     asked: f64,
     most: f64,

@@ -1,5 +1,5 @@
-//! The first answer: why requests are slow, as `raftlens slow` says it of the same traces, with the
-//! requests that each reason is about.
+//! The page's top-level findings: the `raftlens slow` analysis of the same traces, with the
+//! requests that each finding affects.
 
 use std::ops::Range;
 
@@ -14,30 +14,31 @@ use raftlens_tracer::sorting::Order as _;
 use super::document::{Answer, Limit};
 use super::overview::Rows;
 
-/// Most operations whose limits are told.
+/// Maximum number of operations whose slow thresholds are reported.
 const MAX_LIMITS: usize = 50;
 
-/// What is known of traces that came together.
+/// Analysis results for one batch of traces.
 pub(super) struct Explained {
-    /// Clocks that differ; the traces were corrected.
+    /// Detected clock skew, already corrected in the traces.
     pub(super) clocks: Vec<ClockPair>,
     /// None if there are only reads of a store, each of which has a verdict of its own.
     pub(super) reasons: Option<Reasons>,
-    /// What counts as slow.
+    /// The slow thresholds.
     pub(super) limits: Vec<Limit>,
-    /// The same of reads, and of writes that a log tells.
+    /// The slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
-    /// Requests that begin with a span whose caller is not there: of a trace the page has one row.
+    /// Requests whose root is an orphan span. The page has one row per trace.
     pub(super) parts: usize,
 }
 
-/// Explains the traces, or those that begin in a period, and corrects their clocks.
+/// Analyzes the traces, or those that start in a period, and corrects their clock skew.
 pub(super) fn explain(traces: &mut TraceSet, period_ns: Option<Range<u64>>) -> Explained {
-    // They are in memory already, so the window may take them whole, and gives them back.
+    // The traces are already in memory, so the window may hold them all; it returns them
+    // afterwards.
     let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
     let mut explainer = Explainer::new(settings).with_threads(Threads::available());
     explainer.keep_requests();
-    period_ns.into_iter().for_each(|it| explainer.explain_only(it));
+    period_ns.into_iter().for_each(|period| explainer.explain_only(period));
     explainer.add(std::mem::take(traces));
     let mut explained = explainer.finish();
     explained.explain_few();
@@ -45,7 +46,7 @@ pub(super) fn explain(traces: &mut TraceSet, period_ns: Option<Range<u64>>) -> E
     of(&explained)
 }
 
-/// What the page says of what was found.
+/// Converts the findings for the page.
 pub(super) fn of(explained: &Found) -> Explained {
     let has_reads = explained.reads.count() + explained.writes.count() > 0
         || !explained.reads.logs().is_empty();
@@ -68,8 +69,8 @@ fn limits_of_requests(reasons: &Reasons) -> Vec<Limit> {
         slow: Some(it.slow),
         requests: it.requests,
     };
-    // Of few requests nobody knows what is usual.
-    let known = reasons.limits.iter().filter(|it| it.limit_ns < u64::MAX);
+    // Too few requests give no baseline.
+    let known = reasons.limits.iter().filter(|limit| limit.limit_ns < u64::MAX);
     known.take(MAX_LIMITS).map(limit).collect()
 }
 
@@ -77,7 +78,7 @@ fn limits_of_reads(explained: &Found) -> (Vec<Limit>, HashMap<(bool, Asked), u64
     let mut limits = Vec::new();
     let mut reads_ns = HashMap::default();
     for (is_write, of) in [(false, &explained.reads), (true, &explained.writes)] {
-        for it in of.limits().filter(|it| it.reads > 0) {
+        for it in of.limits().filter(|limit| limit.reads > 0) {
             let kind = it.asked.as_str();
             limits.push(Limit {
                 what: if is_write { "writes".to_owned() } else { format!("{kind} reads") },
@@ -100,27 +101,28 @@ pub(super) fn answers<'a>(reasons: &'a [Reason], rows: &Rows<'_>, base_ns: u64) 
     let places: HashMap<TraceId, u32> =
         (0..).zip(&rows.requests).map(|(row, it)| (it.trace_id, row)).collect();
     let answer = |reason: &'a Reason| {
-        let since_ns = reason.changed.as_ref().and_then(|it| it.since_ns);
-        let of_requests = reason.requests.iter().filter_map(|it| places.get(it).copied());
+        let since_ns = reason.changed.as_ref().and_then(|change| change.since_ns);
+        let of_requests = reason.requests.iter().filter_map(|id| places.get(id).copied());
         let of_requests: HashSet<u32> = of_requests.collect();
         let mut of_requests: Vec<u32> = of_requests.into_iter().collect();
         of_requests.order();
-        let mut examples = reason.traces.iter().filter_map(|it| u128::from_str_radix(it, 16).ok());
-        let example = examples.find_map(|it| places.get(&TraceId(it)).copied());
+        let mut examples =
+            reason.traces.iter().filter_map(|hex| u128::from_str_radix(hex, 16).ok());
+        let example = examples.find_map(|id| places.get(&TraceId(id)).copied());
         Answer {
             word: format!("{} {}", reason.kind.as_str(), reason.what),
             sentence: &reason.sentence,
             evidence: &reason.evidence,
             example: example.or(of_requests.first().copied()),
-            since: since_ns.map(|it| it.saturating_sub(base_ns)),
-            rows: distances(&of_requests),
+            since: since_ns.map(|ns| ns.saturating_sub(base_ns)),
+            rows: delta_encode(&of_requests),
         }
     };
     reasons.iter().map(answer).collect()
 }
 
-/// Of sorted numbers, each as how much it is above the one before, which takes few digits.
-fn distances(sorted: &[u32]) -> Vec<u32> {
+/// Delta-encodes sorted numbers, which takes fewer digits.
+fn delta_encode(sorted: &[u32]) -> Vec<u32> {
     let mut last = 0;
-    sorted.iter().map(|it| it - std::mem::replace(&mut last, *it)).collect()
+    sorted.iter().map(|value| value - std::mem::replace(&mut last, *value)).collect()
 }

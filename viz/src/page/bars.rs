@@ -1,5 +1,5 @@
-//! The spans of one request as bars, callers before those they called, with its critical path and what
-//! led to them from elsewhere.
+//! Waterfall bars for the spans of one request, parents before children, with its critical path and
+//! incoming links.
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
 use raftlens_tracer::assemble::Assembly;
@@ -12,22 +12,22 @@ use super::document::{Bars, OtherSpan, TimelineEvent, TimelineLink, TimelineSpan
 use super::requests::Request;
 use super::values::{shortened, texts};
 
-/// Most events that are shown of a span.
+/// Maximum events shown per span.
 const MAX_EVENTS: usize = 100;
-/// Longest name.
+/// Maximum name length.
 const MAX_NAME: usize = 300;
 
-/// A span that another one went on from.
+/// A span that another span follows from.
 pub(super) struct Followed<'a> {
-    /// How it was handed over.
+    /// The hand-off kind.
     pub(super) kind: String,
     pub(super) traces: &'a TraceSet,
-    /// Its place in `traces`.
+    /// Its index in `traces`.
     pub(super) span: usize,
 }
 
-/// The bars of `request` below the span `root`, the longest `max_spans` of them; `follows` says what led to
-/// a span by a hand-over.
+/// Returns the bars of `request` under the span `root`, limited to the longest `max_spans`.
+/// `follows` gives the hand-offs that led to a span.
 pub(super) fn bars<'a>(
     assembly: &Assembly<'_>,
     request: &Request,
@@ -44,14 +44,14 @@ pub(super) fn bars<'a>(
     let mut processes: Vec<u32> = Vec::new();
     let mut make = |at: &usize| {
         let span = traces.spans.get(*at)?;
-        let parent = assembly.parent(*at).and_then(|it| numbers.get(&it));
-        let process = processes.iter().position(|it| *it == span.resource);
+        let parent = assembly.parent(*at).and_then(|index| numbers.get(&index));
+        let process = processes.iter().position(|resource| *resource == span.resource);
         if process.is_none() {
             processes.push(span.resource);
         }
         Some(TimelineSpan {
             id: span.span_id.to_string(),
-            parent: parent.map_or(-1, |it| *it as i64),
+            parent: parent.map_or(-1, |number| *number as i64),
             process: process.unwrap_or(processes.len() - 1),
             service: service(traces, span),
             name: shortened(&name_of(span), MAX_NAME),
@@ -59,16 +59,22 @@ pub(super) fn bars<'a>(
             took: span.duration_ns(),
             failed: matches!(span.status, Status::Error(_)),
             attributes: attributes(span),
-            events: span.events.iter().take(MAX_EVENTS).map(|it| event(it, &since)).collect(),
+            events: span
+                .events
+                .iter()
+                .take(MAX_EVENTS)
+                .map(|span_event| event(span_event, &since))
+                .collect(),
         })
     };
     let path = critical_path(assembly, root).steps.into_iter();
-    let path =
-        path.filter_map(|it| Some((*numbers.get(&it.span)?, since(it.from_ns), since(it.to_ns))));
+    let path = path.filter_map(|segment| {
+        Some((*numbers.get(&segment.span)?, since(segment.from_ns), since(segment.to_ns)))
+    });
     let spans = order.iter().filter_map(&mut make).collect();
     let of_process = |at: &u32| {
         let process = traces.resources.get(*at as usize);
-        process.map(|it| texts(&it.attributes)).unwrap_or_default()
+        process.map(|process| texts(&process.attributes)).unwrap_or_default()
     };
     Bars {
         spans,
@@ -79,11 +85,11 @@ pub(super) fn bars<'a>(
     }
 }
 
-/// The spans of the request, callers before those they called; its root first.
+/// Returns the request's spans, root first and parents before children.
 fn in_order(assembly: &Assembly<'_>, request: &Request, root: usize) -> Vec<usize> {
     let spans = &assembly.traces().spans;
-    let is_own = |at: &usize| spans.get(*at).is_some_and(|it| it.trace_id == request.trace_id);
-    let tops = assembly.tops().iter().copied().filter(|it| is_own(it) && *it != root);
+    let is_own = |at: &usize| spans.get(*at).is_some_and(|span| span.trace_id == request.trace_id);
+    let tops = assembly.tops().iter().copied().filter(|top| is_own(top) && *top != root);
     let mut open: Vec<usize> = tops.collect();
     open.reverse();
     open.push(root);
@@ -98,35 +104,36 @@ fn in_order(assembly: &Assembly<'_>, request: &Request, root: usize) -> Vec<usiz
     order
 }
 
-/// The longest of too many spans, with their callers; and how many are left out.
+/// Keeps the longest spans and their ancestors; also returns the number omitted.
 fn longest(assembly: &Assembly<'_>, order: Vec<usize>, max_spans: usize) -> (Vec<usize>, usize) {
     if order.len() <= max_spans {
         return (order, 0);
     }
     let spans = &assembly.traces().spans;
     let mut by_time = order.clone();
-    by_time.order_by_key(|it| std::cmp::Reverse(spans.get(*it).map_or(0, Span::duration_ns)));
+    by_time.order_by_key(|index| std::cmp::Reverse(spans.get(*index).map_or(0, Span::duration_ns)));
     let mut kept: HashSet<usize> = order.first().copied().into_iter().collect();
     for span in by_time {
         let mut next = Some(span);
-        while let Some(at) = next.filter(|it| kept.len() < max_spans && kept.insert(*it)) {
+        while let Some(at) = next.filter(|index| kept.len() < max_spans && kept.insert(*index)) {
             next = assembly.parent(at);
         }
     }
     let all = order.len();
-    let shown: Vec<usize> = order.into_iter().filter(|it| kept.contains(it)).collect();
+    let shown: Vec<usize> = order.into_iter().filter(|index| kept.contains(index)).collect();
     let left_out = all - shown.len();
     (shown, left_out)
 }
 
-/// Names that say a method alone are those of what is called, as in verdicts and in the flow of calls.
+/// A name that is only a method is replaced by the call's target, as in verdicts and the call
+/// graph.
 fn name_of(span: &Span) -> ArcStr {
     if span.kind == SpanKind::Client { span.operation() } else { span.name.clone() }
 }
 
 fn service(traces: &TraceSet, span: &Span) -> String {
     let resource = traces.resources.get(span.resource as usize);
-    shortened(resource.and_then(|it| it.service_name()).unwrap_or(""), MAX_NAME)
+    shortened(resource.and_then(|resource| resource.service_name()).unwrap_or(""), MAX_NAME)
 }
 
 fn attributes(span: &Span) -> Vec<(String, String)> {
@@ -169,7 +176,7 @@ fn links<'a>(
             };
             let other = (!is_own).then(other);
             if from.is_some() || other.is_some() {
-                let from = from.map_or(-1, |it| *it as i64);
+                let from = from.map_or(-1, |number| *number as i64);
                 links.push(TimelineLink { to, kind: it.kind, from, other });
             }
         }

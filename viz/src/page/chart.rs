@@ -1,4 +1,5 @@
-//! The flow of calls, placed: the same boxes, folds and arrows as `raftlens draw` has, in the page's own size.
+//! The laid-out call graph: the nodes, collapsed groups and edges of `raftlens draw`, sized for the
+//! page.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -19,34 +20,34 @@ use crate::layout::{
     place_to_fit_room,
 };
 
-/// Opens as much as fits.
+/// Expands as much as fits.
 pub(super) const AS_FITS: &str = "";
-/// Opens all services.
+/// Expands all services.
 pub(super) const ALL: &str = "*";
-/// Opens none.
+/// Expands nothing.
 pub(super) const NONE: &str = "-";
 
-/// Boxes if one service was asked for.
+/// Node limit when one service is expanded.
 const OF_ONE: usize = 80;
-/// Boxes if all was asked for.
+/// Node limit when everything is expanded.
 const MANY: usize = 250;
 
-/// What the page has for a chart on a laptop.
+/// The chart's viewport on a laptop.
 const ROOM: Size = Size { width: 1_110.0, height: 600.0 };
-/// Most letters of a title in a tooltip.
+/// Maximum title length in a tooltip, in characters.
 const MAX_TITLE: usize = 200;
-/// Longest line of a title, and most lines.
+/// Maximum line width and line count of a title.
 const TITLE_ROOM: f64 = 210.0;
 const TITLE_LINES: usize = 3;
 const PAD_X: f64 = 9.0;
-/// Room for what the page writes below the title.
+/// Minimum width, for the text that the page adds below the title.
 const MIN_WIDTH: f64 = 100.0;
-/// Height of a box without the lines of its title, and of such a line.
+/// Height of a node without its title lines, and of one such line.
 const BOX_HEIGHT: f64 = 23.0;
 const TITLE_LINE: f64 = 15.0;
 const CLUSTER_TITLE: f64 = 16.0;
 
-/// A box: one operation, or several that are folded.
+/// A node: one operation or a collapsed group.
 #[derive(Debug, Default)]
 struct Place {
     title: String,
@@ -55,7 +56,8 @@ struct Place {
     is_fold: bool,
 }
 
-/// The chart with a service or a fold open; none if there is no such thing, or nothing to draw.
+/// Returns the chart with a service or group expanded; `None` if that does not exist or there is
+/// nothing to draw.
 pub(super) fn chart(operations: &Operations, open: &str) -> Option<Chart> {
     let (places, arrows) = match open {
         NONE => services(operations),
@@ -71,8 +73,8 @@ pub(super) fn chart(operations: &Operations, open: &str) -> Option<Chart> {
 
 type Arrows = BTreeMap<(usize, usize, Way), Count>;
 
-/// One box per service. Beyond [`MANY`] services, those with the least time on critical paths share one:
-/// nobody can read more, and the layout takes superlinear time.
+/// Builds one node per service. Beyond [`MANY`] services, those with the least critical-path time
+/// share one: more would be illegible, and layout takes superlinear time.
 fn services(operations: &Operations) -> (Vec<Place>, Arrows) {
     let mut path_ns: HashMap<&str, u64> = HashMap::new();
     for (_, operation) in called(operations) {
@@ -113,7 +115,7 @@ fn services(operations: &Operations) -> (Vec<Place>, Arrows) {
     (places, arrows)
 }
 
-/// What was called, in the order of a picture that `raftlens draw` makes: what came first is first.
+/// Iterates over the called operations in order of first call, like `raftlens draw`.
 fn called(operations: &Operations) -> impl Iterator<Item = (u32, &Operation)> {
     let known = (0..).zip(&operations.known);
     let mut called: Vec<_> = known.filter(|(_, operation)| operation.calls > 0).collect();
@@ -121,10 +123,10 @@ fn called(operations: &Operations) -> impl Iterator<Item = (u32, &Operation)> {
     called.into_iter()
 }
 
-/// What a box of the whole flow is told by, and the operations that it stands for.
+/// Maps each node's key in the full graph to its operations.
 type Members = HashMap<(Vec<String>, String), Vec<u32>>;
 
-/// The flow, folded as `raftlens draw` folds it.
+/// Returns the call graph, collapsed as by `raftlens draw`.
 fn folded(operations: &Operations, open: &str) -> Option<(Vec<Place>, Arrows)> {
     let (graph, members) = flow(operations);
     let mut options = FoldOptions::default();
@@ -143,14 +145,14 @@ fn folded(operations: &Operations, open: &str) -> Option<(Vec<Place>, Arrows)> {
     Some(drawn(&graph.ok()?, &members))
 }
 
-/// How large the names are when all of it is in sight.
+/// Returns the font size of names when the whole chart is visible.
 fn points((places, arrows): &(Vec<Place>, Arrows)) -> f64 {
     let (mut graph, _) = sized(places, arrows);
     let placed = place_to_fit_room(&Embedded, &mut graph, ROOM);
-    placed.map_or(f64::INFINITY, |it| TITLE_SIZE * it.size.scale_into(ROOM))
+    placed.map_or(f64::INFINITY, |placed| TITLE_SIZE * placed.size.scale_into(ROOM))
 }
 
-/// The boxes and arrows of a graph, with the operations that they stand for.
+/// Returns a graph's nodes and edges, with their operations.
 fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
     let of_box = |owner: &[String], identity: &str| {
         members.get(&(owner.to_vec(), identity.to_owned())).cloned().unwrap_or_default()
@@ -161,9 +163,11 @@ fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
             title: flow_box.title.clone(),
             service: flow_box.owner.first().cloned().unwrap_or_default(),
             ops: match fold {
-                Some(fold) => {
-                    fold.members.iter().flat_map(|it| of_box(&it.owner, &it.identity)).collect()
-                }
+                Some(fold) => fold
+                    .members
+                    .iter()
+                    .flat_map(|member| of_box(&member.owner, &member.identity))
+                    .collect(),
                 None => of_box(&flow_box.owner, &flow_box.identity),
             },
             is_fold: fold.is_some(),
@@ -182,7 +186,7 @@ fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
     (places.collect(), arrows)
 }
 
-/// All operations as boxes, those whose names differ in ids alone as one.
+/// Builds a node per operation, merging those whose names differ only in IDs.
 fn flow(operations: &Operations) -> (FlowGraph, Members) {
     let mut names: HashMap<(&str, String), (OperationName, Vec<u32>)> = HashMap::new();
     let mut order = Vec::new();
@@ -203,7 +207,7 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
     for key in &order {
         let Some((name, numbers)) = names.get(key) else { continue };
         let owner: Vec<String> =
-            Some(key.0.to_owned()).filter(|it| !it.is_empty()).into_iter().collect();
+            Some(key.0.to_owned()).filter(|service| !service.is_empty()).into_iter().collect();
         let identity = name.as_str().to_string();
         let mut flow_box = FlowBox {
             title: identity.clone(),
@@ -211,7 +215,7 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
             owner: owner.clone(),
             ..FlowBox::default()
         };
-        let known = numbers.iter().filter_map(|it| operations.known.get(*it as usize));
+        let known = numbers.iter().filter_map(|number| operations.known.get(*number as usize));
         for operation in known {
             flow_box.calls += operation.calls;
             flow_box.latency.record(operation.total_ns);
@@ -237,10 +241,10 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
     (graph, members)
 }
 
-/// The sizes of all, and the services that have a frame.
+/// Returns all sizes, and the services drawn as clusters.
 fn sized<'a>(places: &'a [Place], arrows: &Arrows) -> (SizedGraph, Vec<&'a str>) {
     let mut framed: Vec<&str> = Vec::new();
-    for place in places.iter().filter(|it| !it.is_fold && !it.service.is_empty()) {
+    for place in places.iter().filter(|place| !place.is_fold && !place.service.is_empty()) {
         if !framed.contains(&&*place.service) {
             framed.push(&place.service);
         }
@@ -251,11 +255,11 @@ fn sized<'a>(places: &'a [Place], arrows: &Arrows) -> (SizedGraph, Vec<&'a str>)
     };
     let sized_box = |place: &Place| {
         let lines = title_lines(&place.title);
-        let widest = lines.iter().map(|it| it.room).fold(0.0, f64::max);
+        let widest = lines.iter().map(|line| line.room).fold(0.0, f64::max);
         let width = (widest + 2.0 * PAD_X).max(MIN_WIDTH);
         SizedBox {
             size: Size { width, height: BOX_HEIGHT + TITLE_LINE * lines.len() as f64 },
-            cluster: framed.iter().position(|it| *it == place.service),
+            cluster: framed.iter().position(|service| *service == place.service),
             ..SizedBox::default()
         }
     };
@@ -266,14 +270,14 @@ fn sized<'a>(places: &'a [Place], arrows: &Arrows) -> (SizedGraph, Vec<&'a str>)
     };
     let graph = SizedGraph {
         boxes: places.iter().map(sized_box).collect(),
-        clusters: framed.iter().map(|it| cluster(it)).collect(),
+        clusters: framed.iter().map(|service| cluster(service)).collect(),
         arrows: arrows.keys().map(arrow).collect(),
         ..SizedGraph::default()
     };
     (graph, framed)
 }
 
-/// A title as it stands in its box.
+/// Wraps a title to fit its node.
 fn title_lines(title: &str) -> Vec<Line> {
     wrap(title, TITLE_SIZE, TITLE_ROOM, TITLE_LINES)
 }
@@ -287,7 +291,7 @@ fn document(
 ) -> Chart {
     let boxes = places.iter().zip(&placed.boxes).map(|(place, rect)| ChartBox {
         title: shortened(&place.title, MAX_TITLE),
-        lines: title_lines(&place.title).into_iter().map(|it| it.text).collect(),
+        lines: title_lines(&place.title).into_iter().map(|line| line.text).collect(),
         service: place.service.clone(),
         folded: if place.is_fold { place.ops.len() } else { 0 },
         ops: place.ops.clone(),

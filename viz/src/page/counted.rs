@@ -1,24 +1,24 @@
-//! Requests that a database has counted, of which the page has some: the heatmap shows them all, and the reasons
-//! have the counts of all.
+//! Request counts aggregated by a database, of which the page holds a sample. The heatmap and the
+//! counts per cause cover all requests.
 
 use raftlens_tracer::explain::Explained;
 
 use super::document::Counted;
 use super::{Page, answers};
 
-/// Requests that began at about the same time and took about as long.
+/// A heatmap bucket: requests with similar start time and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CountedRequests {
-    /// When, in nanoseconds since the Unix epoch.
+    /// Start time, in nanoseconds since the Unix epoch.
     pub start_ns: u64,
-    /// How long they took, in nanoseconds.
+    /// Duration, in nanoseconds.
     pub took_ns: u64,
-    /// How many there are.
+    /// Number of requests.
     pub requests: u64,
 }
 
 impl Page {
-    /// Takes traces with what was found out about them, which are some of `all` requests.
+    /// Adds analyzed traces that are a sample of the requests counted in `all`.
     pub fn add_counted(&mut self, mut explained: Explained, all: Vec<CountedRequests>) {
         let traces = explained.whole.take().unwrap_or_default();
         self.answer(answers::of(&explained));
@@ -26,7 +26,7 @@ impl Page {
         self.show(traces, true);
     }
 
-    /// All requests, counted from a moment.
+    /// Returns the counts of all requests, with times relative to `base_ns`.
     pub(super) fn counted(&self, base_ns: u64) -> Option<Counted> {
         let mut counted = Counted::default();
         for it in &self.all {

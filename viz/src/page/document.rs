@@ -1,5 +1,4 @@
-//! The shapes of what the page is given. `viz/page/src/data.ts` says what each part means; both change
-//! together.
+//! JSON schema of the page data. `viz/page/src/data.ts` documents each field; keep the two in sync.
 
 use std::collections::BTreeMap;
 
@@ -66,18 +65,18 @@ pub(super) struct Why<'a> {
     pub(super) next: &'a str,
 }
 
-/// How many of the requests are reads of a store; `raftlens slow` speaks of those alone.
+/// Counts of the requests that are reads of a store; `raftlens slow` reports only on those.
 #[derive(Debug, Serialize)]
 pub(super) struct Reads {
     pub(super) requests: usize,
     pub(super) slow: usize,
 }
 
-/// What counts as slow among requests of one kind.
+/// The slow threshold for one kind of request.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Limit {
     pub(super) what: String,
-    /// From which duration on, in nanoseconds.
+    /// The threshold, in nanoseconds.
     pub(super) from: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) median: Option<u64>,
@@ -92,7 +91,7 @@ pub(super) struct Answer<'a> {
     pub(super) sentence: &'a str,
     pub(super) evidence: &'a [String],
     pub(super) example: Option<u32>,
-    /// When something changed, in nanoseconds since the first request.
+    /// Change point, in nanoseconds since the first request.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) since: Option<u64>,
     pub(super) rows: Vec<u32>,
@@ -105,12 +104,12 @@ pub(super) struct Column {
     pub(super) of: Vec<i32>,
 }
 
-/// What requests have; asked for when somebody searches.
+/// The search index, fetched on the first search.
 #[derive(Debug, Serialize)]
 pub(super) struct Values {
     pub(super) version: u64,
     pub(super) keys: Vec<Known>,
-    /// Keys and values for which there was no room.
+    /// Number of keys and values omitted because of size limits.
     pub(super) left_out: usize,
 }
 
@@ -119,9 +118,9 @@ pub(super) struct Values {
 pub(super) struct Known {
     pub(super) key: String,
     pub(super) values: Vec<Cell>,
-    /// Rows that have one of them, each as how far it is from the one before.
+    /// Delta-encoded rows that have one of the values.
     pub(super) rows: Vec<u32>,
-    /// Which one.
+    /// The value index for each of those rows.
     pub(super) of: Vec<u32>,
     #[serde(skip)]
     pub(super) text_bytes: usize,
@@ -135,22 +134,22 @@ pub(super) enum Cell {
     Number(f64),
 }
 
-/// How a stream goes.
+/// Statistics of a live stream.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct Live {
-    /// Spans that came.
+    /// Spans received.
     pub received: u64,
-    /// Spans that found no room, or came when their request was long over.
+    /// Spans dropped for lack of capacity, or because they arrived long after their request ended.
     pub dropped: u64,
-    /// All requests that came, how many of them were slow, and how many failed; counted by the page.
+    /// Total requests received. The page maintains this count, `slow` and `failed`.
     pub requests: u64,
-    /// See `requests`.
+    /// Slow requests received.
     pub slow: u64,
-    /// See `requests`.
+    /// Failed requests received.
     pub failed: u64,
-    /// Requests that went, since newer ones came; counted by the page.
+    /// Requests evicted by newer ones; maintained by the page.
     pub let_go: u64,
-    /// Where spans are taken.
+    /// Addresses that accept spans.
     pub addresses: Vec<String>,
 }
 
@@ -221,7 +220,7 @@ pub(super) struct Timeline<'a> {
 #[derive(Debug, Serialize)]
 pub(super) struct Bars {
     pub(super) spans: Vec<TimelineSpan>,
-    /// The attributes of the processes that spans are of.
+    /// The attributes of the spans' processes.
     pub(super) processes: Vec<Vec<(String, String)>>,
     pub(super) left_out: usize,
     pub(super) path: Vec<(usize, i64, i64)>,
@@ -274,5 +273,5 @@ pub(super) struct Verdict<'a> {
     pub(super) next: &'a str,
 }
 
-/// In which part of a file the timeline of a request is.
+/// Maps each request to the file chunk that holds its timeline.
 pub(super) type Places = BTreeMap<String, usize>;

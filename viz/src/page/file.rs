@@ -1,7 +1,7 @@
-//! The page as one file that opens without a network: its data as packed parts, what was slow first.
+//! Exports the page as one self-contained offline file, with slow requests taking priority.
 //!
-//! Each part is JSON, packed by gzip, as base64; the page unpacks what it shows. Timelines are in parts
-//! of some dozens, so that one can be shown without unpacking all.
+//! Data is embedded as chunks of gzip-compressed, base64-encoded JSON, which the page decompresses
+//! on demand. Timelines are chunked by a few dozen, so showing one does not decompress them all.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write as _};
@@ -21,31 +21,31 @@ use super::requests::Request;
 use super::timeline::timeline;
 use super::{Page, chart, search};
 
-/// The page without data; where it is served it asks for them.
+/// The page's HTML without data. When served, it fetches the data.
 pub const SHELL: &str = include_str!("../../page/dist/page.html");
 
-/// Where the data stands in it.
+/// Placeholder for the data in the HTML.
 const PARTS: &str = "<!--parts-->";
 const TITLE: &str = "<title>raftlens</title>";
-/// So many timelines are packed together.
-const TOGETHER: usize = 32;
-/// Of the room, what rows and their work may take.
+/// Number of timelines per compressed chunk.
+const TIMELINES_PER_CHUNK: usize = 32;
+/// Fraction of the size budget for rows and their time breakdown.
 const ROWS_SHARE: f64 = 0.5;
-/// Of the room, what the values to search in may take.
+/// Fraction of the size budget for the search index.
 const VALUES_SHARE: f64 = 0.2;
-/// Packed, they take one byte of so many.
-const PACKED_PARTS: f64 = 3.0;
-/// Most spans of a request: a file has many requests.
+/// Assumed compression ratio of those values.
+const COMPRESSION_RATIO: f64 = 3.0;
+/// Maximum spans per request, since a file holds many requests.
 const MAX_SPANS: usize = 4_000;
-/// One normal request for so many slow ones, to compare with.
+/// Number of slow requests per normal request included for comparison.
 const SLOW_PER_NORMAL: usize = 4;
-/// Services whose open chart is in the file.
+/// Maximum number of services whose expanded chart is included.
 const MAX_CHARTS: usize = 16;
 
-/// Why a file could not be made.
+/// A failure to export the page as a file.
 #[derive(Debug, Error)]
 pub enum FileError {
-    /// Packing failed.
+    /// Compression failed.
     #[error("the page's data could not be packed: {0}")]
     Pack(#[from] io::Error),
     /// A part could not be written as JSON.
@@ -72,7 +72,7 @@ pub(super) fn write(page: &Page, max_bytes: usize) -> Result<String, FileError> 
     Ok(SHELL.replacen(TITLE, &title, 1).replacen(PARTS, &parts.join("\n"), 1))
 }
 
-/// As many rows as fit, with what their time went to, packed.
+/// Returns as many rows as fit, with their time breakdown, compressed.
 fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), FileError> {
     let mut max_rows = page.requests.len().clamp(1, MAX_ROWS);
     loop {
@@ -87,10 +87,10 @@ fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), Fil
     }
 }
 
-/// What requests can be found by, as much as fits, packed.
+/// Returns as much of the search index as fits, compressed.
 fn fitting_values(page: &Page, rows: &Rows<'_>, max_bytes: usize) -> Result<String, FileError> {
     let mut values = search::values(page, rows);
-    let mut most = max_bytes as f64 * PACKED_PARTS;
+    let mut most = max_bytes as f64 * COMPRESSION_RATIO;
     loop {
         values = search::smaller(values, most as usize);
         let packed = pack(&values)?;
@@ -110,12 +110,13 @@ fn charts(page: &Page) -> Vec<Chart> {
     }
     let mut services: Vec<_> = services.into_iter().collect();
     services.order_by_key(|(_, ns)| std::cmp::Reverse(*ns));
-    let named = services.iter().map(|(name, _)| *name).filter(|it| !it.is_empty()).take(MAX_CHARTS);
+    let named =
+        services.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).take(MAX_CHARTS);
     let asked = [chart::AS_FITS, chart::ALL, chart::NONE].into_iter().chain(named);
     asked.filter_map(|open| chart::chart(operations, open)).collect()
 }
 
-/// Adds as many timelines as there is room for.
+/// Adds as many timelines as fit.
 fn timelines(
     page: &Page,
     rows: &Rows<'_>,
@@ -124,9 +125,10 @@ fn timelines(
 ) -> Result<Places, FileError> {
     let mut places = Places::new();
     let mut left = room;
-    for (number, together) in in_order(&rows.requests).chunks(TOGETHER).enumerate() {
-        let found =
-            together.iter().filter_map(|it| Some((rows.id(it), timeline(page, it, MAX_SPANS)?)));
+    for (number, together) in in_order(&rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate() {
+        let found = together
+            .iter()
+            .filter_map(|request| Some((rows.id(request), timeline(page, request, MAX_SPANS)?)));
         let found: BTreeMap<String, Timeline<'_>> = found.collect();
         let name = format!("timelines-{number}");
         let packed = part(&name, &pack(&found)?);
@@ -142,11 +144,11 @@ fn timelines(
     Ok(places)
 }
 
-/// The slowest of each cause in turn, and between them normal ones, spread evenly.
+/// Orders requests round-robin by cause, slowest first, with normal ones interleaved evenly.
 fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
     let mut by_cause: BTreeMap<&str, Vec<&Request>> = BTreeMap::new();
     let mut normal: Vec<&Request> = Vec::new();
-    for request in requests.iter().copied().filter(|it| it.is_kept) {
+    for request in requests.iter().copied().filter(|request| request.is_kept) {
         match &request.reason {
             Some(reason) => by_cause.entry(&reason.cause).or_default().push(request),
             None => normal.push(request),
@@ -154,10 +156,10 @@ fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
     }
     let mut causes: Vec<Vec<&Request>> = by_cause.into_values().collect();
     for cause in &mut causes {
-        cause.order_by_key(|it| it.took_ns);
+        cause.order_by_key(|request| request.took_ns);
     }
     let mut slow = Vec::new();
-    while causes.iter().any(|it| !it.is_empty()) {
+    while causes.iter().any(|cause| !cause.is_empty()) {
         slow.extend(causes.iter_mut().filter_map(Vec::pop));
     }
     let mut spread = spread(normal).into_iter();
@@ -170,11 +172,12 @@ fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
     order
 }
 
-/// Any beginning of the result is spread over the whole: first each 64th, then those between.
+/// Reorders so that any prefix samples the whole evenly: every 64th element first, then those
+/// between.
 fn spread<T: Copy>(all: Vec<T>) -> Vec<T> {
     let mut order: Vec<usize> = (0..all.len()).collect();
-    order.order_by_key(|it| (std::cmp::Reverse(it.trailing_zeros().min(6)), *it));
-    order.into_iter().filter_map(|it| all.get(it).copied()).collect()
+    order.order_by_key(|index| (std::cmp::Reverse(index.trailing_zeros().min(6)), *index));
+    order.into_iter().filter_map(|index| all.get(index).copied()).collect()
 }
 
 fn part(name: &str, packed: &str) -> String {
@@ -187,7 +190,7 @@ fn pack(document: &impl Serialize) -> Result<String, FileError> {
     Ok(STANDARD.encode(packer.finish()?))
 }
 
-/// Text as text between tags.
+/// Escapes text for HTML content.
 fn in_html(text: &str) -> String {
     let text = crate::graph::text::printable(text);
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")

@@ -1,5 +1,5 @@
-//! The page that people look at: requests over time, why some were slow, and each of them span by
-//! span; served bit by bit, or as one file.
+//! The web page: requests over time, causes of slow requests, and a span waterfall for each
+//! request. It is served incrementally or exported as one file.
 //!
 //! ```
 //! use raftlens_viz::page::Page;
@@ -11,13 +11,14 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! The way of a span: `answers.rs` asks what `raftlens slow` says of it and all others, `requests.rs`
-//! finds the requests and what their time went to, `reasons.rs` says why each slow one took long,
-//! `operations.rs` counts who calls whom. What the page asks for is made by
-//! `overview.rs` (all requests as columns), `search.rs` (all that they can be found by), `chart.rs` (the flow
-//! of calls, placed) and `timeline.rs` (one request, as the bars of `bars.rs`), in the shapes of `document.rs`; `file.rs` puts it into one
-//! file. The page itself is written in TypeScript, in `viz/page`; its built form is a part of this
-//! crate.
+//! Analysis: `answers.rs` runs the `raftlens slow` analysis on all spans, `requests.rs` finds the
+//! requests and their time breakdown, `reasons.rs` assigns a cause to each slow request, and
+//! `operations.rs` counts calls between operations.
+//!
+//! Page data, in the schema of `document.rs`: `overview.rs` (all requests as columns), `search.rs`
+//! (the filter index), `chart.rs` (the laid-out call graph) and `timeline.rs` (one request, using
+//! the bars of `bars.rs`). `file.rs` bundles it into one file. The front end is TypeScript, in
+//! `viz/page`; its build output is embedded in this crate.
 
 mod answers;
 mod bars;
@@ -50,17 +51,17 @@ use document::{Limit, Reads};
 pub use file::{FileError, SHELL};
 
 use operations::Operations;
-use reasons::Usual;
+use reasons::Baseline;
 use requests::{Batch, Request};
 
-/// Most requests that are kept of a stream; the oldest normal ones go first.
+/// Maximum requests retained from a stream; the oldest normal ones are evicted first.
 const MAX_LIVE_REQUESTS: usize = 40_000;
-/// Most spans that are kept of a stream.
+/// Maximum spans retained from a stream.
 const MAX_LIVE_SPANS: usize = 600_000;
-/// Of the normal requests of a stream, each so-many-th keeps its spans.
+/// One in N normal requests of a stream keeps its spans.
 const LIVE_SAMPLE: usize = 16;
 
-/// Requests, as the page shows them.
+/// The requests shown on the page.
 #[derive(Debug, Default)]
 pub struct Page {
     title: String,
@@ -70,35 +71,35 @@ pub struct Page {
     version: u64,
     spans: u64,
     requests: Vec<Request>,
-    /// The spans, as they came; requests know the number of theirs.
+    /// The span batches in arrival order; each request stores its batch number.
     batches: VecDeque<Batch>,
     /// The number of the first of them.
     first_batch: usize,
     operations: Operations,
-    usual: Usual,
-    /// What sets slow requests apart, the strongest reason first; none for reads, and for a stream.
+    usual: Baseline,
+    /// Causes of slow requests, strongest first; `None` for reads and for a stream.
     answers: Option<Vec<Reason>>,
-    /// Processes that serve reads; what else they do is no request.
+    /// Processes that serve reads; their other activity is not a request.
     stores: Vec<Resource>,
-    /// What counts as slow, as `raftlens slow` has it.
+    /// The slow thresholds, as in `raftlens slow`.
     limits: Vec<Limit>,
-    /// Where the logs of a request are.
+    /// URL template for a request's logs.
     log_url: Option<String>,
-    /// When requests are explained; what came before is ordinary time.
+    /// The period to analyze; earlier requests are the baseline.
     period_ns: Option<Range<u64>>,
-    /// All requests, where a database has counted them and these are some.
+    /// Database counts of all requests, if the page holds only a sample.
     all: Vec<CountedRequests>,
-    /// What the page was without the last requests, which may not be complete.
+    /// The page's state before the latest, possibly incomplete requests.
     settled: Option<Settled>,
 }
 
-/// What requests that are shown so far have changed.
+/// The state needed to roll back provisional requests.
 #[derive(Debug)]
 struct Settled {
     spans: u64,
     requests: usize,
     operations: Operations,
-    usual: Usual,
+    usual: Baseline,
     live: Option<Live>,
 }
 
@@ -108,39 +109,40 @@ impl Page {
         Page { title: title.into(), ..Page::default() }
     }
 
-    /// A page of a stream: it keeps the last requests, and the slow ones longest.
+    /// Creates a page for a live stream. It retains the most recent requests, and slow ones
+    /// longest.
     pub fn live(title: impl Into<String>) -> Page {
         Page { live: Some(Live::default()), ..Page::new(title) }
     }
 
-    /// Says something of the data that the reader should know.
+    /// Adds a note about the data for the reader.
     pub fn note(&mut self, note: impl Into<String>) {
         self.version += 1;
         self.notes.push(note.into());
     }
 
-    /// Leads from each request to its logs: `{trace_id}`, `{span_id}` and `{service}` in `pattern` become
-    /// those of the span that is looked at.
+    /// Links each request to its logs. `{trace_id}`, `{span_id}` and `{service}` in `pattern` are
+    /// replaced with the values of the selected span.
     pub fn set_log_url(&mut self, pattern: impl Into<String>) {
         self.log_url = Some(pattern.into());
     }
 
-    /// Asks why requests are slow that begin in a period, in nanoseconds since the Unix epoch; those before
-    /// it are ordinary time.
+    /// Restricts the analysis to requests that start in `period_ns` (nanoseconds since the Unix
+    /// epoch). Earlier requests are the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
         self.period_ns = Some(period_ns);
     }
 
-    /// Says how the stream goes.
+    /// Updates the stream statistics.
     pub fn set_live(&mut self, live: Live) {
         let Live { requests, slow, failed, let_go, .. } = self.live.take().unwrap_or_default();
         self.live = Some(Live { requests, slow, failed, let_go, ..live });
     }
 
-    /// Shows what is there of traces that may not be complete, until the next traces come: whatever is
-    /// added then, or shown so far, takes their place.
+    /// Shows possibly incomplete traces provisionally. The next traces that are added or shown this
+    /// way replace them.
     pub fn show_so_far(&mut self, traces: TraceSet) {
-        self.take_back();
+        self.roll_back();
         if traces.spans.is_empty() {
             return;
         }
@@ -155,8 +157,8 @@ impl Page {
         self.settled = Some(settled);
     }
 
-    /// Forgets what was shown so far.
-    fn take_back(&mut self) {
+    /// Rolls back the provisional requests.
+    fn roll_back(&mut self) {
         let Some(settled) = self.settled.take() else { return };
         let Settled { spans, requests, operations, usual, live } = settled;
         self.version += 1;
@@ -168,20 +170,20 @@ impl Page {
         }
     }
 
-    /// Takes traces that are complete. What slow requests have in common is looked for among those that
-    /// are added together, and not in a stream, of which only a part is kept.
+    /// Adds complete traces. Attributes correlated with slow requests are searched for within each
+    /// batch, but not in a stream, which is only partly retained.
     pub fn add(&mut self, traces: TraceSet) {
-        self.take_back();
+        self.roll_back();
         self.take(traces, true);
         if self.live.is_some() {
             self.let_go();
         }
     }
 
-    /// Takes more of traces that were added before: `traces` has all of their spans, and takes the place of
-    /// `before`, which is what was added. Rows and verdicts change with them.
+    /// Replaces the previously added `before` with `traces`, which holds all spans of the same
+    /// traces. Rows and verdicts are updated.
     pub fn replace(&mut self, before: &TraceSet, traces: TraceSet) {
-        self.take_back();
+        self.roll_back();
         self.forget(before);
         self.take(traces, true);
         if self.live.is_some() {
@@ -189,13 +191,13 @@ impl Page {
         }
     }
 
-    /// Forgets traces that were added. What is usual hardly changes by some requests that count twice, so
-    /// it stays.
+    /// Removes previously added traces. The baseline is kept, since a few double-counted requests
+    /// barely affect it.
     fn forget(&mut self, traces: &TraceSet) {
         let numbers = self.operations.number(traces);
         self.operations.uncount(&Assembly::new(traces), &numbers);
         self.spans = self.spans.saturating_sub(traces.spans.len() as u64);
-        let gone: HashSet<TraceId> = traces.spans.iter().map(|it| it.trace_id).collect();
+        let gone: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
         let Page { requests, operations, live, .. } = self;
         requests.retain(|request| {
             if !gone.contains(&request.trace_id) {
@@ -216,7 +218,7 @@ impl Page {
         });
     }
 
-    /// Takes traces; of a stream, those that are complete are thinned out.
+    /// Adds traces. Complete traces of a stream are sampled.
     fn take(&mut self, mut traces: TraceSet, is_complete: bool) {
         match self.live {
             Some(_) => drop(clocks::correct(&mut traces)),
@@ -231,10 +233,10 @@ impl Page {
         self.spans += traces.spans.len() as u64;
         let number = self.first_batch + self.batches.len();
         let first = self.requests.len();
-        // What a log says that happened to a node is no request, but may be why one was slow.
+        // A logged node event is not a request, but may explain a slow one.
         let logs = Logs::of(&traces);
         if !logs.is_empty() {
-            traces.spans.retain(|it| it.attribute(Key::LogEvent.as_str()).is_none());
+            traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }
         let mut batch = Batch::new(traces);
         self.requests.extend(requests::find(
@@ -246,16 +248,18 @@ impl Page {
         let new = self.requests.get_mut(first..).unwrap_or_default();
         reasons::judge(&batch, logs, new, &self.operations, &mut self.usual);
         if let Some(live) = &mut self.live {
-            let failed = new.iter().filter(|it| it.has_failed).count();
+            let failed = new.iter().filter(|request| request.has_failed).count();
             live.requests += new.len() as u64;
-            live.slow += new.iter().filter(|it| it.is_slow).count() as u64;
+            live.slow += new.iter().filter(|request| request.is_slow).count() as u64;
             live.failed += failed as u64;
             let mut normal = 0;
-            for request in new.iter_mut().filter(|it| is_complete && it.reason.is_none()) {
+            for request in new.iter_mut().filter(|request| is_complete && request.reason.is_none())
+            {
                 normal += 1;
                 request.is_kept = normal % LIVE_SAMPLE == 1 || self.usual.is_early(request);
             }
-            let places = batch.keep(new.iter().filter(|it| it.is_kept).map(|it| it.trace_id));
+            let places = batch
+                .keep(new.iter().filter(|request| request.is_kept).map(|request| request.trace_id));
             for request in new.iter_mut() {
                 request.root = places.get(&request.root).copied().unwrap_or_default();
             }
@@ -266,7 +270,7 @@ impl Page {
         self.batches.push_back(batch);
     }
 
-    /// Says of the traces what `raftlens slow` says.
+    /// Runs the `raftlens slow` analysis on the traces.
     fn explain(&mut self, traces: &mut TraceSet) {
         let explained = answers::explain(traces, self.period_ns.clone());
         self.answer(explained);
@@ -292,25 +296,25 @@ impl Page {
         self.answers.get_or_insert_default().extend(found.reasons);
     }
 
-    /// Lets old requests go when there are too many: the normal ones first, as long as half of what stays
-    /// is normal. Without them nobody would see what is slow.
+    /// Evicts old requests above the limit. Normal ones go first, as long as half of the remainder
+    /// is normal, because slow requests are only recognizable against them.
     fn let_go(&mut self) {
         let before = self.requests.len();
         if before > MAX_LIVE_REQUESTS {
             let room = MAX_LIVE_REQUESTS * 9 / 10;
-            let slow = self.requests.iter().filter(|it| it.reason.is_some()).count();
+            let slow = self.requests.iter().filter(|request| request.reason.is_some()).count();
             let normal = before - slow;
             let slow_stay = slow.min(room.saturating_sub(normal).max(room / 2));
             let (mut slow_goes, mut normal_goes) =
                 (slow - slow_stay, normal.saturating_sub(room - slow_stay));
-            self.requests.retain(|it| {
-                let left = if it.reason.is_some() { &mut slow_goes } else { &mut normal_goes };
+            self.requests.retain(|request| {
+                let left = if request.reason.is_some() { &mut slow_goes } else { &mut normal_goes };
                 let goes = *left > 0;
                 *left -= usize::from(goes);
                 !goes
             });
         }
-        let mut spans: usize = self.batches.iter().map(|it| it.traces.spans.len()).sum();
+        let mut spans: usize = self.batches.iter().map(|batch| batch.traces.spans.len()).sum();
         while spans > MAX_LIVE_SPANS
             && let Some(batch) = self.batches.pop_front()
         {
@@ -325,7 +329,8 @@ impl Page {
         }
     }
 
-    /// What counts as slow: as `raftlens slow` says it, and of what it does not look at, as in a stream.
+    /// Returns the slow thresholds: those of `raftlens slow`, and the streaming ones for requests
+    /// that it does not analyze.
     fn limits(&self) -> Vec<Limit> {
         let mut limits = self.limits.clone();
         if self.usual.slow.is_none() {
@@ -335,18 +340,18 @@ impl Page {
     }
 
     fn reads(&self) -> Option<Reads> {
-        let reads = || self.requests.iter().filter(|it| it.is_read);
+        let reads = || self.requests.iter().filter(|request| request.is_read);
         let requests = reads().count();
-        let slow = reads().filter(|it| it.is_slow).count();
+        let slow = reads().filter(|request| request.is_slow).count();
         (self.live.is_none() && requests > 0).then_some(Reads { requests, slow })
     }
 
-    /// Goes up when something was added.
+    /// Returns a counter that increases whenever data is added.
     pub fn version(&self) -> u64 {
         self.version
     }
 
-    /// How many requests there are.
+    /// Returns the number of requests.
     pub fn request_count(&self) -> usize {
         self.requests.len()
     }
@@ -356,7 +361,7 @@ impl Page {
         json(&overview::Rows::of(self, overview::MAX_ROWS).overview(self))
     }
 
-    /// Where the time of each request of the overview went, as JSON.
+    /// The time breakdown of each request in the overview, as JSON.
     pub fn work(&self) -> String {
         json(&overview::Rows::of(self, overview::MAX_ROWS).work(self))
     }
@@ -366,21 +371,23 @@ impl Page {
         json(&search::values(self, &overview::Rows::of(self, overview::MAX_ROWS)))
     }
 
-    /// The flow of calls with one service open, `""` for what fits and `*` for all, as JSON.
+    /// The call graph as JSON, with the service `open` expanded: `""` for whatever fits, `*` for
+    /// all.
     pub fn chart(&self, open: &str) -> Option<String> {
-        chart::chart(&self.operations, open).map(|it| json(&it))
+        chart::chart(&self.operations, open).map(|chart| json(&chart))
     }
 
-    /// One request, by its trace's id or the beginning of it, as JSON.
+    /// The timeline of one request, by trace ID or ID prefix, as JSON.
     pub fn timeline(&self, id: &str) -> Option<String> {
-        timeline::timeline(self, self.find(id)?, timeline::MAX_SPANS).map(|it| json(&it))
+        timeline::timeline(self, self.find(id)?, timeline::MAX_SPANS)
+            .map(|timeline| json(&timeline))
     }
 
-    /// The page as one file of at most `max_bytes`, as far as its requests allow: what was slow is in
-    /// it first.
+    /// Exports the page as one file of at most `max_bytes`, as far as its requests allow. Slow
+    /// requests take priority.
     ///
     /// # Errors
-    /// When the data cannot be packed.
+    /// Fails if the data cannot be compressed.
     pub fn file(&self, max_bytes: usize) -> Result<String, FileError> {
         file::write(self, max_bytes)
     }
@@ -391,7 +398,7 @@ impl Page {
             let known = trace.to_string();
             !id.is_empty() && known.starts_with(&id)
         };
-        self.requests.iter().rev().find(|it| is_it(it.trace_id))
+        self.requests.iter().rev().find(|request| is_it(request.trace_id))
     }
 
     fn batch(&self, number: usize) -> Option<&Batch> {
@@ -399,7 +406,7 @@ impl Page {
     }
 }
 
-/// Nothing in a document can fail to be written: its maps have texts as keys.
+/// Serialization cannot fail, because all map keys are strings.
 fn json(document: &impl Serialize) -> String {
     serde_json::to_string(document).unwrap_or_else(|error| format!("{{\"error\":\"{error}\"}}"))
 }

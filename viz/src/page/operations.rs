@@ -1,11 +1,11 @@
-//! Operations (a name within a service), and how often which calls which.
+//! Operations (a span name within a service) and the call counts between them.
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{ArcStr, Span, SpanKind, Status, TraceSet};
 use raftlens_tracer::view::SpanView as _;
 
-/// More operations than this are one.
+/// Maximum number of operations; any further ones are merged into one.
 const MAX_OPERATIONS: usize = 4_000;
 const OTHERS: &str = "(other operations)";
 
@@ -16,13 +16,13 @@ pub(super) struct Operation {
     pub(super) calls: u64,
     /// Its time on critical paths.
     pub(super) path_ns: u64,
-    /// How long it took in all calls, with what it called.
+    /// Total duration of all calls, including callees.
     pub(super) total_ns: u64,
     /// When it was first called.
     pub(super) first_ns: Option<u64>,
 }
 
-/// What leads from one operation to another.
+/// The kind of edge between two operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub(super) enum Way {
     Call,
@@ -34,7 +34,7 @@ pub(super) enum Way {
 pub(super) struct Count {
     pub(super) all: u64,
     pub(super) failed: u64,
-    /// How long what was called took.
+    /// Total duration of the callee.
     pub(super) total_ns: u64,
 }
 
@@ -50,14 +50,15 @@ impl Operations {
     pub(super) fn number(&mut self, traces: &TraceSet) -> Vec<u32> {
         let nobody = ArcStr::default();
         let service = |at: usize| {
-            let name = traces.resources.get(at).and_then(|it| it.service_name());
+            let name = traces.resources.get(at).and_then(|resource| resource.service_name());
             name.map_or_else(|| nobody.clone(), ArcStr::from)
         };
         let services: Vec<ArcStr> = (0..traces.resources.len()).map(service).collect();
-        // Most spans of a batch are of few operations, which are then found without their texts.
+        // Most spans of a batch belong to a few operations, so cache them by pointer to avoid
+        // string lookups.
         let mut near: HashMap<(u32, *const u8), u32> = HashMap::new();
         let mut number = |span: &Span| {
-            // Names that say a method alone are those of what is called.
+            // A name that is only a method is replaced by the call's target.
             if span.kind == SpanKind::Client {
                 let service = services.get(span.resource as usize).unwrap_or(&nobody);
                 return self.find(service, &span.operation());
@@ -86,12 +87,12 @@ impl Operations {
         number
     }
 
-    /// Counts who called whom, and who handed over to whom.
+    /// Counts calls and hand-offs between operations.
     pub(super) fn count(&mut self, assembly: &Assembly<'_>, numbers: &[u32]) {
         self.each_call(assembly, numbers, |count, by| *count = count.saturating_add(by));
     }
 
-    /// Takes back what was counted of the same traces.
+    /// Subtracts the counts previously added for the same traces.
     pub(super) fn uncount(&mut self, assembly: &Assembly<'_>, numbers: &[u32]) {
         self.each_call(assembly, numbers, |count, by| *count = count.saturating_sub(by));
     }
@@ -111,7 +112,7 @@ impl Operations {
                 operation.first_ns = Some(first_ns.min(span.start_ns));
             }
             let caller = assembly.parent(at).map(|parent| (parent, Way::Call));
-            let followed = assembly.follows(at).iter().map(|it| (it.from, Way::HandOver));
+            let followed = assembly.follows(at).iter().map(|link| (link.from, Way::HandOver));
             for (from, way) in caller.into_iter().chain(followed) {
                 let count = self.calls.entry((of(from), of(at), way)).or_default();
                 change(&mut count.all, 1);

@@ -1,4 +1,4 @@
-//! All requests as columns, which is how a browser sorts and filters many.
+//! All requests in columnar form, for fast sorting and filtering in the browser.
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::model::ArcStr;
@@ -11,30 +11,31 @@ use super::reasons::Reason;
 use super::requests::Request;
 use super::values::{MAX_CELL, cell, shortened};
 
-/// More rows than this are no help, and no joy to a browser.
+/// Maximum number of rows; more would not help, and would slow the browser.
 pub(super) const MAX_ROWS: usize = 200_000;
-/// Most attributes that requests can be found by.
+/// Maximum number of filterable attributes.
 const MAX_COLUMNS: usize = 60;
-/// Most different values of an attribute.
+/// Maximum distinct values per attribute.
 const MAX_VALUES: usize = 50_000;
-/// What says nothing of a request: where its code is, what recorded it.
+/// Prefixes of attributes that do not describe a request, such as code location and
+/// instrumentation.
 const SILENT: [&str; 5] = ["code.", "thread.", "telemetry.", "otel.", "busy_ns"];
-/// Fewest letters of an id.
+/// Minimum ID prefix length, in characters.
 const MIN_ID: usize = 8;
 
 /// The requests that have a row.
 pub(super) struct Rows<'a> {
     pub(super) requests: Vec<&'a Request>,
-    /// Of the normal requests, each so-many-th is among them.
+    /// Sampling interval: one in N normal requests is included.
     every: usize,
-    /// So many letters tell all ids apart.
+    /// The prefix length at which all IDs are distinct.
     id_length: usize,
 }
 
 impl<'a> Rows<'a> {
-    /// All that were slow or failed, and as many others as fit.
+    /// Selects all slow and failed requests, and as many others as fit.
     pub(super) fn of(page: &'a Page, max_rows: usize) -> Rows<'a> {
-        let wrong = page.requests.iter().filter(|it| it.reason.is_some()).count();
+        let wrong = page.requests.iter().filter(|request| request.reason.is_some()).count();
         let normal = page.requests.len() - wrong;
         let every = normal.div_ceil(max_rows.saturating_sub(wrong).max(1)).max(1);
         let mut number = 0;
@@ -54,8 +55,9 @@ impl<'a> Rows<'a> {
     }
 
     pub(super) fn overview(&self, page: &'a Page) -> Overview<'a> {
-        let counted = page.all.iter().map(|it| it.start_ns);
-        let base_ns = self.requests.iter().map(|it| it.start_ns).chain(counted).min().unwrap_or(0);
+        let counted = page.all.iter().map(|bucket| bucket.start_ns);
+        let base_ns =
+            self.requests.iter().map(|request| request.start_ns).chain(counted).min().unwrap_or(0);
         let mut whys = Numbered::default();
         let mut sentences = Numbered::default();
         let mut rows = Columns::default();
@@ -65,8 +67,9 @@ impl<'a> Rows<'a> {
             rows.at.push(request.start_ns - base_ns);
             rows.took.push(request.took_ns);
             rows.op.push(request.operation);
-            rows.why.push(reason.map_or(-1, |it| whys.number(&it.cause, it)));
-            rows.sentence.push(reason.map_or(-1, |it| sentences.number(&it.sentence, it)));
+            rows.why.push(reason.map_or(-1, |reason| whys.number(&reason.cause, reason)));
+            rows.sentence
+                .push(reason.map_or(-1, |reason| sentences.number(&reason.sentence, reason)));
             rows.slow.push(request.is_slow.into());
             rows.failed.push(request.has_failed.into());
             rows.spans.push(request.spans);
@@ -82,17 +85,23 @@ impl<'a> Rows<'a> {
             every: self.every,
             rows,
             all: page.counted(base_ns),
-            ops: ops.map(|it| Op { service: &it.service, name: &it.name }).collect(),
+            ops: ops
+                .map(|operation| Op { service: &operation.service, name: &operation.name })
+                .collect(),
             whys: whys
                 .found
                 .iter()
-                .map(|it| Why { cause: &it.cause, title: &it.title, next: &it.next })
+                .map(|reason| Why {
+                    cause: &reason.cause,
+                    title: &reason.title,
+                    next: &reason.next,
+                })
                 .collect(),
-            sentences: sentences.found.iter().map(|it| &*it.sentence).collect(),
+            sentences: sentences.found.iter().map(|reason| &*reason.sentence).collect(),
             limits: page.limits(),
             reads: page.reads(),
             log_url: page.log_url.as_deref(),
-            answers: page.answers.as_deref().map(|it| answers(it, self, base_ns)),
+            answers: page.answers.as_deref().map(|reasons| answers(reasons, self, base_ns)),
             columns: self.columns(),
             notes: &page.notes,
             live: page.live.as_ref(),
@@ -103,7 +112,7 @@ impl<'a> Rows<'a> {
     fn columns(&self) -> Vec<Column> {
         let mut found: HashMap<&str, usize> = HashMap::new();
         let mut keys: Vec<(&ArcStr, usize, usize)> = Vec::new();
-        for (key, _) in self.requests.iter().flat_map(|it| &it.values) {
+        for (key, _) in self.requests.iter().flat_map(|request| &request.values) {
             let next = keys.len();
             let at = *found.entry(key).or_insert(next);
             match keys.get_mut(at) {
@@ -111,7 +120,7 @@ impl<'a> Rows<'a> {
                 None => keys.push((key, 1, next)),
             }
         }
-        let is_silent = |key: &str| SILENT.iter().any(|it| key.starts_with(it));
+        let is_silent = |key: &str| SILENT.iter().any(|prefix| key.starts_with(prefix));
         keys.retain(|(key, ..)| !is_silent(key));
         keys.order_by_key(|(_, count, order)| (std::cmp::Reverse(*count), *order));
         let columns = keys.iter().filter_map(|(key, ..)| self.column(key));
@@ -168,7 +177,7 @@ impl<'a> Rows<'a> {
     }
 }
 
-/// Reasons by a text of theirs, in the order in which they were met.
+/// Reasons indexed by text, in order of first occurrence.
 #[derive(Default)]
 struct Numbered<'a> {
     numbers: HashMap<&'a str, i32>,
@@ -186,9 +195,9 @@ impl<'a> Numbered<'a> {
     }
 }
 
-/// So many letters tell all ids apart.
+/// Returns the prefix length at which all IDs are distinct.
 fn id_length(requests: &[&Request]) -> usize {
-    let mut ids: Vec<u128> = requests.iter().map(|it| it.trace_id.0).collect();
+    let mut ids: Vec<u128> = requests.iter().map(|request| request.trace_id.0).collect();
     ids.sort_unstable();
     let same = |pair: &[u128]| match pair {
         [a, b] if a != b => (a ^ b).leading_zeros() as usize / 4,

@@ -1,5 +1,5 @@
-//! Why requests took long, or failed: what `explain` says of reads, and for all others the operation
-//! that took more than it usually does.
+//! Causes of slow or failed requests: the `explain` result for reads, and otherwise the operation
+//! that exceeded its baseline.
 
 use std::sync::Arc;
 
@@ -19,50 +19,50 @@ use super::document::Limit;
 use super::operations::{Operation, Operations};
 use super::requests::{Batch, Request};
 
-/// A request is slow if it took so many times what is usual of its kind, and at least [`MIN_NS`].
+/// A request is slow if it took this multiple of its kind's baseline, and at least [`MIN_NS`].
 const SLOW: u64 = 3;
-/// Below this nobody calls a request slow.
+/// Minimum duration of a slow request, in nanoseconds.
 const MIN_NS: u64 = 1_000_000;
-/// So many requests of a kind say what is usual.
-const ENOUGH: u64 = 8;
-/// Most kinds of requests whose limits are told.
+/// Minimum number of requests of a kind for a baseline.
+const MIN_BASELINE_SAMPLES: u64 = 8;
+/// Maximum number of request kinds whose thresholds are reported.
 const MAX_LIMITS: usize = 50;
 
-/// Why a request took long, or failed.
+/// The cause of a slow or failed request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Reason {
-    /// The word for it, which stays the same.
+    /// Its stable identifier.
     pub(super) cause: String,
-    /// The same for people.
+    /// Its human-readable title.
     pub(super) title: String,
     pub(super) sentence: String,
     pub(super) evidence: Vec<String>,
     pub(super) next: String,
 }
 
-/// What is usual among all requests so far.
+/// The baseline over all requests so far.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Usual {
-    /// How long the requests of each operation took.
+pub(super) struct Baseline {
+    /// Request durations per operation.
     durations: HashMap<u32, Sketch>,
-    /// For an operation that requests begin with, and one that they call: nanoseconds on the critical
-    /// paths of those that were not slow.
+    /// Critical-path nanoseconds in normal requests, by root operation and callee.
     work: HashMap<(u32, u32), u64>,
-    /// How many those were.
+    /// Number of those normal requests.
     normal: HashMap<u32, u64>,
-    /// Which requests are slow, where `raftlens slow` has looked at all of them: the page says the same.
+    /// The slow requests according to `raftlens slow`, if it analyzed all of them, so that the page
+    /// agrees.
     pub(super) slow: Option<HashSet<TraceId>>,
-    /// From when on it calls a read slow, and a write that a log tells.
+    /// Its slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
 }
 
-/// Finds the reasons of new requests; `logs` is what happened to the nodes meanwhile.
+/// Finds the causes for new requests; `logs` holds concurrent node events.
 pub(super) fn judge(
     batch: &Batch,
     logs: Logs,
     requests: &mut [Request],
     operations: &Operations,
-    usual: &mut Usual,
+    usual: &mut Baseline,
 ) {
     let mut verdicts = verdicts_of_reads(batch, logs, &usual.reads_ns);
     for request in requests.iter_mut() {
@@ -87,14 +87,16 @@ pub(super) fn judge(
                 request.is_slow = verdict.is_some() && !request.has_failed;
                 verdict
             }
-            None if request.has_failed => Some(Arc::new(of_failure(batch, request, operations))),
+            None if request.has_failed => {
+                Some(Arc::new(failure_reason(batch, request, operations)))
+            }
             None if request.is_slow => usual.reason(request, operations).map(Arc::new),
             None => None,
         };
     }
 }
 
-/// For each read, by its place: why it was slow, if it was.
+/// Returns the cause for each slow read, by index.
 fn verdicts_of_reads(
     batch: &Batch,
     logs: Logs,
@@ -102,12 +104,12 @@ fn verdicts_of_reads(
 ) -> HashMap<usize, Option<Arc<Reason>>> {
     let assembly = Assembly::new(&batch.traces);
     let all: Vec<Attribution> =
-        reads(&assembly).into_iter().filter_map(|it| attribute(&assembly, it)).collect();
+        reads(&assembly).into_iter().filter_map(|read| attribute(&assembly, read)).collect();
     let usual = UsualReads::of(&all).with_logs(logs);
     let reason = |read: &Attribution| {
         // A store logs a request because it was slow.
         let logged = read.facts.logged.as_deref();
-        let kind = (logged.is_some_and(|it| it.is_write), read.facts.asked);
+        let kind = (logged.is_some_and(|logged| logged.is_write), read.facts.asked);
         let limit_ns = limits_ns.get(&kind).copied().unwrap_or_else(|| {
             let median_ns = usual.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
             median_ns.saturating_mul(SLOW).max(MIN_NS)
@@ -128,7 +130,7 @@ fn verdicts_of_reads(
     all.iter().map(|read| (read.root, reason(read))).collect()
 }
 
-/// `lease_expired` as words.
+/// Converts a cause such as `lease_expired` to a title.
 fn title(cause: Cause) -> String {
     let mut title = cause.as_str().replace('_', " ");
     if let Some(first) = title.get_mut(..1) {
@@ -137,12 +139,12 @@ fn title(cause: Cause) -> String {
     title
 }
 
-/// The failed span that is deepest in the request says what went wrong.
-fn of_failure(batch: &Batch, request: &Request, operations: &Operations) -> Reason {
+/// Derives the cause from the request's deepest failed span.
+fn failure_reason(batch: &Batch, request: &Request, operations: &Operations) -> Reason {
     let message = |span: &Span| match &span.status {
         Status::Error(message) => {
             let process = batch.traces.resources.get(span.resource as usize);
-            let service = process.and_then(|it| it.service_name()).unwrap_or("");
+            let service = process.and_then(|process| process.service_name()).unwrap_or("");
             let name = span.operation();
             let what = format!("{service} {name}").trim().to_owned();
             Some((name, what, message.clone()))
@@ -150,12 +152,12 @@ fn of_failure(batch: &Batch, request: &Request, operations: &Operations) -> Reas
         Status::Unset | Status::Ok => None,
     };
     let spans = batch.spans_of(request.trace_id);
-    let failed = spans.filter(|it| matches!(it.status, Status::Error(_)));
-    // What failed first made the others fail.
-    let first = failed.min_by_key(|it| (it.end_ns, u64::MAX - it.start_ns)).and_then(message);
+    let failed = spans.filter(|span| matches!(span.status, Status::Error(_)));
+    // The first failure caused the others.
+    let first = failed.min_by_key(|span| (span.end_ns, u64::MAX - span.start_ns)).and_then(message);
     let (name, what, message) = first.unwrap_or_default();
     let operation = operations.known.get(request.operation as usize);
-    let root = operation.map_or("", |it| &*it.name);
+    let root = operation.map_or("", |operation| &*operation.name);
     let said = if message.is_empty() { String::new() } else { format!(": {message}") };
     Reason {
         cause: format!("failed {name}"),
@@ -166,33 +168,36 @@ fn of_failure(batch: &Batch, request: &Request, operations: &Operations) -> Reas
     }
 }
 
-/// From when on one of these durations is long, if they are enough to say so.
+/// Returns the slow threshold for these durations, if there are enough of them.
 fn limit_ns(durations: &Sketch) -> Option<u64> {
-    let median_ns = durations.quantile_ns(0.5).filter(|_| durations.count() >= ENOUGH)?;
+    let median_ns =
+        durations.quantile_ns(0.5).filter(|_| durations.count() >= MIN_BASELINE_SAMPLES)?;
     Some(median_ns.saturating_mul(SLOW).max(MIN_NS))
 }
 
-impl Usual {
+impl Baseline {
     fn is_slow(&self, request: &Request) -> bool {
         if let Some(slow) = &self.slow {
             return slow.contains(&request.trace_id);
         }
         let limit_ns = self.durations.get(&request.operation).and_then(limit_ns);
-        limit_ns.is_some_and(|it| request.took_ns >= it)
+        limit_ns.is_some_and(|limit| request.took_ns >= limit)
     }
 
-    /// Whether so few of its kind have come that a request may well turn out to be slow.
+    /// Whether so few requests of its kind have arrived that it may still turn out to be slow.
     pub(super) fn is_early(&self, request: &Request) -> bool {
-        self.durations.get(&request.operation).is_some_and(|it| it.count() < 4 * ENOUGH)
+        self.durations
+            .get(&request.operation)
+            .is_some_and(|sketch| sketch.count() < 4 * MIN_BASELINE_SAMPLES)
     }
 
-    /// Calls those requests of a stream slow that are so by what is known now; how many.
+    /// Reclassifies a stream's requests against the current baseline; returns how many became slow.
     pub(super) fn judge_again(&self, requests: &mut [Request], operations: &Operations) -> u64 {
         let limits = self.durations.iter().filter_map(|(of, it)| Some((*of, limit_ns(it)?)));
         let limits_ns: HashMap<u32, u64> = limits.collect();
         let mut count = 0;
-        for request in requests.iter_mut().filter(|it| !it.is_slow && !it.is_read) {
-            if limits_ns.get(&request.operation).is_some_and(|it| request.took_ns >= *it) {
+        for request in requests.iter_mut().filter(|request| !request.is_slow && !request.is_read) {
+            if limits_ns.get(&request.operation).is_some_and(|limit| request.took_ns >= *limit) {
                 count += 1;
                 request.is_slow = true;
                 if !request.has_failed {
@@ -203,7 +208,7 @@ impl Usual {
         count
     }
 
-    /// From when on requests are slow, by what they begin with; the most frequent first.
+    /// Returns the slow thresholds by root operation, most frequent first.
     pub(super) fn limits(&self, operations: &Operations) -> Vec<Limit> {
         let limit = |(number, durations): (&u32, &Sketch)| {
             let Operation { service, name, .. } = operations.known.get(*number as usize)?;
@@ -222,23 +227,23 @@ impl Usual {
         limits
     }
 
-    /// The operation that took most more than usual.
+    /// Finds the operation that most exceeded its baseline.
     fn reason(&self, request: &Request, operations: &Operations) -> Option<Reason> {
         let normal = self.normal.get(&request.operation).copied().unwrap_or(0).max(1);
         let usual_ns = |operation: u32| {
             self.work.get(&(request.operation, operation)).copied().unwrap_or(0) / normal
         };
         let more_ns = |it: &super::requests::Work| it.ns.saturating_sub(usual_ns(it.operation));
-        let most = request.work.iter().max_by_key(|it| more_ns(it))?;
+        let most = request.work.iter().max_by_key(|work| more_ns(work))?;
         let operation = operations.known.get(most.operation as usize)?;
         let Operation { service, name, .. } = operation;
-        // As `raftlens slow` calls it.
+        // The same name as in `raftlens slow`.
         let what = format!("{service} {name}").trim().to_owned();
         let [took, usual, whole] =
             [most.ns, usual_ns(most.operation), request.took_ns].map(write_duration);
         let is_itself = most.operation == request.operation;
         let itself = if is_itself { " itself" } else { "" };
-        // One call is what the sentence says already.
+        // The sentence already implies a single call.
         let calls = (most.calls > 1)
             .then(|| format!("{took} on the critical path went to {} calls of {name}", most.calls));
         Some(Reason {

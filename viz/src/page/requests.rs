@@ -1,4 +1,4 @@
-//! The requests among spans, and what the time of each went to.
+//! Finds the requests in a set of spans and computes the time breakdown of each.
 
 use std::sync::Arc;
 
@@ -10,18 +10,18 @@ use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId,
 use super::operations::Operations;
 use super::reasons::Reason;
 
-/// Attributes of a request that it can be found by.
+/// Maximum number of filterable attributes per request.
 const MAX_VALUES: usize = 48;
-/// Of the spans of a request, so many are asked for attributes.
-const MAX_ASKED: usize = 200;
-/// Processes that are remembered as stores.
+/// Maximum number of a request's spans that are scanned for attributes.
+const MAX_SCANNED_SPANS: usize = 200;
+/// Maximum number of processes remembered as stores.
 const MAX_STORES: usize = 100;
 
-/// Traces that came together.
+/// Traces that arrived together.
 #[derive(Debug)]
 pub(super) struct Batch {
     pub(super) traces: TraceSet,
-    /// The spans of each trace, by their place.
+    /// The span indices of each trace.
     pub(super) places: HashMap<TraceId, Vec<u32>>,
 }
 
@@ -31,18 +31,18 @@ pub(super) struct Request {
     pub(super) trace_id: TraceId,
     /// The number of its batch.
     pub(super) batch: usize,
-    /// The span that it begins with, by its place in the batch.
+    /// Index of its root span in the batch.
     pub(super) root: usize,
     pub(super) start_ns: u64,
     pub(super) took_ns: u64,
     pub(super) operation: u32,
     pub(super) has_failed: bool,
-    /// Whether it is a read of a store, or a write that a log tells.
+    /// Whether it is a read of a store, or a write taken from a log.
     pub(super) is_read: bool,
     /// Whether `raftlens slow` calls it slow.
     pub(super) is_slow: bool,
     pub(super) spans: u32,
-    /// Whether its spans are there.
+    /// Whether its spans are retained.
     pub(super) is_kept: bool,
     /// Why it took long, or failed.
     pub(super) reason: Option<Arc<Reason>>,
@@ -50,7 +50,7 @@ pub(super) struct Request {
     pub(super) work: Vec<Work>,
 }
 
-/// What an operation did for a request.
+/// An operation's contribution to a request.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Work {
     pub(super) operation: u32,
@@ -68,13 +68,13 @@ impl Batch {
         Batch { traces, places }
     }
 
-    /// Lets all other traces go. The places of spans change: from that of each that stays to its new one.
+    /// Drops all other traces. Returns a map from the old to the new index of each retained span.
     pub(super) fn keep(&mut self, wanted: impl Iterator<Item = TraceId>) -> HashMap<usize, usize> {
         let mut wanted: HashSet<TraceId> = wanted.collect();
-        // What they link to is a part of their story.
-        let links = self.traces.spans.iter().filter(|it| wanted.contains(&it.trace_id));
+        // Keep the traces that they link to as well.
+        let links = self.traces.spans.iter().filter(|span| wanted.contains(&span.trace_id));
         let linked: Vec<TraceId> =
-            links.flat_map(|it| it.links.iter().map(|to| to.trace_id)).collect();
+            links.flat_map(|span| span.links.iter().map(|to| to.trace_id)).collect();
         wanted.extend(linked);
         let mut traces = std::mem::take(&mut self.traces);
         let stays = traces.spans.iter().enumerate().filter(|(_, it)| wanted.contains(&it.trace_id));
@@ -91,7 +91,7 @@ impl Batch {
     }
 }
 
-/// The requests of a batch, by their beginning. `stores` are the processes known to serve reads.
+/// Returns the requests of a batch, by start time. `stores` are the processes known to serve reads.
 pub(super) fn find(
     batch: &Batch,
     number: usize,
@@ -124,20 +124,20 @@ pub(super) fn find(
             work: work(&assembly, root, places, &numbers, operations),
         });
     }
-    found.sort_unstable_by_key(|it| (it.start_ns, it.trace_id));
+    found.sort_unstable_by_key(|request| (request.start_ns, request.trace_id));
     found
 }
 
-/// The span that each trace is seen from: the longest read, if it has one, since that is what somebody
-/// waited for; else the longest span that nobody called.
+/// Picks each trace's root: its longest read, since a client waited for that, or else its longest
+/// parentless span.
 ///
-/// Where there are reads, the threads of the store also work for many at once. Such work is no request:
-/// nobody gets an answer handed back from it.
+/// Where there are reads, a store's threads also do work on behalf of many at once. Such work is
+/// not a request, because it returns no response.
 fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, usize> {
     let TraceSet { resources, spans } = assembly.traces();
     let mut roots: HashMap<TraceId, (bool, u64, usize)> = HashMap::new();
     let reads = reads(assembly);
-    let resource = |at: &usize| spans.get(*at).map(|it| it.resource);
+    let resource = |at: &usize| spans.get(*at).map(|span| span.resource);
     let mut stores: HashSet<u32> = reads.iter().filter_map(resource).collect();
     for (number, resource) in (0..).zip(resources) {
         if known.contains(resource) {
@@ -147,11 +147,11 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
         }
     }
     let is_request = |at: &usize| {
-        let is_in_store = resource(at).is_some_and(|it| stores.contains(&it));
+        let is_in_store = resource(at).is_some_and(|resource| stores.contains(&resource));
         !(is_in_store && is_store_work(assembly, *at) && assembly.follows(*at).is_empty())
     };
-    let others = assembly.tops().iter().copied().filter(is_request).map(|it| (it, false));
-    for (root, is_read) in reads.into_iter().map(|it| (it, true)).chain(others) {
+    let others = assembly.tops().iter().copied().filter(is_request).map(|top| (top, false));
+    for (root, is_read) in reads.into_iter().map(|read| (read, true)).chain(others) {
         let Some(span) = spans.get(root) else { continue };
         let candidate = (is_read, span.duration_ns(), root);
         let known = roots.entry(span.trace_id).or_insert(candidate);
@@ -162,7 +162,7 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
     roots.into_iter().map(|(trace, (_, _, root))| (trace, root)).collect()
 }
 
-/// What each operation did: its time on the critical path, and its calls.
+/// Returns each operation's critical-path time and call count.
 fn work(
     assembly: &Assembly<'_>,
     root: usize,
@@ -197,7 +197,7 @@ fn work(
     work
 }
 
-/// The attributes of a request: its own, those of its process, then those of what it called.
+/// Returns a request's attributes: its own, its process's, then those of its descendants.
 fn values(traces: &TraceSet, root: &Span, places: &[u32]) -> Vec<(ArcStr, Value)> {
     let mut found: Vec<(ArcStr, Value)> = Vec::new();
     let mut add = |attributes: &[Attribute]| {
@@ -213,7 +213,9 @@ fn values(traces: &TraceSet, root: &Span, places: &[u32]) -> Vec<(ArcStr, Value)
     if let Some(resource) = traces.resources.get(root.resource as usize) {
         add(&resource.attributes);
     }
-    for span in places.iter().take(MAX_ASKED).filter_map(|it| traces.spans.get(*it as usize)) {
+    for span in
+        places.iter().take(MAX_SCANNED_SPANS).filter_map(|index| traces.spans.get(*index as usize))
+    {
         add(&span.attributes);
     }
     found

@@ -1,5 +1,4 @@
-//! Every value of the spans and processes of requests, and which requests have it: what the page's filter
-//! looks through.
+//! Inverted index from span and process values to requests, used by the page's filter.
 
 use foldhash::{HashMap, HashMapExt as _, HashSet, HashSetExt as _};
 use raftlens_tracer::model::{ArcStr, Attribute, Span, Status, TraceSet, Value};
@@ -12,14 +11,14 @@ use super::overview::Rows;
 use super::requests::{Batch, Request};
 use super::values::{cell, shortened, text};
 
-/// More entries than this are no joy to a browser: what comes later cannot be searched.
+/// Maximum index entries, to keep the browser responsive. Later entries are not searchable.
 const MAX_ENTRIES: usize = 8_000_000;
-/// Most different keys.
+/// Maximum number of distinct keys.
 const MAX_KEYS: usize = 5_000;
-/// Longest text; `viz/page/src/values.ts` cuts what it looks for in the same way.
+/// Maximum text length; `viz/page/src/values.ts` truncates queries the same way.
 const MAX_TEXT: usize = 200;
 
-/// What the requests of `rows` have.
+/// Builds the search index for the requests of `rows`.
 pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
     let mut index = Index::default();
     let mut drawn: HashMap<usize, Option<Batch>> = HashMap::new();
@@ -30,7 +29,7 @@ pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
             continue;
         };
         index.add_spans(batch, request);
-        // A read is shown as what it waited for, which has names and values of its own.
+        // A read is displayed as its waits, which have their own names and values.
         let drawn = drawn.entry(request.batch).or_insert_with(|| {
             let view = reader_view(&batch.traces);
             (view.reads + view.requests > 0).then(|| Batch::new(view.traces))
@@ -38,34 +37,35 @@ pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
         if let Some(drawn) = drawn {
             for span in drawn.spans_of(request.trace_id) {
                 index.add_text("name", &span.name);
-                let own = span.attributes.iter().filter(|it| !it.key.starts_with("cause"));
-                own.for_each(|it| index.add(&it.key, &it.value));
+                let own =
+                    span.attributes.iter().filter(|attribute| !attribute.key.starts_with("cause"));
+                own.for_each(|attribute| index.add(&attribute.key, &attribute.value));
             }
         }
-        for line in request.reason.iter().flat_map(|it| &it.evidence) {
+        for line in request.reason.iter().flat_map(|reason| &reason.evidence) {
             index.add_text("evidence", line);
         }
     }
     Values {
         version: page.version,
-        keys: index.found.into_iter().map(|it| it.known).collect(),
+        keys: index.found.into_iter().map(|entry| entry.known).collect(),
         left_out: index.left_out,
     }
 }
 
-/// The same with the keys alone that take few bytes, and how many were left out.
+/// Keeps only the keys that take few bytes, and counts the omitted ones.
 pub(super) fn smaller(mut values: Values, max_bytes: usize) -> Values {
     values.keys.order_by_key(bytes);
     let (mut sum, before) = (0, values.keys.len());
-    values.keys.retain(|it| {
-        sum += bytes(it);
+    values.keys.retain(|key| {
+        sum += bytes(key);
         sum <= max_bytes
     });
     values.left_out += before - values.keys.len();
     values
 }
 
-/// About how many bytes a key takes.
+/// Estimates a key's size in bytes.
 pub(super) fn bytes(known: &Known) -> usize {
     known.text_bytes + known.key.len() + 4 * known.of.len() + 8 * known.values.len()
 }
@@ -112,7 +112,7 @@ impl Index {
     }
 
     fn add_all(&mut self, attributes: &[Attribute]) {
-        attributes.iter().for_each(|it| self.add(&it.key, &it.value));
+        attributes.iter().for_each(|attribute| self.add(&attribute.key, &attribute.value));
     }
 
     fn add_text(&mut self, key: &'static str, text: &str) {

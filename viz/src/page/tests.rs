@@ -1,4 +1,4 @@
-//! The page's data and its file, from small traces.
+//! Tests of the page data and the exported file, on small traces.
 
 use raftlens_tracer::explain::{Explainer, Settings};
 use raftlens_tracer::model::{Attribute, Resource, Span, SpanId, Status, TraceId, TraceSet, Value};
@@ -6,7 +6,7 @@ use serde_json::Value as Json;
 
 use super::*;
 
-/// `count` requests of a shop, each tenth of which waits for its bank.
+/// `count` requests of a shop; every tenth waits for its bank.
 fn shop(count: u64) -> TraceSet {
     let mut traces = TraceSet::default();
     for service in ["frontend", "payment"] {
@@ -48,12 +48,12 @@ fn parse(text: &str) -> Json {
 }
 
 #[test]
-fn slow_requests_are_told_by_what_took_more_than_usual() {
+fn slow_requests_are_attributed_to_the_operation_above_baseline() {
     let mut page = Page::new("shop");
     page.add(shop(100));
     let overview = parse(&page.overview());
     assert_eq!(overview["requests"], 100);
-    let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|it| **it == 0).count();
+    let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|why| **why == 0).count();
     assert_eq!(slow, 10);
     assert_eq!(overview["whys"][0]["title"], "payment bank <b>");
     assert_eq!(
@@ -64,7 +64,7 @@ fn slow_requests_are_told_by_what_took_more_than_usual() {
 }
 
 #[test]
-fn the_first_answer_is_that_of_slow_with_the_rows_of_its_requests() {
+fn top_finding_matches_slow_and_lists_its_rows() {
     let mut explainer = Explainer::new(Settings::default());
     explainer.add(shop(100));
     let explained = explainer.finish();
@@ -81,9 +81,9 @@ fn the_first_answer_is_that_of_slow_with_the_rows_of_its_requests() {
 }
 
 #[test]
-fn slow_is_what_slow_calls_slow_whatever_its_multiple_of_the_usual() {
+fn slow_classification_overrides_the_baseline_multiple() {
     let mut traces = shop(400);
-    // Each tenth takes half as much again, which nobody would see but who compares all.
+    // Every tenth takes 50% longer, which only a comparison of all requests reveals.
     for (number, span) in traces.spans.iter_mut().enumerate() {
         if number / 2 % 10 == 3 {
             span.end_ns = span.start_ns + if number % 2 == 0 { 8_000_000 } else { 6_000_000 };
@@ -93,7 +93,7 @@ fn slow_is_what_slow_calls_slow_whatever_its_multiple_of_the_usual() {
     page.add(traces);
     let overview = parse(&page.overview());
     let whys = overview["rows"]["why"].as_array().unwrap();
-    assert_eq!(whys.iter().filter(|it| **it == 0).count(), 40);
+    assert_eq!(whys.iter().filter(|why| **why == 0).count(), 40);
     assert!(overview["answers"][0]["sentence"].as_str().unwrap().starts_with("40 of 40 slow"));
 }
 
@@ -119,7 +119,7 @@ fn a_page_of_a_database_has_all_requests_and_some_traces() {
     assert_eq!(overview["all"]["at"], serde_json::json!([0, 1_500_000_000]));
     assert_eq!(overview["rows"]["at"][0], 1_000_000_000);
     assert_eq!(
-        overview["rows"]["slow"].as_array().unwrap().iter().filter(|it| **it == 1).count(),
+        overview["rows"]["slow"].as_array().unwrap().iter().filter(|flag| **flag == 1).count(),
         10
     );
     assert_eq!(overview["answers"][0]["rows"].as_array().unwrap().len(), 10);
@@ -156,7 +156,7 @@ fn every_value_of_a_request_can_be_found() {
     let mut traces = shop(20);
     let version = Attribute { key: "service.version".into(), value: Value::Str("2.3.1".into()) };
     traces.resources[1].attributes.push(version);
-    // The called span has another value than the one that begins the request.
+    // The child span has a different value than the root span.
     let zone = Attribute { key: "region".into(), value: Value::Str("asia".into()) };
     traces.spans[7].attributes.push(zone);
     let mut page = Page::new("shop");
@@ -164,7 +164,7 @@ fn every_value_of_a_request_can_be_found() {
     let values = parse(&page.values());
     let known = |key: &str| {
         let keys = values["keys"].as_array().unwrap();
-        keys.iter().find(|it| it["key"] == key).unwrap()
+        keys.iter().find(|entry| entry["key"] == key).unwrap()
     };
     assert_eq!(known("service.version")["rows"].as_array().unwrap().len(), 20);
     assert_eq!(known("region")["values"], serde_json::json!(["us", "eu", "asia"]));
@@ -174,7 +174,7 @@ fn every_value_of_a_request_can_be_found() {
 }
 
 #[test]
-fn where_nothing_sets_requests_apart_slow_is_several_times_the_usual() {
+fn without_findings_slow_is_a_multiple_of_the_baseline() {
     let mut traces = shop(100);
     for (number, span) in traces.spans.iter_mut().enumerate() {
         let took_ns = if number / 2 == 50 { 40_000_000 } else { 5_000_000 };
@@ -184,7 +184,8 @@ fn where_nothing_sets_requests_apart_slow_is_several_times_the_usual() {
     let mut page = Page::new("shop");
     page.add(traces);
     let overview = parse(&page.overview());
-    let slow = overview["rows"]["slow"].as_array().unwrap().iter().filter(|it| **it == 1).count();
+    let slow =
+        overview["rows"]["slow"].as_array().unwrap().iter().filter(|flag| **flag == 1).count();
     assert_eq!((slow, &overview["limits"][0]["from"]), (1, &serde_json::json!(15_000_000)));
 }
 
@@ -216,7 +217,7 @@ fn a_live_page_is_bounded_and_keeps_the_slow_longest() {
     }
     assert!(page.request_count() <= MAX_LIVE_REQUESTS);
     let overview = parse(&page.overview());
-    let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|it| **it == 0).count();
+    let slow = overview["rows"]["why"].as_array().unwrap().iter().filter(|why| **why == 0).count();
     assert_eq!(slow, 12 * 500);
     assert!(overview["live"]["let_go"].as_u64().unwrap() >= 20_000);
 }
@@ -233,7 +234,7 @@ fn a_live_page_keeps_normal_requests_beside_slow_ones_and_counts_all() {
     }
     let overview = parse(&page.overview());
     let whys = overview["rows"]["why"].as_array().unwrap();
-    let normal = whys.iter().filter(|it| **it == -1).count();
+    let normal = whys.iter().filter(|why| **why == -1).count();
     // Of 60,000 only 10,800 were normal, and all of them stay.
     assert_eq!((normal, whys.len() <= MAX_LIVE_REQUESTS), (10_800, true));
     assert_eq!(overview["live"]["requests"], 60_000);
@@ -247,7 +248,7 @@ fn a_request_whose_parts_come_one_by_one_stays_one_row() {
     let whole = shop(40);
     let mut first = whole.clone();
     // The called service has not sent its spans yet.
-    first.spans.retain(|it| it.parent_span_id.is_none());
+    first.spans.retain(|span| span.parent_span_id.is_none());
     let mut page = Page::live("live");
     page.add(shop(100));
     let settled = parse(&page.overview());
@@ -269,16 +270,16 @@ fn a_request_whose_parts_come_one_by_one_stays_one_row() {
 fn late_spans_change_the_row_of_their_request() {
     let mut whole = shop(100);
     // Requests of their own beside those that are there.
-    whole.spans.iter_mut().for_each(|it| it.trace_id.0 += 1);
+    whole.spans.iter_mut().for_each(|span| span.trace_id.0 += 1);
     let mut first = whole.clone();
-    first.spans.retain(|it| it.parent_span_id.is_none());
+    first.spans.retain(|span| span.parent_span_id.is_none());
     let [mut page, mut expected] = [(); 2].map(|()| Page::live("live"));
     page.add(shop(100));
     page.add(first.clone());
     page.replace(&first, whole.clone());
     expected.add(shop(100));
     expected.add(whole);
-    let [found, wanted] = [&page, &expected].map(|it| parse(&it.overview()));
+    let [found, wanted] = [&page, &expected].map(|page| parse(&page.overview()));
     for part in ["live", "spans"] {
         assert_eq!(found[part], wanted[part], "{part}");
     }
@@ -289,7 +290,7 @@ fn late_spans_change_the_row_of_their_request() {
 }
 
 #[test]
-fn whatever_a_live_page_says_it_kept_can_be_opened() {
+fn every_retained_live_request_can_be_opened() {
     let mut page = Page::live("live");
     page.add(shop(200));
     let rows = parse(&page.overview())["rows"].take();
@@ -307,7 +308,7 @@ fn whatever_a_live_page_says_it_kept_can_be_opened() {
 }
 
 #[test]
-fn failures_are_told_by_what_failed_first() {
+fn failures_are_attributed_to_the_first_failed_span() {
     let mut traces = shop(3);
     traces.spans[0].status = Status::Error("".into());
     traces.spans[1].status = Status::Error("no money".into());

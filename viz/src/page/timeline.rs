@@ -1,8 +1,9 @@
-//! One request: what it waited for at each moment, what of other traces led to it, and why it took long.
+//! Timeline of one request: its waits, incoming links from other traces, and the cause of its
+//! latency.
 //!
-//! A read of a Raft store is recorded as the functions that ran for it, microseconds each, and nothing
-//! in it stands for a wait. So it is shown as the reader's view draws it, with a bar for each wait; what
-//! was recorded is there beside it.
+//! A Raft read is recorded as the functions that ran for it, a few microseconds each, with no spans
+//! for waits. It is therefore shown in the reader's view, with one bar per wait, and the recorded
+//! spans are available alongside.
 
 use foldhash::HashSet;
 use raftlens_tracer::assemble::{Assembly, HandOver};
@@ -16,10 +17,11 @@ use super::bars::{Followed, bars};
 use super::document::{Bars, Timeline, Verdict};
 use super::requests::{Batch, Request};
 
-/// Most spans of a request that a browser is given at once.
+/// Maximum spans of a request sent to the browser at once.
 pub(super) const MAX_SPANS: usize = 50_000;
 
-/// The timeline of `request` with its longest `max_spans` spans; none if its spans are not there.
+/// Returns the timeline of `request` with its longest `max_spans` spans; `None` if its spans were
+/// not retained.
 pub(super) fn timeline<'a>(
     page: &'a Page,
     request: &'a Request,
@@ -39,26 +41,26 @@ pub(super) fn timeline<'a>(
     };
     let recorded = bars(&assembly, request, root, max_spans, &follows);
     let read = attribute(&assembly, root);
-    // What a log tells is told in waits already.
-    let is_logged = read.as_ref().is_some_and(|it| it.facts.logged.is_some());
+    // A request taken from a log already consists of waits.
+    let is_logged = read.as_ref().is_some_and(|read| read.facts.logged.is_some());
     let drawn = if is_logged { None } else { as_waits(&assembly, request, root) };
     let (shown, recorded) = match drawn {
         Some(drawn) => (drawn, Some(recorded)),
         None => (recorded, None),
     };
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
-    let mut shares = read.map(|it| it.shares).unwrap_or_default();
-    // Of a request that is no read, nothing is known in these words.
-    if shares.iter().all(|it| it.state == WaitState::Unattributed) {
+    let mut shares = read.map(|read| read.shares).unwrap_or_default();
+    // These wait states do not apply to requests other than reads.
+    if shares.iter().all(|share| share.state == WaitState::Unattributed) {
         shares.clear();
     }
-    // A read has a verdict that knows more.
+    // A read has a more informative verdict.
     let patterns = if shares.is_empty() { patterns(&assembly, root) } else { Vec::new() };
-    let verdict = request.reason.as_deref().map(|it| Verdict {
-        cause: &it.cause,
-        sentence: &it.sentence,
-        evidence: it.evidence.iter().cloned().chain(patterns).collect(),
-        next: &it.next,
+    let verdict = request.reason.as_deref().map(|reason| Verdict {
+        cause: &reason.cause,
+        sentence: &reason.sentence,
+        evidence: reason.evidence.iter().cloned().chain(patterns).collect(),
+        next: &reason.next,
     });
     Some(Timeline {
         id: request.trace_id.to_string(),
@@ -68,13 +70,13 @@ pub(super) fn timeline<'a>(
         recorded,
         waits: shares
             .iter()
-            .map(|it| (in_words(it.state), since(it.from_ns), since(it.to_ns)))
+            .map(|wait| (in_words(wait.state), since(wait.from_ns), since(wait.to_ns)))
             .collect(),
         verdict,
     })
 }
 
-/// What was waited for, for people who do not know the read path by heart.
+/// Describes a wait state for readers unfamiliar with the read path.
 fn in_words(state: WaitState) -> &'static str {
     match state {
         WaitState::LocalReader => "the caller's own thread",
@@ -93,14 +95,14 @@ fn in_words(state: WaitState) -> &'static str {
     }
 }
 
-/// What of its time went to the way in which calls follow each other, such as the same one many times.
+/// Returns the time attributable to call patterns, such as N+1 calls.
 fn patterns(assembly: &Assembly<'_>, root: usize) -> Vec<String> {
     let reasons = time_reasons(assembly, root).into_iter();
-    let patterns = reasons.filter(|it| matches!(it.kind, ReasonKind::Pattern(_)));
-    patterns.map(|it| it.sentence).collect()
+    let patterns = reasons.filter(|reason| matches!(reason.kind, ReasonKind::Pattern(_)));
+    patterns.map(|reason| reason.sentence).collect()
 }
 
-/// The request as the reader's view draws it; none if that leaves it as it was recorded.
+/// Returns the request in the reader's view; `None` if that equals the recorded form.
 fn as_waits(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<Bars> {
     let traces = recorded.traces();
     let view = reader_view(traces);
@@ -110,18 +112,19 @@ fn as_waits(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<B
     let recorded_root = traces.spans.get(root)?;
     let id = (recorded_root.trace_id, recorded_root.span_id);
     let mut drawn = view.traces;
-    for span in drawn.spans.iter_mut().filter(|it| it.trace_id == request.trace_id) {
-        // The verdict stands above, and what was recorded beside it.
-        span.attributes.retain(|it| !it.key.starts_with("cause"));
+    for span in drawn.spans.iter_mut().filter(|span| span.trace_id == request.trace_id) {
+        // The verdict is shown above, and the recorded spans alongside.
+        span.attributes.retain(|attribute| !attribute.key.starts_with("cause"));
         span.events.clear();
     }
     let assembly = Assembly::new(&drawn);
     let root = assembly.find(id.0, id.1)?;
     let follows = |at: usize| {
-        let links = drawn.spans.get(at).map_or(&[][..], |it| &it.links);
+        let links = drawn.spans.get(at).map_or(&[][..], |span| &span.links);
         let followed = |link: &Link| {
-            let kind = link.attributes.iter().find(|it| *it.key == *LINK_KIND);
-            let kind = kind.and_then(|it| Value::as_str(&it.value)).unwrap_or("").to_owned();
+            let kind = link.attributes.iter().find(|attribute| *attribute.key == *LINK_KIND);
+            let kind =
+                kind.and_then(|attribute| Value::as_str(&attribute.value)).unwrap_or("").to_owned();
             Some(Followed { kind, traces, span: recorded.find(link.trace_id, link.span_id)? })
         };
         links.iter().filter_map(followed).collect()
@@ -129,18 +132,18 @@ fn as_waits(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<B
     Some(bars(&assembly, request, root, MAX_SPANS, &follows))
 }
 
-/// The spans of a request and of the traces that they link to, and the place of its root.
+/// Returns the spans of a request and its linked traces, and the index of its root.
 fn with_linked(batch: &Batch, request: &Request) -> Option<(TraceSet, usize)> {
     let mut wanted = vec![request.trace_id];
     let mut seen: HashSet<_> = wanted.iter().copied().collect();
-    for link in batch.spans_of(request.trace_id).flat_map(|it| &it.links) {
+    for link in batch.spans_of(request.trace_id).flat_map(|span| &span.links) {
         if seen.insert(link.trace_id) {
             wanted.push(link.trace_id);
         }
     }
     let root = batch.traces.spans.get(request.root)?;
     let (mut spans, mut place) = (Vec::new(), None);
-    for span in wanted.iter().flat_map(|it| batch.spans_of(*it)) {
+    for span in wanted.iter().flat_map(|trace_id| batch.spans_of(*trace_id)) {
         if std::ptr::eq(span, root) {
             place = Some(spans.len());
         }

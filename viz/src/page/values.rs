@@ -1,17 +1,17 @@
-//! Attributes as the page shows them: texts of a bounded length, and numbers.
+//! Attribute values for the page: length-limited strings and numbers.
 
 use raftlens_tracer::model::{Attribute, Value};
 
 use super::document::Cell;
 
-/// Longest text of a column.
+/// Maximum text length in a column.
 pub(super) const MAX_CELL: usize = 120;
-/// Longest text of a span's attribute.
+/// Maximum text length of a span attribute.
 const MAX_TEXT: usize = 4_000;
-/// Most attributes, or entries of a list, that are shown.
+/// Maximum number of attributes or list entries shown.
 const MAX_ENTRIES: usize = 128;
 
-/// The value as an entry of a column: a number, or text of so many letters.
+/// Converts a value to a column cell: a number, or text of at most `max` characters.
 pub(super) fn cell(value: &Value, max: usize) -> Cell {
     match value {
         Value::Int(number) => Cell::Whole(*number),
@@ -25,7 +25,9 @@ pub(super) fn cell(value: &Value, max: usize) -> Cell {
 pub(super) fn texts(attributes: &[Attribute]) -> Vec<(String, String)> {
     let shown = attributes.iter().take(MAX_ENTRIES);
     let mut texts: Vec<_> = shown
-        .map(|it| (shortened(&it.key, MAX_CELL), shortened(&text(&it.value, 0), MAX_TEXT)))
+        .map(|attribute| {
+            (shortened(&attribute.key, MAX_CELL), shortened(&text(&attribute.value, 0), MAX_TEXT))
+        })
         .collect();
     if let Some(more @ 1..) = attributes.len().checked_sub(MAX_ENTRIES) {
         texts.push(("…".to_owned(), format!("{more} more")));
@@ -45,7 +47,7 @@ pub(super) fn text(value: &Value, depth: usize) -> String {
         Value::Array(_) | Value::Map(_) if depth > 3 => "…".to_owned(),
         Value::Array(values) => {
             let shown = values.iter().take(MAX_ENTRIES);
-            format!("[{}]", list(shown.map(|it| text(it, depth + 1)).collect()))
+            format!("[{}]", list(shown.map(|item| text(item, depth + 1)).collect()))
         }
         Value::Map(entries) => {
             let shown = entries.iter().take(MAX_ENTRIES);
@@ -55,7 +57,7 @@ pub(super) fn text(value: &Value, depth: usize) -> String {
     }
 }
 
-/// A text that is cut where it gets too long, and says how long it was.
+/// Truncates overlong text and appends its original length.
 pub(super) fn shortened(text: &str, max: usize) -> String {
     if text.len() <= max {
         return text.to_owned();

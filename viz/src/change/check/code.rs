@@ -1,13 +1,13 @@
-//! The code that boxes of a chart stand for, by name, and how far its calls reach.
+//! Resolves chart nodes to source items by name, and computes reachability over their calls.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use crate::input::from_source::{CallKind, NameKind, SourceGraph};
 
-/// Likeness from which on a name is taken for a new one of the same function.
+/// Minimum name similarity at which a function is considered renamed.
 const ALIKE: f64 = 0.75;
 
-/// What a box stands for.
+/// The source item that a node refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Thing {
     /// Index in the source's functions.
@@ -16,7 +16,7 @@ pub(super) enum Thing {
     Name(usize),
 }
 
-/// A source, to be asked by name.
+/// A source, indexed by name.
 pub(super) struct Code<'s> {
     source: &'s SourceGraph,
     by_name: HashMap<&'s str, Vec<Thing>>,
@@ -25,9 +25,9 @@ pub(super) struct Code<'s> {
     external: Vec<Vec<&'s str>>,
 }
 
-/// What some functions get to.
+/// The items reachable from a set of functions.
 pub(super) struct Reach {
-    /// Those whose bodies count: the functions themselves, and those without a box behind them.
+    /// Functions whose bodies are searched: the roots and their uncharted callees.
     bodies: Vec<usize>,
     things: HashSet<Thing>,
 }
@@ -52,7 +52,7 @@ impl<'s> Code<'s> {
         let mut external = vec![Vec::new(); count];
         for (index, call) in source.calls.iter().enumerate() {
             calls[call.from].push((call.to, index));
-            // A box may stand for the declaration as well.
+            // A node may also refer to the declaration.
             if let Some(declared) = call.declared.filter(|declared| *declared != call.to) {
                 calls[call.from].push((declared, index));
             }
@@ -66,8 +66,8 @@ impl<'s> Code<'s> {
         Code { source, by_name, calls, mentions, external }
     }
 
-    /// What a box of this name stands for. Where types of several modules share the name, it is what
-    /// its owner in the chart says.
+    /// Resolves a node name. If types in several modules share the name, the node's owner in the
+    /// chart disambiguates.
     pub(super) fn find_in(&self, name: &str, owner: &[String]) -> Vec<Thing> {
         let mut found = self.find(name);
         let functions = &self.source.functions;
@@ -84,7 +84,7 @@ impl<'s> Code<'s> {
         found
     }
 
-    /// Everything of this name; a method of a trait is all its implementations as well.
+    /// Returns all items with this name. A trait method includes all its implementations.
     fn find(&self, name: &str) -> Vec<Thing> {
         let mut found = self.by_name.get(name).cloned().unwrap_or_default();
         let Some((of, own)) = name.rsplit_once("::") else { return found };
@@ -105,7 +105,7 @@ impl<'s> Code<'s> {
         found
     }
 
-    /// The fields of a type: only the one of this name, if one is asked for.
+    /// Returns the fields of a type, or only `field` if given.
     pub(super) fn fields(&self, of: &str, field: Option<&str>) -> Vec<Thing> {
         // A chart may write a field with its type.
         let field = field.map(|field| field.split_once(':').map_or(field, |(name, _)| name.trim()));
@@ -127,7 +127,8 @@ impl<'s> Code<'s> {
         }
     }
 
-    /// What `roots` call, through at most `through` functions that are not `shown`.
+    /// Returns the items reachable from `roots` through at most `through` functions that are not
+    /// `shown`.
     pub(super) fn reach(&self, roots: &[usize], through: usize, shown: &HashSet<usize>) -> Reach {
         let mut reach = Reach { bodies: Vec::new(), things: HashSet::new() };
         let mut seen: HashSet<usize> = roots.iter().copied().collect();
@@ -145,12 +146,12 @@ impl<'s> Code<'s> {
         reach
     }
 
-    /// Whether something of this name is called outside of the source.
+    /// Whether an external function with this name is called.
     pub(super) fn calls_outside(&self, reach: &Reach, name: &str) -> bool {
         reach.bodies.iter().any(|index| self.external[*index].contains(&name))
     }
 
-    /// Where one of `tails` calls one of `heads` itself, if it does so by a call of a known callee.
+    /// Returns the site of a direct, resolved call from one of `tails` to one of `heads`.
     pub(super) fn direct(&self, tails: &[usize], heads: &[usize]) -> Option<String> {
         let calls = tails.iter().flat_map(|tail| &self.calls[*tail]);
         let mut found = calls.filter(|(to, _)| heads.contains(to)).map(|(_, call)| call);
@@ -162,8 +163,8 @@ impl<'s> Code<'s> {
         })
     }
 
-    /// What was probably called `name` before: the most alike function of the same type and file that
-    /// no other box of the chart stands for.
+    /// Guesses the new name of `name`: the most similar function of the same type and file that no
+    /// other node refers to.
     pub(super) fn renamed(
         &self,
         name: &str,
@@ -172,8 +173,9 @@ impl<'s> Code<'s> {
     ) -> Option<(String, String)> {
         let (of, own) = name.rsplit_once("::").unwrap_or(("", name));
         let mut best: Option<(f64, &str, &str)> = None;
-        let functions = self.source.functions.iter().map(|it| (it.name.as_str(), &*it.file));
-        let names = self.source.names.iter().map(|it| (it.name.as_str(), &*it.file));
+        let functions =
+            self.source.functions.iter().map(|function| (function.name.as_str(), &*function.file));
+        let names = self.source.names.iter().map(|item| (item.name.as_str(), &*item.file));
         for (known, place) in functions.chain(names) {
             let (known_of, known_own) = known.rsplit_once("::").unwrap_or(("", known));
             let is_near = known_of == of || (known_own == own && !own.is_empty());
@@ -192,8 +194,8 @@ impl<'s> Code<'s> {
     }
 }
 
-/// Whether a path as it was found and one as a chart says it are one file: the shorter one is the end
-/// of the other.
+/// Whether a source path and a chart path name the same file: the shorter is a suffix of the
+/// longer.
 pub(super) fn is_same_file(found: &str, said: &str) -> bool {
     let parts = |path: &'_ str| -> Vec<String> {
         let parts = path.split(['/', '\\']).filter(|part| !part.is_empty() && *part != ".");

@@ -1,15 +1,16 @@
-//! Whether a chart still says what the code does, and what a run did: the list of what differs.
+//! Checks a chart against the source code and a recorded run, and lists the differences.
 //!
-//! A box is looked for by its name in the code: `code`, else `id`, else the name of its node. It may be
-//! a function, a type, a variant, a field or a constant; one of class `external` is outside of the
-//! source. An arrow of a function is kept by a call: a direct one, or one through at most
-//! [`CheckOptions::through`] functions that the chart does not show. To a type, variant or field it is
-//! kept by a mention, there or in whoever asks the function, to an external box by a call of that name.
-//! Arrows of other boxes than functions and arrows of data cannot be told from code, and are counted.
+//! A node is looked up in the code by `code`, else `id`, else its DOT name. It may be a function,
+//! type, variant, field or constant; a node of class `external` is outside the source. An edge from
+//! a function must be backed by a call, either direct or through at most [`CheckOptions::through`]
+//! functions that the chart omits. An edge to a type, variant or field is backed by a reference in
+//! the function or in its caller; an edge to an external node, by a call of that name. Data edges
+//! and edges from non-function nodes cannot be verified against code, and are only counted.
 //!
-//! The other way round, a direct call between two functions that a chart shows should be an arrow of
-//! it, or a way through branches and values, and so should every call between two of its boxes that a
-//! run made. Calls that are known by their names alone, or that a log or span makes, are not asked for.
+//! Conversely, a direct call between two charted functions should appear as an edge, or as a path
+//! through branch and value nodes, and so should every call between two of its nodes that a run
+//! recorded. Calls resolved by name only, and calls made by a log statement or span, are not
+//! required.
 
 mod code;
 mod mend;
@@ -24,10 +25,10 @@ use crate::input::chart::{Chart, ChartBox};
 use crate::input::from_source::SourceGraph;
 use code::{Code, Thing};
 
-/// How to check.
+/// Options of a chart check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct CheckOptions {
-    /// Most functions without a box that may stand in the way of an arrow.
+    /// Maximum number of uncharted functions on the call path behind one edge.
     pub through: usize,
     /// Whether direct calls in the code must be drawn.
     pub complete: bool,
@@ -39,64 +40,64 @@ impl Default for CheckOptions {
     }
 }
 
-/// What differs.
+/// A mismatch between a chart and the code or a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Fault {
-    /// A box whose name is not in the code.
+    /// A node whose name is not in the code.
     NoCode {
-        /// Index of the box.
+        /// Index of the node.
         of: usize,
-        /// What it is called in the chart.
+        /// Its name in the chart.
         name: String,
-        /// What it is probably called now, and its file.
+        /// Its probable new name and file.
         now: Option<(String, String)>,
     },
-    /// A box whose code is in another file than its URL says.
+    /// A node whose code is in a different file than its URL names.
     Moved {
-        /// Index of the box.
+        /// Index of the node.
         of: usize,
-        /// What it is called in the chart.
+        /// Its name in the chart.
         name: String,
-        /// Where it should be.
+        /// The file according to the chart.
         from: String,
-        /// Where it is.
+        /// The actual file.
         to: String,
     },
-    /// An arrow without a call.
+    /// An edge without a call.
     NoCall {
-        /// Index of the arrow.
+        /// Index of the edge.
         of: usize,
         /// Its tail.
         from: String,
         /// Its head.
         to: String,
     },
-    /// A call in the code that is no arrow.
+    /// A call in the code without an edge.
     NotDrawn {
-        /// Indices of the boxes.
+        /// Indices of the nodes.
         of: (usize, usize),
         /// Its tail.
         from: String,
         /// Its head.
         to: String,
-        /// Where the call is.
+        /// The call site.
         place: String,
     },
-    /// An arrow that a run took and that is not in the chart.
+    /// An edge that a run traversed but the chart lacks.
     Taken {
-        /// Indices of the boxes.
+        /// Indices of the nodes.
         of: (usize, usize),
         /// Its tail.
         from: String,
         /// Its head.
         to: String,
-        /// How often.
+        /// Traversal count.
         count: u64,
     },
 }
 
 impl Fault {
-    /// A word for programs.
+    /// Returns a machine-readable name for the fault kind.
     pub fn kind(&self) -> &'static str {
         match self {
             Fault::NoCode { .. } => "no-code",
@@ -136,20 +137,20 @@ impl fmt::Display for Fault {
     }
 }
 
-/// The outcome for one chart.
+/// The result of checking one chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Checked {
-    /// What differs: boxes, then arrows, in the order of the chart.
+    /// Mismatches: nodes, then edges, in chart order.
     pub faults: Vec<Fault>,
-    /// Boxes that were found.
+    /// Number of nodes found.
     pub boxes: usize,
-    /// Arrows that were found.
+    /// Number of edges found.
     pub arrows: usize,
-    /// Arrows that no code can tell: of data, and of boxes that are no functions.
+    /// Number of edges that cannot be verified: data edges, and edges from non-function nodes.
     pub not_checked: usize,
 }
 
-/// Holds `chart` against the code and, if there is one, against what a run did.
+/// Checks `chart` against the code and, if given, against a recorded run.
 pub fn check(
     chart: &Chart,
     source: &SourceGraph,
@@ -185,7 +186,7 @@ pub fn check(
     checked
 }
 
-/// The name of a box in the code.
+/// Returns a node's name in the code.
 fn name(of: &ChartBox) -> &str {
     of.code.as_deref().unwrap_or(&of.id)
 }
@@ -229,7 +230,7 @@ fn box_fault(
     })
 }
 
-/// Whether the code has what an arrow says; `None` where code cannot tell.
+/// Whether the code backs an edge; `None` if that cannot be verified.
 fn is_kept(
     chart: &Chart,
     code: &Code<'_>,
@@ -246,7 +247,7 @@ fn is_kept(
         return None;
     }
     if to.is_external() {
-        // A type from outside is taken, not called.
+        // An external type is used, not called.
         let reach = code.reach(&tails, through, shown);
         return (to.kind == BoxKind::Function).then(|| code.calls_outside(&reach, last(name(to))));
     }
@@ -257,7 +258,8 @@ fn is_kept(
         let reach = code.reach(&tails, through, shown);
         return Some(found[arrow.to].iter().any(|thing| reach.has(*thing)));
     }
-    // What a decision leads to may be named by the one who asked for it, or further on.
+    // The target of a branch may be referenced by the caller that evaluated it, or further
+    // downstream.
     let before = chart.arrows.iter().filter(|other| other.to == arrow.from);
     tails.extend(before.flat_map(|other| functions(&found[other.from])));
     let reach = code.reach(&tails, through, &HashSet::new());
@@ -272,7 +274,7 @@ fn is_kept(
     Some(heads.iter().any(|thing| reach.has(*thing)))
 }
 
-/// Whether an arrow leads from one box to another, or several do through branches and values.
+/// Reachability between nodes, by a direct edge or a path through branch and value nodes.
 struct Drawn<'c> {
     chart: &'c Chart,
 }
@@ -296,7 +298,7 @@ impl Drawn<'_> {
     }
 }
 
-/// Direct calls between two shown functions that no arrow stands for.
+/// Finds direct calls between two charted functions that have no edge.
 fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Fault> {
     let drawn = Drawn { chart };
     let mut faults = Vec::new();
@@ -318,14 +320,14 @@ fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Fault>
     faults
 }
 
-/// What a run took between two boxes of the chart without an arrow in it.
+/// Finds calls that a run made between two charted nodes that have no edge.
 fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Fault> {
     let place = |identity: &str| chart.boxes.iter().position(|of| of.id == identity);
     let drawn = Drawn { chart };
     let mut seen = HashSet::new();
     let mut faults = Vec::new();
-    // Who waited for whom is no call: hand-overs are not asked for.
-    for (_, tail, head, arrow) in run.arrows().filter(|it| it.3.kind == ArrowKind::Call) {
+    // Waiting is not calling: hand-offs are not required.
+    for (_, tail, head, arrow) in run.arrows().filter(|edge| edge.3.kind == ArrowKind::Call) {
         let (tail, head) = (run.flow_box(tail), run.flow_box(head));
         let (Some(from), Some(to)) = (place(&tail.identity), place(&head.identity)) else {
             continue;

@@ -1,9 +1,9 @@
-//! Two graphs of one program in one picture: what is new, what is gone, what got slower or faster.
+//! Graph diff: shows added, removed, slower and faster nodes and edges in one chart.
 //!
-//! The graphs may be two runs, or two versions of a chart. A box is known again by its owner and
-//! identity, an arrow by its ends, kind, hand-over and ports. The picture is one layout of all there
-//! is; with the places of the first graph as [`Previous`](crate::Previous), what stayed stays put.
-//! Colour is not the only sign: what changed also says so in words, and what is gone is dashed.
+//! The graphs may be two runs or two versions of a chart. Nodes are matched by owner and identity;
+//! edges by endpoints, kind, hand-off and ports. The union of both graphs is laid out once; with
+//! the first graph's positions as [`Previous`](crate::Previous), unchanged nodes stay in place.
+//! Colour is not the only cue: changes are also labelled, and removed elements are dashed.
 
 mod shift;
 
@@ -16,54 +16,55 @@ use crate::graph::units;
 
 pub use shift::{Shift, shift};
 
-/// A change that is shown must be at least this share of the median before.
+/// Minimum reported change, as a fraction of the previous median.
 const MIN_SHARE: f64 = 0.10;
-/// How often chance alone may show any change at all in a whole picture.
-const CHANCE: f64 = 0.01;
+/// Family-wise false-positive rate for a whole chart.
+const FAMILY_WISE_ERROR_RATE: f64 = 0.01;
 
-/// Two graphs laid over each other.
+/// The diff of two graphs.
 #[derive(Clone, Debug)]
 pub struct Difference {
-    /// All boxes and arrows of both, marked; what both have carries the measurements of the second.
+    /// The union of both graphs, with changes marked. Shared elements carry the second graph's
+    /// measurements.
     pub graph: FlowGraph,
-    /// What changed: boxes in their order, then arrows.
+    /// The changes: nodes in graph order, then edges.
     pub changes: Vec<Change>,
-    /// Boxes and arrows that both have and that did not change beyond noise.
+    /// Number of shared nodes and edges without a significant change.
     pub same: usize,
 }
 
 /// One change.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
-    /// What became of it.
+    /// The kind of change.
     pub how: How,
-    /// The box, or the tail of the arrow: owners and identity.
+    /// Owners and identity of the node, or of the edge's tail.
     pub from: String,
-    /// The head, if it is an arrow.
+    /// The head, for an edge.
     pub to: Option<String>,
-    /// Call or data, if it is an arrow.
+    /// Call or data, for an edge.
     pub kind: Option<ArrowKind>,
-    /// How often before, and after.
+    /// Counts before and after.
     pub counts: [u64; 2],
-    /// How the latencies differ; `None` where one of them has none.
+    /// The latency shift; `None` if either side has no latencies.
     pub shift: Option<Shift>,
 }
 
-/// What became of a box or an arrow.
+/// The kind of change to a node or edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum How {
     /// Only the second graph has it.
     Added,
     /// Only the first graph has it.
     Removed,
-    /// It takes longer, by more than noise.
+    /// Significantly slower.
     Slower,
-    /// It takes less long, by more than noise.
+    /// Significantly faster.
     Faster,
 }
 
 impl How {
-    /// A word for programs and people.
+    /// Returns the name used in both human-readable and machine-readable output.
     pub fn word(self) -> &'static str {
         match self {
             How::Added => "new",
@@ -83,17 +84,17 @@ impl How {
     }
 }
 
-/// Lays `before` and `after` over each other.
+/// Computes the diff of `before` and `after`.
 pub fn diff(title: &str, before: &FlowGraph, after: &FlowGraph) -> Difference {
     let mut made = Made {
         difference: Difference { graph: FlowGraph::new(title), changes: Vec::new(), same: 0 },
-        chance: CHANCE / (after.box_count() + after.arrow_count()).max(1) as f64,
+        chance: FAMILY_WISE_ERROR_RATE / (after.box_count() + after.arrow_count()).max(1) as f64,
     };
     let graph = &mut made.difference.graph;
     graph.reading = after.reading;
     graph.first_owners.clone_from(&after.first_owners);
     graph.authored.clone_from(&after.authored);
-    // Ranks of an author name boxes by their number, which is another one here.
+    // Authored rank constraints refer to node indices, which differ here.
     if let Some(authored) = &mut graph.authored {
         authored.ranks.clear();
     }
@@ -104,14 +105,14 @@ pub fn diff(title: &str, before: &FlowGraph, after: &FlowGraph) -> Difference {
 
 struct Made {
     difference: Difference,
-    /// The probability below which a change of one part is none of chance.
+    /// The p-value threshold for a single node or edge.
     chance: f64,
 }
 
 impl Made {
-    /// Adds the boxes of both; where those of each are now.
+    /// Adds the nodes of both graphs; returns the new IDs for each graph.
     fn boxes(&mut self, before: &FlowGraph, after: &FlowGraph) -> (Vec<BoxId>, Vec<BoxId>) {
-        // The order of the first graph is the one that a reader knows.
+        // Keep the first graph's order, which the reader already knows.
         let mut places = [Vec::new(), Vec::new()];
         for (_, old) in before.boxes() {
             let new = after.find(&old.owner, &old.identity).map(|id| after.flow_box(id));
@@ -154,7 +155,7 @@ impl Made {
         (old, new)
     }
 
-    /// Adds the arrows of both.
+    /// Adds the edges of both graphs.
     fn arrows(
         &mut self,
         before: &FlowGraph,
@@ -162,7 +163,7 @@ impl Made {
         after: &FlowGraph,
         new_places: &[BoxId],
     ) {
-        // Arrows of equal keys are told apart by their order.
+        // Edges with equal keys are matched in order.
         let mut waiting: HashMap<ArrowKey, Vec<ArrowId>> = HashMap::new();
         for (id, from, to, arrow) in after.arrows() {
             let ends = (new_places[from.index()], new_places[to.index()]);
@@ -212,7 +213,7 @@ impl Made {
         if let Some(how) = how {
             arrow.provenance = how.provenance();
             arrow.words.insert(0, words(how, shift));
-            // What changed is not to look as its author drew it.
+            // A changed edge loses its authored style.
             arrow.authored = None;
         }
         self.note(how, change);
@@ -226,7 +227,7 @@ impl Made {
         }
     }
 
-    /// Whether latencies differ by more than noise.
+    /// Classifies a latency change, if it is significant.
     fn how(&self, [old, new]: [&Latency; 2]) -> Option<How> {
         let shift = shift(old, new)?;
         let is_noise = shift.chance > self.chance || (shift.ratio - 1.0).abs() < MIN_SHARE;
@@ -249,7 +250,7 @@ fn marked_box(flow_box: &FlowBox, how: Option<How>) -> FlowBox {
     let mut marked = flow_box.clone();
     if let Some(how) = how {
         marked.provenance = how.provenance();
-        // What was measured has precedence in the picture, and the tooltip has both.
+        // Measurements take precedence in the chart; the tooltip shows both.
         marked.note = Some(how.word().to_owned());
         marked.authored = None;
     }
@@ -268,9 +269,9 @@ fn words(how: How, shift: Option<Shift>) -> String {
 }
 
 fn full_name(flow_box: &FlowBox) -> String {
-    // An identity such as `Peer::inspect` says its owner already.
+    // An identity such as `Peer::inspect` already includes its owner.
     match flow_box.owner.last() {
-        // The names of a DOT file are its own, and unique in it.
+        // Names in a DOT file are local to it and unique.
         Some(owner)
             if flow_box.authored.is_none() && !flow_box.identity.starts_with(owner.as_str()) =>
         {

@@ -1,29 +1,29 @@
-//! Whether two sets of durations differ by more than noise.
+//! Significance test for a shift between two latency distributions.
 //!
-//! The Mann-Whitney test (H. B. Mann, D. R. Whitney, *On a Test of Whether one of Two Random Variables
-//! is Stochastically Larger than the Other*, 1947) over the buckets of two sketches, with its normal
-//! approximation and the correction for ties, since latencies are anything but normal. It asks how
-//! probable it is that a duration of the second set is longer than one of the first.
+//! Uses the Mann-Whitney U test (H. B. Mann, D. R. Whitney, *On a Test of Whether one of Two Random
+//! Variables is Stochastically Larger than the Other*, 1947) on the buckets of two sketches, with
+//! the normal approximation and tie correction. The test is non-parametric, which matters because
+//! latencies are far from normally distributed. It estimates the probability that a duration from
+//! the second sample exceeds one from the first.
 
 use crate::graph::latency::Latency;
 
-/// Fewer durations than this on either side tell nothing: the approximation does not hold.
-const FEWEST: u64 = 8;
+/// Minimum sample size on each side. Below it, the normal approximation does not hold.
+const MIN_SAMPLE_SIZE: u64 = 8;
 
-/// How one set of durations differs from another.
+/// The difference between two latency distributions.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Shift {
     /// Medians before and after, in nanoseconds.
     pub p50_ns: [u64; 2],
     /// The 99th percentiles, in nanoseconds.
     pub p99_ns: [u64; 2],
-    /// Median after over median before.
+    /// Ratio of the medians, after / before.
     pub ratio: f64,
-    /// The probability that a duration after is longer than one before, ties counted half: 0.5 where
-    /// nothing changed.
+    /// Effect size: the probability that a duration after exceeds one before, with ties counted as
+    /// half. It is 0.5 if nothing changed.
     pub longer: f64,
-    /// The probability of such a difference, or a larger one, if nothing changed; 1 where there are
-    /// too few durations to tell.
+    /// The p-value; 1 if the samples are too small to test.
     pub chance: f64,
 }
 
@@ -32,7 +32,7 @@ pub fn shift(before: &Latency, after: &Latency) -> Option<Shift> {
     let p50_ns = [before.p50_ns()?, after.p50_ns()?];
     let p99_ns = [before.p99_ns()?, after.p99_ns()?];
     let (longer, chance) = mann_whitney(before, after);
-    // A median of zero: any time at all is longer than none.
+    // Avoid a zero median: any duration is longer than none.
     let ratio = p50_ns[1].max(1) as f64 / p50_ns[0].max(1) as f64;
     Some(Shift { p50_ns, p99_ns, ratio, longer, chance })
 }
@@ -42,7 +42,8 @@ fn mann_whitney(before: &Latency, after: &Latency) -> (f64, f64) {
     let all = m + n;
     let mut old = before.counts().peekable();
     let mut new = after.counts().peekable();
-    // Pairs in which the later duration is longer, ties half; and the sum of t³ - t over the ties.
+    // The U statistic (pairs where the later duration is longer, ties counted as half), and the tie
+    // correction, the sum of t³ - t.
     let (mut wins, mut ties, mut below) = (0.0, 0.0, 0.0);
     while let Some(bucket) = match (old.peek(), new.peek()) {
         (Some((a, _)), Some((b, _))) => Some(*a.min(b)),
@@ -57,7 +58,7 @@ fn mann_whitney(before: &Latency, after: &Latency) -> (f64, f64) {
         ties += (a + b).powi(3) - (a + b);
     }
     let longer = wins / (m * n);
-    if before.count().min(after.count()) < FEWEST {
+    if before.count().min(after.count()) < MIN_SAMPLE_SIZE {
         return (longer, 1.0);
     }
     let variance = m * n / 12.0 * (all + 1.0 - ties / (all * (all - 1.0)));
@@ -65,15 +66,15 @@ fn mann_whitney(before: &Latency, after: &Latency) -> (f64, f64) {
         // All durations are equal.
         return (longer, 1.0);
     }
-    let away = ((wins - m * n / 2.0).abs() - 0.5).max(0.0) / variance.sqrt();
-    (longer, two_sided(away))
+    let z_score = ((wins - m * n / 2.0).abs() - 0.5).max(0.0) / variance.sqrt();
+    (longer, two_sided_p_value(z_score))
 }
 
-/// The probability that a normal variable is at least `away` standard deviations from its mean, by
-/// formula 7.1.26 of Abramowitz and Stegun, *Handbook of Mathematical Functions* (1964): exact to
-/// 1.5e-7 near the middle, and in its tail as good as the comparison with small bounds needs.
-fn two_sided(away: f64) -> f64 {
-    let x = away / std::f64::consts::SQRT_2;
+/// Returns the two-sided p-value for the given `z_score`, by formula 7.1.26 of Abramowitz and
+/// Stegun, *Handbook of Mathematical Functions* (1964). It is accurate to 1.5e-7 near the mean, and
+/// accurate enough in the tail for comparison with small thresholds.
+fn two_sided_p_value(z_score: f64) -> f64 {
+    let x = z_score / std::f64::consts::SQRT_2;
     let t = 1.0 / (1.0 + 0.327_591_1 * x);
     let sum = t
         * (0.254_829_592
@@ -93,16 +94,20 @@ mod tests {
     }
 
     #[test]
-    fn the_tail_of_a_normal_variable_is_known() {
+    fn two_sided_p_value_matches_known_values() {
         for (away, chance) in
             [(0.0, 1.0), (1.0, 0.317_310_5), (1.959_964, 0.05), (3.0, 0.002_699_8)]
         {
-            assert!((two_sided(away) - chance).abs() < 1e-6, "{away}: {}", two_sided(away));
+            assert!(
+                (two_sided_p_value(away) - chance).abs() < 1e-6,
+                "{away}: {}",
+                two_sided_p_value(away)
+            );
         }
-        assert!(two_sided(8.0) < 1e-14);
+        assert!(two_sided_p_value(8.0) < 1e-14);
     }
 
-    /// The textbook case of Mann and Whitney's statistic, counted pair by pair.
+    /// The textbook Mann-Whitney U statistic, counted pair by pair.
     #[test]
     fn pairs_are_counted_with_ties_half() {
         let (before, after) = (sketch([1, 2, 2, 5]), sketch([2, 3, 5]));
@@ -113,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn noise_is_no_change_and_a_change_is_none_of_noise() {
+    fn noise_is_not_significant_and_a_real_shift_is() {
         let mut state = 3u64;
         let mut draw = move || {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
@@ -124,7 +129,7 @@ mod tests {
             let (one, other) = (sketch((0..200).map(|_| draw())), sketch((0..300).map(|_| draw())));
             false_alarms += u32::from(shift(&one, &other).unwrap().chance < 0.05);
         }
-        // 5 in 100 are expected.
+        // The expected false-positive rate is 5%.
         assert!((2..=22).contains(&false_alarms), "{false_alarms}");
         let before = sketch((0..200).map(|_| draw()));
         let after = sketch((0..200).map(|_| draw() * 13 / 10));

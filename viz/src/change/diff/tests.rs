@@ -1,4 +1,4 @@
-//! What two graphs have in common is found, and what is new, gone, slower or faster says so.
+//! Tests of graph diffs: matching, and the marks for added, removed, slower and faster elements.
 
 use super::*;
 use crate::{Chart, DrawOptions, draw};
@@ -25,7 +25,11 @@ fn told(difference: &Difference) -> Vec<String> {
         Some(to) => format!("{} -> {to}", change.from),
         None => change.from.clone(),
     };
-    difference.changes.iter().map(|it| format!("{}: {}", name(it), it.how.word())).collect()
+    difference
+        .changes
+        .iter()
+        .map(|change| format!("{}: {}", name(change), change.how.word()))
+        .collect()
 }
 
 #[test]
@@ -39,7 +43,7 @@ fn a_run_is_compared_with_another() {
     );
     assert_eq!(difference.same, 5, "four boxes, and the arrow that is within noise");
     assert_eq!(difference.graph.arrow_count(), 5);
-    let slower = difference.changes.iter().find(|it| it.how == How::Slower).unwrap();
+    let slower = difference.changes.iter().find(|change| change.how == How::Slower).unwrap();
     let shift = slower.shift.unwrap();
     assert!((1.9..2.1).contains(&shift.ratio) && shift.longer == 1.0, "{shift:?}");
     let svg = draw(&difference.graph, &DrawOptions::default()).unwrap();
@@ -61,7 +65,7 @@ fn versions_of_a_chart_are_compared_with_parallel_arrows_and_ports() {
     let read = |text: &str| FlowGraph::from(&Chart::parse(text).unwrap());
     let before = read("digraph { a -> b; a -> b; b -> c; d }");
     let after = read("digraph { a -> b; c -> b; b -> c; e }");
-    // A chart that is turned into a graph keeps one of two equal arrows.
+    // Converting a chart to a graph merges duplicate edges.
     let difference = diff("", &before, &after);
     assert_eq!(told(&difference), ["d: gone", "e: new", "c -> b: new"]);
 }

@@ -1,4 +1,4 @@
-//! Makes the folded graph: boxes that stay as they are, and one box for each fold.
+//! Builds the collapsed graph: the retained nodes, plus one node per collapsed group.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -11,10 +11,10 @@ use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGr
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
-/// A fold stands aside if it took less than one of so many parts of the time of the longest box.
+/// A group is detached if its time is below 1/N of the longest node's.
 const ASIDE_PARTS: u128 = 50;
 
-/// The graph with each group as one box.
+/// Builds the graph with each group collapsed to one node.
 pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
     let mut folded = graph.without_parts();
     let mut folds: Vec<Option<BoxId>> = vec![None; groups.folds.len()];
@@ -23,10 +23,10 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
     for ((id, flow_box), fold) in graph.boxes().zip(&groups.of_box) {
         let place = match fold {
             None => folded.add_box(flow_box.clone()),
-            // A fold stands where the first of its members stood.
+            // A group takes the position of its first member.
             Some(fold) => *folds[*fold].get_or_insert_with(|| {
                 let mut made = fold_box(graph, &groups.folds[*fold], &members[*fold]);
-                // Two callers may have one name.
+                // Two callers may have the same name.
                 while folded.find(&made.owner, &made.identity).is_some() {
                     made.identity.push('\'');
                 }
@@ -39,13 +39,13 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
     }
     let totals_ns = totals(graph, groups, &members);
     let is_aside = aside(graph, groups, &totals_ns);
-    let knots = Knots::new(graph, groups, &is_aside);
+    let hubs = Hubs::new(graph, groups, &is_aside);
     for (id, from, to, arrow) in graph.arrows() {
         let ends = [from, to].map(|end| groups.of_box[end.index()]);
         if ends[0] != ends[1] && ends.iter().flatten().any(|fold| is_aside[*fold]) {
             continue;
         }
-        if knots.leaves_out(groups, from, to) {
+        if hubs.leaves_out(groups, from, to) {
             continue;
         }
         let [from, to] = [from, to].map(|end| places[end.index()]);
@@ -78,7 +78,7 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
         };
         let time = (fold.calls > 0 && total_ns > 0)
             .then(|| format!("{} together", units::duration(total_ns)));
-        let is_left_out = is_aside[at] || knots.is_knot[at];
+        let is_left_out = is_aside[at] || hubs.is_knot[at];
         let arrows = is_left_out.then(|| "arrows left out".to_owned());
         let told: Vec<String> = time.into_iter().chain(arrows).collect();
         if !told.is_empty() {
@@ -93,15 +93,15 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
     folded
 }
 
-/// How long the members of each fold took, as seen by their callers outside.
+/// Returns the total duration of each group, as seen by callers outside it.
 fn totals(graph: &FlowGraph, groups: &Groups, members: &[Vec<BoxId>]) -> Vec<u64> {
     let all = |of_fold: &Vec<BoxId>| -> u128 {
         of_fold.iter().map(|at| graph.flow_box(*at).latency.sum_ns()).sum()
     };
     let mut totals: Vec<u128> = members.iter().map(all).collect();
-    for (_, from, to, arrow) in graph.arrows().filter(|it| it.3.kind == ArrowKind::Call) {
+    for (_, from, to, arrow) in graph.arrows().filter(|edge| edge.3.kind == ArrowKind::Call) {
         let [from, to] = [from, to].map(|end| groups.of_box[end.index()]);
-        // What members call among each other is in the time of the caller already.
+        // Calls within a group are already included in the caller's time.
         if let Some(fold) = from.filter(|_| from == to) {
             totals[fold] = totals[fold].saturating_sub(arrow.latency.sum_ns());
         }
@@ -109,9 +109,9 @@ fn totals(graph: &FlowGraph, groups: &Groups, members: &[Vec<BoxId>]) -> Vec<u64
     totals.into_iter().map(|ns| u64::try_from(ns).unwrap_or(u64::MAX)).collect()
 }
 
-/// Which folds stand aside, without arrows: those that took next to no time. Small functions that
-/// everything calls would otherwise cover the picture with arrows. A fold that something else hangs
-/// on keeps its arrows.
+/// Selects the groups to draw detached, without edges: those with negligible time. Small functions
+/// that everything calls would otherwise clutter the chart. A group that another node depends on
+/// for its connection keeps its edges.
 fn aside(graph: &FlowGraph, groups: &Groups, totals_ns: &[u64]) -> Vec<bool> {
     let longest_ns = graph.boxes().map(|(_, it)| it.latency.sum_ns()).max().unwrap_or(0);
     let mut is_aside: Vec<bool> =
@@ -120,7 +120,7 @@ fn aside(graph: &FlowGraph, groups: &Groups, totals_ns: &[u64]) -> Vec<bool> {
     let mut is_connected = vec![false; graph.box_count()];
     let mut is_called = vec![false; graph.box_count()];
     for (_, from, to, _) in graph.arrows().filter(|(_, from, to, _)| from != to) {
-        if ![from, to].into_iter().filter_map(fold).any(|it| is_aside[it]) {
+        if ![from, to].into_iter().filter_map(fold).any(|group| is_aside[group]) {
             is_connected[from.index()] = true;
             is_called[to.index()] = true;
         }
@@ -137,19 +137,19 @@ fn aside(graph: &FlowGraph, groups: &Groups, totals_ns: &[u64]) -> Vec<bool> {
     is_aside
 }
 
-/// A fold of several services that is called from all sides would cover the picture with arrows, of which
-/// none says anything. It keeps those without which a box would stand alone.
-struct Knots {
+/// Hub groups: a multi-service group that is called from everywhere would clutter the chart with
+/// uninformative edges. It keeps only the edges without which a node would be isolated.
+struct Hubs {
     is_knot: Vec<bool>,
-    /// The boxes that nothing else is connected with.
+    /// Whether each node has no other connection.
     hangs_on: Vec<bool>,
 }
 
-/// So many boxes can be seen to lead to a fold, or from it.
-const KNOT_ENDS: usize = 6;
+/// Maximum number of neighbours for which a group's incoming or outgoing edges stay legible.
+const MAX_HUB_NEIGHBOURS: usize = 6;
 
-impl Knots {
-    fn new(graph: &FlowGraph, groups: &Groups, is_aside: &[bool]) -> Knots {
+impl Hubs {
+    fn new(graph: &FlowGraph, groups: &Groups, is_aside: &[bool]) -> Hubs {
         let fold = |at: BoxId| groups.of_box[at.index()].filter(|fold| !is_aside[*fold]);
         let mut ends: Vec<HashSet<(bool, usize)>> = vec![HashSet::new(); groups.folds.len()];
         let place = |at: BoxId| match groups.of_box[at.index()] {
@@ -166,17 +166,18 @@ impl Knots {
             .folds
             .iter()
             .zip(&ends)
-            .map(|(named, ends)| *named == Named::OtherServices && ends.len() > KNOT_ENDS)
+            .map(|(named, ends)| *named == Named::OtherServices && ends.len() > MAX_HUB_NEIGHBOURS)
             .collect();
-        let is_tied =
-            |at: BoxId| groups.of_box[at.index()].is_some_and(|it| is_knot[it] || is_aside[it]);
+        let is_tied = |at: BoxId| {
+            groups.of_box[at.index()].is_some_and(|group| is_knot[group] || is_aside[group])
+        };
         let mut hangs_on = vec![true; graph.box_count()];
         for (from, to) in arrows().filter(|(from, to)| place(*from) != place(*to)) {
             if !is_tied(from) && !is_tied(to) {
                 (hangs_on[from.index()], hangs_on[to.index()]) = (false, false);
             }
         }
-        // A fold hangs on nothing else only if none of its boxes does.
+        // A group has no other connection only if none of its nodes has one.
         let mut is_connected = vec![false; groups.folds.len()];
         for (fold, hangs_on) in groups.of_box.iter().zip(&hangs_on) {
             if let Some(fold) = fold {
@@ -186,7 +187,7 @@ impl Knots {
         for (fold, hangs_on) in groups.of_box.iter().zip(&mut hangs_on) {
             *hangs_on &= !fold.is_some_and(|fold| is_connected[fold]);
         }
-        Knots { is_knot, hangs_on }
+        Hubs { is_knot, hangs_on }
     }
 
     fn leaves_out(&self, groups: &Groups, from: BoxId, to: BoxId) -> bool {
@@ -200,7 +201,7 @@ impl Knots {
     }
 }
 
-/// The boxes of each fold, the most time first.
+/// Returns the members of each group, by descending time.
 fn members(graph: &FlowGraph, groups: &Groups) -> Vec<Vec<BoxId>> {
     let mut members = vec![Vec::new(); groups.folds.len()];
     for ((id, _), fold) in graph.boxes().zip(&groups.of_box) {
@@ -227,7 +228,7 @@ fn told(graph: &FlowGraph, members: &[BoxId]) -> Vec<Member> {
     members.iter().map(member).collect()
 }
 
-/// What opens a fold.
+/// Returns the name used to expand a group.
 fn name_of(graph: &FlowGraph, named: &Named) -> String {
     match named {
         Named::Service(service) => service.clone().unwrap_or_default(),
@@ -250,7 +251,7 @@ fn fold_box(graph: &FlowGraph, named: &Named, members: &[BoxId]) -> FlowBox {
             services.order();
             services.dedup();
             let title = match services.len() {
-                // Boxes of a DOT file may stand in no cluster.
+                // Nodes of a DOT file may be in no cluster.
                 0 => format!("{count} more"),
                 1 => format!("{count} more of {}", services[0]),
                 many => format!("{count} more of {} services", units::count(many as u64)),

@@ -1,4 +1,4 @@
-//! Which boxes of a graph stay, and which are put together.
+//! Selects the nodes to retain and groups the others for collapsing.
 
 use std::cmp::Reverse;
 use std::collections::{HashMap, HashSet};
@@ -8,42 +8,42 @@ use raftlens_tracer::sorting::Order as _;
 use super::FoldOptions;
 use crate::graph::flow_graph::FlowGraph;
 
-/// Of the boxes that there may be, so many parts may be folds.
+/// Groups may use 1/N of the node limit.
 const FOLD_PARTS: usize = 3;
-/// Of the boxes that there may be, what was opened may take three of so many parts.
+/// Expanded nodes may use 3/N of the node limit.
 const OPEN_PARTS: usize = 4;
-/// A service that has more than three of so many parts of what is folded is divided by its callers.
+/// A service with more than 3/N of the collapsed nodes is split by caller.
 const DIVIDED_PARTS: usize = 4;
-/// Per box that there may be, so many halves of arrows can be followed with the eyes.
+/// Legible edges per allowed node, in halves: the edge limit is N/2 times the node limit.
 const ARROW_HALVES: usize = 3;
-/// How much a box that has all failures counts, as a part of all time.
+/// Weight of a node that has all failures, as a fraction of total time.
 const FAILURES: f64 = 0.25;
 
-/// Folds that take less than this part of all time have none of their own.
+/// Minimum fraction of total time for a group of its own.
 const LIGHT: f64 = 0.02;
 
-/// The name that opens the fold of those services that have none of their own.
+/// Name of the catch-all group for services without their own group.
 pub(super) const OTHER_SERVICES: &str = "other services";
 
-/// What becomes of each box.
+/// The assignment of nodes to groups.
 pub(super) struct Groups {
-    /// The fold of each box; `None` for those that stay.
+    /// The group of each node; `None` if it is retained.
     pub(super) of_box: Vec<Option<usize>>,
     pub(super) folds: Vec<Named>,
 }
 
-/// A fold to be made.
+/// The key of a group.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Named {
-    /// Of one outermost cluster, or of boxes that stand in none.
+    /// One top-level cluster, or the nodes in no cluster.
     Service(Option<String>),
-    /// What a box that stays leads to, by its place.
+    /// The descendants of the retained node with this index.
     Below(usize),
-    /// Of several services.
+    /// Several services.
     OtherServices,
 }
 
-/// The boxes that are opened by name; a name that opens nothing is the error.
+/// Returns the nodes expanded by name, or the first name that matches nothing as the error.
 pub(super) fn opened<'a>(graph: &FlowGraph, names: &'a [String]) -> Result<Vec<bool>, &'a str> {
     let mut opened = vec![false; graph.box_count()];
     for name in names {
@@ -72,19 +72,19 @@ pub(super) fn opened<'a>(graph: &FlowGraph, names: &'a [String]) -> Result<Vec<b
     Ok(opened)
 }
 
-/// Chooses what stays, so that boxes and folds together are no more than asked for.
+/// Selects the nodes to retain, so that nodes plus groups stay within the limit.
 pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) -> Groups {
     let depths = depths(graph);
     let weights = weights(graph, &depths);
     let is_deep = |at: usize| options.depth_max.is_some_and(|most| depths[at] > most);
     let mut order: Vec<usize> = (0..graph.box_count()).collect();
-    // What was opened first, but not so much of it that nothing around it is left.
+    // Expanded nodes come first, but leave space for their context.
     order.order_by(|a, b| {
         let key = |at: usize| (opened[at], !is_deep(at));
         key(*b).cmp(&key(*a)).then(weights[*b].total_cmp(&weights[*a])).then(a.cmp(b))
     });
     let boxes_max = options.boxes_max.max(3);
-    let opened_count = opened.iter().filter(|it| **it).count();
+    let opened_count = opened.iter().filter(|is_open| **is_open).count();
     let opened_max = boxes_max * (OPEN_PARTS - 1) / OPEN_PARTS;
     if opened_count > opened_max {
         order[opened_max..].order_by(|a, b| {
@@ -98,8 +98,8 @@ pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) 
     loop {
         let mut stays = vec![false; graph.box_count()];
         order.iter().take(kept).for_each(|at| stays[*at] = true);
-        let mut groups = put_together(graph, &stays, &weights, folds_max);
-        // A fold of one box would only hide its name.
+        let mut groups = group_collapsed(graph, &stays, &weights, folds_max);
+        // A group of one node would only hide its name.
         groups.unfold_single(|at| !is_deep(at));
         let count = groups.count();
         if kept <= 1 {
@@ -110,7 +110,7 @@ pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) 
         } else if groups.arrows(graph) <= boxes_max * ARROW_HALVES / 2 {
             return groups;
         } else if folds_max > 1 && !opens_others {
-            // Folds that call each other a lot say more as one.
+            // Groups with many edges between them are clearer when merged.
             folds_max /= 2;
         } else if kept > boxes_max / 4 && opened_count == 0 {
             kept -= kept.div_ceil(8);
@@ -121,12 +121,12 @@ pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) 
 }
 
 impl Groups {
-    /// How many boxes there will be.
+    /// Returns the resulting node count.
     fn count(&self) -> usize {
-        self.of_box.iter().filter(|it| it.is_none()).count() + self.folds.len()
+        self.of_box.iter().filter(|group| group.is_none()).count() + self.folds.len()
     }
 
-    /// How many arrows there will be.
+    /// Returns the resulting edge count.
     fn arrows(&self, graph: &FlowGraph) -> usize {
         let place = |at: usize| self.of_box[at].map_or((true, at), |fold| (false, fold));
         let ends = graph.arrows().map(|(_, from, to, _)| (place(from.index()), place(to.index())));
@@ -154,16 +154,16 @@ impl Groups {
     }
 }
 
-/// Puts the boxes that do not stay together: by service, the largest service by callers if it has
-/// nearly all, and the lightest together if there would be too many.
-fn put_together(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max: usize) -> Groups {
-    let folded = stays.iter().filter(|it| !**it).count();
+/// Groups the nodes that are not retained by service. The largest service is split by caller if it
+/// has nearly all of them, and the lightest groups are merged if there are too many.
+fn group_collapsed(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max: usize) -> Groups {
+    let folded = stays.iter().filter(|is_retained| !**is_retained).count();
     let mut sizes: HashMap<Option<&str>, usize> = HashMap::new();
     for (_, flow_box) in graph.boxes().filter(|(id, _)| !stays[id.index()]) {
         *sizes.entry(flow_box.owner.first().map(String::as_str)).or_default() += 1;
     }
     let is_divided = |service: Option<&str>| {
-        sizes.get(&service).is_some_and(|it| it * DIVIDED_PARTS > folded * (DIVIDED_PARTS - 1))
+        sizes.get(&service).is_some_and(|size| size * DIVIDED_PARTS > folded * (DIVIDED_PARTS - 1))
     };
     let above = match graph.boxes().any(|(_, it)| is_divided(it.owner.first().map(String::as_str)))
     {
@@ -197,10 +197,10 @@ fn put_together(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max: u
     let mut others = if largest.len() > folds_max { folds_max - 1 } else { largest.len() };
     if graph.boxes().any(|(_, it)| it.calls > 0) {
         let is_heavy = |(_, named): &&(usize, &Named)| heavy[named] >= LIGHT;
-        let weighty = largest.iter().take_while(is_heavy).count();
-        // One alone would only lose its name.
-        if weighty + 1 < largest.len() {
-            others = others.min(weighty);
+        let heavy_count = largest.iter().take_while(is_heavy).count();
+        // Merging a single group would only hide its name.
+        if heavy_count + 1 < largest.len() {
+            others = others.min(heavy_count);
         }
     }
     let own: HashMap<&Named, usize> =
@@ -211,12 +211,12 @@ fn put_together(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max: u
     }
     let of_box = named
         .iter()
-        .map(|named| named.as_ref().map(|it| own.get(it).copied().unwrap_or(others)))
+        .map(|named| named.as_ref().map(|key| own.get(key).copied().unwrap_or(others)))
         .collect();
     Groups { of_box, folds }
 }
 
-/// For each box the one that stays and leads to it by the fewest arrows.
+/// Returns, for each node, the retained node that reaches it in the fewest edges.
 fn nearest_kept(graph: &FlowGraph, stays: &[bool]) -> Vec<Option<usize>> {
     let next = followers(graph);
     let mut above: Vec<Option<usize>> =
@@ -235,7 +235,7 @@ fn nearest_kept(graph: &FlowGraph, stays: &[bool]) -> Vec<Option<usize>> {
     above
 }
 
-/// How much each box matters: its part of all time, and of all failures.
+/// Returns the weight of each node, from its share of total time and of failures.
 fn weights(graph: &FlowGraph, depths: &[usize]) -> Vec<f64> {
     let all_ns = graph.boxes().map(|(_, it)| it.latency.sum_ns()).max().unwrap_or(0) as f64;
     let calls = graph.boxes().map(|(_, it)| it.calls).max().unwrap_or(0) as f64;
@@ -255,13 +255,13 @@ fn weights(graph: &FlowGraph, depths: &[usize]) -> Vec<f64> {
         .map(|(id, flow_box)| {
             let time = flow_box.latency.sum_ns() as f64 / all_ns.max(1.0);
             let failed = graph.failures(id) as f64 / failures.max(1) as f64;
-            // Where nothing took time, as with branches, the number decides.
+            // Call count breaks ties between nodes without time, such as branches.
             time + FAILURES * failed + flow_box.calls as f64 / calls * 1e-6
         })
         .collect()
 }
 
-/// How many arrows lead from where the chart begins to each box.
+/// Returns each node's distance, in edges, from the entry points.
 fn depths(graph: &FlowGraph) -> Vec<usize> {
     let next = followers(graph);
     let mut has_caller = vec![false; next.len()];
@@ -271,7 +271,7 @@ fn depths(graph: &FlowGraph) -> Vec<usize> {
     let mut depths = vec![usize::MAX; next.len()];
     let mut order: Vec<usize> = (0..next.len()).collect();
     order.order_by_key(|at| (has_caller[*at], *at));
-    // A ring has no beginning: its first box is taken as one.
+    // A cycle has no entry point, so use its first node.
     for start in order {
         if depths[start] != usize::MAX {
             continue;
@@ -290,7 +290,7 @@ fn depths(graph: &FlowGraph) -> Vec<usize> {
     depths
 }
 
-/// For each box those that its arrows lead to, the most time first.
+/// Returns the successors of each node, by descending time.
 fn followers(graph: &FlowGraph) -> Vec<Vec<usize>> {
     let mut next: Vec<Vec<(u128, usize)>> = vec![Vec::new(); graph.box_count()];
     for (_, from, to, arrow) in graph.arrows().filter(|(_, from, to, _)| from != to) {

@@ -1,9 +1,9 @@
-//! Folds a graph until it fits a screen: the boxes that matter stay, the others become a few boxes
-//! that say how many they stand for, how many calls and how much time.
+//! Collapses a graph until it fits a screen. Important nodes are retained; the others become a few
+//! group nodes that show their member count, call count and time.
 //!
-//! What stays is what takes most of the time, and what fails most; in a chart that measured nothing,
-//! what stands nearest to where it begins. The rest is put together by service, or, where one service
-//! has nearly everything, by what calls it. Nothing is left out: a fold knows its [members](Fold).
+//! The retained nodes are those with the most time and the most errors or, in a chart without
+//! measurements, those closest to the entry points. The rest are grouped by service, or by caller
+//! if one service owns nearly all of them. Nothing is dropped: a group lists its [members](Fold).
 
 mod build;
 mod choose;
@@ -14,19 +14,18 @@ use crate::graph::flow_graph::FlowGraph;
 pub use crate::graph::folded_box::{Fold, Member};
 use crate::input::from_trace::near_names;
 
-/// So many boxes can be read on a laptop without zooming in.
+/// Default node limit: the number of nodes that are legible on a laptop without zooming.
 pub const BOXES_MAX: usize = 40;
 
-/// How a graph is folded.
+/// Options for collapsing a graph.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct FoldOptions {
-    /// The most boxes that there may be, folds among them; [`BOXES_MAX`].
+    /// Maximum number of nodes, including collapsed groups; defaults to [`BOXES_MAX`].
     pub boxes_max: usize,
-    /// How many calls away from where the chart begins a box may be that is not folded.
+    /// Maximum call depth of a retained node, from the chart's entry points.
     pub depth_max: Option<usize>,
-    /// What is shown with all that it holds: a fold or a service by its name, or a box, with what it
-    /// calls.
+    /// Names to expand fully: a collapsed group, a service, or a node with its callees.
     pub open: Vec<String>,
 }
 
@@ -36,21 +35,21 @@ impl Default for FoldOptions {
     }
 }
 
-/// Something that is to be opened is not there.
+/// Error: a name to expand matches nothing.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[error("there is no fold, service or box {name:?} to open; nearest names: {}", near.join(", "))]
 pub struct NothingToOpen {
-    /// What was asked for.
+    /// The requested name.
     pub name: String,
-    /// Names that look like it, best first.
+    /// Similar names, best match first.
     pub near: Vec<String>,
 }
 
 impl FlowGraph {
-    /// The same graph with no more boxes than `options` allow; as it is if it has no more.
+    /// Collapses the graph to the node limit in `options`. A graph within the limit is unchanged.
     ///
     /// # Errors
-    /// When there is nothing of a name that is to be opened.
+    /// Fails if a name to expand matches nothing.
     pub fn folded(&self, options: &FoldOptions) -> Result<FlowGraph, NothingToOpen> {
         let opened = choose::opened(self, &options.open).map_err(|name| {
             let names = self.boxes().flat_map(|(_, it)| {

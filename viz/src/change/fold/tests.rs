@@ -1,9 +1,9 @@
-//! What stays, what is folded, and that nothing is lost on the way.
+//! Tests of collapsing: which nodes are retained, which are grouped, and that nothing is lost.
 
 use super::*;
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowBox};
 
-/// A service in front, which calls `services` others with `each` operations each; the first ones
+/// A front-end service that calls `services` others with `each` operations each; the first ones
 /// take most of the time.
 fn shop(services: usize, each: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("shop");
@@ -58,7 +58,7 @@ fn a_graph_that_fits_stays_as_it_is() {
 }
 
 #[test]
-fn what_takes_the_time_stays_and_the_rest_is_counted_by_service() {
+fn hot_nodes_are_retained_and_the_rest_collapse_by_service() {
     for (services, each) in [(3, 14), (5, 200), (200, 5), (1, 1_000), (1_000, 1)] {
         let folded = folded(&shop(services, each), FoldOptions::default());
         let count = folded.box_count();
@@ -70,16 +70,16 @@ fn what_takes_the_time_stays_and_the_rest_is_counted_by_service() {
 }
 
 #[test]
-fn a_fold_says_how_long_it_took_as_seen_from_outside() {
+fn group_duration_excludes_internal_calls() {
     let mut graph = shop(1, 100);
-    // One of the last ones calls another one of them: its time is in that of its caller.
+    // One collapsed node calls another, whose time is included in the caller's.
     let ends = ["op 0 98", "op 0 99"].map(|name| graph.find_identity(name).unwrap());
     let mut inner = Arrow::new(ArrowKind::Call);
     inner.record(4_500);
     inner.record(4_500);
     let front = graph.find_identity("GET /").unwrap();
     let before: u128 =
-        graph.arrows_between(front, ends[1]).map(|it| graph.arrow(it).latency.sum_ns()).sum();
+        graph.arrows_between(front, ends[1]).map(|edge| graph.arrow(edge).latency.sum_ns()).sum();
     assert_eq!(before, 9_000);
     graph.add_arrow(ends[0], ends[1], inner);
     let folded = folded(&graph, FoldOptions { boxes_max: 10, ..FoldOptions::default() });
@@ -90,7 +90,7 @@ fn a_fold_says_how_long_it_took_as_seen_from_outside() {
     assert!(note.contains("together"), "{note}");
 }
 
-/// Boxes of a chain, each calling the next one, and all of them a helper that takes no time.
+/// A chain of nodes, each calling the next and a helper that takes no time.
 fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("chain");
     let mut add = |name: String, ns: u64| {
@@ -115,7 +115,7 @@ fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
 }
 
 #[test]
-fn folds_that_took_no_time_stand_aside_without_arrows() {
+fn negligible_groups_are_detached() {
     let folded = folded(&chain_with_helpers(10, 50), FoldOptions::default());
     let [fold] = folded.folds() else { panic!("{:?}", folded.folds()) };
     assert_eq!(fold.members.len(), 60 - (folded.box_count() - 1));
@@ -125,7 +125,7 @@ fn folds_that_took_no_time_stand_aside_without_arrows() {
 }
 
 #[test]
-fn a_fold_that_something_hangs_on_keeps_its_arrows() {
+fn a_group_that_connects_other_nodes_keeps_its_edges() {
     let mut graph = chain_with_helpers(10, 50);
     let last = graph.find_identity("helper 49").unwrap();
     let mut behind =
@@ -142,7 +142,7 @@ fn a_fold_that_something_hangs_on_keeps_its_arrows() {
 }
 
 #[test]
-fn folds_open_by_name() {
+fn groups_expand_by_name() {
     let graph = shop(6, 50);
     let closed = folded(&graph, FoldOptions::default());
     let last = "op 5 49";
@@ -165,7 +165,7 @@ fn folds_open_by_name() {
 }
 
 #[test]
-fn depth_folds_what_is_far_away() {
+fn depth_limit_collapses_distant_nodes() {
     let mut graph = FlowGraph::new("");
     let ids: Vec<BoxId> = (0..10)
         .map(|at| {
@@ -202,8 +202,8 @@ fn folds_are_data_for_other_programs() {
 }
 
 #[test]
-fn many_services_that_all_call_each_other_are_no_knot() {
-    // Each of ten services that matter calls each of thirty that do not.
+fn densely_connected_services_stay_legible() {
+    // Each of ten heavy services calls each of thirty light ones.
     let mut graph = FlowGraph::new("knot");
     let mut add = |service: String, ns: u64| {
         let name = format!("GET /{service}");

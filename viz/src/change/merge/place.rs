@@ -1,4 +1,4 @@
-//! Boxes by what they are, in whatever cluster they stand.
+//! Node lookup by identity, regardless of the enclosing cluster.
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use raftlens_tracer::sorting::Order as _;
 
 use crate::graph::flow_graph::{ArrowId, BoxId, FlowGraph};
 
-/// The box of each identity.
+/// Maps identities to nodes.
 #[derive(Debug, Default)]
 pub(super) struct Places(HashMap<String, BoxId>);
 
@@ -15,7 +15,7 @@ impl Places {
         self.0.get(identity).copied()
     }
 
-    /// The box of an identity, or a new one.
+    /// Returns the node for an identity, creating it if needed.
     pub(super) fn get_or(&mut self, identity: &str, make: impl FnOnce() -> BoxId) -> BoxId {
         match self.get(identity) {
             Some(id) => id,
@@ -24,7 +24,7 @@ impl Places {
     }
 }
 
-/// All arrows from one box to another, in their order.
+/// Returns all edges from one node to another, in order.
 pub(super) fn arrows(graph: &FlowGraph, from: BoxId, to: BoxId) -> Vec<ArrowId> {
     let mut arrows: Vec<ArrowId> = graph.arrows_between(from, to).collect();
     arrows.order();

@@ -1,4 +1,4 @@
-//! What each view says of a box and of an arrow, and how the three together are drawn.
+//! Tests of merging: the presence of each node and edge in each view, and the merged drawing.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -98,11 +98,11 @@ fn each_part_says_which_views_have_it() {
 }
 
 #[test]
-fn views_that_were_not_asked_deny_nothing() {
+fn omitted_views_mark_nothing_as_absent() {
     let chart = Chart::parse(CHART).unwrap();
     let documented = std::slice::from_ref(&chart);
     let alone = merge("", &Views { documented, source: None, run: None });
-    assert!(drawn(&alone).values().all(|it| *it == Provenance::Unsaid));
+    assert!(drawn(&alone).values().all(|provenance| *provenance == Provenance::Unsaid));
     let source = source();
     let graph = merge("", &Views { documented, source: Some(&source), run: None });
     let said: Vec<_> =
@@ -118,7 +118,7 @@ fn views_that_were_not_asked_deny_nothing() {
 }
 
 #[test]
-fn charts_that_share_boxes_become_one() {
+fn charts_with_shared_nodes_are_merged() {
     let one = Chart::parse(CHART).unwrap();
     let two = Chart::parse(
         r#"digraph d { a [id="Peer::read_local"]; b [id="Peer::inspect"]; a -> b [class="call"]; }"#,

@@ -1,10 +1,10 @@
-//! The conditions of `#if`: numbers, `defined`, names, `!`, `&&`, `||`, `==` and `!=`.
+//! Evaluates `#if` conditions: numbers, `defined`, identifiers, `!`, `&&`, `||`, `==` and `!=`.
 
 use super::fault;
 use super::macros::{Macros, name_length};
 use crate::dot::read::DotFault;
 
-/// Deepest parentheses, and longest chain of names that stand for names.
+/// Maximum depth of parentheses, and of macro alias chains.
 const MAX_DEPTH: usize = 50;
 
 /// Whether a condition holds.
@@ -101,7 +101,7 @@ impl<'a> Reader<'a> {
             let is_closed = !in_parentheses || self.take(")");
             return is_closed.then(|| i64::from(self.macros.get(name).is_some()));
         }
-        // A name stands for its value; one that has none is zero.
+        // An identifier evaluates to its value, or to zero if it has none.
         let Some(found) = self.macros.get(name) else { return Some(0) };
         let mut inner = Reader { rest: &found.body, macros: self.macros, depth: self.depth };
         let value = inner.either();

@@ -1,35 +1,35 @@
-//! Puts macros in place: in code, and in the later lines of a string that spans several.
+//! Macro expansion, in code and in the continuation lines of a multi-line string.
 //!
-//! As in C, a macro is not expanded inside of itself, so expansion always ends; how much it makes is
-//! bounded.
+//! As in C, a macro is not expanded recursively, so expansion terminates. Output size is bounded.
 
 use super::lines::{State, spans};
 use super::macros::{Macro, Macros, name_length};
 use super::{MAX_LENGTH, too_long};
 use crate::dot::read::DotFault;
 
-/// Deepest nesting of macros in macros.
+/// Maximum macro nesting depth.
 const MAX_DEPTH: usize = 64;
-/// Longest text that one line may become.
+/// Maximum length of an expanded line, in bytes.
 const MAX_LINE: usize = 16 << 20;
 
-/// What became of a line.
+/// The result of expanding a line.
 pub(super) enum Done {
-    /// It names no macro.
+    /// The line uses no macro.
     Same,
-    /// It became this.
+    /// The expanded line.
     Expanded(String),
-    /// The arguments of a macro go on in the next line; this is the line if they do not.
+    /// A macro's arguments may continue on the next line; holds the fallback if they do not.
     NeedsMore(String),
 }
 
-/// Expands one line; `state` is that at its beginning, then at its end.
+/// Expands one line, advancing `state` from its start to its end.
 pub(super) fn line(text: &str, state: &mut State, macros: &Macros) -> Result<Done, DotFault> {
     let mut expander =
         Expander { macros, hidden: Vec::new(), made: 0, is_open: false, used: false };
     let mut out = String::with_capacity(text.len());
     let mut failed = None;
-    // A string that began in an earlier line is text to cpp, and charts rely on that.
+    // cpp treats the continuation of a multi-line string as code to expand, and charts rely on
+    // that.
     let mut is_continued = *state == State::String;
     spans(text, state, |part, state| {
         let is_expanded = match state {
@@ -57,7 +57,7 @@ struct Expander<'a> {
     // Macros that are being expanded.
     hidden: Vec<&'a str>,
     made: usize,
-    // A list of arguments has no end.
+    // Whether an argument list is unterminated.
     is_open: bool,
     used: bool,
 }
@@ -69,7 +69,8 @@ impl<'a> Expander<'a> {
         while let Some(first) = rest.chars().next() {
             let length = name_length(rest);
             if length == 0 {
-                // A number with letters is no name, and a backslash keeps its letter: `\l`.
+                // A number with a suffix is not an identifier, and an escape such as `\l` stays
+                // intact.
                 let length = match first {
                     '\\' => 1 + rest[1..].chars().next().map_or(0, char::len_utf8),
                     _ if first.is_ascii_digit() => number_length(rest),
@@ -86,7 +87,7 @@ impl<'a> Expander<'a> {
         Ok(())
     }
 
-    /// A name and what follows it; gives back what follows the macro.
+    /// Expands an identifier and any arguments; returns the remaining text.
     fn name<'t>(
         &mut self,
         name: &str,
@@ -132,7 +133,7 @@ impl<'a> Expander<'a> {
         self.macros.get(name).is_some_and(|found| found.parameters.is_some())
     }
 
-    /// What a macro stands for, with the macros in it, but without itself.
+    /// Expands a macro's body, with that macro itself disabled.
     fn body(&mut self, name: &'a str, body: &str, out: &mut String) -> Result<(), DotFault> {
         self.used = true;
         self.made += body.len();
@@ -157,7 +158,7 @@ impl<'a> Expander<'a> {
         failed.map_or(Ok(()), Err)
     }
 
-    /// The body of a macro with its arguments in place; `#x` puts one into quotes, `##` joins.
+    /// Substitutes arguments into a macro body; `#x` stringifies and `##` concatenates.
     fn substituted(
         &mut self,
         found: &Macro,
@@ -173,7 +174,7 @@ impl<'a> Expander<'a> {
                 let name = &rest[..length];
                 rest = &rest[length..];
                 match index(name) {
-                    // Beside `##` an argument stays as it was given.
+                    // An operand of `##` is not expanded.
                     Some(at) if rest.trim_start().starts_with("##") || out.ends_with('\u{0}') => {
                         pop_mark(&mut out);
                         out.push_str(&arguments[at]);
@@ -199,7 +200,7 @@ impl<'a> Expander<'a> {
                 rest = &after[name_length(after)..];
             } else {
                 pop_mark(&mut out);
-                // A string in the body is not looked into.
+                // Strings in the body are not scanned.
                 let length = match first {
                     '"' => string_length(rest),
                     '\\' => 1 + rest[1..].chars().next().map_or(0, char::len_utf8),
@@ -217,7 +218,7 @@ impl<'a> Expander<'a> {
     }
 }
 
-/// Removes the mark of `##`.
+/// Removes the `##` operator.
 fn pop_mark(out: &mut String) {
     if out.ends_with('\u{0}') {
         out.pop();
@@ -241,7 +242,7 @@ fn string_length(text: &str) -> usize {
     text.len()
 }
 
-/// The arguments up to the parenthesis that closes them, and what follows it.
+/// Parses arguments up to the closing parenthesis; also returns the remaining text.
 fn arguments(text: &str) -> Option<(Vec<String>, &str)> {
     let mut arguments = vec![String::new()];
     let mut depth = 0usize;
@@ -272,7 +273,7 @@ fn arguments(text: &str) -> Option<(Vec<String>, &str)> {
     None
 }
 
-/// As many arguments as a macro takes; the last one of a variadic macro takes in the rest.
+/// Matches arguments to parameters; a variadic macro's last parameter takes the rest.
 fn matched(given: Vec<String>, takes: usize, is_variadic: bool) -> Option<Vec<String>> {
     let mut given = given;
     if takes == 0 {

@@ -1,8 +1,8 @@
-//! Lines with their continuations, and what of them is string or comment.
+//! Joins continuation lines and tracks which text is inside a string or comment.
 
 use std::borrow::Cow;
 
-/// What the end of a line is inside of.
+/// The lexical state at the end of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum State {
     Code,
@@ -10,21 +10,21 @@ pub(super) enum State {
     Comment,
 }
 
-/// A line, with those joined to it by a backslash at their ends.
+/// A logical line, with backslash continuations joined.
 #[derive(Clone, Debug)]
 pub(super) struct Line<'t> {
     /// Number of its first line in the file, from 1.
     pub(super) number: usize,
-    /// How many lines of the file it is.
+    /// Number of physical lines.
     pub(super) count: usize,
     /// Without line ends.
     pub(super) text: Cow<'t, str>,
-    // Length of the part that was there before other lines were taken in.
+    // Length before any following lines were appended.
     own: usize,
 }
 
 impl Line<'_> {
-    /// Takes in the next line, for the arguments of a macro.
+    /// Appends the next line, to complete a macro's arguments.
     pub(super) fn join(&mut self, more: &Line<'_>) {
         let text = self.text.to_mut();
         text.push(' ');
@@ -32,7 +32,7 @@ impl Line<'_> {
         self.count += more.count;
     }
 
-    /// The line as it was before others were taken in.
+    /// Returns the line without the appended lines.
     pub(super) fn cut(mut self) -> Self {
         self.text = Cow::Owned(self.text[..self.own].to_owned());
         self.count = 1;
@@ -76,21 +76,20 @@ impl<'t> Lines<'t> {
         }
     }
 
-    /// Passes over lines up to the one behind the line `number`, if they were not read yet.
+    /// Skips any unread lines up to and including line `number`.
     pub(super) fn next_after(&mut self, number: usize) {
         while self.number <= number && self.next().is_some() {}
     }
 }
 
-/// The state behind a line.
+/// Returns the lexical state after a line.
 pub(super) fn after(text: &str, state: State) -> State {
     let mut state = state;
     spans(text, &mut state, |_, _| {});
     state
 }
 
-/// Calls `visit` for each stretch of the line with what it is; a comment to the end of the line is
-/// a comment.
+/// Calls `visit` with each span of the line and its lexical kind. Line comments count as comments.
 pub(super) fn spans<'t>(text: &'t str, state: &mut State, mut visit: impl FnMut(&'t str, State)) {
     let bytes = text.as_bytes();
     let (mut start, mut at) = (0, 0);

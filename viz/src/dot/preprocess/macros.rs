@@ -1,18 +1,18 @@
-//! Definitions of macros.
+//! Macro definitions.
 
 use std::collections::HashMap;
 
 use super::fault;
 use crate::dot::read::DotFault;
 
-/// What a name stands for.
+/// A macro definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Macro {
-    /// Names of its arguments; `None` for a macro without parentheses.
+    /// Parameter names; `None` for an object-like macro.
     pub(super) parameters: Option<Vec<String>>,
-    /// Whether the last argument takes in all that follow.
+    /// Whether the last parameter takes all remaining arguments.
     pub(super) is_variadic: bool,
-    /// What it becomes.
+    /// Replacement text.
     pub(super) body: String,
 }
 
@@ -31,7 +31,7 @@ impl Macros {
         self.by_name.get(name)
     }
 
-    /// A macro with its name as it is kept.
+    /// Returns a macro with its stored name.
     pub(super) fn get_key(&self, name: &str) -> Option<(&str, &Macro)> {
         self.by_name.get_key_value(name).map(|(name, found)| (name.as_str(), found))
     }
@@ -40,7 +40,7 @@ impl Macros {
         self.by_name.remove(what.split_whitespace().next().unwrap_or(""));
     }
 
-    /// Takes `NAME body` or `NAME(a, b) body`.
+    /// Parses and adds `NAME body` or `NAME(a, b) body`.
     pub(super) fn define(&mut self, what: &str) -> Result<(), DotFault> {
         let end = name_length(what);
         if end == 0 {
@@ -85,7 +85,7 @@ fn with_arguments(name: &str, rest: &str) -> Result<Macro, DotFault> {
     Ok(Macro { parameters: Some(parameters), is_variadic, body: body(rest) })
 }
 
-/// What a macro becomes, without a comment behind it.
+/// Returns the replacement text without a trailing comment.
 fn body(text: &str) -> String {
     let mut state = super::lines::State::Code;
     let mut out = String::new();

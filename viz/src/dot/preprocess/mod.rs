@@ -1,8 +1,9 @@
-//! Macros and included files in DOT, expanded before it is read; positions lead back to the files.
+//! C-style preprocessor for DOT, with a source map back to the original files.
 //!
-//! What GNU cpp does where charts rely on it: `#include`, `#define` with and without arguments,
-//! conditions, and macros in the later lines of a label that spans several. What it damages is left
-//! alone: letters beyond ASCII, and `//` inside quotes. A file without such lines is not touched.
+//! Implements the subset of GNU cpp that charts rely on: `#include`, object-like and function-like
+//! `#define`, conditionals, and macros in the continuation lines of a multi-line label. Unlike cpp,
+//! it preserves non-ASCII characters and `//` inside quotes. A file without directives is
+//! unchanged.
 
 mod condition;
 mod expand;
@@ -18,18 +19,19 @@ use macros::Macros;
 pub(crate) use source::Source;
 use source::Writer;
 
-/// Deepest chain of files that include each other.
+/// Maximum include depth.
 const MAX_DEPTH: usize = 40;
-/// Most files that are included in all.
+/// Maximum total number of included files.
 const MAX_INCLUDES: usize = 2_000;
-/// Longest text that files and macros may make, in bytes.
+/// Maximum output size, in bytes.
 pub(super) const MAX_LENGTH: usize = 512 << 20;
 
-/// The directives that make a file one for the preprocessor.
+/// The directives that enable preprocessing for a file.
 const DIRECTIVES: [&str; 10] =
     ["include", "define", "undef", "if", "ifdef", "ifndef", "elif", "else", "endif", "error"];
 
-/// Expands a file, if it has any directive; `file` is its path, `include` further folders.
+/// Preprocesses a file if it has any directive. `file` is its path, and `include` lists additional
+/// include directories.
 pub(crate) fn run(
     text: String,
     file: Option<&Path>,
@@ -46,7 +48,7 @@ pub(crate) fn run(
 
 /// The directive of a line and what follows it.
 fn directive(line: &str) -> Option<(&str, &str)> {
-    // A file may begin with a mark of byte order, an included one too.
+    // Any file, including an included one, may start with a byte order mark.
     let line = line.trim_start_matches('\u{feff}').trim_start();
     let rest = line.strip_prefix('#')?.trim_start();
     let end = rest.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(rest.len());
@@ -64,12 +66,12 @@ struct Run<'a> {
 /// One `#if` with its branches.
 struct Branch {
     line: usize,
-    /// Whether the branch that is being read counts.
+    /// Whether the current branch is active.
     is_live: bool,
-    /// Whether one of its branches has counted.
+    /// Whether any branch has been active.
     had_live: bool,
     had_else: bool,
-    /// Whether all around it counts.
+    /// Whether all enclosing branches are active.
     is_outer_live: bool,
 }
 
@@ -91,11 +93,11 @@ impl Run<'_> {
                 Some(("include", what)) if is_live => {
                     self.out.blank(index, line.number);
                     let (path, text) =
-                        self.find(what, path, depth).map_err(|it| at(line.number, it))?;
+                        self.find(what, path, depth).map_err(|fault| at(line.number, fault))?;
                     self.file(&text, Some(&path), depth + 1)?;
                 }
                 Some(("define", what)) if is_live => {
-                    self.macros.define(what).map_err(|it| at(line.number, it))?;
+                    self.macros.define(what).map_err(|fault| at(line.number, fault))?;
                 }
                 Some(("undef", what)) if is_live => self.macros.undefine(what),
                 Some(("error", what)) if is_live => {
@@ -104,7 +106,7 @@ impl Run<'_> {
                 Some(("include" | "define" | "undef" | "error", _)) => {}
                 Some((word, what)) => {
                     self.branch(&mut branches, word, what, line.number)
-                        .map_err(|it| at(line.number, it))?;
+                        .map_err(|fault| at(line.number, fault))?;
                 }
                 None if is_live => {
                     let taken = self.text(line, &mut lines, &mut state);
@@ -125,14 +127,15 @@ impl Run<'_> {
         }
     }
 
-    /// A line that is no directive. A macro whose arguments go on in the next lines takes them in.
+    /// Processes a non-directive line, consuming following lines if a macro's arguments continue
+    /// there.
     fn text<'t>(
         &self,
         line: Line<'t>,
         lines: &mut Lines<'t>,
         state: &mut State,
     ) -> Result<(Line<'t>, Option<String>), (usize, DotFault)> {
-        /// Most lines that the arguments of one macro may span.
+        /// Maximum number of lines that one macro's arguments may span.
         const MAX_LINES: usize = 100;
         let mut line = line;
         let mut next = *state;
@@ -156,7 +159,7 @@ impl Run<'_> {
                 }
                 expand::Done::NeedsMore(text) => match lines.next() {
                     Some(more) if directive(&more.text).is_none() => line.join(&more),
-                    // No end in sight: the name stays as it is, and so do the lines behind.
+                    // Unterminated: leave the name and the following lines unchanged.
                     Some(_) | None => {
                         *lines = before;
                         lines.next_after(number);
@@ -170,7 +173,8 @@ impl Run<'_> {
         Err((line.number, fault(what.into())))
     }
 
-    /// The included file that a directive names: beside the file first, then in the given folders.
+    /// Resolves an include: in the including file's directory first, then in the include
+    /// directories.
     fn find(
         &mut self,
         what: &str,
@@ -192,7 +196,7 @@ impl Run<'_> {
         let folders = std::iter::once(beside).chain(self.include.iter().map(PathBuf::as_path));
         for folder in folders {
             let path = folder.join(name);
-            // Only files: a device or a folder of that name is passed over.
+            // Regular files only: skip a device or directory with that name.
             if !path.is_file() {
                 continue;
             }
@@ -206,7 +210,7 @@ impl Run<'_> {
         Err(fault(format!("#include \"{name}\": there is no such file; {hint}")))
     }
 
-    /// `#if` and what belongs to it.
+    /// Handles `#if` and its related directives.
     fn branch(
         &self,
         branches: &mut Vec<Branch>,

@@ -1,30 +1,30 @@
-//! Text that was put together from files, with the way back to where each line stood.
+//! Preprocessed text with a source map from each line to its original file and line.
 
 use super::lines::Line;
 
-/// Where a stretch of the text came from; it reaches to the next one.
+/// The origin of a text range, which extends to the start of the next.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Origin {
-    /// First byte of the stretch.
+    /// Start offset in bytes.
     pub(crate) start: usize,
     /// Index of the file.
     pub(crate) file: usize,
     /// Line in that file, from 1.
     pub(crate) line: usize,
-    /// Whether the text is as in the file, so that columns and further lines can be told.
+    /// Whether the text is unchanged, so that columns and later lines map exactly.
     pub(crate) is_exact: bool,
 }
 
-/// Puts a [`Source`] together, line by line.
+/// Builds a [`Source`] line by line.
 #[derive(Debug, Default)]
 pub(super) struct Writer {
     source: Source,
-    // File and line that the text goes on with, as long as it is that of the file.
+    // The file and line that would continue the current exact range.
     goes_on: Option<(usize, usize)>,
 }
 
 impl Writer {
-    /// A further file; gives its index.
+    /// Registers a file and returns its index.
     pub(super) fn file(&mut self, name: Option<String>) -> usize {
         self.source.files.push(name);
         self.source.files.len() - 1
@@ -41,7 +41,7 @@ impl Writer {
         self.goes_on = Some((file, line + 1));
     }
 
-    /// A line as it is, or what macros made of it.
+    /// Appends a line, verbatim or expanded.
     pub(super) fn line(&mut self, file: usize, line: &Line<'_>, expanded: Option<String>) {
         let is_exact = expanded.is_none() && line.count == 1;
         self.origin(file, line.number, is_exact);
@@ -60,8 +60,8 @@ impl Writer {
         }
     }
 
-    /// The whole text; its last line ends if that of the file does, so that the end of the text is
-    /// no line that the file lacks.
+    /// Finishes the text. It ends with a newline only if the file does, so that the end of input
+    /// maps to an existing line.
     pub(super) fn finish(mut self, is_ended: bool) -> Source {
         if !is_ended && self.source.text.ends_with('\n') {
             self.source.text.pop();
@@ -73,16 +73,16 @@ impl Writer {
 /// Text to be read as DOT.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Source {
-    /// What is read.
+    /// The text to parse.
     pub(crate) text: String,
     /// Names of the files that it came from; `None` for a text without one.
     pub(crate) files: Vec<Option<String>>,
-    /// By their start; empty for a text that is one file as it is.
+    /// Sorted by start; empty for a single unmodified file.
     pub(crate) origins: Vec<Origin>,
 }
 
 impl Source {
-    /// A file as it is.
+    /// Wraps an unmodified file.
     pub(crate) fn plain(text: impl Into<String>, file: Option<&str>) -> Source {
         let files = vec![file.map(str::to_owned)];
         Source { text: text.into(), files, origins: Vec::new() }

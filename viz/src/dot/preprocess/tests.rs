@@ -1,4 +1,4 @@
-//! What macros become, what is left alone, and where errors point.
+//! Tests of macro expansion, preserved text and error locations.
 
 use super::*;
 
@@ -7,7 +7,7 @@ fn expanded(text: &str) -> String {
 }
 
 #[test]
-fn macros_are_put_in_place() {
+fn macros_are_expanded() {
     let table = [
         ("#define A b\nA AA \"A\" A1", "b AA \"A\" b1".replace("b1", "A1")),
         ("#define f(x, y) <x> y: x\nf(a, (b, c)) f", "<a> (b, c): a f".to_owned()),
@@ -51,7 +51,7 @@ fn a_file_without_directives_is_left_alone() {
 }
 
 #[test]
-fn places_lead_back_to_the_files() {
+fn positions_map_to_the_original_files() {
     let folder = std::env::temp_dir().join(format!("raftlens-preprocess-{}", std::process::id()));
     std::fs::create_dir_all(folder.join("styles")).unwrap();
     std::fs::write(folder.join("styles/styles.h"), "#define red color=\"red\"\nnode [shape=box\n")
@@ -88,7 +88,7 @@ fn places_lead_back_to_the_files() {
 
 #[test]
 fn expansion_is_bounded() {
-    // Every macro is ten of the one before: a billion in the end.
+    // Each macro expands to ten of the previous one, a billion in total.
     let mut text = "#define a0 xxxxxxxxxx\n".to_owned();
     for level in 1..10 {
         let ten = format!("a{} ", level - 1).repeat(10);

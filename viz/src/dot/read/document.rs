@@ -1,33 +1,34 @@
-//! A DOT graph with its defaults applied: nodes, edges and subgraphs, as cgraph would hold them.
+//! A DOT graph with defaults applied: nodes, edges and subgraphs, following cgraph's model.
 //!
-//! Defaults are taken when a node or edge is made, from the subgraph in which that happens; a later
-//! `node[...]` changes only later nodes. A node belongs to every subgraph that names it.
+//! A node or edge takes its defaults from the subgraph in which it is created; a later `node[...]`
+//! affects only later nodes. A node belongs to every subgraph that mentions it.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
 use super::error::DotFault;
 
-/// Most nodes, and most groups: what each takes in memory is a hundred times what it takes in the file.
+/// Maximum number of nodes, and of subgraphs. Each takes a hundred times more space in memory than
+/// in the file.
 const MAX_NODES: usize = 1_000_000;
-/// Most arrows, also those that groups make between each other.
+/// Maximum number of edges, including those generated between subgraphs.
 const MAX_EDGES: usize = 2_000_000;
-/// Most attributes with a default; DOT has about 180.
+/// Maximum number of attributes with a default; DOT has about 180.
 const MAX_DEFAULTS: usize = 250;
 
 /// The value of an attribute.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Value {
-    /// Text as Graphviz takes it: quotes undone, backslashes not.
+    /// The unquoted text, with backslash escapes preserved, as in Graphviz.
     pub(crate) text: Rc<str>,
     /// Written in angle brackets.
     pub(crate) is_html: bool,
 }
 
-/// Attributes in the order of the file; of two with one name the later counts.
+/// Attributes in file order; for duplicate names, the last wins.
 pub(crate) type Attributes = Vec<(Rc<str>, Value)>;
 
-/// Own attributes on top of defaults that many share.
+/// An element's own attributes, layered over shared defaults.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Shared {
     own: Attributes,
@@ -35,14 +36,14 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// The value that counts.
+    /// Returns the effective value.
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
         let own = self.own.iter().rev().find(|(key, _)| &**key == name);
         let found = own.or_else(|| self.defaults.iter().find(|(key, _)| &**key == name));
         found.map(|(_, value)| value)
     }
 
-    /// Name and value of everything that counts, defaults first.
+    /// Returns all effective attributes, defaults first.
     pub(crate) fn all(&self) -> Attributes {
         let mut all = (*self.defaults).clone();
         for (key, value) in &self.own {
@@ -64,7 +65,7 @@ pub(crate) struct Node {
 pub(crate) struct EdgeEnd {
     /// Index of the node.
     pub(crate) node: usize,
-    /// What stands behind the colon: a port, a compass point, or both.
+    /// The text after the colon: a port, a compass point, or both.
     pub(crate) port: Option<Rc<str>>,
 }
 
@@ -79,12 +80,12 @@ pub(crate) struct Edge {
 /// A subgraph; the first one is the graph itself.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Subgraph {
-    /// Its name; one that no file can hold where it has none.
+    /// Its name. An anonymous subgraph gets one that cannot occur in a file.
     pub(crate) name: Rc<str>,
     pub(crate) is_anonymous: bool,
-    /// What was said of it, and what it inherits from the graphs around it.
+    /// Its own and inherited attributes.
     pub(crate) attributes: Attributes,
-    /// What was said of itself alone.
+    /// Its own attributes only.
     pub(crate) own: Attributes,
     pub(crate) parent: usize,
     pub(crate) children: Vec<usize>,
@@ -101,7 +102,7 @@ impl Subgraph {
     }
 }
 
-/// Which defaults a statement sets.
+/// The target of an attribute statement.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Kind {
     Graph,
@@ -118,11 +119,11 @@ pub(crate) struct Document {
     pub(crate) edges: Vec<Edge>,
     /// The graph itself, then its subgraphs in the order of their first mention.
     pub(crate) subgraphs: Vec<Subgraph>,
-    /// Graphs behind the first one in the file.
+    /// Number of graphs after the first in the file.
     pub(crate) more_graphs: u64,
     by_name: HashMap<Rc<str>, usize>,
     sub_by_name: HashMap<(usize, Rc<str>), usize>,
-    // Edges that may not be doubled: all of a strict graph, and those with a `key`.
+    // Edges that must be unique: all edges of a strict graph, and those with a `key`.
     single: HashMap<(usize, usize, Rc<str>), usize>,
 }
 
@@ -183,7 +184,7 @@ impl Document {
         Ok(())
     }
 
-    /// Whether there is room for what was made last.
+    /// Checks the size limits after an insertion.
     pub(super) fn check_room(&self) -> Result<(), DotFault> {
         let counts = [("boxes", self.nodes.len()), ("groups", self.subgraphs.len())];
         match counts.into_iter().find(|(_, count)| *count > MAX_NODES) {
@@ -237,7 +238,7 @@ impl Document {
         index
     }
 
-    /// Attributes of a node's own.
+    /// Sets a node's own attributes.
     pub(super) fn set_node(&mut self, node: usize, list: &Attributes) {
         let own = &mut self.nodes[node].attributes.own;
         for (key, value) in list {
@@ -274,7 +275,7 @@ impl Document {
         list: &Attributes,
     ) {
         if self.is_strict || key.is_some() {
-            // In a strict graph keys do not tell edges apart.
+            // In a strict graph, keys do not distinguish edges.
             let key = if self.is_strict { "".into() } else { key.cloned().unwrap_or_default() };
             let ends = match self.is_directed {
                 true => (tail.node, head.node),
@@ -298,7 +299,7 @@ impl Document {
         self.edges.push(Edge { tail: tail.clone(), head: head.clone(), attributes });
     }
 
-    /// All nodes of a subgraph and of those in it, in the order in which they were made.
+    /// Returns all nodes of a subgraph and its descendants, in creation order.
     pub(crate) fn members(&self, subgraph: usize) -> BTreeSet<usize> {
         let mut members = BTreeSet::new();
         let mut open = vec![subgraph];

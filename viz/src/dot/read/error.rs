@@ -1,4 +1,4 @@
-//! Why a DOT file could not be read: what was wrong, where, and what to do.
+//! DOT parse errors, each with a cause, a location and a suggested fix.
 
 use std::fmt;
 
@@ -6,69 +6,69 @@ use thiserror::Error;
 
 use super::parser::MAX_DEPTH;
 
-/// A fault with its place in the file as it was written, before macros were expanded.
+/// A DOT error, located in the original file before macro expansion.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[error("{}line {line}, column {column}: {fault}", in_file(file))]
 pub struct DotError {
-    /// The file, where its name is known: an included one has a name of its own.
+    /// The file name, if known. For an error in an included file, that file's name.
     pub file: Option<String>,
     /// Line in that file, from 1.
     pub line: usize,
-    /// Column in characters, from 1. Where a macro was expanded, 1.
+    /// Column in characters, from 1. It is 1 where a macro was expanded.
     pub column: usize,
-    /// What is wrong there.
+    /// The cause.
     pub fault: DotFault,
 }
 
-/// What is wrong with a DOT file.
+/// The cause of a DOT error.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum DotFault {
-    /// Another word was due.
+    /// An unexpected token.
     #[error("found {found} where {expected} should be")]
     Unexpected {
-        /// What stands there.
+        /// The token found.
         found: String,
-        /// What may stand there.
+        /// The tokens allowed here.
         expected: &'static str,
     },
-    /// A string, HTML label or comment without its end.
+    /// An unterminated string, HTML label or comment.
     #[error("{what} that begins here has no end: close it with {close}")]
     Unterminated {
-        /// What was begun.
+        /// The unterminated construct.
         what: &'static str,
-        /// What ends it.
+        /// The missing delimiter.
         close: &'static str,
     },
-    /// A character that no DOT file has outside of strings.
+    /// A character that is invalid outside strings.
     #[error("the character {character:?} has no meaning here: put the name into quotes")]
     Character {
-        /// Which one.
+        /// The invalid character.
         character: char,
     },
-    /// The arrow of the other kind of graph.
+    /// The edge operator does not match the graph type.
     #[error("found `{found}`: arrows of this kind of graph are written `{expected}`")]
     WrongArrow {
-        /// What stands there.
+        /// The operator found.
         found: &'static str,
-        /// What should stand there.
+        /// The operator expected.
         expected: &'static str,
     },
     /// No graph at all.
     #[error("there is no graph here: a chart begins with `digraph NAME {{`")]
     NoGraph,
-    /// Not text.
+    /// The input is not UTF-8.
     #[error(
         "this is no text: byte {byte:#04x} is not UTF-8; save the file as UTF-8, or say charset=latin1 in it"
     )]
     NotUtf8 {
-        /// The first byte that cannot be.
+        /// The first invalid byte.
         byte: u8,
     },
-    /// Braces inside braces beyond any chart.
+    /// Braces are nested too deeply.
     #[error("groups are nested deeper than {MAX_DEPTH}: flatten them")]
     TooDeep,
-    /// A group of boxes that points at a group of boxes, and the product is beyond any picture.
+    /// Edges between subgraphs expand to more than the edge limit.
     #[error(
         "there are more than {most} arrows up to here, those between groups counted: draw a part of the graph"
     )]
@@ -76,15 +76,15 @@ pub enum DotFault {
         /// The limit.
         most: usize,
     },
-    /// More than any picture has room for.
+    /// Too many nodes or subgraphs.
     #[error("there are more than {most} {what} up to here: draw a part of the graph")]
     TooMany {
-        /// Boxes or groups.
+        /// The kind of element.
         what: &'static str,
         /// The limit.
         most: usize,
     },
-    /// More names of attributes in defaults than DOT has, by far.
+    /// Far more distinct default attributes than DOT defines.
     #[error(
         "more than {most} different attributes are set as defaults: remove those that DOT lacks"
     )]
@@ -92,10 +92,10 @@ pub enum DotFault {
         /// The limit.
         most: usize,
     },
-    /// A directive of the preprocessor that says nothing, or something that is not supported.
+    /// An empty or unsupported preprocessor directive.
     #[error("{what}")]
     Directive {
-        /// What is wrong and what to do.
+        /// The problem and a suggested fix.
         what: String,
     },
 }

@@ -1,12 +1,12 @@
-//! Cuts DOT text into tokens by the rules of Graphviz' scanner.
+//! DOT lexer, following the rules of the Graphviz scanner.
 //!
-//! Tokens borrow the text wherever it stands as it is meant; positions are byte offsets.
+//! Tokens borrow from the input unless they need unescaping or joining. Positions are byte offsets.
 
 use std::borrow::Cow;
 
 use super::error::DotFault;
 
-/// A fault and the byte where it is.
+/// An error with its byte offset.
 pub(super) type Fault = (usize, DotFault);
 
 /// One token.
@@ -14,7 +14,8 @@ pub(super) type Fault = (usize, DotFault);
 pub(super) enum Token<'a> {
     /// A name or number without quotes; may be a keyword.
     Word(&'a str),
-    /// A quoted string, joined over `+`. Backslashes stay: labels have their own rules for them.
+    /// A quoted string, concatenated across `+`. Backslashes are kept, because labels have their
+    /// own escape rules.
     Quoted(Cow<'a, str>),
     /// An HTML label without its outer angle brackets.
     Html(&'a str),
@@ -36,7 +37,7 @@ impl<'a> Lexer<'a> {
         Lexer { text, at }
     }
 
-    /// The next token with the byte that it begins at.
+    /// Returns the next token and its byte offset.
     pub(super) fn next(&mut self) -> Result<(usize, Token<'a>), Fault> {
         self.skip_blank()?;
         let start = self.at;
@@ -64,13 +65,13 @@ impl<'a> Lexer<'a> {
         Token::Arrow(sign)
     }
 
-    /// Blanks and comments.
+    /// Skips whitespace and comments.
     fn skip_blank(&mut self) -> Result<(), Fault> {
         let bytes = self.text.as_bytes();
         loop {
             let rest = &bytes[self.at..];
             match rest {
-                // Graphviz passes over what follows `#`, wherever in a line it stands.
+                // Graphviz skips the rest of the line after `#`, in any column.
                 [b'#', ..] | [b'/', b'/', ..] => self.skip_line(),
                 [b'/', b'*', ..] => {
                     let end = self.text[self.at + 2..].find("*/").ok_or((
@@ -80,7 +81,7 @@ impl<'a> Lexer<'a> {
                     self.at += end + 4;
                 }
                 [b' ' | b'\t' | b'\r' | b'\n' | 0x0b | 0x0c, ..] => self.at += 1,
-                // Marks of byte order, left by tools that join files.
+                // Byte order marks, left by tools that concatenate files.
                 [0xef, 0xbb, 0xbf, ..] => self.at += 3,
                 _ => return Ok(()),
             }
@@ -155,7 +156,7 @@ impl<'a> Lexer<'a> {
         }
     }
 
-    /// From quote to quote: `\"` is a quote, and a backslash before a line end joins the lines.
+    /// Scans a quoted string: `\"` is a quote, and backslash-newline continues the line.
     fn one_string(&mut self) -> Result<Cow<'a, str>, Fault> {
         let (text, start) = (self.text, self.at + 1);
         let bytes = text.as_bytes();

@@ -1,7 +1,7 @@
-//! DOT in: text to statements to a [`Document`], as Graphviz' own reader (cgraph) understands it.
+//! DOT reader: parses text into a [`Document`], with the semantics of Graphviz's reader (cgraph).
 //!
-//! [`lexer`] cuts text into tokens, [`parser`] follows the grammar and tells a [`Document`] what it
-//! meets; the document applies defaults, groups and names at once, so no tree of statements is kept.
+//! [`lexer`] produces tokens and [`parser`] applies each statement directly to a [`Document`],
+//! which resolves defaults, subgraphs and names immediately. No syntax tree is built.
 
 mod document;
 mod error;
@@ -13,7 +13,7 @@ pub use error::{DotError, DotFault};
 
 use super::preprocess::Source;
 
-/// Reads the first graph of `source`; more graphs behind it are checked and counted.
+/// Parses the first graph of `source`; further graphs are validated and counted.
 pub(crate) fn document(source: &Source) -> Result<Document, DotError> {
     parser::parse(&source.text).map_err(|(at, fault)| {
         let (file, line, column) = source.place(at);

@@ -1,4 +1,4 @@
-//! The grammar of DOT, one function a rule.
+//! Recursive-descent parser for DOT, with one function per grammar rule.
 
 use std::rc::Rc;
 
@@ -6,7 +6,7 @@ use super::document::{Attributes, Document, EdgeEnd, Kind, Value};
 use super::error::DotFault;
 use super::lexer::{Fault, Lexer, Token};
 
-/// Deepest nesting of braces. Hand-drawn charts have three or four.
+/// Maximum brace nesting depth. Hand-written charts have three or four levels.
 pub(super) const MAX_DEPTH: usize = 500;
 
 /// Reads a whole file.
@@ -25,13 +25,13 @@ pub(super) fn parse(text: &str) -> Result<Document, Fault> {
     Ok(first)
 }
 
-/// One end of an arrow.
+/// One endpoint of an edge statement.
 enum Group {
     Nodes(Vec<EdgeEnd>),
     Subgraph(usize),
 }
 
-/// Ends that arrows join, as far as they are read.
+/// The endpoints of an edge statement parsed so far.
 struct Statement {
     at: usize,
     ends: Vec<Group>,
@@ -54,7 +54,7 @@ impl<'a> Parser<'a> {
         self.token == Token::Mark(mark)
     }
 
-    /// Takes `mark` if it is there.
+    /// Consumes `mark` if it is next.
     fn take(&mut self, mark: u8) -> Result<bool, Fault> {
         let is_there = self.is_mark(mark);
         if is_there {
@@ -79,7 +79,7 @@ impl<'a> Parser<'a> {
         (self.at, DotFault::Unexpected { found, expected })
     }
 
-    /// Whether the next token is this keyword, in any case.
+    /// Whether the next token is this keyword, ignoring case.
     fn is_keyword(&self, keyword: &str) -> bool {
         matches!(self.token, Token::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
@@ -103,8 +103,8 @@ impl<'a> Parser<'a> {
         Ok(document)
     }
 
-    /// What stands between the braces of a graph, groups in groups included: however deep they are, this
-    /// takes no more of the thread's stack.
+    /// Parses a graph body, including nested subgraphs. It is iterative, so stack use does not
+    /// depend on nesting depth.
     fn statements(&mut self, document: &mut Document) -> Result<(), Fault> {
         let mut scope = 0;
         let mut around: Vec<(usize, Statement)> = Vec::new();
@@ -131,7 +131,8 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// Defaults and attributes whole, which leaves `None`; of anything else the beginning.
+    /// Parses a default or attribute statement completely and returns `None`; otherwise parses the
+    /// start of a statement.
     fn statement(
         &mut self,
         document: &mut Document,
@@ -166,7 +167,7 @@ impl<'a> Parser<'a> {
         Ok(Some(Statement { at, ends: vec![Group::Nodes(nodes)] }))
     }
 
-    /// Reads the ends of a statement's arrows, and says whether it came to a group in braces.
+    /// Parses a statement's endpoints; returns whether it reached a subgraph.
     fn read_ends(
         &mut self,
         document: &mut Document,
@@ -192,7 +193,7 @@ impl<'a> Parser<'a> {
         Ok(false)
     }
 
-    /// Reads the attributes, which are for all that the statement names.
+    /// Parses the attribute list, which applies to everything in the statement.
     fn end_statement(
         &mut self,
         document: &mut Document,
@@ -247,7 +248,7 @@ impl<'a> Parser<'a> {
         self.is_mark(b'{') || self.is_keyword("subgraph")
     }
 
-    /// Reads a group up to its first statement.
+    /// Parses a subgraph up to its first statement.
     fn open_group(
         &mut self,
         document: &mut Document,
@@ -292,7 +293,7 @@ impl<'a> Parser<'a> {
         }
     }
 
-    /// A name, number, string or HTML label, if one is next; keywords are none without quotes.
+    /// Parses a name, number, string or HTML label, if one is next. Unquoted keywords do not count.
     fn optional_atom(&mut self) -> Result<Option<Value>, Fault> {
         const KEYWORDS: [&str; 6] = ["strict", "graph", "digraph", "subgraph", "node", "edge"];
         match &self.token {
@@ -314,7 +315,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// The nodes at one end of an arrow.
+/// Returns the nodes at one endpoint of an edge statement.
 fn ends(document: &Document, group: Group) -> Vec<EdgeEnd> {
     match group {
         Group::Nodes(nodes) => nodes,
@@ -324,7 +325,7 @@ fn ends(document: &Document, group: Group) -> Vec<EdgeEnd> {
     }
 }
 
-/// The beginning of a text, for a message.
+/// Truncates text for an error message.
 fn short(text: &str) -> String {
     const MAX_LENGTH: usize = 40;
     let line = text.lines().next().unwrap_or("");

@@ -1,4 +1,4 @@
-//! What is refused is refused with its place and what to do; what is huge is read or refused.
+//! Tests that parse errors have a location and a hint, and that huge inputs are parsed or rejected.
 
 use super::super::preprocess::Source;
 use super::*;
@@ -50,9 +50,9 @@ fn depth_and_products_are_bounded() {
     assert!(matches!(refused(&defaults).fault, DotFault::TooManyDefaults { .. }));
 }
 
-/// A file of a hundred megabytes is refused where it gets too large, and not when memory ends.
+/// A 100 MB file is rejected when it exceeds a limit, before memory runs out.
 #[test]
-fn what_no_picture_has_room_for_is_refused() {
+fn oversized_graphs_are_rejected() {
     let boxes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
     let fault = refused(&format!("digraph {{{boxes}}}")).fault;
     assert_eq!(fault, DotFault::TooMany { what: "boxes", most: 1_000_000 });
@@ -74,7 +74,7 @@ fn long_strings_and_many_statements_are_read() {
 }
 
 #[test]
-fn defaults_hold_for_what_is_made_later_inside() {
+fn defaults_apply_to_later_elements_in_scope() {
     let text =
         "digraph { a node[x=1] b subgraph s { node[x=2] b c {d} } e edge[y=1] a->b a->c[y=2] }";
     let read = document(&Source::plain(text, None)).unwrap();

@@ -1,4 +1,4 @@
-//! What counts as one box or one arrow, and in which order clusters come.
+//! Tests of node and edge deduplication and of cluster order.
 
 use super::*;
 
@@ -13,7 +13,7 @@ fn function(owner: &[&str], identity: &str) -> FlowBox {
 }
 
 #[test]
-fn same_identity_under_two_owners_is_two_boxes() {
+fn same_identity_under_two_owners_is_two_nodes() {
     let mut graph = FlowGraph::new("t");
     let peer = graph.add_box(function(&["Peer"], "inspect"));
     let lease = graph.add_box(function(&["Lease"], "inspect"));
@@ -24,7 +24,7 @@ fn same_identity_under_two_owners_is_two_boxes() {
 }
 
 #[test]
-fn arrows_of_different_kind_or_port_stay_apart() {
+fn edges_of_different_kind_or_port_are_not_merged() {
     let mut graph = FlowGraph::new("t");
     let (a, b) = (graph.add_box(function(&[], "a")), graph.add_box(function(&[], "b")));
     let mut call = Arrow::new(ArrowKind::Call);
@@ -56,13 +56,16 @@ fn clusters_come_outer_first_and_selection_keeps_order() {
     graph.first_owners = vec!["nobody".to_owned(), "S".to_owned(), "R".to_owned()];
     graph.add_box(function(&["S"], "d"));
     let (clusters, of_box) = graph.clusters();
-    let tops: Vec<&str> =
-        clusters.iter().filter(|it| it.parent.is_none()).map(|it| it.path[0].as_str()).collect();
+    let tops: Vec<&str> = clusters
+        .iter()
+        .filter(|cluster| cluster.parent.is_none())
+        .map(|cluster| cluster.path[0].as_str())
+        .collect();
     assert_eq!((tops, of_box), (vec!["S", "R"], vec![Some(2), Some(1), None, Some(0)]));
 }
 
 #[test]
-fn parallel_arrows_are_found_and_only_equal_ones_merge() {
+fn parallel_edges_are_found_and_only_equal_ones_merge() {
     let mut graph = FlowGraph::new("");
     let [a, b, c] = ["a", "b", "c"]
         .map(|name| graph.add_box(FlowBox { identity: name.to_owned(), ..FlowBox::default() }));

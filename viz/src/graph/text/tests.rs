@@ -1,4 +1,4 @@
-//! Widths, breaks and cuts of text in all the scripts that names and notes are written in.
+//! Tests of text width, wrapping and truncation across the scripts used in names and notes.
 
 use super::*;
 
@@ -17,7 +17,7 @@ fn ideographs_and_emoji_take_full_width() {
 }
 
 #[test]
-fn wrapped_lines_have_room_and_lose_nothing() {
+fn wrapped_lines_fit_and_lose_nothing() {
     let title = "post_pending_read_index_on_replica::ready_to_handle";
     let lines = wrap(title, 12.0, 150.0, 4);
     assert!(lines.len() > 1 && lines.iter().all(|line| line.room <= 150.0));
@@ -26,7 +26,7 @@ fn wrapped_lines_have_room_and_lose_nothing() {
 }
 
 #[test]
-fn what_has_no_room_ends_in_an_ellipsis() {
+fn overflowing_text_ends_in_an_ellipsis() {
     for text in ["x".repeat(100_000), "读".repeat(900), "a b ".repeat(400)] {
         let lines = wrap(&text, 12.0, 100.0, 3);
         assert!(lines.len() <= 3 && lines.iter().all(|line| line.room <= 100.0));
@@ -41,12 +41,12 @@ fn control_characters_become_blanks() {
 }
 
 #[test]
-fn a_letter_of_many_characters_is_one() {
+fn grapheme_clusters_are_not_split() {
     for letter in ["👩‍👩‍👧‍👦", "🇩🇪", "👍🏽", "❤️", "1️⃣", "🏴󠁧󠁢󠁥󠁮󠁧󠁿", "e\u{301}\u{323}", "नि", "각"]
     {
         let line = Line::new(letter, 10.0);
         assert!(line.width <= 14.0 && line.width <= line.room, "{letter}: {line:?}");
-        // However little room there is, it is there whole or not at all.
+        // At any width, a grapheme cluster is kept whole or dropped.
         let text = letter.repeat(20);
         for room in 10..80 {
             let short = Line::shortened(&text, 10.0, f64::from(room)).text;
@@ -66,14 +66,14 @@ fn no_line_begins_with_a_closing_mark() {
     for room in 20..120 {
         for line in wrap(text, 10.0, f64::from(room), 40) {
             let (first, last) = (line.text.chars().next(), line.text.chars().last());
-            assert!(!first.is_some_and(|it| "，。）」！；：？、".contains(it)), "{line:?}");
-            assert!(!last.is_some_and(|it| "（「".contains(it)), "{line:?}");
+            assert!(!first.is_some_and(|c| "，。）」！；：？、".contains(c)), "{line:?}");
+            assert!(!last.is_some_and(|c| "（「".contains(c)), "{line:?}");
         }
     }
 }
 
 #[test]
-fn the_first_letter_with_a_direction_says_how_a_line_is_read() {
+fn first_strong_character_sets_line_direction() {
     for text in ["קריאה", "قراءة محلية", "1. קריאה read", "(قراءة) x"] {
         assert!(Line::new(text, 10.0).is_right_to_left(), "{text}");
     }
@@ -84,14 +84,14 @@ fn the_first_letter_with_a_direction_says_how_a_line_is_read() {
 }
 
 #[test]
-fn a_tower_of_marks_is_no_higher_than_a_line() {
+fn combining_marks_are_limited_to_line_height() {
     let tower = format!("a{}b", "\u{301}".repeat(100_000));
     assert_eq!(Line::new(&tower, 10.0).text, "a\u{301}\u{301}\u{301}\u{301}b");
     assert_eq!(wrap(&tower, 10.0, 100.0, 2).len(), 1);
 }
 
 #[test]
-fn long_texts_are_looked_at_no_further_than_they_can_be_seen() {
+fn long_text_is_truncated_before_measuring() {
     let long = "👩‍👩‍👧‍👦".repeat(50_000);
     assert!(wrap(&long, 10.0, 100.0, 3).last().unwrap().text.ends_with('…'));
 }

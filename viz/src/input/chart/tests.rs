@@ -1,4 +1,4 @@
-//! Charts as we write them, and what is refused with its line.
+//! Tests of reference chart parsing, and of errors with their line numbers.
 
 use super::*;
 
@@ -24,7 +24,7 @@ digraph inspect {
 "##;
 
 #[test]
-fn boxes_have_identity_owner_kind_and_source() {
+fn nodes_have_identity_owner_kind_and_source() {
     let chart = Chart::parse(CHART).unwrap();
     assert_eq!((chart.name.as_str(), chart.title.as_str()), ("inspect", "Peer \"inspect\""));
     let ids: Vec<&str> = chart.boxes.iter().map(|of| of.id.as_str()).collect();
@@ -40,7 +40,7 @@ fn boxes_have_identity_owner_kind_and_source() {
 }
 
 #[test]
-fn arrows_have_kind_and_field() {
+fn edges_have_kind_and_field() {
     let chart = Chart::parse(CHART).unwrap();
     let arrows: Vec<(usize, usize, ArrowKind, Option<&str>)> = chart
         .arrows
@@ -90,7 +90,7 @@ fn defaults_hold_inside_their_cluster_and_backslash_n_is_the_name() {
     let chart = chart.unwrap();
     let titles: Vec<(&str, &BoxKind)> =
         chart.boxes.iter().map(|of| (of.title.as_str(), &of.kind)).collect();
-    // `c` is only named by an arrow: it stands where that arrow does, with the defaults there.
+    // `c` appears only in an edge, so it takes that edge's cluster and defaults.
     let case = &BoxKind::Case;
     assert_eq!(titles, [("a", &BoxKind::Function), ("b", case), ("c", case)]);
     assert_eq!(chart.boxes[2].owner, ["x"]);

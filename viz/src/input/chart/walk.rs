@@ -1,4 +1,4 @@
-//! From a DOT document to a chart: titles of clusters become owners, ports become fields.
+//! Converts a DOT document to a chart: cluster titles become owners and ports become fields.
 
 use super::{Chart, ChartArrow, ChartBox, ChartError};
 use crate::dot::read::{Document, Edge, EdgeEnd, Shared, Value};
@@ -8,7 +8,7 @@ use crate::input::from_dot::clusters::Clusters;
 use crate::input::from_dot::label::{self, Names};
 use crate::input::from_dot::record;
 
-/// A field of a record with the port that arrows name it by.
+/// A record field with its port name.
 type Field = (Option<String>, String);
 
 /// The chart that a document describes.
@@ -42,7 +42,7 @@ fn chart_box(
     let value = |key: &str| node.attributes.get(key).map(|value| line(value, &names));
     let title = |subgraph: &usize| {
         let cluster = &document.subgraphs[*subgraph];
-        // A title that is inherited is that of something else.
+        // An inherited title belongs to an enclosing graph.
         let own = cluster.own.iter().find(|(key, _)| &**key == "label");
         let short = cluster.name.strip_prefix("cluster").unwrap_or(&cluster.name);
         let names = Names { graph: &cluster.name, ..Names::default() };
@@ -99,7 +99,7 @@ fn arrow_kind(attributes: &Shared) -> ArrowKind {
     if is_data { ArrowKind::Data } else { ArrowKind::Call }
 }
 
-/// The field behind a port; boxes without ports have only compass points, which name none.
+/// Resolves a port to a field. Nodes without ports have only compass points, which name no field.
 fn field(
     chart: &Chart,
     end: &EdgeEnd,
@@ -110,7 +110,7 @@ fn field(
     let Some(port) = end.port.as_deref().filter(|_| has_ports) else { return Ok(None) };
     let port = port.split(':').next().unwrap_or(port);
     match rows.iter().position(|(known, _)| known.as_deref() == Some(port)) {
-        // The first row is the title, which is the box as a whole.
+        // The first row is the title, which refers to the whole node.
         Some(0) => Ok(None),
         Some(at) => Ok(Some(rows[at].1.clone())),
         None => {
@@ -120,7 +120,7 @@ fn field(
     }
 }
 
-/// The kind of a box: by its shape, else by its class, else a function.
+/// Returns a node's kind: by shape, else by class, else a function.
 fn kind(classes: &[String], is_record: bool, fields: Vec<String>) -> BoxKind {
     let has = |word: &str| classes.iter().any(|class| class == word);
     if is_record || has("struct") {
@@ -134,7 +134,7 @@ fn kind(classes: &[String], is_record: bool, fields: Vec<String>) -> BoxKind {
     }
 }
 
-/// A value as one line, its escapes undone.
+/// Returns a value as one unescaped line.
 fn line(value: &Value, names: &Names<'_>) -> String {
     label::joined(&label::lines(&value.text, names), " ")
 }

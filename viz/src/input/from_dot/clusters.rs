@@ -1,4 +1,4 @@
-//! Which subgraphs are clusters, and which cluster each box stands in.
+//! Determines which subgraphs are clusters and assigns each node to its cluster.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,7 +9,7 @@ use crate::graph::authored::{AuthoredCluster, TextLine};
 
 /// The clusters of a document.
 pub(crate) struct Clusters {
-    // For each subgraph, the cluster that it is or stands in, as an index of subgraphs; zero is none.
+    // For each subgraph, the subgraph index of the cluster that it is or belongs to; zero for none.
     around: Vec<usize>,
     // For each subgraph that is a cluster, the names from the outermost one to it.
     paths: HashMap<usize, Vec<String>>,
@@ -19,8 +19,8 @@ pub(crate) struct Clusters {
 }
 
 impl Clusters {
-    /// Walks the subgraphs in the order of the file. A box belongs to the first of several clusters
-    /// on one level, as in Graphviz.
+    /// Visits the subgraphs in file order. A node in several sibling clusters belongs to the first,
+    /// as in Graphviz.
     pub(crate) fn new(document: &Document) -> Clusters {
         let count = document.subgraphs.len();
         let mut clusters = Clusters {
@@ -39,7 +39,7 @@ impl Clusters {
                 clusters.around[index] = index;
                 let mut path = clusters.paths.get(&outer).cloned().unwrap_or_default();
                 path.push(subgraph.name.to_string());
-                // Two of one name in groups of their own are two clusters.
+                // Same-named clusters in different subgraphs are distinct.
                 while !taken.insert(path.clone()) {
                     path.iter_mut().next_back().into_iter().for_each(|name| name.push('\''));
                 }
@@ -77,7 +77,7 @@ impl Clusters {
         chain
     }
 
-    /// The cluster that a subgraph stands in.
+    /// Returns the path of the cluster that contains a subgraph.
     pub(crate) fn path_around(&self, subgraph: usize) -> Vec<String> {
         self.paths.get(&self.around[subgraph]).cloned().unwrap_or_default()
     }
@@ -96,7 +96,7 @@ impl Clusters {
         (holds(inside) && !holds(outside)).then(|| path.clone())
     }
 
-    /// What was said of each cluster that holds a box.
+    /// Returns the authored attributes of each cluster that contains a node.
     pub(crate) fn authored(&self, document: &Document) -> HashMap<Vec<String>, AuthoredCluster> {
         let one = |(index, path): (&usize, &Vec<String>)| {
             let subgraph = &document.subgraphs[*index];

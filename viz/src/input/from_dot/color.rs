@@ -1,20 +1,20 @@
-//! Colours as DOT names them: `#rrggbb`, hue and saturation, names of X11, SVG and ColorBrewer, lists.
+//! Parses DOT colours: `#rrggbb`, HSV, X11, SVG and ColorBrewer names, and colour lists.
 
 use crate::graph::authored::Rgba;
 
-/// The schemes of ColorBrewer: a name and its colours a line.
+/// The ColorBrewer schemes: one name and its colours per line.
 const BREWER: &str = include_str!("brewer.txt");
 
-/// The four numbered shades that X11 has of some of its colours: a name and its shades a line.
+/// The four numbered shades of some X11 colours: one name and its shades per line.
 const SHADES: &str = include_str!("shades.txt");
 
-/// The first colour of a value that knows no scheme, as in a table.
+/// Parses the first colour of a value without a colour scheme, as in a table.
 pub(super) fn color(value: &str) -> Option<Rgba> {
     color_in(value, "")
 }
 
-/// The first colour of a value; `scheme` is where names without one are looked for. `None` for
-/// `transparent` and for what no scheme has.
+/// Parses the first colour of a value, looking up unqualified names in `scheme`. Returns `None` for
+/// `transparent` and unknown colours.
 pub(super) fn color_in(value: &str, scheme: &str) -> Option<Rgba> {
     let first = first(value);
     if let Some(digits) = first.strip_prefix('#') {
@@ -37,7 +37,7 @@ pub(super) fn color_in(value: &str, scheme: &str) -> Option<Rgba> {
     }
 }
 
-/// Whether a value names a colour that is not known: what is drawn in ours, and should be said.
+/// Whether a value names an unknown colour, which falls back to the palette and should be reported.
 pub(super) fn is_unknown(value: &str, scheme: &str) -> bool {
     let first = first(value);
     !matches!(first, "" | "transparent" | "none") && color_in(value, scheme).is_none()
@@ -85,7 +85,7 @@ fn hex(digits: &str) -> Option<Rgba> {
     }
 }
 
-/// Hue, saturation and value from 0 to 1, between blanks or commas.
+/// Parses hue, saturation and value from 0 to 1, separated by spaces or commas.
 fn hsv(text: &str) -> Option<Rgba> {
     let parts: Option<Vec<f64>> = text
         .split([' ', ',', '\t'])

@@ -1,18 +1,18 @@
-//! Files in Latin-1: those that are not UTF-8 and say so in their `charset`.
+//! Decodes Latin-1 files: those that are not UTF-8 and declare it in `charset`.
 
-/// What Graphviz calls the encoding.
+/// The names that Graphviz accepts for the encoding.
 const NAMES: [&[u8]; 7] =
     [b"latin-1", b"latin1", b"l1", b"iso-8859-1", b"iso_8859-1", b"iso8859-1", b"iso-ir-100"];
 
 /// The attribute that names it.
 const WORD: &[u8] = b"charset";
 
-/// Whether a file says `charset=latin1`, wherever it does: a file that is no text cannot be read to
-/// find out, and only those are asked.
+/// Whether the bytes contain `charset=latin1` anywhere. Only non-UTF-8 files are checked, and those
+/// cannot be parsed to find out.
 pub(super) fn says_latin1(bytes: &[u8]) -> bool {
     let lower = bytes.to_ascii_lowercase();
     let mut at = 0;
-    while let Some(found) = lower[at..].windows(WORD.len()).position(|it| it == WORD) {
+    while let Some(found) = lower[at..].windows(WORD.len()).position(|window| window == WORD) {
         at += found + WORD.len();
         let value = lower[at..].trim_ascii_start().strip_prefix(b"=").map(<[u8]>::trim_ascii_start);
         let value = value.map(|value| value.strip_prefix(b"\"").unwrap_or(value));

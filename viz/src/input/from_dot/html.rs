@@ -1,7 +1,8 @@
-//! HTML labels: tables become cells with ports, everything else text with its line breaks.
+//! Parses HTML-like labels: tables become cells with ports; everything else becomes text with line
+//! breaks.
 //!
-//! Fonts and images are left out; tags that are unknown or unbalanced are passed over, so that any
-//! label gives some cell.
+//! Fonts and images are ignored. Unknown or unbalanced tags are skipped, so every label yields a
+//! cell.
 
 use std::collections::HashSet;
 
@@ -9,16 +10,16 @@ use super::color::color;
 use super::label::{Lines, Names};
 use crate::graph::authored::{Align, Cell, GridCell, TextLine};
 
-/// Deepest nesting of tables; the text of deeper ones is kept without them.
+/// Maximum table nesting depth; deeper tables are flattened to their text.
 const MAX_DEPTH: usize = 40;
-/// Most cells of a label.
+/// Maximum cells per label.
 const MAX_CELLS: usize = 2_000;
-/// Most columns or rows that a cell may take.
+/// Maximum column span or row span of a cell.
 const MAX_WIDTH: usize = 100;
-/// Most places of a table that cells reach over.
+/// Maximum number of grid slots that a table's cells may cover.
 const MAX_TAKEN: usize = 50_000;
 
-/// What is open at some point of the label.
+/// An open element on the parser's stack.
 enum Open {
     Text(Text),
     Table(Table),
@@ -85,7 +86,7 @@ struct Reader {
 }
 
 impl Reader {
-    /// Text between tags; blanks and line ends count as one blank.
+    /// Appends text content, collapsing whitespace and newlines to one space.
     fn text(&mut self, text: &str, names: &Names<'_>) {
         let Some(Open::Text(open)) = self.open.last_mut() else { return };
         let mut characters = text.chars();
@@ -120,7 +121,8 @@ impl Reader {
         let top = self.open.last_mut();
         match (name.as_str(), top) {
             ("br", Some(Open::Text(text))) => {
-                let align = attribute(attributes, "align").map_or(text.align, |it| align(&it));
+                let align =
+                    attribute(attributes, "align").map_or(text.align, |value| align(&value));
                 text.lines.end(align);
             }
             ("table", Some(Open::Text(_))) if depth < MAX_DEPTH => {
@@ -198,7 +200,7 @@ impl Table {
         }
     }
 
-    /// Puts a cell at the next free place of the row.
+    /// Puts a cell in the next free slot of the row.
     fn add(&mut self, span: (usize, usize), cell: Cell) {
         let row = self.row.saturating_sub(1);
         while self.taken.remove(&(self.column, row)) {
@@ -230,12 +232,12 @@ impl Text {
                 ..Cell::default()
             },
             span: (span("colspan"), span("rowspan")),
-            align: balign.map_or(Align::Center, |it| align(&it)),
+            align: balign.map_or(Align::Center, |value| align(&value)),
             ..Text::default()
         }
     }
 
-    /// A table, behind the text that stands before it.
+    /// Appends a table after any preceding text.
     fn add_part(&mut self, table: Cell) {
         self.end_text();
         self.parts.push(table);
@@ -254,7 +256,7 @@ impl Text {
         if let Some(last) = lines.last_mut()
             && last.align == Align::Center
         {
-            // What has no break of its own stands as the cell says.
+            // A line without its own break uses the cell's alignment.
             last.align = self.align;
         }
         for line in &mut lines {
@@ -298,7 +300,7 @@ fn align(value: &str) -> Align {
     }
 }
 
-/// The value of an attribute of a tag, whatever the case of its name.
+/// Returns the value of a tag's attribute, ignoring the case of its name.
 fn attribute(attributes: &str, name: &str) -> Option<String> {
     let mut rest = attributes;
     loop {

@@ -1,14 +1,14 @@
-//! Labels as Graphviz reads them: escapes, entities, lines with their alignment.
+//! Parses labels as Graphviz does: escapes, entities and per-line alignment.
 
 use crate::graph::authored::{Align, TextLine};
 
 /// The entities of HTML 4, which Graphviz knows: a name and its character a line.
 const ENTITIES: &str = include_str!("entities.txt");
 
-/// What the escapes of a label stand for.
+/// The substitutions for a label's escapes.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Names<'a> {
-    /// `\N`: the name of the box.
+    /// `\N`: the name of the node.
     pub(crate) node: &'a str,
     /// `\G`: the name of the graph or cluster.
     pub(crate) graph: &'a str,
@@ -19,7 +19,7 @@ pub(crate) struct Names<'a> {
 }
 
 impl Names<'_> {
-    /// What `\` and `letter` stand for, if it is a name.
+    /// Returns the substitution for the escape `\` plus `letter`, if it is a name escape.
     pub(crate) fn of(&self, letter: char) -> Option<String> {
         Some(match letter {
             'N' => self.node.to_owned(),
@@ -33,7 +33,7 @@ impl Names<'_> {
     }
 }
 
-/// Collects lines; `\l`, `\n` and `\r` end one and say where it stands.
+/// Collects lines; `\l`, `\n` and `\r` end a line and set its alignment.
 #[derive(Debug, Default)]
 pub(crate) struct Lines {
     done: Vec<TextLine>,
@@ -53,7 +53,7 @@ impl Lines {
         text.chars().for_each(|character| self.push(character));
     }
 
-    /// What stands behind a backslash.
+    /// Handles the character after a backslash.
     pub(crate) fn escape(&mut self, escaped: Option<char>, names: &Names<'_>) {
         match escaped {
             Some('n') => self.end(Align::Center),
@@ -80,7 +80,7 @@ impl Lines {
         self.current.ends_with(' ')
     }
 
-    /// All lines; what has no end of its own is a centred one.
+    /// Returns all lines; an unterminated last line is centred.
     pub(crate) fn finish(mut self) -> Vec<TextLine> {
         if !self.current.is_empty() || self.done.is_empty() {
             self.end(Align::Center);
@@ -108,7 +108,7 @@ pub(crate) fn joined(lines: &[TextLine], between: &str) -> String {
     texts.join(between).trim().to_owned()
 }
 
-/// `text` with entities of HTML in place; what is none stays as it is.
+/// Decodes HTML entities in `text`, leaving anything else unchanged.
 pub(crate) fn entities(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     let mut rest = text;

@@ -1,15 +1,15 @@
-//! Styles and colours of boxes, clusters and arrows, as DOT writes them.
+//! Parses the DOT styles and colours of nodes, clusters and edges.
 
 use super::color::{color_in, is_unknown};
 use crate::graph::authored::{ArrowHead, HeadShape, Look, Rgba, Shape};
 
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
-/// Boxes are not made wider or higher than this.
+/// Maximum width and height of a node, in points.
 const MAX_WIDTH: f64 = 2_000.0;
-/// Most lines round a box.
+/// Maximum number of outlines around a node.
 const MAX_OUTLINES: u8 = 4;
-/// Heads by their names; `inv` before those that begin like it.
+/// Arrowhead shapes by name; `inv` precedes names with that prefix.
 const HEADS: [(&str, HeadShape); 8] = [
     ("normal", HeadShape::Normal),
     ("inv", HeadShape::Inverse),
@@ -24,10 +24,10 @@ const HEADS: [(&str, HeadShape); 8] = [
 /// Reads one attribute of the thing in question.
 pub(super) type Get<'a> = &'a dyn Fn(&str) -> Option<String>;
 
-/// What Graphviz fills with where no colour is given.
+/// Graphviz's default fill colour.
 const UNNAMED_FILL: Rgba = Rgba { rgb: [0xd3, 0xd3, 0xd3], alpha: 255 };
 
-/// The look of a box or an arrow.
+/// Parses the style of a node or edge.
 pub(super) fn look(get: Get<'_>) -> Look {
     let mut look = styled(get);
     let line = get("color").and_then(|value| color(get, &value));
@@ -42,7 +42,7 @@ pub(super) fn look(get: Get<'_>) -> Look {
     look
 }
 
-/// The look of a cluster: `bgcolor` fills it too, and `pencolor` is its border.
+/// Parses the style of a cluster: `bgcolor` also fills it, and `pencolor` is its border.
 pub(super) fn cluster_look(get: Get<'_>) -> Look {
     let mut look = look(get);
     if has_style(get, &["filled"]) && get("fillcolor").is_none_or(|value| value.is_empty()) {
@@ -55,12 +55,12 @@ pub(super) fn cluster_look(get: Get<'_>) -> Look {
     look
 }
 
-/// The colour of a value, by the scheme that stands beside it.
+/// Parses a colour with the element's colour scheme.
 fn color(get: Get<'_>, value: &str) -> Option<Rgba> {
     color_in(value, &get("colorscheme").unwrap_or_default())
 }
 
-/// Colours beside each other that no scheme has.
+/// Returns an element's colours that are in no scheme.
 pub(super) fn unknown_colors(get: Get<'_>) -> Vec<String> {
     let scheme = get("colorscheme").unwrap_or_default();
     let names = ["color", "fillcolor", "fontcolor", "bgcolor", "pencolor"];
@@ -68,17 +68,17 @@ pub(super) fn unknown_colors(get: Get<'_>) -> Vec<String> {
     values.filter(|value| is_unknown(value, &scheme)).collect()
 }
 
-/// Least width and height of a box in points.
+/// Returns a node's minimum width and height in points.
 pub(super) fn least(get: Get<'_>) -> (u32, u32) {
     let points = |name: &str| {
         let inches = get(name).and_then(|value| value.trim().parse::<f64>().ok());
-        // A float that is too large or not a number becomes the nearest length that can be drawn.
+        // Clamp an oversized or NaN value to a drawable length.
         (inches.unwrap_or(0.0) * INCH).ceil().clamp(0.0, MAX_WIDTH) as u32
     };
     (points("width"), points("height"))
 }
 
-/// How many lines run round a box: those of its shape, or as many as were asked for.
+/// Returns a node's number of outlines: the requested number, or its shape's default.
 pub(super) fn outlines(get: Get<'_>) -> u8 {
     let asked = get("peripheries").and_then(|value| value.trim().parse::<u8>().ok());
     let of_shape = match get("shape").as_deref() {
@@ -89,14 +89,14 @@ pub(super) fn outlines(get: Get<'_>) -> u8 {
     asked.unwrap_or(of_shape).min(MAX_OUTLINES)
 }
 
-/// Size of letters in tenths of a point, if one was asked for that can be read.
+/// Returns the font size in tenths of a point, if a usable one is specified.
 pub(super) fn font_tenths(get: Get<'_>) -> Option<u16> {
     let points = get("fontsize").and_then(|value| value.trim().parse::<f64>().ok())?;
     points.is_finite().then(|| (points * 10.0).round().clamp(40.0, 960.0) as u16)
 }
 
-/// The head that a name of DOT stands for, and whether it stands for more than is drawn: several
-/// heads behind each other are drawn as the first of them, and halves as wholes.
+/// Parses a DOT arrowhead name, and reports whether it was simplified: a compound shape is drawn as
+/// its first part, and a half shape as a whole one.
 pub(super) fn head(name: &str) -> (ArrowHead, bool) {
     let (shape, is_open, rest) = match name {
         "" => return (ArrowHead::default(), false),
@@ -129,7 +129,7 @@ fn styled(get: Get<'_>) -> Look {
         is_bold: has_style(get, &["bold"]),
         is_rounded: has_style(get, &["rounded"]),
         is_invisible: has_style(get, &["invis", "invisible"]),
-        // A float that is too large or not a number becomes the nearest width that can be drawn.
+        // Clamp an oversized or NaN value to a drawable width.
         pen_tenths: pen.map(|pen| (pen * 10.0).round().clamp(0.0, 200.0) as u16),
         ..Look::default()
     }
@@ -140,7 +140,7 @@ fn has_style(get: Get<'_>, wanted: &[&str]) -> bool {
     style.split(',').any(|word| wanted.contains(&word.trim()))
 }
 
-/// The outline that a name of DOT stands for; Graphviz draws a rectangle for unknown ones.
+/// Parses a DOT shape name; Graphviz draws a rectangle for unknown ones.
 pub(super) fn shape(name: Option<&str>) -> Shape {
     match name {
         None | Some("" | "ellipse" | "oval" | "circle" | "doublecircle" | "egg" | "Mcircle") => {

@@ -1,5 +1,5 @@
-//! From a DOT document to a [`FlowGraph`]: boxes by their names, clusters by theirs, everything that
-//! the author said of looks and ways kept beside them.
+//! Converts a DOT document to a [`FlowGraph`]. Nodes and clusters are identified by name, and all
+//! authored style and routing attributes are preserved.
 
 pub(crate) mod clusters;
 mod color;
@@ -25,26 +25,26 @@ use label::Names;
 
 /// Points in an inch, the unit of `nodesep` and `ranksep`.
 const INCH: f64 = 72.0;
-/// Gaps beyond this are no gaps any more.
+/// Maximum node or rank separation, in points.
 const MAX_GAP: f64 = 2_000.0;
 
-/// Where a DOT file comes from.
+/// The location of a DOT file and its includes.
 #[derive(Clone, Debug, Default)]
 pub struct DotOptions {
-    /// Its path: errors name it, and included files are looked for beside it.
+    /// The file's path, used in errors and to find includes in the same directory.
     pub file: Option<PathBuf>,
-    /// Further folders in which included files are looked for, in this order.
+    /// Additional include directories, in search order.
     pub include: Vec<PathBuf>,
 }
 
 impl FlowGraph {
-    /// Reads a DOT file as people write it, with macros if it has any.
+    /// Reads a hand-written DOT file, expanding any macros.
     ///
-    /// A box is identified by its name in the file, a cluster by the names of the subgraphs around
-    /// it. Boxes, arrows and clusters are those that Graphviz sees.
+    /// A node is identified by its name in the file, and a cluster by the names of its enclosing
+    /// subgraphs. The nodes, edges and clusters are the same as in Graphviz.
     ///
     /// # Errors
-    /// When `bytes` are no DOT: with file, line, column, and what was expected.
+    /// Fails if `bytes` is not valid DOT. The error has the file, line, column and expected input.
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {
         let source = source(bytes, options)?;
         Ok(graph(&read::document(&source)?))
@@ -104,8 +104,8 @@ fn graph(document: &Document) -> FlowGraph {
     graph
 }
 
-/// Counts what the file says of looks and is drawn in another way: colours that no scheme has, and
-/// heads that are several or halves. Each wording counts once.
+/// Counts the styles that are drawn differently than authored: unknown colours, and compound or
+/// half arrowheads. Each distinct value counts once.
 fn count_simplified(document: &Document, left_out: &mut LeftOut) {
     let (mut colors, mut heads) = (BTreeSet::new(), BTreeSet::new());
     for node in &document.nodes {
@@ -142,7 +142,7 @@ fn flow_box(
     let default = Value { text: r"\N".into(), is_html: false };
     let label = node.attributes.get("label").unwrap_or(&default);
     let is_record = matches!(shape, Shape::Record | Shape::RoundRecord);
-    // Fields of a record stand below each other where the chart is read across.
+    // Record fields are stacked vertically if the rank direction is horizontal.
     let is_column = matches!(direction, Direction::LeftRight | Direction::RightLeft);
     let cell = match (label.is_html, is_record) {
         (true, _) => html::cells(&label.text, &names),
@@ -164,7 +164,7 @@ fn flow_box(
     };
     let url = get("URL").or_else(|| get("href")).filter(|url| !url.is_empty());
     let (file, line) = match url {
-        // Only paths are split: a web address keeps its line.
+        // Split only file paths; a URL keeps its line fragment.
         Some(url) if !url.contains("://") => match url.split_once("#L") {
             Some((file, line)) => (Some(file.to_owned()), line.parse().ok()),
             None => (Some(url), None),
@@ -211,12 +211,14 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
     let names = Names { ends, graph: &document.subgraphs[0].name, ..Names::default() };
     let of_graph = |name: &str| document.subgraphs[0].get(name).map(|value| value.text.to_string());
     let mut look = look::look(&get);
-    // Without splines no arrow is drawn, and all boxes stand where they would.
-    look.is_invisible |=
-        of_graph("splines").is_some_and(|it| it.is_empty() || it.eq_ignore_ascii_case("none"));
-    // Only then arrows may end at clusters.
-    let is_compound = of_graph("compound").is_some_and(|it| !it.is_empty() && is_true(&it));
-    let is_data = get("class").is_some_and(|it| it.split_whitespace().any(|word| word == "data"));
+    // Without splines no edge is drawn, but nodes keep their positions.
+    look.is_invisible |= of_graph("splines")
+        .is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("none"));
+    // Edges may end at clusters only in a compound graph.
+    let is_compound =
+        of_graph("compound").is_some_and(|value| !value.is_empty() && is_true(&value));
+    let is_data =
+        get("class").is_some_and(|classes| classes.split_whitespace().any(|word| word == "data"));
     let kind = if is_data || look.is_dashed { ArrowKind::Data } else { ArrowKind::Call };
     let words = ["taillabel", "label", "xlabel", "headlabel"].into_iter().flat_map(|name| {
         let lines = edge.attributes.get(name).map(|value| text_lines(value, &names));
@@ -256,9 +258,9 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
                 .find(|url| !url.is_empty()),
             hints: ArrowHints {
                 weight: number("weight")
-                    .filter(|it| it.is_finite())
-                    .map_or(1.0, |it| it.clamp(0.0, 1e4)),
-                min_len: number("minlen").map_or(1, |it| it.clamp(0.0, 1_000.0) as u32),
+                    .filter(|weight| weight.is_finite())
+                    .map_or(1.0, |weight| weight.clamp(0.0, 1e4)),
+                min_len: number("minlen").map_or(1, |length| length.clamp(0.0, 1_000.0) as u32),
                 constraint: get("constraint").is_none_or(|value| is_true(&value)),
                 ..ArrowHints::default()
             },
@@ -273,7 +275,7 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
     }
 }
 
-/// Whether there is a head at the beginning, and whether there is none at the end.
+/// Returns whether the tail has an arrowhead, and whether the head lacks one.
 fn heads(is_directed: bool, attributes: &Shared) -> (bool, bool) {
     let is =
         |name: &str, word: &str| attributes.get(name).is_some_and(|value| &*value.text == word);
@@ -285,7 +287,7 @@ fn heads(is_directed: bool, attributes: &Shared) -> (bool, bool) {
     (at_tail, !at_head)
 }
 
-/// The port and the side that a text behind a colon names at a box.
+/// Parses the text after a node's colon into a port and a side.
 fn port(drawn: Option<&AuthoredBox>, raw: &str) -> (Option<String>, Option<Side>) {
     let has = |name: &str| drawn.is_some_and(|drawn| has_port(&drawn.cell, name));
     if has(raw) {
@@ -301,7 +303,7 @@ fn has_port(cell: &Cell, name: &str) -> bool {
     cell.port.as_deref() == Some(name) || cell.grid.iter().any(|part| has_port(&part.cell, name))
 }
 
-/// The side of a compass point; corners count for the side that arrows meet there.
+/// Maps a compass point to a side; corners map to the side that edges attach to there.
 fn side(point: &str) -> Option<Side> {
     match point {
         "n" => Some(Side::North),
@@ -312,7 +314,7 @@ fn side(point: &str) -> Option<Side> {
     }
 }
 
-/// Subgraphs that put their boxes into one rank.
+/// Collects the subgraphs with rank constraints.
 fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<AuthoredRank> {
     let mut ranks = Vec::new();
     for (index, subgraph) in document.subgraphs.iter().enumerate().skip(1) {
@@ -331,7 +333,7 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<Autho
         let members: Vec<BoxId> = document.members(index).into_iter().map(|at| boxes[at]).collect();
         if !members.is_empty() {
             let mut owner = clusters.path_around(index);
-            // Boxes that belong to another cluster are named from further out.
+            // Nodes of another cluster are referenced from an outer scope.
             for node in document.members(index) {
                 let of = clusters.owner(node);
                 let same = owner.iter().zip(&of).take_while(|(a, b)| a == b).count();
@@ -343,7 +345,7 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<Autho
     ranks
 }
 
-/// Returns how many of the first and of the last words of an arrow are its tail and head labels.
+/// Returns how many of an edge's first and last label lines are its tail and head labels.
 pub(crate) fn end_label_lines(arrow: &AuthoredArrow) -> [usize; 2] {
     ["taillabel", "headlabel"].map(|name| {
         let Some(attribute) = arrow.attributes.iter().find(|attribute| attribute.name == name)
@@ -404,13 +406,13 @@ fn splines(value: Option<&str>) -> Splines {
     }
 }
 
-/// Inches as points; what follows the number, such as `equally`, is no length.
+/// Converts inches to points, ignoring a suffix such as `equally`.
 fn gap(value: &str) -> Option<f64> {
     let inches: f64 = value.split_whitespace().next()?.parse().ok()?;
     Some(inches * INCH).filter(|gap| (0.0..=MAX_GAP).contains(gap))
 }
 
-/// `false`, `no` and zero say no, as in Graphviz.
+/// Parses a boolean: `false`, `no` and zero are false, as in Graphviz.
 fn is_true(value: &str) -> bool {
     !matches!(value.to_ascii_lowercase().as_str(), "false" | "no" | "0")
 }

@@ -1,15 +1,15 @@
-//! Record labels: fields between bars, braces turn the direction, `<name>` is a port.
+//! Parses record labels: `|` separates fields, braces flip the orientation, and `<name>` is a port.
 //!
-//! Where Graphviz gives up ("bad label format"), a mark that has no place is taken as text. Angle
-//! brackets that are part of the text, as in `Vec<u8>` or `a < b > c`, are a port only if an edge
-//! names that port; Graphviz hides them in any case.
+//! Where Graphviz fails with "bad label format", a misplaced delimiter is treated as text. Angle
+//! brackets within text, as in `Vec<u8>` or `a < b > c`, are a port only if an edge refers to that
+//! port; Graphviz always hides them.
 
 use super::label::{Lines, Names};
 use crate::graph::authored::{Cell, GridCell};
 
-/// Deepest nesting of braces; what is deeper is text.
+/// Maximum brace nesting depth; deeper braces are text.
 const MAX_DEPTH: usize = 60;
-/// Most fields; what follows them is dropped from the picture, and counted in the last one.
+/// Maximum number of fields; the rest are dropped and counted in the last one.
 const MAX_FIELDS: usize = 2_000;
 
 /// A list of fields that is being read.
@@ -25,12 +25,12 @@ struct Field {
     port: Option<String>,
     lines: Lines,
     inside: Option<Cell>,
-    // Braces in its text that are no marks.
+    // Number of literal braces in its text.
     literal_braces: usize,
 }
 
-/// The cells of a record; `is_column` says that its outermost fields stand below each other.
-/// `used_ports` are the ports of this node that edges name, sorted.
+/// Parses a record label into cells. `is_column` is whether the top-level fields are stacked
+/// vertically; `used_ports` are the node's ports that edges refer to, sorted.
 pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &[&str]) -> Cell {
     let mut open = vec![Open::default()];
     let mut count = 0usize;
@@ -70,7 +70,7 @@ pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &
                 Some(' ') => field.lines.push('\u{a0}'),
                 escaped => field.lines.escape(escaped, names),
             },
-            // Blanks beside each other count once, and none at the beginning.
+            // Collapse repeated spaces and drop leading ones.
             ' ' if field.lines.is_empty() || field.lines.ends_in_blank() => {}
             other => {
                 match other {
@@ -99,7 +99,7 @@ fn ending(rest: &str) -> Option<usize> {
     rest[end..].starts_with('>').then_some(end)
 }
 
-/// Names of ports with blanks beside each other taken as one.
+/// Normalizes a port name by collapsing repeated spaces.
 fn port_name(raw: &str) -> String {
     raw.split_whitespace().collect::<Vec<_>>().join(" ")
 }
@@ -146,7 +146,7 @@ impl Field {
 mod tests {
     use super::*;
 
-    /// A cell in short: fields between bars, `/` where they stand below each other.
+    /// Formats a cell compactly: `|` between side-by-side fields, `/` between stacked ones.
     fn shown(cell: &Cell) -> String {
         let port = cell.port.as_ref().map(|port| format!("<{port}>")).unwrap_or_default();
         if cell.grid.is_empty() {
@@ -165,7 +165,7 @@ mod tests {
             (r"\N|x\|y\{\}\<\>|l\lm\r", "(me/x|y{}<>/l¶m)"),
             ("", "()"),
             ("{a|b}", "((a|b))"),
-            // What Graphviz refuses is text here.
+            // Input that Graphviz rejects is treated as text.
             ("fn{x}|a > b|v<T><U>", "(fn{x}/a > b/v<T><U>)"),
             (
                 r"put(rows: Vec<Row>) -> Option<u8>|a < b > c",

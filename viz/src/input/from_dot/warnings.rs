@@ -1,4 +1,4 @@
-//! Finds statements in a DOT file that have no effect, and that its author probably meant to have one.
+//! Lints a DOT file for statements that have no effect but were probably meant to have one.
 
 use std::collections::HashSet;
 

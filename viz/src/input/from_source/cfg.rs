@@ -1,12 +1,12 @@
-//! Which code is left out: what is compiled for tests, and under tools that check instead of run.
+//! Decides which code to exclude: code compiled only for tests or for checking tools.
 
 use syn::punctuated::Punctuated;
 use syn::{Attribute, Item, Meta, Token};
 
-/// Conditions that no ordinary build sets.
+/// `cfg` options that a normal build never sets.
 const NEVER: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing", "doctest"];
 
-/// Whether the attributes keep something out of an ordinary build.
+/// Whether the attributes exclude an item from a normal build.
 pub(super) fn is_left_out(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         let path = attribute.path();
@@ -20,7 +20,7 @@ pub(super) fn is_left_out(attributes: &[Attribute]) -> bool {
     })
 }
 
-/// Whether a condition holds; `None` when that depends on the build.
+/// Evaluates a `cfg` predicate; `None` if it depends on the build.
 fn value(meta: &Meta, depth: usize) -> Option<bool> {
     if depth > 32 {
         return None;

@@ -1,4 +1,4 @@
-//! The order of parts in which most calls lead one way. What leads back closes circles.
+//! Orders parts so that most calls point forward. The remaining back edges close dependency cycles.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -9,15 +9,15 @@ use raftlens_tracer::sorting::Order as _;
 
 use super::parts::{Circle, Use};
 
-/// Parts are moved about to find a better order as long as there are no more of them in one tangle.
-const MOVED_MAX: usize = 150;
+/// Size of the largest strongly connected component whose order is improved by local search.
+const MAX_SCC_SIZE: usize = 150;
 
-/// One circle for each use that leads back, the weakest first. With the others, every part stands before
-/// all that it uses.
+/// Returns one cycle per back edge, weakest first. Without those edges, every part precedes its
+/// dependencies.
 pub(super) fn circles(parts: usize, uses: &[Use]) -> Vec<Circle> {
     let mut place = vec![0; parts];
     let mut group = vec![0; parts];
-    for (number, members) in tangles(parts, uses).into_iter().enumerate() {
+    for (number, members) in strong_components(parts, uses).into_iter().enumerate() {
         members.iter().for_each(|member| group[*member] = number);
         for (at, member) in ordered(members, uses).into_iter().enumerate() {
             place[member] = at;
@@ -26,9 +26,9 @@ pub(super) fn circles(parts: usize, uses: &[Use]) -> Vec<Circle> {
     let leads_back = |it: &Use| group[it.from] == group[it.to] && place[it.from] > place[it.to];
     let (mut back, onward): (Vec<usize>, Vec<usize>) =
         (0..uses.len()).partition(|at| leads_back(&uses[*at]));
-    let mut ways = Ways::new(parts);
+    let mut ways = Dependencies::new(parts);
     onward.into_iter().for_each(|at| ways.add(&uses[at]));
-    // What closes no circle after all leads on; where many calls are is tried first.
+    // Restore the back edges that close no cycle after all, heaviest first.
     back.order_by_key(|at| (std::cmp::Reverse(uses[*at].calls), *at));
     back.retain(|at| {
         let closes = !ways.shortest(uses[*at].to, uses[*at].from).is_empty();
@@ -47,8 +47,8 @@ pub(super) fn circles(parts: usize, uses: &[Use]) -> Vec<Circle> {
     back.into_iter().map(circle).collect()
 }
 
-/// Parts that all reach each other.
-fn tangles(parts: usize, uses: &[Use]) -> Vec<Vec<usize>> {
+/// Returns the strongly connected components.
+fn strong_components(parts: usize, uses: &[Use]) -> Vec<Vec<usize>> {
     let mut graph: DiGraph<(), ()> = DiGraph::new();
     for _ in 0..parts {
         graph.add_node(());
@@ -64,36 +64,38 @@ fn tangles(parts: usize, uses: &[Use]) -> Vec<Vec<usize>> {
     tarjan_scc(&graph).into_iter().map(sorted).collect()
 }
 
-/// The members of a tangle so that few calls lead back: those first that call more than they are called, and
-/// then each moved to where it is best, until nothing gets better.
+/// Orders a strongly connected component so that few calls point back (a feedback arc set
+/// heuristic). Parts with more outgoing than incoming calls go first; each is then moved to its
+/// best position until convergence.
 fn ordered(mut members: Vec<usize>, uses: &[Use]) -> Vec<usize> {
     if members.len() < 2 {
         return members;
     }
-    // Calls from a part to another one, both by their place in the tangle.
+    // Call counts between parts, indexed by position in the component.
     let places: HashMap<usize, usize> = members.iter().copied().zip(0..).collect();
     let mut calls = vec![HashMap::new(); members.len()];
     let mut surplus: HashMap<usize, i64> = HashMap::new();
     for it in uses {
         let (Some(from), Some(to)) = (places.get(&it.from), places.get(&it.to)) else { continue };
-        // What calls more than it is called by as much counts for each of the two.
+        // Record the net call count for both parts.
         *calls[*from].entry(*to).or_insert(0) += it.calls as i64;
         *calls[*to].entry(*from).or_insert(0) -= it.calls as i64;
         *surplus.entry(it.from).or_default() += it.calls as i64;
         *surplus.entry(it.to).or_default() -= it.calls as i64;
     }
-    members.order_by_key(|it| (std::cmp::Reverse(surplus.get(it).copied().unwrap_or(0)), *it));
-    if members.len() > MOVED_MAX {
+    members
+        .order_by_key(|part| (std::cmp::Reverse(surplus.get(part).copied().unwrap_or(0)), *part));
+    if members.len() > MAX_SCC_SIZE {
         return members;
     }
     let mut moved = true;
     while moved {
         moved = false;
         for member in members.clone() {
-            let Some(now) = members.iter().position(|it| *it == member) else { continue };
+            let Some(now) = members.iter().position(|part| *part == member) else { continue };
             let toward =
                 |other: usize| calls[places[&member]].get(&places[&other]).copied().unwrap_or(0);
-            // How many more calls lead on if it stands at another place, going away from its own.
+            // Track the gain in forward calls while moving away from the current position.
             let mut best = (0, now);
             let mut gain = 0;
             for at in (0..now).rev() {
@@ -117,21 +119,21 @@ fn ordered(mut members: Vec<usize>, uses: &[Use]) -> Vec<usize> {
     members
 }
 
-/// Who uses whom.
-pub(super) struct Ways {
+/// The dependency graph as adjacency lists.
+pub(super) struct Dependencies {
     to: Vec<Vec<usize>>,
 }
 
-impl Ways {
-    pub(super) fn new(parts: usize) -> Ways {
-        Ways { to: vec![Vec::new(); parts] }
+impl Dependencies {
+    pub(super) fn new(parts: usize) -> Dependencies {
+        Dependencies { to: vec![Vec::new(); parts] }
     }
 
     pub(super) fn add(&mut self, it: &Use) {
         self.to[it.from].push(it.to);
     }
 
-    /// The shortest way from `from` to `to`, without the latter; empty if there is none.
+    /// Returns the shortest path from `from` to `to`, excluding `to`; empty if there is none.
     fn shortest(&self, from: usize, to: usize) -> Vec<usize> {
         let mut before: HashMap<usize, usize> = HashMap::from([(from, from)]);
         let mut open = VecDeque::from([from]);
@@ -153,10 +155,11 @@ impl Ways {
         way
     }
 
-    /// Whether there is a way from `from` to `to` over another part.
-    pub(super) fn leads_around(&self, from: usize, to: usize) -> bool {
+    /// Whether there is a path from `from` to `to` through another part.
+    pub(super) fn has_indirect_path(&self, from: usize, to: usize) -> bool {
         let mut seen = vec![false; self.to.len()];
-        let mut open: Vec<usize> = self.to[from].iter().copied().filter(|it| *it != to).collect();
+        let mut open: Vec<usize> =
+            self.to[from].iter().copied().filter(|part| *part != to).collect();
         while let Some(at) = open.pop() {
             if at == to {
                 return true;

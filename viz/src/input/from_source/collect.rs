@@ -1,4 +1,4 @@
-//! The first pass: every item gets its place in the tables, and its name in its module.
+//! Pass 1: adds every item to the symbol tables and binds its name in its module.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -16,7 +16,7 @@ use super::tables::{
 use super::ty::{TraitRef, Ty};
 use super::{Function, Name, NameKind, SourceLeftOut};
 
-/// Where an item stands.
+/// The location of an item.
 #[derive(Clone)]
 struct Place {
     module: usize,
@@ -25,12 +25,12 @@ struct Place {
     inside: Vec<String>,
 }
 
-/// The tables of a source, with names and nothing else.
+/// Builds the symbol tables of a source, with names only.
 pub(super) fn collect<'a>(files: &'a Files, left_out: &mut Vec<SourceLeftOut>) -> Tables<'a> {
     let mut collector = Collector { files, left_out, tables: Tables::default() };
     for (name, file) in &files.crates {
         let module = collector.module(None, name.clone());
-        // A program of the same name uses the library by that name.
+        // A binary with the same name refers to the library by that name.
         collector.tables.crates.entry(name.clone()).or_insert(module);
         let place = Place { module, file: *file, inside: Vec::new() };
         collector.items(&files.files[*file].syntax.items, &place);
@@ -160,7 +160,7 @@ impl<'a> Collector<'a, '_> {
         }
     }
 
-    /// A name that is handed out.
+    /// Adds a name to the public graph.
     fn name(&mut self, name: String, kind: NameKind, ident: &Ident, place: &Place) -> usize {
         let file = self.files.files[place.file].path.clone();
         self.tables.names.push(Name { name, kind, file, line: line(ident) });
@@ -182,7 +182,8 @@ impl<'a> Collector<'a, '_> {
             names.insert(format!(".{}", text(field)).into(), at);
         }
         if let TypeSyntax::Enum(item) = syntax {
-            for variant in item.variants.iter().filter(|it| !cfg::is_left_out(&it.attrs)) {
+            for variant in item.variants.iter().filter(|variant| !cfg::is_left_out(&variant.attrs))
+            {
                 let shown = format!("{name}::{}", text(&variant.ident));
                 let at = self.name(shown, NameKind::Variant, &variant.ident, place);
                 names.insert(text(&variant.ident), at);
@@ -292,7 +293,7 @@ impl<'a> Collector<'a, '_> {
         index
     }
 
-    /// The items that are local to a function: a module of their own that sees what is around it.
+    /// Collects a function's local items into an anonymous module that sees the enclosing scope.
     fn block(&mut self, body: &'a syn::Block, function: usize, place: &Place) {
         let mut local = LocalItems { items: Vec::new() };
         local.visit_block(body);
@@ -318,23 +319,24 @@ impl<'a> Collector<'a, '_> {
                 TokenTree::Group(group) => Some(group.stream()),
                 _ => None,
             });
-            // Patterns and what they become take turns.
+            // Matchers and bodies alternate.
             while let (Some(matcher), Some(body)) = (arms.next(), arms.next()) {
                 made.rules.push((matcher, body.clone()));
                 macro_body(body, &mut made);
             }
             let index = self.tables.macros.len();
             self.tables.macros.push(made);
-            // It is seen by its name in everything behind it, by its path in the crate's root.
+            // A macro is visible by name in all later code, and by path in the crate root.
             let root = self.tables.modules[place.module].root;
             self.define(place.module, text(ident), Def::Macro(index));
             if root != place.module {
                 self.define(root, text(ident), Def::Macro(index));
             }
-        } else if !["thread_local", "compile_error"].iter().any(|it| item.mac.path.is_ident(it)) {
-            let name = item.mac.path.segments.last().map(|it| it.ident.to_string());
+        } else if !["thread_local", "compile_error"].iter().any(|name| item.mac.path.is_ident(name))
+        {
+            let name = item.mac.path.segments.last().map(|segment| segment.ident.to_string());
             let first = item.mac.path.segments.first();
-            let Some(start) = first.map(|it| it.ident.span().start()) else { return };
+            let Some(start) = first.map(|segment| segment.ident.span().start()) else { return };
             self.left_out.push(SourceLeftOut {
                 file: self.files.files[place.file].path.clone(),
                 line: start.line as u32,
@@ -345,7 +347,7 @@ impl<'a> Collector<'a, '_> {
     }
 }
 
-/// Collects `$crate::a::b(` and `a::b!` from what a macro becomes.
+/// Collects `$crate::a::b(` and `a::b!` from a macro body.
 fn macro_body(body: TokenStream, made: &mut MacroDef) {
     let mut open = vec![body];
     while let Some(tokens) = open.pop() {

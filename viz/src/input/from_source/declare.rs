@@ -1,4 +1,4 @@
-//! The second pass: fields, signatures, bounds and implementations, now that every name has its place.
+//! Pass 2: resolves fields, signatures, bounds and impls, once all names are collected.
 
 use std::rc::Rc;
 
@@ -36,7 +36,7 @@ pub(super) fn declare(tables: &mut Tables<'_>) {
     }
 }
 
-/// Adds the parameters of `syntax` to those that are known around it.
+/// Adds the generic parameters of `syntax` to those in scope.
 fn generics(
     tables: &mut Tables<'_>,
     syntax: &syn::Generics,
@@ -78,7 +78,7 @@ fn generics(
     (all, own)
 }
 
-/// Aliases first, a few times over, since one may stand for another.
+/// Resolves aliases first, in several passes, since one may refer to another.
 fn aliases(tables: &mut Tables<'_>) {
     for round in 0..4 {
         for index in 0..tables.types.len() {
@@ -161,9 +161,9 @@ fn trait_def(tables: &mut Tables<'_>, index: usize) {
     tables.traits[index].generics = all;
 }
 
-/// From the traits right above each to all above it, each once however many ways lead there.
+/// Computes the transitive closure of supertraits, without duplicates.
 fn close_supers(tables: &mut Tables<'_>) {
-    let direct: Vec<Vec<usize>> = tables.traits.iter().map(|it| it.with_supers.clone()).collect();
+    let direct: Vec<Vec<usize>> = tables.traits.iter().map(|def| def.with_supers.clone()).collect();
     for (index, of) in tables.traits.iter_mut().enumerate() {
         let mut all = vec![index];
         let mut at = 0;
@@ -201,7 +201,7 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
     let known = tables.methods.entry(key.clone()).or_default();
     for (name, function) in methods {
         let found = known.entry(name).or_default();
-        // What is the type's own counts before what a trait gives it.
+        // Inherent methods take precedence over trait methods.
         match item.trait_.is_some() {
             true => found.push(function),
             false => found.insert(0, function),
@@ -228,7 +228,7 @@ fn assoc_types(tables: &mut Tables<'_>, index: usize) {
     }
 }
 
-/// The type that `Self` is in a function, and the parameters around it.
+/// Returns a function's `Self` type and the generic parameters in scope.
 pub(super) fn surroundings(tables: &Tables<'_>, owner: Owner) -> (Option<Ty>, Generics) {
     match owner {
         Owner::Module => (None, Generics::new()),

@@ -1,5 +1,5 @@
-//! Which files a source has: from the paths that were named to crates, from `lib.rs` along every
-//! `mod` to its file.
+//! Source file discovery: from the given paths to crates, and from `lib.rs` through each `mod` to
+//! its file.
 
 use std::collections::HashMap;
 use std::fs;
@@ -14,11 +14,12 @@ use super::cfg;
 use super::parse;
 use super::{SourceError, SourceLeftOut};
 
-/// Folders beside a crate's own source whose code is not part of it.
+/// Directories next to a crate's source that are not part of it.
 const NOT_SOURCE: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
-/// Deepest nesting of folders and of modules.
+/// Maximum nesting depth of directories and modules.
 const MAX_DEPTH: usize = 64;
-/// Most modules that one file may be, by `#[path]`: one that names itself twice would have no end.
+/// Maximum number of modules that one file may back via `#[path]`. A file that includes itself
+/// twice would otherwise never terminate.
 const MAX_MODULES: usize = 16;
 
 /// One file that was parsed.
@@ -28,26 +29,26 @@ pub(super) struct File {
     pub(super) text: String,
 }
 
-/// A `mod x;`: the file that it stands in, the inline modules around it there, and its name.
+/// A `mod x;` declaration: its file, its enclosing inline modules, and its name.
 pub(super) type ModuleKey = (usize, Vec<String>, String);
 
 /// All files of a source.
 #[derive(Default)]
 pub(super) struct Files {
     pub(super) files: Vec<File>,
-    /// Name of each crate, and its first file.
+    /// Name and root file of each crate.
     pub(super) crates: Vec<(String, usize)>,
     pub(super) modules: HashMap<ModuleKey, usize>,
     pub(super) left_out: Vec<SourceLeftOut>,
     pub(super) lines: usize,
-    /// How many modules each file is.
+    /// Number of modules that each file backs.
     times: HashMap<PathBuf, usize>,
 }
 
 /// A module whose file has still to be read.
 struct Open {
     path: PathBuf,
-    /// Where the files of its own modules are.
+    /// The directory of its submodule files.
     folder: PathBuf,
     key: Option<ModuleKey>,
     depth: usize,
@@ -112,7 +113,7 @@ impl Files {
                 let file = candidates.into_iter().find(|path| path.is_file());
                 match file {
                     Some(path) if next.depth < MAX_DEPTH && self.may_be_one_more(&path) => {
-                        let folder = match path.file_name().is_some_and(|it| it == "mod.rs") {
+                        let folder = match path.file_name().is_some_and(|name| name == "mod.rs") {
                             true => path.parent().unwrap_or(Path::new("")).to_owned(),
                             false => folder.join(&name),
                         };
@@ -136,7 +137,8 @@ impl Files {
         }
     }
 
-    /// Counts one more module that the file at `path` is; `false` if that are too many.
+    /// Counts another module backed by the file at `path`; returns `false` if that exceeds the
+    /// limit.
     fn may_be_one_more(&mut self, path: &Path) -> bool {
         let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
         let times = self.times.entry(real).or_default();
@@ -144,7 +146,7 @@ impl Files {
         *times <= MAX_MODULES
     }
 
-    /// Parses one file; what is wrong with it is kept.
+    /// Parses one file, recording any error.
     fn read_file(&mut self, path: &Path) -> Option<usize> {
         let name: Arc<str> = path.to_string_lossy().replace('\\', "/").into();
         let left_out = |line: usize, column: usize, why: String| SourceLeftOut {
@@ -166,7 +168,7 @@ impl Files {
                 let (bytes, at) = (error.as_bytes(), error.utf8_error().valid_up_to());
                 let good = String::from_utf8_lossy(&bytes[..at]);
                 let line = good.matches('\n').count() + 1;
-                let column = good.chars().rev().take_while(|it| *it != '\n').count() + 1;
+                let column = good.chars().rev().take_while(|c| *c != '\n').count() + 1;
                 let byte = bytes[at];
                 self.left_out.push(left_out(
                     line,
@@ -190,7 +192,7 @@ impl Files {
     }
 }
 
-/// The first files of the crates in a folder; loose files are crates of their own.
+/// Finds the crate root files in a directory; loose files are separate crates.
 fn find_roots(folder: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
     let heads = |folder: &Path| -> Vec<PathBuf> {
         let names = ["lib.rs", "main.rs"].map(|name| folder.join(name));
@@ -211,7 +213,7 @@ fn find_roots(folder: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io:
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
-        // A link may lead back up.
+        // A symlink may point to an ancestor.
         let kind = entry.file_type()?;
         let is_own_source = is_package && name == "src";
         let is_hidden = name.starts_with('.') || NOT_SOURCE.contains(&name.as_str());
@@ -224,7 +226,7 @@ fn find_roots(folder: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io:
     Ok(())
 }
 
-/// The programs in the `bin` folder of a crate.
+/// Finds the binaries in a crate's `bin` directory.
 fn programs(folder: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
     if !folder.is_dir() {
         return Ok(());
@@ -273,12 +275,12 @@ fn path_attribute(attributes: &[Attribute]) -> Option<String> {
     })
 }
 
-/// What other crates call the crate of this file: by its manifest, else by its folder.
+/// Returns the name of this file's crate: from its manifest, else from its directory.
 fn crate_name(root: &Path) -> String {
     let stem = |path: &Path| {
-        path.file_stem().map(|it| it.to_string_lossy().replace('-', "_")).unwrap_or_default()
+        path.file_stem().map(|stem| stem.to_string_lossy().replace('-', "_")).unwrap_or_default()
     };
-    let is_head = root.file_name().is_some_and(|it| it == "lib.rs" || it == "main.rs");
+    let is_head = root.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs");
     if !is_head {
         return stem(root);
     }
@@ -292,9 +294,9 @@ fn crate_name(root: &Path) -> String {
             return name;
         }
     }
-    let is_src = own.is_some_and(|own| own.file_name().is_some_and(|it| it == "src"));
+    let is_src = own.is_some_and(|own| own.file_name().is_some_and(|name| name == "src"));
     let folder = if is_src { above } else { own };
-    folder.map(stem).filter(|it| !it.is_empty()).unwrap_or("source".to_owned())
+    folder.map(stem).filter(|name| !name.is_empty()).unwrap_or("source".to_owned())
 }
 
 /// The name under `[package]`, or under `[lib]` if it says one.

@@ -1,5 +1,5 @@
-//! From the calls of a source to a [`FlowGraph`]: one box a function, one arrow for all calls of one
-//! kind between two.
+//! Converts a call graph to a [`FlowGraph`]: one node per function, and one edge per caller, callee
+//! and call kind.
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
@@ -9,14 +9,15 @@ use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
 use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowBox, FlowGraph};
 use crate::input::from_trace::near_names;
 
-/// Draws `source`, or what one function of it calls.
+/// Builds the call graph of `source`, or of the callees of one function.
 ///
-/// Calls for logs and spans are not drawn: nothing goes on in them. A call through a trait and one that is known by its name alone say so at their arrow; a function
-/// that is handed over as a value is an [`ArrowKind::Data`]. What `options` leaves out is counted in
+/// Logging and tracing calls are omitted, because control flow does not continue in them. Trait
+/// calls and calls resolved by name only are labelled on their edge; a function passed as a value
+/// is an [`ArrowKind::Data`]. Functions excluded by `options` are counted in
 /// [`FlowGraph::left_out`].
 ///
 /// # Errors
-/// When no function is called as the root that was asked for.
+/// Fails if no function matches the requested root.
 pub fn flow_graph(source: &SourceGraph, options: &FlowOptions) -> Result<FlowGraph, SourceError> {
     let calls = Calls::new(source);
     let (chosen, reached) = match &options.root {
@@ -34,7 +35,7 @@ pub fn flow_graph(source: &SourceGraph, options: &FlowOptions) -> Result<FlowGra
     let chosen: Vec<usize> = chosen.into_iter().take(options.most).collect();
     let mut graph = FlowGraph::new(options.title.clone());
     graph.left_out.functions = (reached - chosen.len()) as u64;
-    // In a whole source the order of the files is the one that a reader knows.
+    // For a whole source, use file order, which the reader already knows.
     let mut in_order = chosen;
     if options.root.is_none() {
         in_order.sort_unstable();
@@ -43,13 +44,13 @@ pub fn flow_graph(source: &SourceGraph, options: &FlowOptions) -> Result<FlowGra
     Ok(graph)
 }
 
-/// Draws who leads to the function `to`: its callers, theirs, and so on, at most [`FlowOptions::depth`] calls
-/// away. With [`FlowOptions::root`], only the ways from there, however long they are.
+/// Builds the graph of the transitive callers of `to`, up to [`FlowOptions::depth`] calls away.
+/// With [`FlowOptions::root`], it has only the paths from the root, of any length.
 ///
-/// Where no way leads from the root to `to`, both are drawn without an arrow.
+/// If there is no path from the root to `to`, both are drawn without an edge.
 ///
 /// # Errors
-/// When no function is called as one that was asked for.
+/// Fails if no function matches a requested name.
 pub fn callers_graph(
     source: &SourceGraph,
     to: &str,
@@ -72,7 +73,7 @@ pub fn callers_graph(
                 .into_iter()
                 .filter_map(|(at, away)| Some((away + below.get(&at)?, at)))
                 .collect();
-            // The shortest ways first.
+            // Shortest paths first.
             between.order();
             if between.is_empty() {
                 between = beginnings.into_iter().chain(ends).map(|at| (0, at)).collect();
@@ -89,7 +90,7 @@ pub fn callers_graph(
     Ok(graph)
 }
 
-/// Adds a box for each of `functions`, and the calls between them.
+/// Adds a node for each of `functions`, and the calls between them.
 fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usize>) {
     let mut places: HashMap<usize, BoxId> = HashMap::new();
     for index in functions {
@@ -100,14 +101,14 @@ fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usi
         let (Some(from), Some(to)) = (places.get(&call.from), places.get(&call.to)) else {
             continue;
         };
-        // A function that calls itself, and one of two ways between two boxes, need no second arrow.
+        // Skip self-calls and duplicate edges.
         if from != to && drawn.insert((*from, *to, kind(call))) {
             graph.add_arrow(*from, *to, arrow(call));
         }
     }
 }
 
-/// The functions that `root` names: by its whole name, else by the part behind the type.
+/// Returns the functions that `root` names: by full name, else by the part after the type.
 pub(super) fn named(source: &SourceGraph, root: &str) -> Vec<usize> {
     let with = |is: &dyn Fn(&Function) -> bool| -> Vec<usize> {
         let found = source.functions.iter().enumerate().filter(|(_, function)| is(function));
@@ -131,7 +132,7 @@ pub(crate) fn roots(source: &SourceGraph, root: &str) -> Result<Vec<usize>, Sour
     Ok(found)
 }
 
-/// Who calls whom, for walking.
+/// The call graph as adjacency lists.
 pub(crate) struct Calls {
     next: Vec<Vec<usize>>,
     before: Vec<Vec<usize>>,
@@ -151,12 +152,12 @@ impl Calls {
         Calls { next, before }
     }
 
-    /// What is at most `depth` calls away, nearest first; the roots are among it.
+    /// Returns the functions within `depth` calls, nearest first, including the roots.
     pub(crate) fn reached(&self, roots: &[usize], depth: usize) -> Vec<usize> {
         walk(&self.next, roots, depth).into_iter().map(|(index, _)| index).collect()
     }
 
-    /// All that call or are called, those with most neighbours first.
+    /// Returns all functions that call or are called, by descending degree.
     fn by_neighbours(&self) -> Vec<usize> {
         let neighbours = |index: usize| self.next[index].len() + self.before[index].len();
         let mut all: Vec<usize> =
@@ -166,7 +167,8 @@ impl Calls {
     }
 }
 
-/// What is at most `depth` steps away from `roots`, nearest first, each with its steps.
+/// Breadth-first search: returns the nodes within `depth` steps of `roots`, nearest first, with
+/// their distances.
 fn walk(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usize, usize)> {
     let mut order = Vec::new();
     let mut seen: HashSet<usize> = roots.iter().copied().collect();

@@ -1,28 +1,28 @@
-//! From a type and the name of a method or associated type to what is meant.
+//! Looks up methods and associated types by receiver type and name.
 
 use super::tables::{Def, Key, Owner, Space, Tables};
 use super::ty::{Known, TraitRef, Ty, unify};
 
-/// How far wrappers, parameters and supertraits are followed.
+/// Maximum depth when following wrappers, parameters and supertraits.
 const MAX_DEPTH: usize = 16;
 
-/// So many globs in a row are followed to a trait.
+/// Maximum chain of glob imports followed to a trait.
 const GLOBS_MAX: usize = 3;
 
-/// What a method call means.
+/// The result of method resolution.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Found {
     /// This function, called on a value of this type.
     Function(usize, Ty),
     /// This declaration of a trait: any implementation may run.
     Trait(usize, Ty),
-    /// Something outside of the source, of this type.
+    /// An external method of this type.
     Outside(Ty),
-    /// The type of the receiver does not tell.
+    /// The receiver's type is insufficient.
     Unknown,
 }
 
-/// Wrappers that a call looks through, to their first argument.
+/// Whether calls dereference through this wrapper to its first type argument.
 pub(super) fn is_wrapper(name: &str) -> bool {
     matches!(
         name,
@@ -54,8 +54,8 @@ pub(super) fn is_wrapper(name: &str) -> bool {
 }
 
 impl Tables<'_> {
-    /// What a method called in `module` means. A trait gives its methods to types of others, or to all types,
-    /// only where it is in scope.
+    /// Resolves a method called in `module`. A trait's methods on external types, or from a blanket
+    /// impl, apply only where the trait is in scope.
     pub(super) fn method(&self, module: usize, ty: &Ty, name: &str) -> Found {
         let found = self.method_at(ty, name, 0);
         let Found::Function(index, of) = &found else { return found };
@@ -109,8 +109,8 @@ impl Tables<'_> {
         })
     }
 
-    /// Whether a trait stands in a module, or is brought into it. Names decide, since a path may lead through
-    /// what other crates hand on.
+    /// Whether a trait is defined in or imported into a module. It compares names, since a path may
+    /// go through other crates' re-exports.
     fn is_in_scope(&self, of: usize, module: usize) -> bool {
         let mut at = Some(module);
         while let Some(index) = at {
@@ -164,10 +164,10 @@ impl Tables<'_> {
         }
     }
 
-    /// A method in the implementations under `key`, or that a trait gives to them.
+    /// Looks up an inherent or trait-provided method in the impls under `key`.
     fn own_method(&self, key: &Key, ty: &Ty, name: &str) -> Option<Found> {
         let own = self.methods.get(key).and_then(|methods| methods.get(name));
-        // Of several the one whose implementation is for such a type: `impl Foo<A>`, `impl Foo<B>`.
+        // Among several, pick the impl that matches the type: `impl Foo<A>`, `impl Foo<B>`.
         if let Some(functions) = own {
             let fits = |function: &&usize| match self.functions[**function].owner {
                 Owner::Impl(index) => could_be(&self.impls[index].self_ty, ty, 0),
@@ -176,7 +176,7 @@ impl Tables<'_> {
             let function = functions.iter().find(fits).or(functions.first())?;
             return Some(Found::Function(*function, ty.clone()));
         }
-        let traits = self.impls_of.get(key)?.iter().filter_map(|it| self.impls[*it].of_trait);
+        let traits = self.impls_of.get(key)?.iter().filter_map(|index| self.impls[*index].of_trait);
         for of in traits {
             if let Some(function) = self.declared(of, name) {
                 return Some(Found::Function(function, ty.clone()));
@@ -219,7 +219,7 @@ impl Tables<'_> {
                 found => return found,
             }
         } else if !is_own && !super::std_types::is_known(outer) {
-            // A wrapper that is not known: what it holds may have the method.
+            // An unknown wrapper: its contents may have the method.
             let mut inside: Vec<Found> = args
                 .iter()
                 .map(|arg| self.method_at(arg, name, depth + 1))
@@ -253,7 +253,7 @@ impl Tables<'_> {
         self.own_method(&Key::Any, ty, name).unwrap_or_else(|| Found::Outside(ty.clone()))
     }
 
-    /// The declaration of a method in a trait or one above it.
+    /// Finds a method's declaration in a trait or its supertraits.
     pub(super) fn declared(&self, of: usize, name: &str) -> Option<usize> {
         let mut all = self.traits[of].with_supers.iter();
         all.find_map(|of| self.traits[*of].methods.get(name).copied())
@@ -278,7 +278,7 @@ impl Tables<'_> {
         found
     }
 
-    /// `Base::Name`, as far as it is known.
+    /// Resolves `Base::Name` as far as possible.
     pub(super) fn assoc(&self, base: &Ty, name: &str, depth: usize) -> Ty {
         let unsolved = || Ty::Assoc(base.clone().into(), name.into());
         if depth > MAX_DEPTH {
@@ -325,7 +325,7 @@ impl Tables<'_> {
                         return ty.clone();
                     }
                     if let Some(bounds) = self.assoc_bounds(*index, name) {
-                        // Kept as it is: what the base turns out to be may say more.
+                        // Leave it unresolved; the base type may become known later.
                         return match base {
                             Ty::Param(_) if depth == 0 => {
                                 Ty::Assoc(base.clone().into(), name.into())
@@ -356,7 +356,7 @@ impl Tables<'_> {
         all.find_map(|of| self.traits[*of].assoc.get(name).cloned())
     }
 
-    /// A type with what is known of its associated types put in.
+    /// Normalizes a type by substituting its known associated types.
     pub(super) fn normal(&self, ty: &Ty) -> Ty {
         match ty {
             Ty::Assoc(base, name) => {
@@ -375,7 +375,7 @@ impl Tables<'_> {
     }
 }
 
-/// Whether a value of type `actual` may be one that `pattern` is written for.
+/// Whether type `actual` may match `pattern`.
 fn could_be(pattern: &Ty, actual: &Ty, depth: usize) -> bool {
     let each = |left: &[Ty], right: &[Ty]| {
         left.iter().zip(right).all(|(left, right)| could_be(left, right, depth + 1))

@@ -1,4 +1,4 @@
-//! From types as they are written to [`Ty`].
+//! Lowers syntactic types to [`Ty`].
 
 use std::rc::Rc;
 
@@ -8,10 +8,10 @@ use syn::{GenericArgument, PathArguments, ReturnType, Type, TypeParamBound};
 use super::tables::{Def, Generics, Space, Tables};
 use super::ty::{Known, Signature, TraitRef, Ty};
 
-/// Deepest type that is looked into.
+/// Maximum type nesting depth.
 const MAX_DEPTH: usize = 48;
 
-/// What a type may name at its place.
+/// The names in scope for a type.
 #[derive(Clone, Copy)]
 pub(super) struct Scope<'s> {
     pub(super) module: usize,
@@ -19,7 +19,7 @@ pub(super) struct Scope<'s> {
     pub(super) generics: &'s Generics,
 }
 
-/// The names of a path.
+/// Returns the segments of a path.
 pub(super) fn segments(path: &syn::Path) -> Vec<String> {
     let mut names: Vec<String> = Vec::with_capacity(path.segments.len() + 1);
     if path.leading_colon.is_some() {
@@ -70,7 +70,8 @@ impl Tables<'_> {
         }
     }
 
-    /// `dyn A + B`: a type of its own where a single trait from outside says what is in it.
+    /// Lowers `dyn A + B`. It becomes a distinct type if a single external trait determines its
+    /// contents.
     fn bound(
         &self,
         bounds: &Punctuated<TypeParamBound, syn::Token![+]>,
@@ -124,9 +125,11 @@ impl Tables<'_> {
             }
             _ => {
                 let mut args = self.arguments(&last.arguments, scope, depth);
-                args.extend(self.fixed(&last.arguments, scope, depth).into_iter().map(|it| it.1));
+                args.extend(
+                    self.fixed(&last.arguments, scope, depth).into_iter().map(|binding| binding.1),
+                );
                 let name = last.ident.to_string();
-                // What hands out items is one kind of thing here.
+                // All item-yielding traits are treated as one.
                 let name = match name.as_str() {
                     "IntoIterator"
                     | "DoubleEndedIterator"
@@ -155,7 +158,7 @@ impl Tables<'_> {
         types.collect()
     }
 
-    /// Associated types among the arguments of a path: `Item = u64`.
+    /// Returns the associated type bindings of a path: `Item = u64`.
     fn fixed(
         &self,
         arguments: &PathArguments,
@@ -208,7 +211,7 @@ impl Tables<'_> {
         }
     }
 
-    /// A type of the source with its arguments; an alias is what it stands for.
+    /// Instantiates a source type with its arguments, expanding aliases.
     pub(super) fn type_of(&self, index: usize, args: &[Ty]) -> Ty {
         let of = &self.types[index];
         if let Some(alias) = &of.alias {
@@ -221,7 +224,7 @@ impl Tables<'_> {
     }
 }
 
-/// A type from outside under the name that `std_types` knows it by.
+/// Returns an external type under its canonical name in `std_types`.
 fn foreign(name: &str, args: Vec<Ty>) -> Ty {
     let name = match name {
         "BoxFuture" | "LocalBoxFuture" => "Future",

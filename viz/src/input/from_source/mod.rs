@@ -1,5 +1,5 @@
-//! Who calls whom, read from Rust source alone: nothing is compiled, and a tree that does not build
-//! is read as far as it parses.
+//! Static call graph extraction from Rust source. Nothing is compiled, and a tree that does not
+//! build is analyzed as far as it parses.
 //!
 //! ```no_run
 //! use raftlens_viz::from_source::{FlowOptions, SourceGraph, flow_graph};
@@ -13,25 +13,25 @@
 //! [`flow_graph`] draws every call. [`SourceModel::call_flow`] draws a selective chart with notes,
 //! branches, data and hand-offs.
 //!
-//! What a call means is decided by the types that the syntax tells: annotations, constructors, fields,
-//! signatures, bounds of generics. Where those do not suffice nothing is guessed silently: a call to
-//! the only function of its name says so ([`Call::is_by_name`]), every other one is in
-//! [`SourceGraph::unresolved`], and files that do not parse are in [`SourceGraph::left_out`].
+//! Calls are resolved with types inferred from syntax: annotations, constructors, fields,
+//! signatures and generic bounds. Nothing is guessed silently: a call resolved to the only function
+//! of that name is flagged ([`Call::is_by_name`]), all other such calls are listed in
+//! [`SourceGraph::unresolved`], and files that fail to parse in [`SourceGraph::left_out`].
 //!
-//! # How right it is
-//! The benchmark `source` holds the calls of a crate of 23,000 lines against the compiler's MIR; the
-//! figures are in `BENCHMARKS.md`. What is missed and what is wrong is of these kinds:
+//! # Accuracy
+//! The `source` benchmark compares the calls of a 23,000-line crate with the compiler's MIR; the
+//! figures are in `BENCHMARKS.md`. The known false negatives and false positives are:
 //!
-//! - What a macro makes is not expanded: methods of types that a macro declares (`id!(StoreId)`) are
-//!   not known, nor is what is called on them. A macro that only wraps items is looked into.
-//! - The argument of a closure that such a method takes has no type, so what is called on it is known
-//!   by its name alone, or not at all.
-//! - What comes out of a foreign type with one of ours in it (`RawNode<PeerStorage>`) is taken for that
-//!   one if it has such a method; those calls are marked as known by name.
-//! - Calls that nobody writes are not read: operators, `for`, `?`, drops, dereferences, derives.
-//! - A function that is kept in a field or handed over is noted where that happens, not where it is
-//!   called.
-//! - Conditions of the build (`cfg(feature)`, `cfg(unix)`) are all taken to hold, but for those of tests.
+//! - Macro output is not expanded: methods of macro-declared types (`id!(StoreId)`) are unknown, as
+//!   are calls on them. A macro that only wraps items is analyzed.
+//! - The parameter of a closure passed to such a method has no type, so calls on it are resolved by
+//!   name only, or not at all.
+//! - A value obtained from an external type that wraps a local one (`RawNode<PeerStorage>`) is
+//!   assumed to be the local type if that has the method; these calls are flagged as resolved by
+//!   name.
+//! - Implicit calls are not recorded: operators, `for`, `?`, drops, dereferences, derives.
+//! - A function stored in a field or passed as a value is recorded there, not where it is called.
+//! - Build conditions (`cfg(feature)`, `cfg(unix)`) are all assumed true, except those for tests.
 
 mod call_flow;
 mod cfg;
@@ -67,7 +67,7 @@ pub use flow::{callers_graph, flow_graph};
 pub use parts::{Circle, Part, PartKind, Parts, Place, Use};
 pub use precise::{Precise, ScipError, ScipIndex};
 
-/// The functions of some Rust source, and who calls whom.
+/// The functions of a Rust source tree and their call graph.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct SourceGraph {
     /// Functions in the order of files and lines: with a body, or declared by a trait.
@@ -76,15 +76,15 @@ pub struct SourceGraph {
     pub names: Vec<Name>,
     /// Calls between [`SourceGraph::functions`], by caller, in the order of the source.
     pub calls: Vec<Call>,
-    /// Where a function mentions one of [`SourceGraph::names`].
+    /// References from functions to [`SourceGraph::names`].
     pub mentions: Vec<Mention>,
-    /// Calls that leave the source that was read.
+    /// Calls to functions outside the analyzed source.
     pub external: Vec<External>,
-    /// Calls whose callee could not be told.
+    /// Calls whose callee could not be resolved.
     pub unresolved: Vec<Unresolved>,
-    /// What could not be read.
+    /// Source that could not be read.
     pub left_out: Vec<SourceLeftOut>,
-    /// How many lines were read.
+    /// Number of lines read.
     pub lines: usize,
 }
 
@@ -93,8 +93,8 @@ pub struct SourceGraph {
 pub struct Function {
     /// `Peer::inspect` for a method, `split_wait` for a free function; not unique.
     pub name: String,
-    /// The clusters that it stands in: its type, or its module. Unique together with the name, but
-    /// for the same method of several traits.
+    /// Its enclosing clusters: its type or its module. Unique together with the name, except for
+    /// same-named methods of several traits.
     pub owner: Vec<String>,
     /// The module, from the crate: `shop::cart::total`.
     pub module: String,
@@ -108,7 +108,7 @@ pub struct Function {
     pub line: u32,
 }
 
-/// What else a source names.
+/// The kind of a non-function item.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum NameKind {
     /// A struct, enum, union, trait or alias.
@@ -121,12 +121,12 @@ pub enum NameKind {
     Constant,
 }
 
-/// A type, or something that is no function.
+/// A type or other non-function item.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Name {
     /// `RequestPolicy`, `RequestPolicy::ReadLocal`, `Peer::pending_reads`.
     pub name: String,
-    /// What it is.
+    /// Item kind.
     pub kind: NameKind,
     /// The source file, as it was found.
     pub file: Arc<str>,
@@ -134,33 +134,33 @@ pub struct Name {
     pub line: u32,
 }
 
-/// How a call is written.
+/// The syntactic form of a call.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum CallKind {
     /// By a path: `split_wait(..)`, `Lease::new(..)`.
     Direct,
     /// On a receiver of a known type: `self.inspect(..)`.
     Method,
-    /// Through a trait: to each implementation that the source has.
+    /// Through a trait: one call to each implementation in the source.
     Trait,
     /// In a closure that the caller makes; it runs when the closure does.
     Closure,
-    /// The function is handed over as an argument: `.map(Lease::bound)`.
+    /// The function is passed as an argument: `.map(Lease::bound)`.
     Callback,
     /// The function is kept in a field or variable.
     Value,
-    /// By what a macro of the source becomes, or for what a log or a span records.
+    /// From the expansion of a source macro, or in the arguments of a log statement or span.
     Macro,
 }
 
-/// One function calls another, at one place. Calls of one line with equal ends are one.
+/// A call site. Calls on one line with the same caller and callee are merged.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Call {
     /// Index of the caller in [`SourceGraph::functions`].
     pub from: usize,
     /// Index of the callee.
     pub to: usize,
-    /// How it is written.
+    /// Syntactic form.
     pub kind: CallKind,
     /// For a call through a trait: the declaration of the method.
     pub declared: Option<usize>,
@@ -172,7 +172,7 @@ pub struct Call {
     pub line: u32,
 }
 
-/// A function mentions a type, variant, field or constant.
+/// A reference from a function to a type, variant, field or constant.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Mention {
     /// Index in [`SourceGraph::functions`].
@@ -183,47 +183,47 @@ pub struct Mention {
     pub line: u32,
 }
 
-/// A call of something that is not in the source that was read.
+/// A call to a function outside the analyzed source.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct External {
     /// Index of the caller in [`SourceGraph::functions`].
     pub from: usize,
-    /// What is called, without its path: `read_index`.
+    /// The callee's name, without its path: `read_index`.
     pub name: String,
     /// Line, from 1.
     pub line: u32,
 }
 
-/// A call whose callee could not be told.
+/// A call whose callee could not be resolved.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unresolved {
     /// Index of the caller in [`SourceGraph::functions`].
     pub from: usize,
-    /// What is called, as it is written.
+    /// The callee as written in the source.
     pub text: String,
     /// The source file, as it was found.
     pub file: Arc<str>,
     /// Line of the call, from 1.
     pub line: u32,
-    /// Why it could not be told.
+    /// The reason that resolution failed.
     pub why: WhyUnresolved,
 }
 
-/// Why the callee of a call could not be told.
+/// The reason that a callee could not be resolved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum WhyUnresolved {
-    /// Nothing tells the receiver's type, and several functions have the name.
+    /// The receiver's type is unknown, and several functions have the name.
     Receiver {
-        /// How many.
+        /// Number of functions with that name.
         candidates: usize,
     },
     /// The receiver's type is not known, and std has a method of that name too.
     StdName,
-    /// What is called is a value: a parameter, a field, a variable.
+    /// The callee is a value: a parameter, field or variable.
     Value,
-    /// The path leads to nothing in the source.
+    /// The path does not resolve within the source.
     Path,
-    /// The arguments of a macro are no expressions.
+    /// A macro's arguments do not parse as expressions.
     Macro,
 }
 
@@ -246,7 +246,7 @@ impl fmt::Display for WhyUnresolved {
     }
 }
 
-/// What could not be read, and where.
+/// Source that could not be read, with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SourceLeftOut {
     /// The file.
@@ -255,7 +255,7 @@ pub struct SourceLeftOut {
     pub line: u32,
     /// Column in characters, from 1.
     pub column: u32,
-    /// What is wrong there.
+    /// The error message.
     pub why: String,
 }
 
@@ -265,44 +265,44 @@ impl fmt::Display for SourceLeftOut {
     }
 }
 
-/// Why there is no graph at all.
+/// A failure that prevents building any graph.
 #[derive(Debug, Error)]
 pub enum SourceError {
     /// A path could not be opened.
     #[error("cannot read {path}: {error}", path = path.display())]
     Io {
-        /// Which one.
+        /// The path.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         error: std::io::Error,
     },
     /// No Rust file at all.
     #[error("there is no Rust file in {path}: name a folder with lib.rs or main.rs, or a file", path = path.display())]
     NoSource {
-        /// Where it was looked for.
+        /// The path searched.
         path: PathBuf,
     },
-    /// No function has the asked name.
+    /// No function has the requested name.
     #[error("no function is called {root:?}; nearest names: {}", near.join(", "))]
     RootNotFound {
-        /// What was asked for.
+        /// The requested name.
         root: String,
-        /// Names that look like it, best first.
+        /// Similar names, best match first.
         near: Vec<String>,
     },
 }
 
-/// Which part of a source to draw.
+/// Selects the part of a source to draw.
 #[derive(Clone, Debug)]
 pub struct FlowOptions {
-    /// Written above the picture.
+    /// Chart title.
     pub title: String,
-    /// Only this function (`Peer::inspect`, or `inspect` where one function is called so) and what it
-    /// calls.
+    /// Restricts the graph to this function and its callees: `Peer::inspect`, or `inspect` if that
+    /// is unique.
     pub root: Option<String>,
-    /// How many calls away from the root.
+    /// Maximum call depth from the root.
     pub depth: usize,
-    /// Most boxes; what is called by most others stays.
+    /// Maximum number of nodes. The functions with the most callers are kept.
     pub most: usize,
 }
 
@@ -313,13 +313,13 @@ impl Default for FlowOptions {
 }
 
 impl SourceGraph {
-    /// Reads the Rust source in `paths`: crates, folders of crates, or single files.
+    /// Reads the Rust source in `paths`: crates, directories of crates, or single files.
     ///
-    /// From `lib.rs` and `main.rs` modules are followed; code for tests is left out.
+    /// Modules are followed from `lib.rs` and `main.rs`; test code is skipped.
     ///
     /// # Errors
-    /// When a path cannot be opened, or holds no Rust. A file that does not parse is no error: it is
-    /// in [`SourceGraph::left_out`].
+    /// Fails if a path cannot be opened or contains no Rust. A file that fails to parse is not an
+    /// error; it is listed in [`SourceGraph::left_out`].
     pub fn read(paths: &[PathBuf]) -> Result<SourceGraph, SourceError> {
         read::read(paths).map(|(graph, _)| graph)
     }

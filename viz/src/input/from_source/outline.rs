@@ -128,7 +128,7 @@ pub(super) struct Step {
     pub(super) context: StepContext,
 }
 
-/// How a step is used in its function.
+/// The context of a step within its function.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct StepContext {
     /// It is part of an `if` condition or a `match` scrutinee.
@@ -145,7 +145,7 @@ pub(super) struct StepContext {
     pub(super) is_expanded: bool,
 }
 
-/// What a step does.
+/// The kind of a step.
 #[derive(Clone, Debug)]
 pub(super) enum StepKind {
     /// Calls or names a function of the source; `declared` is the trait method of a dynamic call.

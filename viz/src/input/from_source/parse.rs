@@ -1,5 +1,5 @@
-//! Parses one file, whatever it holds: what is nested beyond any real program is refused before the
-//! parser, which recurses, gets to see it.
+//! Parses one file. Input nested deeper than any real program is rejected first, because the parser
+//! is recursive.
 
 use std::str::FromStr as _;
 
@@ -7,11 +7,11 @@ use proc_macro2::{Delimiter, TokenStream, TokenTree};
 use syn::Item;
 use syn::parse::{ParseStream, Parser as _};
 
-/// Most tokens that may stand inside or before each other without an end of a statement between
-/// them: each may be one step deeper for a parser.
+/// Maximum number of nested or consecutive tokens without a statement boundary. Each may add a
+/// level of parser recursion.
 const MAX_DEPTH: usize = 6_000;
 
-/// Why a file was not parsed, and where.
+/// A parse error with its location.
 pub(super) struct Fault {
     pub(super) line: usize,
     pub(super) column: usize,
@@ -21,7 +21,8 @@ pub(super) struct Fault {
 /// The syntax of a file.
 pub(super) fn file(text: &str) -> Result<syn::File, Fault> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
-    // A first line `#!/usr/bin/env` is no attribute; its length is kept, so that lines are right.
+    // A `#!/usr/bin/env` shebang is not an attribute. Its length is preserved, so that line numbers
+    // stay correct.
     let is_script = text.starts_with("#!") && !text[2..].trim_start().starts_with('[');
     let text = if is_script { text.find('\n').map_or("", |end| &text[end..]) } else { text };
     let tokens = TokenStream::from_str(text).map_err(|error| {
@@ -41,8 +42,7 @@ pub(super) fn file(text: &str) -> Result<syn::File, Fault> {
     Ok(parsed)
 }
 
-/// Puts the items in a macro in its place, where it holds items and nothing else: `cfg_rt! { .. }`,
-/// `thread_local! { .. }`.
+/// Inlines macro invocations that contain only items: `cfg_rt! { .. }`, `thread_local! { .. }`.
 fn open_wrappers(items: &mut Vec<Item>) {
     let mut open: Vec<Item> = std::mem::take(items).into_iter().rev().collect();
     while let Some(item) = open.pop() {
@@ -75,12 +75,12 @@ fn all_items(input: ParseStream<'_>) -> syn::Result<Vec<Item>> {
     Ok(items)
 }
 
-/// Line and column where the nesting is too deep for a parser.
+/// Returns the line and column where nesting is too deep to parse.
 ///
-/// The depth of a place is the number of tokens since the last end of a statement, in its group and
-/// in all groups around it.
+/// The depth at a position is the number of tokens since the last statement boundary, summed over
+/// its group and all enclosing groups.
 pub(super) fn too_deep(tokens: &TokenStream) -> Option<(usize, usize)> {
-    // The depth outside of each open group, its run so far, and what of it is still to be seen.
+    // For each open group: the enclosing depth, the current run length, and the remaining tokens.
     let mut open = vec![(0usize, 0usize, tokens.clone().into_iter().peekable())];
     while let Some((outside, run, rest)) = open.last_mut() {
         let Some(token) = rest.next() else {
@@ -96,7 +96,7 @@ pub(super) fn too_deep(tokens: &TokenStream) -> Option<(usize, usize)> {
         match token {
             TokenTree::Punct(mark) if matches!(mark.as_char(), ',' | ';') => *run = 0,
             TokenTree::Group(group) => {
-                // Behind `}` a statement ends, unless the next word goes on with it.
+                // A `}` ends a statement unless the next token continues it.
                 let goes_on = match rest.peek() {
                     Some(TokenTree::Ident(word)) => word == "else" || word == "as",
                     Some(TokenTree::Punct(mark)) => mark.as_char() != '#',

@@ -1,22 +1,23 @@
-//! Which parts of a source use which: its crates, modules or files, and the circles among them.
+//! Dependency graph of a source's crates, modules or files, and its cycles.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::circles::{Ways, circles};
+use super::circles::{Dependencies, circles};
 use super::flow::is_drawn;
 use super::{Call, Function, SourceGraph};
 use crate::graph::flow_graph::{Arrow, ArrowKind, FlowBox, FlowGraph, Tone};
 
-/// What a source is divided into.
+/// The granularity at which a source is divided into parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PartKind {
     /// Crates.
     Crate,
-    /// Modules, so many levels below their crate; what is deeper belongs to its module on that level.
+    /// Modules down to `levels` below the crate; deeper modules belong to their ancestor at that
+    /// level.
     Module {
         /// At least 1.
         levels: usize,
@@ -25,15 +26,15 @@ pub enum PartKind {
     File,
 }
 
-/// The parts of a source, and who uses whom.
+/// The parts of a source and their dependency graph.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Parts {
-    /// By name.
+    /// Parts, sorted by name.
     pub parts: Vec<Part>,
-    /// By the places of both parts.
+    /// Dependencies, sorted by the indices of both parts.
     pub uses: Vec<Use>,
-    /// Parts that use each other in a circle.
+    /// Dependency cycles.
     pub circles: Vec<Circle>,
 }
 
@@ -43,13 +44,13 @@ pub struct Parts {
 pub struct Part {
     /// `shop::cart`, or the path of a file.
     pub name: String,
-    /// How many functions it has.
+    /// Number of functions.
     pub functions: usize,
     /// Its files, by name.
     pub files: Vec<String>,
 }
 
-/// One part calls functions of another one.
+/// A dependency: one part calls functions of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Use {
@@ -57,19 +58,19 @@ pub struct Use {
     pub from: usize,
     /// Index in [`Parts::parts`].
     pub to: usize,
-    /// At how many places.
+    /// Number of call sites.
     pub calls: usize,
-    /// The first of them.
+    /// The first call site.
     pub first: Place,
 }
 
-/// A call in the source.
+/// A call site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Place {
-    /// The function that calls.
+    /// The caller.
     pub from: String,
-    /// The one that is called.
+    /// The callee.
     pub to: String,
     /// The source file, as it was found.
     pub file: String,
@@ -77,14 +78,14 @@ pub struct Place {
     pub line: u32,
 }
 
-/// Parts of which each uses the next one, and the last one the first.
+/// A dependency cycle: each part uses the next, and the last uses the first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Circle {
-    /// Indices in [`Parts::parts`], from the part that calls back.
+    /// Indices in [`Parts::parts`], starting at the tail of the back edge.
     pub parts: Vec<usize>,
-    /// Index in [`Parts::uses`]: the step that leads back, against the way of most calls. Without these steps
-    /// there is no circle, and few calls are lost.
+    /// Index in [`Parts::uses`] of the back edge, which opposes the direction of most calls.
+    /// Removing these edges breaks all cycles and loses few calls.
     pub weakest: usize,
 }
 
@@ -92,7 +93,8 @@ impl SourceGraph {
     /// Divides the functions into parts, and counts the calls between them. Calls for logs and spans do
     /// not count.
     pub fn parts(&self, kind: PartKind) -> Parts {
-        let names: Vec<String> = self.functions.iter().map(|it| part_name(it, kind)).collect();
+        let names: Vec<String> =
+            self.functions.iter().map(|function| part_name(function, kind)).collect();
         let places: BTreeMap<&str, usize> = names
             .iter()
             .map(String::as_str)
@@ -109,7 +111,7 @@ impl SourceGraph {
         }
         let mut uses: BTreeMap<(usize, usize), Use> = BTreeMap::new();
         for call in self.calls.iter().filter(|call| is_drawn(call)) {
-            // Who calls through a trait knows the trait, and none of those that implement it.
+            // A trait call depends on the trait, not on its implementors.
             let (from, to) =
                 (of_function[call.from], of_function[call.declared.unwrap_or(call.to)]);
             if from != to {
@@ -150,7 +152,7 @@ fn part_name(function: &Function, kind: PartKind) -> String {
 }
 
 impl Parts {
-    /// The circle in words: `canvas -> history -> canvas`, and where it opens most easily.
+    /// Describes a cycle, such as `canvas -> history -> canvas`, and the easiest place to break it.
     pub fn describe(&self, circle: &Circle) -> String {
         let mut names: Vec<&str> =
             circle.parts.iter().map(|part| self.parts[*part].name.as_str()).collect();
@@ -169,9 +171,9 @@ impl Parts {
         )
     }
 
-    /// The same with fewer uses, for a picture that shows what is built on what: where a part uses another one
-    /// both itself and through others, the way through others stays. So do all steps of circles, and what each part
-    /// uses most.
+    /// Returns an approximate transitive reduction, to show layering: a direct dependency is
+    /// dropped if an indirect path exists. Edges of cycles and each part's heaviest dependency are
+    /// always kept.
     pub fn without_shortcuts(&self) -> Parts {
         self.without_shortcuts_up_to(usize::MAX)
     }
@@ -187,7 +189,7 @@ impl Parts {
 
     fn without_shortcuts_up_to(&self, max_calls: usize) -> Parts {
         let back: BTreeSet<usize> = self.circles.iter().map(|circle| circle.weakest).collect();
-        let mut ways = Ways::new(self.parts.len());
+        let mut ways = Dependencies::new(self.parts.len());
         let onward = self.uses.iter().enumerate().filter(|(at, _)| !back.contains(at));
         onward.for_each(|(_, it)| ways.add(it));
         let mut in_circles = BTreeSet::new();
@@ -195,7 +197,7 @@ impl Parts {
             in_circles.extend(parts.iter().zip(parts.iter().cycle().skip(1)));
         }
         let mut most = vec![0; self.parts.len()];
-        self.uses.iter().for_each(|it| most[it.from] = most[it.from].max(it.calls));
+        self.uses.iter().for_each(|edge| most[edge.from] = most[edge.from].max(edge.calls));
         let stays: Vec<usize> = (0..self.uses.len())
             .filter(|at| {
                 let Use { from, to, calls, .. } = &self.uses[*at];
@@ -204,7 +206,7 @@ impl Parts {
                     || in_circles.contains(&(from, to))
                     || is_heavy
                     || *calls > max_calls
-                    || !ways.leads_around(*from, *to)
+                    || !ways.has_indirect_path(*from, *to)
             })
             .collect();
         let circle = |circle: &Circle| Circle {
@@ -218,16 +220,17 @@ impl Parts {
         }
     }
 
-    /// Draws the parts that call or are called, with the steps that lead back in red.
+    /// Builds a graph of the parts that call or are called, with back edges in red.
     pub fn flow_graph(&self, title: impl Into<String>) -> FlowGraph {
         let mut graph = FlowGraph::new(title);
         let is_files = self.parts.iter().all(is_file);
         graph.boxes_are = Some(if is_files { "file" } else { "module or crate" });
-        let used: BTreeSet<usize> = self.uses.iter().flat_map(|it| [it.from, it.to]).collect();
+        let used: BTreeSet<usize> =
+            self.uses.iter().flat_map(|edge| [edge.from, edge.to]).collect();
         let weak: BTreeSet<usize> = self.circles.iter().map(|circle| circle.weakest).collect();
         let mut places = HashMap::new();
         for (at, part) in self.parts.iter().enumerate() {
-            // Parts that stand alone are drawn where nothing else is.
+            // Isolated parts are drawn only if there is nothing else.
             if used.contains(&at) || used.is_empty() {
                 places.insert(at, graph.add_box(self.part_box(part)));
             }
@@ -247,7 +250,7 @@ impl Parts {
             other.name.strip_prefix(&part.name).is_some_and(|rest| rest.starts_with(separator))
         };
         let (owner, title) = match file {
-            // What stands in `lib.rs` itself is one more part of that crate, and not the crate.
+            // The code in `lib.rs` is one more part of the crate, not the crate itself.
             Some(file) if self.parts.iter().any(is_around) => {
                 (&*part.name, file.rsplit(['/', '\\']).next().unwrap_or(file))
             }

@@ -1,5 +1,5 @@
-//! From files to a [`SourceGraph`]: three passes over the syntax, on a thread with a stack that the
-//! deepest file which is parsed does not fill.
+//! Builds a [`SourceGraph`] from files in three passes over the syntax, on a thread whose stack is
+//! large enough for the deepest accepted file.
 
 use std::collections::HashMap;
 use std::path::PathBuf;
@@ -16,7 +16,7 @@ use super::ty::Ty;
 use super::walk::{self, Noted};
 use super::{SourceError, SourceGraph};
 
-/// Only what is used of it is ever taken.
+/// Stack size of the analysis thread. Only the pages in use are committed.
 const STACK_BYTES: usize = 1 << 30;
 
 pub(super) fn read(paths: &[PathBuf]) -> Result<(SourceGraph, Outlines), SourceError> {
@@ -61,7 +61,7 @@ fn name(tables: &mut Tables<'_>) {
     for module in &tables.modules {
         *modules.entry(last(&module.path).to_owned()).or_default() += 1;
     }
-    // The last names of a module's path, as many as tell it from others.
+    // The shortest suffix of a module's path that is unique.
     let short = |path: &str| -> String {
         let name = last(path);
         match modules.get(name) {
@@ -107,12 +107,12 @@ fn name(tables: &mut Tables<'_>) {
     }
 }
 
-/// The name of a type that is not of the source, as an implementation writes it.
+/// Returns the name of an external type as written in an impl.
 fn written(syntax: &syn::Type, ty: &Ty) -> String {
     match (syntax, ty) {
         (_, Ty::Foreign(name, _)) => name.to_string(),
         (syn::Type::Path(path), _) => {
-            path.path.segments.last().map(|it| it.ident.to_string()).unwrap_or_default()
+            path.path.segments.last().map(|segment| segment.ident.to_string()).unwrap_or_default()
         }
         (syn::Type::Reference(inner), ty) => written(&inner.elem, ty),
         (_, Ty::Tuple(_)) => "(,)".to_owned(),
@@ -125,7 +125,7 @@ fn last(path: &str) -> &str {
     path.rsplit("::").next().unwrap_or(path)
 }
 
-/// What is handed out: functions by file and line, each call once a line.
+/// Builds the public graph: functions by file and line, and calls deduplicated per line.
 fn graph(
     mut tables: Tables<'_>,
     mut noted: Noted,
@@ -176,7 +176,7 @@ fn graph(
 }
 
 impl SourceGraph {
-    /// By caller, in the order of the source, each call once a line.
+    /// Sorts calls by caller and source order, and deduplicates them per line.
     pub(super) fn put_in_order(&mut self) {
         self.calls.order_by_key(|call| (call.from, call.line, call.to, call.kind, call.is_by_name));
         self.calls.dedup_by_key(|call| (call.from, call.line, call.to, call.kind));

@@ -1,4 +1,4 @@
-//! From a path to what it stands for: through modules, `use` and globs.
+//! Name resolution: resolves a path through modules, `use` declarations and glob imports.
 
 use std::rc::Rc;
 
@@ -8,8 +8,8 @@ use super::tables::{Def, Space, Tables};
 const MAX_DEPTH: usize = 24;
 
 impl Tables<'_> {
-    /// What a path means in a module, and the names of it that are left: `Peer::new` leaves `new`.
-    /// `None` when it leads out of the source.
+    /// Resolves a path in a module and returns the remaining segments: `Peer::new` leaves `new`.
+    /// `None` if the path is external.
     pub(super) fn resolve<'p>(
         &self,
         module: usize,
@@ -44,7 +44,7 @@ impl Tables<'_> {
             "crate" | "$crate" => Def::Module(self.modules[module].root),
             "self" => Def::Module(self.around(module)),
             "super" => Def::Module(self.modules[self.around(module)].parent?),
-            // `::std` begins outside.
+            // `::std` is external.
             "" => {
                 let (name, behind) = rest.split_first()?;
                 rest = behind;
@@ -62,7 +62,7 @@ impl Tables<'_> {
                 name => self.lookup_in(inner, name, wanted, depth + 1)?,
             };
         }
-        // A variant is the second name of its type.
+        // A variant is the segment after its type.
         if let (Def::Type(index), Some((name, behind))) = (&def, rest.split_first())
             && self.types[*index].names.contains_key(name.as_str())
         {
@@ -71,7 +71,7 @@ impl Tables<'_> {
         Some((def, rest))
     }
 
-    /// The module itself, from inside a function's block.
+    /// Returns the enclosing module of a function's block scope.
     fn around(&self, module: usize) -> usize {
         let mut at = module;
         while let (true, Some(parent)) = (self.modules[at].is_block, self.modules[at].parent) {
@@ -80,7 +80,7 @@ impl Tables<'_> {
         at
     }
 
-    /// A name as it is seen from inside a module.
+    /// Looks up a name in the scope of a module.
     fn lookup(&self, module: usize, name: &str, space: Space, depth: usize) -> Option<Def> {
         let mut at = Some(module);
         while let Some(index) = at {
@@ -89,7 +89,7 @@ impl Tables<'_> {
             }
             at = self.modules[index].parent.filter(|_| self.modules[index].is_block);
         }
-        // Macros are seen by their names behind their place, in inner modules too.
+        // Macros are textually scoped: visible after their definition, including in inner modules.
         if space == Space::Macro
             && let Some(parent) = self.modules[module].parent
         {
@@ -98,9 +98,9 @@ impl Tables<'_> {
         self.crates.get(name).filter(|_| space == Space::Type).map(|root| Def::Module(*root))
     }
 
-    /// A name that a module has: its own, or one that it brings in.
+    /// Looks up a name that a module defines or imports.
     fn lookup_in(&self, module: usize, name: &str, space: Space, depth: usize) -> Option<Def> {
-        // Globs that lead to each other are gone through once for a name.
+        // Visit cyclic glob imports once per name.
         let key = (module, Rc::from(name), space);
         if depth > MAX_DEPTH || !self.visited.borrow_mut().insert(key.clone()) {
             return None;
@@ -118,7 +118,7 @@ impl Tables<'_> {
         for def in own.filter(|def| def.is_in(space)) {
             match def {
                 Def::Use(path) => {
-                    // A name that brings in itself, from outside: `use tracing;`.
+                    // An external import of its own name: `use tracing;`.
                     let is_itself = path.len() == 1 && path[0] == name;
                     let found = match is_itself {
                         true => self.crates.get(name).map(|root| Def::Module(*root)),
@@ -154,7 +154,7 @@ impl Tables<'_> {
         })
     }
 
-    /// Whether a path begins outside of the source.
+    /// Whether a path's first segment is external.
     fn leads_out(&self, module: usize, path: &[String]) -> bool {
         match path.first().map(String::as_str) {
             None | Some("crate" | "self" | "super" | "$crate") => false,

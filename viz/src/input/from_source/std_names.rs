@@ -1,7 +1,7 @@
-//! Methods that std's types have: on a receiver of an unknown type they do not stand for a function
-//! of the source that is called the same.
+//! Method names of std types. On a receiver of unknown type, these are not resolved to a source
+//! function of the same name.
 
-/// In the order of the alphabet, to be searched.
+/// Sorted alphabetically, for searching.
 const NAMES: &[&str] = &[
     "add",
     "all",

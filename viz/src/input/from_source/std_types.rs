@@ -1,13 +1,13 @@
-//! What std's containers hand out: as much as tells the types of what is called on it.
+//! Return types of std container methods, as far as needed to infer the receivers of chained calls.
 //!
-//! Names are the last ones of their paths, so that containers of other crates that are used in the
-//! same way (`IndexMap`, `SmallVec`, `LruCache`) are among them.
+//! Types are matched by their last path segment, which also covers similar containers from other
+//! crates (`IndexMap`, `SmallVec`, `LruCache`).
 
 use std::rc::Rc;
 
 use super::ty::Ty;
 
-/// What kind of container a name stands for.
+/// The kind of a container type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Option,
@@ -43,7 +43,7 @@ pub(super) fn is_known(name: &str) -> bool {
     kind(name) != Kind::Other
 }
 
-/// Whether a wrapper answers this call itself, whatever is in it.
+/// Whether a wrapper has this method itself, regardless of its contents.
 pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
     match wrapper {
         "Arc" | "Rc" => matches!(name, "clone" | "as_ref" | "fmt"),
@@ -54,7 +54,7 @@ pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
     }
 }
 
-/// What one gets on going through a value with `for`.
+/// Returns the item type of iterating over a value with `for`.
 pub(super) fn item(ty: &Ty) -> Ty {
     match ty {
         Ty::Foreign(name, args) => match kind(name) {
@@ -69,7 +69,7 @@ pub(super) fn item(ty: &Ty) -> Ty {
     }
 }
 
-/// What a closure gives.
+/// Returns the return type of a closure argument.
 fn given(args: &[Ty], at: usize) -> Ty {
     match args.get(at) {
         Some(Ty::Function(signature)) => signature.output.clone(),
@@ -77,9 +77,9 @@ fn given(args: &[Ty], at: usize) -> Ty {
     }
 }
 
-/// The type that a method of a type from outside gives, as far as that is known.
+/// Returns the return type of an external type's method, as far as it is known.
 pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
-    // What a guard or a box holds answers, where the name is not for any value.
+    // Delegate to the contents of a guard or box, unless the method applies to any value.
     if matches!(method, "get_mut" | "into_inner")
         && let Ty::Foreign(name, held) = receiver
         && super::lookup::is_wrapper(name)
@@ -129,11 +129,11 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     }
     let Ty::Foreign(name, _) = receiver else { return Ty::Unknown };
     let known = match kind(name) {
-        Kind::Option => of_option(receiver, method, args),
-        Kind::Result => of_result(receiver, method, args),
-        Kind::List => of_list(receiver, method, args),
-        Kind::Map => of_map(receiver, method),
-        Kind::Iterator => of_iterator(receiver, method, args),
+        Kind::Option => option_method_type(receiver, method, args),
+        Kind::Result => result_method_type(receiver, method, args),
+        Kind::List => list_method_type(receiver, method, args),
+        Kind::Map => map_method_type(receiver, method),
+        Kind::Iterator => iterator_method_type(receiver, method, args),
         Kind::Lock => match method {
             "lock" | "read" | "write" | "try_lock" => Some(Ty::foreign(
                 "Result",
@@ -150,9 +150,9 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         Kind::Future => {
             (method == "join").then(|| Ty::foreign("Result", [receiver.argument(0), Ty::opaque()]))
         }
-        Kind::Other => of_other(name, receiver, method, args),
+        Kind::Other => other_method_type(name, receiver, method, args),
     };
-    // Of something that is not known, what is in it may come out: `raft.store()`.
+    // An unknown wrapper may return its contents: `raft.store()`.
     known.unwrap_or_else(|| match receiver {
         _ if receiver.is_opaque() => Ty::opaque(),
         Ty::Foreign(name, args) if kind(name) == Kind::Other => {
@@ -162,12 +162,12 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     })
 }
 
-/// Containers with places, of which `get_mut` gives one.
+/// Whether this is an indexed container, whose `get_mut` returns an element.
 fn has_places(ty: &Ty) -> bool {
     matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::List | Kind::Map))
 }
 
-fn of_other(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
+fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     Some(match (name, method) {
         ("Entry" | "OccupiedEntry" | "VacantEntry", "and_modify") => receiver.clone(),
         ("Entry" | "VacantEntry" | "OccupiedEntry", "key") => receiver.argument(0),
@@ -177,7 +177,7 @@ fn of_other(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> 
             "Receiver" | "UnboundedReceiver",
             "recv" | "try_recv" | "recv_timeout" | "blocking_recv",
         ) => {
-            // Of std a result, of tokio an option: both are looked into in the same way.
+            // A `Result` in std and an `Option` in tokio; both are unwrapped the same way.
             Ty::foreign("Result", [receiver.argument(0), Ty::opaque()])
         }
         ("Receiver", "try_iter" | "iter") => Ty::iterator(receiver.argument(0)),
@@ -195,7 +195,7 @@ fn of_other(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> 
     })
 }
 
-fn of_option(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
+fn option_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     let inner = || receiver.argument(0);
     Some(match method {
         "unwrap" | "expect" | "unwrap_or" | "unwrap_or_else" | "unwrap_or_default"
@@ -222,7 +222,7 @@ fn of_option(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     })
 }
 
-/// What comes out of the container, else what is given in its place.
+/// Returns the contained type if known, else the type of the fallback argument.
 fn known_of(inner: Ty, args: &[Ty]) -> Ty {
     match (&inner, args.first()) {
         (Ty::Unknown, Some(Ty::Function(signature))) => signature.output.clone(),
@@ -231,7 +231,7 @@ fn known_of(inner: Ty, args: &[Ty]) -> Ty {
     }
 }
 
-fn of_result(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
+fn result_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     let (good, bad) = (|| receiver.argument(0), || receiver.argument(1));
     Some(match method {
         "unwrap" | "expect" | "unwrap_or" | "unwrap_or_else" | "unwrap_or_default" => {
@@ -255,7 +255,7 @@ fn of_result(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     })
 }
 
-fn of_list(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
+fn list_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     let inner = || receiver.argument(0);
     Some(match method {
         "iter" | "iter_mut" | "into_iter" | "drain" | "range" | "union" | "intersection"
@@ -281,7 +281,7 @@ fn of_list(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     })
 }
 
-fn of_map(receiver: &Ty, method: &str) -> Option<Ty> {
+fn map_method_type(receiver: &Ty, method: &str) -> Option<Ty> {
     let (key, value) = (|| receiver.argument(0), || receiver.argument(1));
     let pair = || Ty::Tuple(Rc::new([key(), value()]));
     Some(match method {
@@ -303,7 +303,7 @@ fn of_map(receiver: &Ty, method: &str) -> Option<Ty> {
     })
 }
 
-fn of_iterator(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
+fn iterator_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     let inner = || receiver.argument(0);
     let pair = |a: Ty, b: Ty| Ty::Tuple(Rc::new([a, b]));
     Some(match method {
@@ -327,7 +327,7 @@ fn of_iterator(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
         },
         "try_fold" => given(args, 1),
         "try_for_each" => given(args, 0),
-        // What it is collected into is what the place wants; mostly a list.
+        // The target collection depends on the context; it is usually a `Vec`.
         "collect" => Ty::foreign("Vec", [inner()]),
         "partition" => pair(Ty::foreign("Vec", [inner()]), Ty::foreign("Vec", [inner()])),
         "unzip" => match inner() {
@@ -342,7 +342,7 @@ fn of_iterator(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     })
 }
 
-/// What a closure is given as argument `at` of a method of a type from outside.
+/// Returns the parameter types of a closure passed as argument `at` to an external type's method.
 pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> {
     let Ty::Foreign(name, args) = receiver else { return Vec::new() };
     let inner = || receiver.argument(0);
@@ -375,7 +375,8 @@ pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> 
     }
 }
 
-/// What a function of a type from outside makes: `Vec::new()`, `Arc::new(x)`, `String::from(x)`.
+/// Returns the type built by an external constructor: `Vec::new()`, `Arc::new(x)`,
+/// `String::from(x)`.
 pub(super) fn constructed(name: &str, function: &str, args: &[Ty]) -> Ty {
     let first = || args.first().cloned().unwrap_or(Ty::Unknown);
     match (name, function) {

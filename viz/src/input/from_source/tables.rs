@@ -1,4 +1,4 @@
-//! Everything that a source declares, in tables that refer to each other by index.
+//! Symbol tables of all declarations in a source, cross-referenced by index.
 
 use std::cell::RefCell;
 use std::collections::{HashMap, HashSet};
@@ -7,7 +7,7 @@ use std::rc::Rc;
 use super::ty::{TraitRef, Ty};
 use super::{Function, Name};
 
-/// What a name in a module stands for.
+/// The definition that a name in a module resolves to.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Def {
     Module(usize),
@@ -18,13 +18,13 @@ pub(super) enum Def {
     Variant(usize, Rc<str>),
     Constant(usize),
     Macro(usize),
-    /// Brought in by `use`: the path, still to be followed.
+    /// A `use` import with its unresolved path.
     Use(Rc<[String]>),
-    /// Something from outside, by its last name.
+    /// An external item, by its last path segment.
     Foreign(Rc<str>),
 }
 
-/// In which of Rust's name spaces a name is looked for.
+/// The Rust namespace in which a name is looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Space {
     Type,
@@ -52,13 +52,13 @@ pub(super) struct Module {
     pub(super) root: usize,
     /// From the crate: `shop::cart`.
     pub(super) path: String,
-    /// Names outside of it are seen from inside.
+    /// Whether this is a block scope, which sees the enclosing names.
     pub(super) is_block: bool,
     pub(super) names: HashMap<Rc<str>, Vec<Def>>,
     pub(super) globs: Vec<Rc<[String]>>,
 }
 
-/// Type parameters that can be named at some place.
+/// The type parameters in scope.
 pub(super) type Generics = Vec<(String, usize)>;
 
 /// A struct, enum, union or alias.
@@ -71,7 +71,7 @@ pub(super) struct TypeDef<'a> {
     pub(super) fields: Fields,
     pub(super) variants: HashMap<Rc<str>, Fields>,
     pub(super) alias: Option<Ty>,
-    /// Index of each name in what is handed out: the type itself, `.field`, `Variant`.
+    /// Index of each name in the public graph: the type itself, `.field`, `Variant`.
     pub(super) names: HashMap<Rc<str>, usize>,
 }
 
@@ -96,7 +96,7 @@ pub(super) struct TraitDef<'a> {
     pub(super) generics: Generics,
     pub(super) methods: HashMap<Rc<str>, usize>,
     pub(super) assoc: HashMap<Rc<str>, Rc<[TraitRef]>>,
-    /// Itself, and the traits of the source above it, nearest first.
+    /// The trait itself and its supertraits in the source, nearest first.
     pub(super) with_supers: Vec<usize>,
     /// Indices of its implementations.
     pub(super) impls: Vec<usize>,
@@ -120,7 +120,7 @@ pub(super) struct ParamDef {
     pub(super) bounds: Rc<[TraitRef]>,
 }
 
-/// Where a function stands.
+/// The owner of a function.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Owner {
     Module,
@@ -141,12 +141,12 @@ pub(super) struct FnDef<'a> {
     pub(super) output: Ty,
 }
 
-/// What the methods of a type are found by.
+/// The lookup key for a type's methods.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Key {
     Local(usize),
     Foreign(Rc<str>),
-    /// A parameter: for every type that has its bounds.
+    /// A type parameter: a blanket impl for every type that satisfies its bounds.
     Any,
 }
 
@@ -181,11 +181,11 @@ pub(super) struct Tables<'a> {
     pub(super) by_name: HashMap<Rc<str>, Vec<usize>>,
     /// The items inside of a function's block.
     pub(super) blocks: HashMap<usize, usize>,
-    /// Paths that were followed, with how many of their names are left.
+    /// Cache of resolved paths, with the number of remaining segments.
     pub(super) resolved: RefCell<HashMap<PathKey, Option<(Def, usize)>>>,
-    /// What the path that is being followed has come by.
+    /// Lookups visited while resolving the current path.
     pub(super) visited: RefCell<HashSet<(usize, Rc<str>, Space)>>,
     pub(super) names: Vec<Name>,
-    /// What is handed out of each function, by its index.
+    /// The public form of each function, by index.
     pub(super) shown: Vec<Function>,
 }

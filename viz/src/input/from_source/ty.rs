@@ -1,6 +1,6 @@
-//! What is known of a type: as much as decides which function a call means.
+//! Simplified type representation, sufficient for call resolution.
 //!
-//! References, lifetimes, mutability and numbers are not kept: a call looks through them.
+//! References, lifetimes, mutability and numbers are erased, because they do not affect the callee.
 
 use std::collections::HashMap;
 use std::rc::Rc;
@@ -8,11 +8,12 @@ use std::rc::Rc;
 /// A type.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Ty {
-    /// Anything; nothing tells.
+    /// An unknown type.
     Unknown,
     /// A type of the source: its index and arguments.
     Local(usize, Rc<[Ty]>),
-    /// A type from outside by its last name: `Vec`, `u64`. `?` is one whose name is not known.
+    /// An external type, by its last path segment: `Vec`, `u64`. `?` means that the name is
+    /// unknown.
     Foreign(Rc<str>, Rc<[Ty]>),
     /// A generic parameter, by its index in the tables.
     Param(usize),
@@ -26,7 +27,7 @@ pub(super) enum Ty {
     Assoc(Rc<Ty>, Rc<str>),
 }
 
-/// What goes into a function value and comes out.
+/// The parameter and return types of a function value.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Signature {
     pub(super) inputs: Vec<Ty>,
@@ -40,17 +41,17 @@ pub(super) struct Signature {
 pub(super) enum TraitRef {
     /// A trait of the source, and the associated types that the bound fixes.
     Local(usize, Rc<[(Rc<str>, Ty)]>),
-    /// One from outside, with its arguments, those of associated types behind the others.
+    /// An external trait with its type arguments, followed by its associated types.
     Foreign(Rc<str>, Rc<[Ty]>),
-    /// `Fn(A) -> B` and its kin.
+    /// `Fn(A) -> B` and the related traits.
     Call(Rc<Signature>),
 }
 
-/// What stands for which generic parameter.
+/// Substitutions for generic parameters.
 pub(super) type Known = HashMap<usize, Ty>;
 
 impl Ty {
-    /// A type from outside that holds nothing of the source.
+    /// Returns an external type that contains no source type.
     pub(super) fn opaque() -> Ty {
         Ty::foreign("?", [])
     }
@@ -67,7 +68,7 @@ impl Ty {
         Ty::foreign("Iterator", [item])
     }
 
-    /// The argument at `at` of a type from outside; of one without arguments nothing is known.
+    /// Returns the type argument `at` of an external type; unknown if it has no arguments.
     pub(super) fn argument(&self, at: usize) -> Ty {
         match self {
             Ty::Foreign(_, args) => args.get(at).cloned().unwrap_or(Ty::Unknown),
@@ -79,7 +80,7 @@ impl Ty {
         *self == Ty::Unknown
     }
 
-    /// Whether nothing of the source can come out of it.
+    /// Whether no source type can be obtained from it.
     pub(super) fn is_opaque(&self) -> bool {
         match self {
             Ty::Foreign(_, args) => args.iter().all(Ty::is_opaque),
@@ -89,7 +90,7 @@ impl Ty {
         }
     }
 
-    /// The type with parameters replaced by what is known of them.
+    /// Substitutes the known generic parameters.
     pub(super) fn with(&self, known: &Known) -> Ty {
         if known.is_empty() {
             return self.clone();
@@ -133,7 +134,7 @@ impl TraitRef {
     }
 }
 
-/// Learns what the parameters in `pattern` stand for where it meets `actual`.
+/// Unifies `pattern` with `actual`, binding the parameters in `pattern`.
 pub(super) fn unify(pattern: &Ty, actual: &Ty, known: &mut Known) {
     match (pattern, actual) {
         (_, Ty::Unknown) => {}
@@ -142,7 +143,7 @@ pub(super) fn unify(pattern: &Ty, actual: &Ty, known: &mut Known) {
         }
         (Ty::Local(a, left), Ty::Local(b, right)) if a == b => each(left, right, known),
         (Ty::Foreign(a, left), Ty::Foreign(b, right)) if a == b => each(left, right, known),
-        // A wrapper is looked through where the callee wants what is in it.
+        // Dereference a wrapper if the callee expects its contents.
         (Ty::Local(..), Ty::Foreign(_, args)) if args.len() == 1 => unify(pattern, &args[0], known),
         (Ty::Tuple(left), Ty::Tuple(right)) => each(left, right, known),
         (Ty::Function(left), Ty::Function(right)) => {

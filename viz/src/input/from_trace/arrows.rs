@@ -1,5 +1,5 @@
-//! The arrows between placed boxes: a parent calls its children, a link hands over, an event shows
-//! the branch that was taken or the value that was used.
+//! Builds the edges between resolved nodes: parent-child calls, hand-offs from span links, and the
+//! branches taken or values used according to span events.
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::conventions::{EVENT_CASE, FLOW, FROM, LINK_KIND, PORT, TITLE};
@@ -11,7 +11,7 @@ use super::scope::Scope;
 use super::times::{self, Coverage};
 use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowGraph};
 
-/// Adds all arrows of the wanted spans.
+/// Adds all edges of the selected spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, places: &Places) {
     let coverage = vec![Coverage::default(); traces.spans.len()];
     let mut maker = Maker { coverage, index: HashMap::new(), graph, traces, scope, places };
@@ -29,10 +29,11 @@ pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, p
     times::add(maker.graph, traces, scope, places, &maker.coverage);
 }
 
-/// What is needed to add arrows, and those that were added.
+/// The edge builder's inputs and the edges added so far.
 struct Maker<'a> {
     graph: &'a mut FlowGraph,
-    // A million spans take few ways: looked up by borrowed text, made once.
+    // A million spans have few distinct edges, so each is created once and looked up by borrowed
+    // text.
     index: HashMap<(BoxId, BoxId, Way<'a>), ArrowId>,
     /// By span index.
     coverage: Vec<Coverage>,
@@ -42,7 +43,7 @@ struct Maker<'a> {
 }
 
 impl<'a> Maker<'a> {
-    /// From the parent's box to the span's own.
+    /// Adds the edge from the parent's node to the span's.
     fn call(&mut self, span: &'a Span, place: BoxId) {
         if span.parent_span_id.is_none() {
             return;
@@ -51,7 +52,7 @@ impl<'a> Maker<'a> {
             self.graph.left_out.unknown_parents += 1;
             return;
         };
-        // A parent outside the wanted part is left out on purpose, so it is not counted.
+        // A parent outside the selection is omitted on purpose, so it is not counted.
         let Some(caller) = self.places.of_span(parent) else { return };
         let arrow = self.record(caller, place, Way::new(ArrowKind::Call), span.duration_ns());
         self.graph.count_arrow_failures(arrow, u64::from(span.has_failed()));
@@ -62,7 +63,7 @@ impl<'a> Maker<'a> {
         }
     }
 
-    /// From the box of the span that is followed to the follower's.
+    /// Adds the edge from the linked span's node to the follower's.
     fn link(&mut self, span: &'a Span, link: &'a Link, place: BoxId) {
         let Some(followed) = self.scope.index_of(link.trace_id, link.span_id) else {
             self.graph.left_out.unknown_links += 1;
@@ -74,7 +75,7 @@ impl<'a> Maker<'a> {
         self.record(from, place, Way { via, ..Way::new(ArrowKind::Data) }, wait);
     }
 
-    /// From the span's function, or from the box that the event names, to the event's own.
+    /// Adds the edge to an event's node, from the span's function or the node that the event names.
     fn event(&mut self, index: usize, position: usize, function: BoxId) {
         let Some(place) = self.places.of_event(index, position) else { return };
         let span = &self.traces.spans[index];
@@ -95,7 +96,7 @@ impl<'a> Maker<'a> {
         self.record(from, place, way, event.time_ns.saturating_sub(since_ns));
     }
 
-    /// Counts one passage of an arrow, made if this is its first.
+    /// Records one traversal of an edge, creating the edge if needed.
     fn record(&mut self, from: BoxId, to: BoxId, way: Way<'a>, duration_ns: u64) -> ArrowId {
         let id = *self.index.entry((from, to, way)).or_insert_with(|| {
             let arrow = Arrow {
@@ -110,7 +111,7 @@ impl<'a> Maker<'a> {
     }
 }
 
-/// What tells two arrows between the same boxes apart.
+/// The key that distinguishes parallel edges.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Way<'a> {
     kind: ArrowKind,
@@ -124,7 +125,7 @@ impl Way<'_> {
     }
 }
 
-/// How long the hand-over waited: from the end of the followed span, or from its start if the
+/// Returns a hand-off's wait time: from the end of the followed span, or from its start if the
 /// follower began while it was still open.
 fn wait_ns(followed: &Span, follower: &Span) -> u64 {
     let from =
@@ -132,7 +133,7 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
     follower.start_ns.saturating_sub(from)
 }
 
-/// What the event says of its flow. A branch is data by default: nothing is called by taking it.
+/// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
 fn flow_of(event: &SpanEvent) -> ArrowKind {
     match text(event, FLOW) {
         Some("call") => ArrowKind::Call,

@@ -1,10 +1,10 @@
-//! Makes a [`FlowGraph`] from recorded spans: what really ran, how often and how long.
+//! Builds a [`FlowGraph`] from recorded spans, with call counts and latencies.
 //!
-//! Three passes, so that nothing depends on the order in which spans were written: which spans are
-//! wanted (`scope`), which boxes they and their events stand for (`places`), and then the arrows
-//! between those: parents, links and events (`arrows`). Where operations of one name call each other, both
-//! last ones come again, with what tells them apart (`subjects`). The names of attributes, events and links
-//! are those of [`raftlens_tracer::conventions`].
+//! Three passes make the result independent of span order: select the spans (`scope`), map them and
+//! their events to nodes (`places`), then add edges for parents, links and events (`arrows`). If
+//! operations with the same name call each other, the last two passes are repeated with a
+//! distinguishing attribute (`subjects`). Attribute, event and link names follow
+//! [`raftlens_tracer::conventions`].
 
 mod arrows;
 mod places;
@@ -24,68 +24,69 @@ pub use roots::{RootOperation, root_operations};
 use scope::Scope;
 use subjects::Subjects;
 
-/// Which part of the spans to draw.
+/// Selects the spans to draw.
 #[derive(Clone, Debug, Default)]
 pub struct Options {
-    /// Written above the picture.
+    /// Chart title.
     pub title: String,
     /// Only this trace.
     pub trace_id: Option<TraceId>,
-    /// Only spans with this name, or whose function has this identity, with what they called and
-    /// what follows from those by links.
+    /// Only spans with this name or function identity, plus their descendants and the spans reached
+    /// from those by links.
     pub root: Option<String>,
-    /// Only boxes with these identities, and the arrows between them. An entry may also be a
-    /// title (`inspect`) when it is nobody's identity.
+    /// Only nodes with these identities, and the edges between them. An entry that matches no
+    /// identity may match a title (`inspect`).
     pub boxes: Option<Vec<String>>,
 }
 
-/// Why there is nothing to draw.
+/// The reason that there is nothing to draw.
 #[derive(Debug, Error, PartialEq, Eq)]
 pub enum FromTraceError {
     /// The input holds no span at all.
     #[error("the trace holds no spans: record with function-level spans on and try again")]
     Empty,
-    /// No span belongs to the asked trace.
+    /// No span belongs to the requested trace.
     #[error("no span belongs to trace {trace_id}; the input holds {traces} traces: {}", known.join(", "))]
     TraceNotFound {
-        /// What was asked for.
+        /// The requested trace ID.
         trace_id: String,
-        /// How many traces there are.
+        /// Number of traces in the input.
         traces: usize,
         /// The first few of them.
         known: Vec<String>,
     },
-    /// No span has the asked name.
+    /// No span has the requested name.
     #[error("no span or function is called {root:?}; nearest names: {}", near.join(", "))]
     RootNotFound {
-        /// What was asked for.
+        /// The requested name.
         root: String,
-        /// Names that look like it, best first.
+        /// Similar names, best match first.
         near: Vec<String>,
     },
-    /// None of the asked boxes is there.
+    /// None of the requested nodes exists.
     #[error("none of the {asked} selected boxes ran; nearest names: {}", near.join(", "))]
     NoBoxSelected {
-        /// How many were asked for.
+        /// Number of nodes requested.
         asked: usize,
-        /// Names that look like the first of them, best first.
+        /// Names similar to the first of them, best match first.
         near: Vec<String>,
     },
 }
 
 impl FlowGraph {
-    /// The flow of `traces`: one box per function, one arrow per call or hand-over between two.
+    /// Builds the flow graph of `traces`: one node per function, and one edge per call or hand-off
+    /// between two functions.
     ///
     /// # Errors
-    /// When there are no spans, or when nothing is left of them by `options`.
+    /// Fails if there are no spans, or `options` excludes all of them.
     pub fn from_trace(traces: &TraceSet, options: &Options) -> Result<FlowGraph, FromTraceError> {
         FlowGraph::from_spans(traces, options, |_| true)
     }
 
-    /// As [`FlowGraph::from_trace`], of those requests alone that begin with `operation`.
+    /// Like [`FlowGraph::from_trace`], restricted to requests whose root is `operation`.
     ///
     /// # Errors
-    /// When there are no spans, or when nothing is left of them by `options`.
+    /// Fails if there are no spans, or `options` excludes all of them.
     pub fn from_operation(
         traces: &TraceSet,
         operation: &RootOperation,
@@ -94,8 +95,8 @@ impl FlowGraph {
         FlowGraph::from_spans(traces, options, |span| operation.traces.contains(&span.trace_id))
     }
 
-    /// As [`FlowGraph::from_trace`], of two runs that are compared: what is one operation in one of them is
-    /// one in the other.
+    /// Like [`FlowGraph::from_trace`], for two runs to be compared. Spans are grouped into
+    /// operations the same way in both.
     pub fn from_two_runs(
         runs: [&TraceSet; 2],
         options: &Options,
@@ -131,7 +132,7 @@ impl FlowGraph {
     }
 }
 
-/// The flow of the spans in `scope`, and which box each of them has.
+/// Builds the graph of the spans in `scope`, and the map from spans to nodes.
 fn flow(
     traces: &TraceSet,
     options: &Options,
@@ -144,7 +145,7 @@ fn flow(
     (graph, places)
 }
 
-/// The boxes that are asked for, or all.
+/// Restricts the graph to the requested nodes, if any.
 fn selected(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceError> {
     match &options.boxes {
         Some(wanted) => select(&graph, wanted),
@@ -152,7 +153,7 @@ fn selected(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceE
     }
 }
 
-/// Keeps the wanted boxes; an error if that leaves none.
+/// Keeps the requested nodes; fails if none remain.
 fn select(graph: &FlowGraph, wanted: &[String]) -> Result<FlowGraph, FromTraceError> {
     let titles: Vec<&String> =
         wanted.iter().filter(|name| graph.find_identity(name).is_none()).collect();
@@ -167,13 +168,13 @@ fn select(graph: &FlowGraph, wanted: &[String]) -> Result<FlowGraph, FromTraceEr
     Err(FromTraceError::NoBoxSelected { asked: wanted.len(), near: near_names(first, known) })
 }
 
-/// Up to five of `known` that look most like `name`, best first.
+/// Returns up to five of `known` that are most similar to `name`, best first.
 pub(crate) fn near_names<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Vec<String> {
     let wanted = name.to_lowercase();
     let mut scored: Vec<(f64, &str)> = known
         .map(|candidate| {
             let lower = candidate.to_lowercase();
-            // People type the function without its type, so the part behind `::` counts as well.
+            // Users type the function without its type, so the part after `::` is compared too.
             let tail = lower.rsplit("::").next().unwrap_or(&lower);
             let likeness = strsim::jaro_winkler(&wanted, &lower);
             (likeness.max(strsim::jaro_winkler(&wanted, tail)), candidate)

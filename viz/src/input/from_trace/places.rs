@@ -1,8 +1,8 @@
-//! Which box each span and each event stands for.
+//! Maps each span and event to a node.
 //!
-//! A span is identified by its owner and function; a span without these attributes by its name, in
-//! a cluster named after its service. Functions are placed before events, so that an event whose
-//! title names a function points at that function's box.
+//! A span is identified by its owner and function or, without these attributes, by its name within
+//! a cluster named after its service. Functions are mapped before events, so that an event whose
+//! title names a function points to that function's node.
 
 use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::conventions::{
@@ -16,17 +16,17 @@ use super::scope::Scope;
 use super::subjects::Subjects;
 use crate::graph::flow_graph::{BoxId, BoxKind, FlowBox, FlowGraph};
 
-/// The boxes of spans and events.
+/// Maps spans and events to nodes.
 pub(super) struct Places {
-    // By index in the input; spans that are not wanted have none.
+    // By input index; `None` for unselected spans.
     of_span: Vec<Option<BoxId>>,
-    // Only events that are drawn: case, variable and struct, by span and place in it.
+    // Drawn events only (case, variable and struct), by span index and event index.
     of_event: HashMap<(usize, usize), BoxId>,
     by_identity: HashMap<String, BoxId>,
 }
 
 impl Places {
-    /// Adds a box for every wanted span and event, and counts the spans.
+    /// Adds a node for every selected span and event, and counts the spans.
     pub(super) fn new(
         graph: &mut FlowGraph,
         traces: &TraceSet,
@@ -39,7 +39,8 @@ impl Places {
             by_identity: HashMap::new(),
         };
         places.place_spans(graph, traces, scope, subjects);
-        // As with spans: many events, few boxes, so each kind of event is looked up by borrowed text.
+        // As with spans, there are many events but few nodes, so look each kind up by borrowed
+        // text.
         let mut known = HashMap::new();
         for index in &scope.spans {
             let span = &traces.spans[*index];
@@ -61,17 +62,17 @@ impl Places {
         places
     }
 
-    /// The box of a wanted span.
+    /// Returns the node of a selected span.
     pub(super) fn of_span(&self, index: usize) -> Option<BoxId> {
         self.of_span.get(index).copied().flatten()
     }
 
-    /// The box of an event that is drawn.
+    /// Returns the node of a drawn event.
     pub(super) fn of_event(&self, span: usize, event: usize) -> Option<BoxId> {
         self.of_event.get(&(span, event)).copied()
     }
 
-    /// The first box with this identity.
+    /// Returns the first node with this identity.
     pub(super) fn named(&self, identity: &str) -> Option<BoxId> {
         self.by_identity.get(identity).copied()
     }
@@ -102,11 +103,11 @@ impl Places {
         }
     }
 
-    /// The box of an event, made if this is the first of its kind.
+    /// Returns an event's node, creating it if needed.
     fn place_event(&mut self, graph: &mut FlowGraph, span: &Span, event: &Event<'_>) -> BoxId {
         let identity = event.identity;
         let stated = event.owner.map(split_owner);
-        // An event inside a span without owner stands where the span stands.
+        // An event without an owner inherits its span's cluster.
         let inherited = || event.inside.map(|id| graph.flow_box(id).owner.clone());
         let place = match (stated, self.named(identity)) {
             (None, Some(known)) => known,
@@ -117,7 +118,7 @@ impl Places {
                     title: title_of(identity, &owner),
                     kind: event.kind.of_box(),
                     owner,
-                    // Where the value is made is the best place that is known for it.
+                    // The best known location of a value is where it is created.
                     file: span.text(FILE).map(str::to_owned),
                     line: line_of(span),
                     ..FlowBox::default()
@@ -129,21 +130,21 @@ impl Places {
     }
 }
 
-/// What spans are called: names that differ in ids alone are one.
+/// Normalized span names: names that differ only in IDs are merged.
 struct Names {
-    /// By wanted span, in their order, one of [`Names::kinds`].
+    /// An index into [`Names::kinds`] for each selected span, in order.
     of_span: Vec<u32>,
     kinds: Vec<OperationName>,
 }
 
-/// What decides about the name of a span: its resource, owner, own name, and what it is about.
+/// The inputs that determine a span's name: resource, owner, own name and subject.
 type Written<'a> = (u32, Option<&'a str>, &'a str, Option<&'a str>);
 
 impl Names {
     fn new(traces: &TraceSet, scope: &Scope<'_>, subjects: &Subjects) -> Names {
-        // A trace has a million spans but few functions: each is looked at once.
+        // A trace has a million spans but few functions, so each is processed once.
         let mut known: HashMap<Written<'_>, u32> = HashMap::new();
-        // The same for calls whose own name says a method alone.
+        // The same for calls whose own name is only a method.
         let mut called: HashMap<(u32, ArcStr), u32> = HashMap::new();
         // An operation is the same whichever instance of its service it ran on.
         let mut shapes: HashMap<(&str, String), u32> = HashMap::new();
@@ -158,7 +159,7 @@ impl Names {
                     names.kinds.push(OperationName::new(identity.into()));
                     names.kinds.len() as u32 - 1
                 };
-                // Functions have the names that their authors gave them.
+                // Function names are not normalized.
                 let shape = if function.is_none() { shape(identity) } else { None };
                 let Some(shape) = shape else { return add() };
                 let of = owner.or_else(service).unwrap_or("");
@@ -170,7 +171,7 @@ impl Names {
                 None if span.kind == SpanKind::Client => Some(span.operation()),
                 _ => None,
             };
-            let kind = match operation.filter(|it| *it != span.name) {
+            let kind = match operation.filter(|name| *name != span.name) {
                 Some(operation) => *called
                     .entry((span.resource, operation))
                     .or_insert_with_key(|(_, operation)| kind_of(operation)),
@@ -190,17 +191,17 @@ impl Names {
     }
 }
 
-/// An event that is drawn, with what decides about its box.
+/// A drawn event, with the data that determines its node.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Event<'a> {
     identity: &'a str,
     owner: Option<&'a str>,
     kind: EventKind<'a>,
-    /// The box of its span.
+    /// The node of its span.
     inside: Option<BoxId>,
 }
 
-/// What the box of an event is.
+/// The node kind of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 enum EventKind<'a> {
     Case,
@@ -210,13 +211,13 @@ enum EventKind<'a> {
 }
 
 impl Event<'_> {
-    /// Counts it in its box.
+    /// Counts the event in its node.
     fn count(&self, flow_box: &mut FlowBox, span: &Span) {
-        // What ran as a span is counted as such; an event that names it is no further call.
+        // A function is counted by its spans; an event that names it is not another call.
         if flow_box.kind != BoxKind::Function {
             flow_box.calls += 1;
         }
-        // A later span may know the place in the code that the first one did not.
+        // A later span may have the source location that the first lacked.
         if self.owner.is_some() && flow_box.file.is_none() {
             flow_box.file = span.text(FILE).map(str::to_owned);
             flow_box.line = line_of(span);
@@ -238,7 +239,7 @@ impl EventKind<'_> {
     }
 }
 
-/// The box of a span, without counts. What it is about stands behind the name that it shares with others.
+/// Builds a span's node, without counts. Its subject is appended to a shared name.
 fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowBox {
     let service = || {
         let resource = traces.resources.get(span.resource as usize);
@@ -268,8 +269,8 @@ fn split_owner(owner: &str) -> Vec<String> {
     owner.split('/').map(str::trim).filter(|part| !part.is_empty()).map(str::to_owned).collect()
 }
 
-/// What is written in the box: the function alone if its type is already the name of a cluster
-/// around it, else type and function.
+/// Returns a node's title: the function alone if an enclosing cluster already names its type, else
+/// type and function.
 fn title_of(identity: &str, owner: &[String]) -> String {
     let mut parts = identity.rsplit("::").filter(|part| !part.is_empty());
     let (Some(function), Some(of_type)) = (parts.next(), parts.next()) else {

@@ -1,4 +1,4 @@
-//! The operations that requests begin with: many traces become one chart for each of them.
+//! Root operations: groups traces into one chart per root span operation.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -7,19 +7,19 @@ use foldhash::{HashMap, HashMapExt as _};
 use raftlens_tracer::model::{Span, TraceId, TraceSet};
 use raftlens_tracer::operation_names::{OperationName, shape};
 
-/// All requests that begin with one operation of one service.
+/// All requests with the same root operation and service.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct RootOperation {
     /// The service; empty if it is not stated.
     pub service: String,
-    /// The name of the first span of its traces; what differs in it is `*`.
+    /// The root span name, with variable parts replaced by `*`.
     pub name: String,
     /// Its traces.
     pub traces: HashSet<TraceId>,
-    /// How long they took together, in nanoseconds.
+    /// Total duration, in nanoseconds.
     pub total_ns: u128,
-    /// How many spans they have.
+    /// Total number of spans.
     pub spans: usize,
 }
 
@@ -30,9 +30,9 @@ impl RootOperation {
     }
 }
 
-/// What the requests of `traces` begin with, the most time first.
+/// Returns the root operations of `traces`, by descending total time.
 ///
-/// A trace begins with its first span that has no parent, or else with its first span.
+/// A trace's root is its first span without a parent, or else its first span.
 pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
     let mut first: HashMap<TraceId, (&Span, usize)> = HashMap::new();
     for span in &traces.spans {
@@ -72,6 +72,6 @@ pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
         .into_iter()
         .map(|(name, operation)| RootOperation { name: name.as_str().to_string(), ..operation })
         .collect();
-    found.sort_by_key(|it| Reverse(it.total_ns));
+    found.sort_by_key(|operation| Reverse(operation.total_ns));
     found
 }

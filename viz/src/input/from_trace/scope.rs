@@ -1,4 +1,5 @@
-//! Which spans are drawn: all, those of one trace, or one root's subtree with what follows by links.
+//! Selects the spans to draw: all, one trace, or one root's subtree plus the spans reached by
+//! links.
 
 use std::collections::BTreeSet;
 use std::hash::BuildHasher as _;
@@ -14,14 +15,14 @@ use raftlens_tracer::view::SpanView as _;
 
 use super::{FromTraceError, Options, near_names};
 
-/// The wanted spans, and where each span of the input is.
+/// The selected spans, and an index of all input spans by ID.
 pub(super) struct Scope<'a> {
-    /// Indices of the wanted spans in the order of their start, so that a picture does not depend on
-    /// the order in which a format writes them.
+    /// Indices of the selected spans by start time, so that the chart does not depend on input
+    /// order.
     pub(super) spans: Vec<usize>,
     all: &'a [Span],
-    // Only indices: the ids stand in the spans, and a table of a million of them with their ids would
-    // be larger than the caches of a processor.
+    // Stores only indices. The IDs are in the spans, and a million-entry table with IDs would
+    // exceed the CPU caches.
     by_id: HashTable<u32>,
     state: RandomState,
 }
@@ -60,10 +61,10 @@ impl<'a> Scope<'a> {
     fn index(&mut self) {
         let (all, state) = (self.all, &self.state);
         let hash = |index: &u32| state.hash_one(id_of(all, *index));
-        // More than 32 bits can count would be more than any memory holds.
+        // More spans than a `u32` can index would not fit in memory.
         for (index, span) in (0..u32::MAX).zip(all) {
             let id = (span.trace_id, span.span_id);
-            // Of spans with one id the first counts; a second one is drawn but nobody's parent.
+            // For duplicate IDs the first span wins; a duplicate is drawn but is never a parent.
             let same = |known: &u32| id_of(all, *known) == id;
             self.by_id.entry(state.hash_one(id), same, hash).or_insert(index);
         }
@@ -131,7 +132,7 @@ impl<'a> Scope<'a> {
 /// Sorts by start, then by ids.
 fn sort_by_start(traces: &TraceSet, spans: &mut [usize]) {
     let ids = |index: usize| (traces.spans[index].trace_id, traces.spans[index].span_id);
-    // The starts stand beside the indices: a span is a long way to go for each comparison.
+    // Sort with the start times inline, to avoid dereferencing a span per comparison.
     let mut starts: Vec<(u64, usize)> =
         spans.iter().map(|index| (traces.spans[*index].start_ns, *index)).collect();
     starts.order_by(|a, b| a.0.cmp(&b.0).then_with(|| ids(a.1).cmp(&ids(b.1))));

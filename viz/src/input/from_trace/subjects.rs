@@ -1,10 +1,10 @@
-//! What operations are about that share one name: Datadog calls each step of a framework
-//! `django.middleware`, and says in `resource` which one it is.
+//! Distinguishes operations that share a span name. For example, Datadog names every framework step
+//! `django.middleware` and identifies it in `resource`.
 //!
-//! Spans of one name that call each other are hardly one operation. The attribute that tells them apart is the
-//! text that differs between caller and called, so that the calls lead from one value to another and not back:
-//! what belongs to the whole request, as a user, a host or a thread, is the same in both. Of several such texts
-//! the one with the fewest values is taken.
+//! Spans with the same name that call each other are unlikely to be one operation. The
+//! distinguishing attribute is a string that differs between caller and callee, such that calls
+//! lead from one value to another and not back. Request-wide attributes such as user, host or
+//! thread are equal in both. Among several candidates, the one with the lowest cardinality wins.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -16,28 +16,28 @@ use super::places::Places;
 use super::scope::Scope;
 use crate::graph::flow_graph::{ArrowKind, BoxId, FlowGraph};
 
-/// So many calls of an operation to itself are looked at.
+/// Number of an operation's self-calls that are examined.
 const CALLS_MAX: usize = 2_000;
-/// In so many of a hundred calls the text must be there and differ.
+/// Minimum percentage of calls in which the attribute is present and differs.
 const PERCENT_MIN: usize = 90;
-/// More values than these are no few kinds of work.
+/// Maximum cardinality of a subject attribute.
 const VALUES_MAX: usize = 100;
-/// In so many of a hundred ways from value to value there may be one back.
+/// Maximum percentage of value transitions that may have a reverse transition.
 const PERCENT_BACK_MAX: usize = 10;
-/// Longer texts are contents.
+/// Maximum value length; longer strings are payloads.
 const LENGTH_MAX: usize = 200;
 
-/// By the name of an operation, the attribute that says what it is about.
+/// The distinguishing attribute (subject) of each operation name.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Subjects {
     keys: BTreeMap<String, String>,
 }
 
-/// What is known of an attribute as a subject.
+/// Statistics of a candidate subject attribute.
 #[derive(Default)]
 struct Candidate {
     differs: usize,
-    /// From which values calls lead to which.
+    /// The distinct (caller value, callee value) transitions.
     ways: HashSet<(String, String)>,
 }
 
@@ -45,14 +45,14 @@ impl Candidate {
     fn add(&mut self, from: String, to: String) {
         if from != to {
             self.differs += 1;
-            // With that many it is out anyway.
+            // Beyond this many, the candidate is rejected anyway.
             if self.ways.len() <= VALUES_MAX * VALUES_MAX {
                 self.ways.insert((from, to));
             }
         }
     }
 
-    /// How many values it has, if it tells `calls` calls apart.
+    /// Returns its cardinality, if it distinguishes `calls` calls.
     fn values(&self, calls: usize) -> Option<usize> {
         let values: HashSet<&String> = self.ways.iter().flat_map(|(from, to)| [from, to]).collect();
         let is_back =
@@ -82,14 +82,14 @@ impl Subjects {
         }
         let mut calls: HashMap<&str, Vec<(&Span, &Span)>> = HashMap::new();
         for index in &scope.spans {
-            let place = places.of_span(*index).filter(|it| calls_itself.contains(it));
+            let place = places.of_span(*index).filter(|node| calls_itself.contains(node));
             let span = &traces.spans[*index];
-            // Functions have the names that their authors gave them, and may well call themselves.
+            // Function names are authoritative, and functions may really be recursive.
             if place.is_none() || span.attribute(FUNCTION).is_some() {
                 continue;
             }
-            let caller = scope.parent_of(span).filter(|it| places.of_span(*it) == place);
-            let Some(caller) = caller.map(|it| &traces.spans[it]) else { continue };
+            let caller = scope.parent_of(span).filter(|parent| places.of_span(*parent) == place);
+            let Some(caller) = caller.map(|parent| &traces.spans[parent]) else { continue };
             let known = calls.entry(&span.name).or_default();
             if known.len() < CALLS_MAX {
                 known.push((caller, span));
@@ -103,12 +103,12 @@ impl Subjects {
         subjects
     }
 
-    /// Whether every name says what it is about.
+    /// Whether no operation needs a subject.
     pub(super) fn is_empty(&self) -> bool {
         self.keys.is_empty()
     }
 
-    /// What a span is about beside its name.
+    /// Returns a span's subject.
     pub(super) fn of<'a>(&self, span: &'a Span) -> Option<&'a str> {
         if self.keys.is_empty() {
             return None;
@@ -116,7 +116,7 @@ impl Subjects {
         text(span.attribute(self.keys.get(&*span.name)?)?)
     }
 
-    /// Takes over what is known of other spans.
+    /// Merges in the subjects found for other spans.
     pub(super) fn add(&mut self, others: &Subjects) {
         for (name, key) in &others.keys {
             self.keys.entry(name.clone()).or_insert_with(|| key.clone());
@@ -124,7 +124,7 @@ impl Subjects {
     }
 }
 
-/// The attribute that tells callers from called, if there is one.
+/// Returns the attribute that distinguishes callers from callees, if any.
 fn subject<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
     let mut candidates: BTreeMap<&str, Candidate> = BTreeMap::new();
     for (caller, called) in calls {
@@ -147,9 +147,9 @@ fn text(value: &Value) -> Option<&str> {
     value.as_str().filter(|text| !text.is_empty() && text.len() <= LENGTH_MAX)
 }
 
-/// The text without its ids; one that is nothing else is the same as any other.
+/// Strips IDs from the text. All values that are only an ID become equal.
 fn kind_of(text: &str) -> String {
-    // Behind a slash short numbers are ids, too.
+    // After a slash, short numbers are IDs too.
     let path = format!("/{text}");
     shape(&path).unwrap_or(path)
 }

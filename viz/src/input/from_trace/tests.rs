@@ -1,4 +1,4 @@
-//! Spans in, boxes and arrows out.
+//! Tests of converting spans to nodes and edges.
 
 use raftlens_tracer::conventions as names;
 use raftlens_tracer::model::{
@@ -64,7 +64,7 @@ fn set(spans: Vec<Span>) -> TraceSet {
     TraceSet { resources: vec![Resource { attributes }], spans }
 }
 
-/// `tail -kind/via-> head:port count p50` for each arrow.
+/// `tail -kind/via-> head:port count p50` for each edge.
 fn arrows(graph: &FlowGraph) -> Vec<String> {
     let line = |(_, from, to, arrow): (_, _, _, &crate::graph::flow_graph::Arrow)| {
         let kind = if arrow.kind == ArrowKind::Call { "call" } else { "data" };
@@ -210,7 +210,7 @@ fn a_root_takes_its_subtree_and_what_follows() {
 }
 
 #[test]
-fn a_selection_keeps_only_the_arrows_between_its_boxes() {
+fn a_selection_is_an_induced_subgraph() {
     let traces = set(vec![
         span(1, 0, "a", "P|P::a", (0, 9)),
         span(2, 1, "b", "P|P::b", (1, 8)),
@@ -237,7 +237,7 @@ fn nothing_to_draw_is_an_error_that_says_why() {
 }
 
 #[test]
-fn the_order_of_spans_decides_only_the_order_of_boxes() {
+fn span_order_affects_only_node_order() {
     let mut spans = vec![
         span(1, 0, "a", "P|a", (0, 90)),
         span(2, 1, "b", "P|b", (10, 80)),
@@ -251,7 +251,7 @@ fn the_order_of_spans_decides_only_the_order_of_boxes() {
     assert_eq!(forwards, backwards);
 }
 
-/// A request through three steps of one name in each other, each with what it is about.
+/// A request through three nested steps with the same name, each with its own subject.
 fn steps(key: &str, values: [&str; 3]) -> FlowGraph {
     let mut spans = vec![span(1, 0, "GET /cart", "", (0, 100))];
     for (id, value) in (2..).zip(values) {
@@ -263,14 +263,14 @@ fn steps(key: &str, values: [&str; 3]) -> FlowGraph {
 }
 
 #[test]
-fn steps_of_one_name_are_told_apart_by_what_differs_between_caller_and_called() {
+fn same_named_spans_are_split_by_a_distinguishing_attribute() {
     let told = steps("step.filter", ["session check", "token check", "render"]);
     assert_eq!(
         boxes(&told),
         ["store/GET /cart 1", "store/session check 1", "store/token check 1", "store/render 1"]
     );
     assert_eq!(told.boxes().nth(1).unwrap().1.identity, "pipeline.step session check");
-    // An id, and what leads back to where it came from, say nothing of the work.
+    // IDs and cyclic values do not identify the work.
     for values in [["8123", "77", "9"], ["left", "right", "left"]] {
         let same = steps("step.mark", values);
         assert_eq!(boxes(&same), ["store/GET /cart 1", "store/pipeline.step 3"], "{values:?}");
@@ -278,7 +278,7 @@ fn steps_of_one_name_are_told_apart_by_what_differs_between_caller_and_called() 
 }
 
 #[test]
-fn two_runs_have_the_same_boxes_for_the_same_work() {
+fn two_runs_have_the_same_nodes_for_the_same_work() {
     let run = |steps: &[&str]| {
         let mut spans = Vec::new();
         for (id, step) in (1..).zip(steps) {
@@ -295,7 +295,7 @@ fn two_runs_have_the_same_boxes_for_the_same_work() {
 }
 
 #[test]
-fn calls_whose_name_says_a_method_alone_are_named_after_what_they_call() {
+fn method_only_span_names_use_the_call_target() {
     let mut call = span(2, 1, "GET", "", (1, 9));
     call.kind = SpanKind::Client;
     call.attributes = vec![attribute("url.full", "http://prices:80/price/7?id=1")];

@@ -1,5 +1,5 @@
-//! What other threads do during one long run, such as a build: profilers record no caller for it, so each action
-//! looks like a request of its own, and the run as if it did nothing.
+//! Attributes worker-thread activity to one long run, such as a build. Profilers record no parent
+//! for it, so each action would look like a separate request and the run would look idle.
 
 use std::cmp::Reverse;
 
@@ -8,33 +8,36 @@ use raftlens_tracer::model::{Span, SpanId, SpanKind, TraceId, TraceSet};
 
 use super::RootOperation;
 
-/// Fewer traces beside a run are things of their own.
+/// Minimum number of concurrent traces to treat as workers; fewer are independent requests.
 const ACTIONS_MIN: usize = 20;
-/// A phase takes at least one of so many parts of its run, and there are no more phases than that.
+/// A phase lasts at least 1/N of its run, and there are at most N phases.
 const PHASE_PARTS: usize = 100;
 
 impl RootOperation {
-    /// Where this is one run, and most other traces are work of the same service during it: its trace, with
-    /// each of these below the shortest phase during which it ran, and how many they are.
+    /// If this is a single run and most other traces are work by the same service during it,
+    /// returns its trace with each of those reparented under the shortest phase that contains it,
+    /// and their number.
     pub fn with_workers(&self, traces: &TraceSet) -> Option<(TraceSet, usize)> {
         let run = *self.traces.iter().next().filter(|_| self.traces.len() == 1)?;
         let is_long =
             |it: &Span| u128::from(it.duration_ns()) * PHASE_PARTS as u128 >= self.total_ns;
         let mut phases: Vec<&Span> =
-            traces.spans.iter().filter(|it| it.trace_id == run && is_long(it)).collect();
-        phases.sort_unstable_by_key(|it| (Reverse(it.duration_ns()), it.span_id));
+            traces.spans.iter().filter(|span| span.trace_id == run && is_long(span)).collect();
+        phases.sort_unstable_by_key(|phase| (Reverse(phase.duration_ns()), phase.span_id));
         phases.truncate(PHASE_PARTS);
         let phase_of = |action: &Span| {
             let service =
                 traces.resources.get(action.resource as usize)?.service_name().unwrap_or("");
             let is_work = matches!(action.kind, SpanKind::Internal | SpanKind::Unspecified);
-            let phase = phases
-                .iter()
-                .rfind(|it| it.start_ns <= action.start_ns && action.end_ns <= it.end_ns)?;
+            let phase = phases.iter().rfind(|phase| {
+                phase.start_ns <= action.start_ns && action.end_ns <= phase.end_ns
+            })?;
             (is_work && service == self.service).then_some((action.trace_id, phase.span_id))
         };
-        let others =
-            traces.spans.iter().filter(|it| it.trace_id != run && it.parent_span_id.is_none());
+        let others = traces
+            .spans
+            .iter()
+            .filter(|span| span.trace_id != run && span.parent_span_id.is_none());
         let actions: HashMap<TraceId, SpanId> = others.clone().filter_map(phase_of).collect();
         if actions.len() < ACTIONS_MIN.max(others.count() / 2) {
             return None;
@@ -49,8 +52,8 @@ impl RootOperation {
             None => (span.trace_id == run).then(|| span.clone()),
         };
         let spans: Vec<Span> = traces.spans.iter().filter_map(in_run).collect();
-        // Ids need differ within a trace alone.
-        let ids: HashSet<SpanId> = spans.iter().map(|it| it.span_id).collect();
+        // IDs only need to be unique within a trace.
+        let ids: HashSet<SpanId> = spans.iter().map(|span| span.span_id).collect();
         (ids.len() == spans.len())
             .then(|| (TraceSet { resources: traces.resources.clone(), spans }, actions.len()))
     }
@@ -84,8 +87,8 @@ mod tests {
         let build = &root_operations(&traces)[0];
         let (run, actions) = build.with_workers(&traces).unwrap();
         assert_eq!((actions, run.spans.len()), (30, 32));
-        assert!(run.spans[2..].iter().all(|it| it.parent_span_id == Some(SpanId(2))));
-        traces.spans.iter_mut().for_each(|it| it.kind = SpanKind::Server);
+        assert!(run.spans[2..].iter().all(|span| span.parent_span_id == Some(SpanId(2))));
+        traces.spans.iter_mut().for_each(|span| span.kind = SpanKind::Server);
         assert!(build.with_workers(&traces).is_none());
     }
 }

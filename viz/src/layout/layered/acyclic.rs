@@ -1,22 +1,22 @@
-//! Chooses the arrows that are drawn against the reading direction, as few as can be.
+//! Cycle removal: chooses a small feedback arc set, the edges drawn against the rank direction.
 //!
-//! Third step of the layered layout. A depth-first walk from the entries, in the order of the input,
-//! turns what points back to a caller. Within each knot of mutual calls, an insertion search (move
-//! one box to where fewest arrows point back, until nothing helps) then saves turned arrows; where a
-//! knot is entered by one box alone, that stays first, so that reading begins there.
+//! Step 3 of the layered layout. A depth-first search from the entry nodes, in input order,
+//! reverses the back edges. Within each strongly connected component, an insertion local search
+//! (move one node to the position with the fewest back edges, until no move helps) then reduces the
+//! number of reversed edges. If a component has a single entry node, that node stays first.
 
 use petgraph::algo::kosaraju_scc;
 use petgraph::graph::DiGraph;
 
 use raftlens_tracer::sorting::Order as _;
 
-/// Largest knot that is searched; the search takes the square of its size.
-const MAX_KNOT: usize = 150;
+/// Size of the largest strongly connected component that is searched; the search is quadratic.
+const MAX_SCC_SIZE: usize = 150;
 
-/// Whether each arrow `(tail, head, weight)` between `nodes` nodes is to be turned round.
+/// Returns whether to reverse each edge `(tail, head, weight)` of a graph with `nodes` nodes.
 ///
-/// Arrows from a node to itself are never turned.
-pub(crate) fn turned(nodes: usize, arrows: &[(usize, usize, f64)]) -> Vec<bool> {
+/// Self-loops are never reversed.
+pub(crate) fn reversed(nodes: usize, arrows: &[(usize, usize, f64)]) -> Vec<bool> {
     let mut out: Vec<Vec<usize>> = vec![Vec::new(); nodes];
     let mut has_caller = vec![false; nodes];
     for (index, (from, to, _)) in arrows.iter().enumerate() {
@@ -30,7 +30,7 @@ pub(crate) fn turned(nodes: usize, arrows: &[(usize, usize, f64)]) -> Vec<bool> 
     arrows.iter().map(|(from, to, _)| from != to && place[*from] > place[*to]).collect()
 }
 
-/// A depth-first walk; the place of each node in reverse postorder.
+/// Runs a depth-first search; returns each node's index in reverse postorder.
 fn walk(out: &[Vec<usize>], has_caller: &[bool], arrows: &[(usize, usize, f64)]) -> Vec<usize> {
     let nodes = out.len();
     let mut seen = vec![false; nodes];
@@ -63,7 +63,7 @@ fn walk(out: &[Vec<usize>], has_caller: &[bool], arrows: &[(usize, usize, f64)])
     place
 }
 
-/// Saves turned arrows inside each knot.
+/// Reduces the reversed edges within each strongly connected component.
 fn improve(place: &mut [usize], arrows: &[(usize, usize, f64)]) {
     if !arrows.iter().any(|(from, to, _)| place[*from] > place[*to]) {
         return;
@@ -74,7 +74,7 @@ fn improve(place: &mut [usize], arrows: &[(usize, usize, f64)]) {
         graph.add_edge(ids[*from], ids[*to], ());
     }
     for knot in kosaraju_scc(&graph) {
-        if (3..=MAX_KNOT).contains(&knot.len()) {
+        if (3..=MAX_SCC_SIZE).contains(&knot.len()) {
             let mut order: Vec<usize> = knot.iter().map(|node| node.index()).collect();
             order.order_by_key(|node| place[*node]);
             let mut places: Vec<usize> = order.iter().map(|node| place[*node]).collect();
@@ -91,7 +91,7 @@ fn improve(place: &mut [usize], arrows: &[(usize, usize, f64)]) {
     }
 }
 
-/// Moves one node at a time to its best place, until none has a better one.
+/// Moves one node at a time to its best position, until no move helps.
 fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keeps_first: bool) {
     let index_of = |order: &[usize], node: usize| order.iter().position(|at| *at == node);
     let mut inner: Vec<(usize, usize, f64)> = Vec::new();
@@ -99,7 +99,7 @@ fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keep
         if from != to
             && let (Some(from), Some(to)) = (index_of(order, *from), index_of(order, *to))
         {
-            // Equal counts are told apart by weight, never the other way round.
+            // Weight only breaks ties between equal counts.
             inner.push((from, to, 1.0 + weight.clamp(0.0, 100.0) / 1e4));
         }
     }
@@ -114,7 +114,8 @@ fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keep
         for node in usize::from(keeps_first)..count {
             let Some(at) = sequence.iter().position(|other| *other == node) else { continue };
             let (mut best, mut best_at) = (-1e-9, at);
-            // Passing `other` towards the front turns arrows other -> node back, and mends the rest.
+            // Moving ahead of `other` reverses the edges other -> node and restores the opposite
+            // ones.
             let mut change = 0.0;
             for to in (usize::from(keeps_first)..at).rev() {
                 let other = sequence[to];
@@ -149,34 +150,35 @@ mod tests {
 
     fn turned_count(nodes: usize, arrows: &[(usize, usize)]) -> usize {
         let arrows: Vec<_> = arrows.iter().map(|(from, to)| (*from, *to, 1.0)).collect();
-        let turned = turned(nodes, &arrows);
+        let reversed = reversed(nodes, &arrows);
         let mut graph = DiGraph::<(), ()>::new();
         let ids: Vec<_> = (0..nodes).map(|_| graph.add_node(())).collect();
-        for ((from, to, _), turned) in arrows.iter().zip(&turned) {
+        for ((from, to, _), reversed) in arrows.iter().zip(&reversed) {
             if from != to {
-                let (from, to) = if *turned { (to, from) } else { (from, to) };
+                let (from, to) = if *reversed { (to, from) } else { (from, to) };
                 graph.add_edge(ids[*from], ids[*to], ());
             }
         }
         assert!(!petgraph::algo::is_cyclic_directed(&graph));
-        turned.iter().filter(|is_turned| **is_turned).count()
+        reversed.iter().filter(|is_turned| **is_turned).count()
     }
 
     #[test]
-    fn a_graph_without_cycles_keeps_its_arrows() {
+    fn an_acyclic_graph_has_no_reversed_edges() {
         assert_eq!(turned_count(4, &[(0, 1), (1, 2), (0, 2), (3, 2)]), 0);
         assert_eq!(turned_count(2, &[(0, 0), (0, 1), (1, 1)]), 0);
     }
 
     #[test]
-    fn the_way_back_to_the_entry_is_turned() {
+    fn the_back_edge_to_the_entry_is_reversed() {
         let arrows = [(0, 1, 1.0), (1, 2, 1.0), (2, 0, 1.0)];
-        assert_eq!(turned(3, &arrows), [false, false, true]);
+        assert_eq!(reversed(3, &arrows), [false, false, true]);
     }
 
     #[test]
-    fn the_search_saves_what_the_walk_turned_needlessly() {
-        // The walk goes 0 1 2 3 and turns 3 -> 1, 2 -> 1; entering 2 and 3 first turns only 1 -> 2.
+    fn local_search_reverses_fewer_edges_than_dfs() {
+        // The search visits 0 1 2 3 and reverses 3 -> 1, 2 -> 1; entering 2 and 3 first reverses
+        // only 1 -> 2.
         let arrows = [(0, 1), (1, 2), (2, 3), (2, 1), (3, 1), (0, 2), (0, 3)];
         assert_eq!(turned_count(4, &arrows), 1);
     }

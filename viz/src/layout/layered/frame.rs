@@ -1,22 +1,22 @@
-//! Turns every reading direction into one: what the engine calls `along` grows from rank to rank,
-//! `across` from neighbour to neighbour within a rank.
+//! Normalizes the rank direction: `along` is the axis from rank to rank, and `across` is the axis
+//! within a rank.
 //!
-//! First step of the layered layout. The engine below knows no `rankdir`; [`Frame::restore`] turns
-//! its answer back.
+//! Step 1 of the layered layout. Later steps are independent of `rankdir`; [`Frame::restore`]
+//! transforms their result back.
 
 use crate::layout::geometry::{
     Direction, Outline, Placed, PlacedArrow, Point, Rect, Side, Size, SizedGraph,
 };
 
-/// Room between a cluster's border and what is in it.
+/// Padding between a cluster's border and its contents, in points.
 const CLUSTER_PAD: f64 = 9.0;
-/// Room between the title of a cluster and what is under it.
+/// Gap below a cluster's title, in points.
 const TITLE_PAD: f64 = 4.0;
 
-/// Room between a title and an arrow beside it.
+/// Gap between a title and an edge beside it, in points.
 const BESIDE_TITLE: f64 = 10.0;
 
-/// A side of a box, seen along the reading direction.
+/// A side of a node, relative to the rank direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum End {
     /// Towards earlier ranks: where calls come in.
@@ -29,7 +29,7 @@ pub(crate) enum End {
     After,
 }
 
-/// A part of a box, in the turned frame, from the box's first corner.
+/// A port in the normalized frame, relative to the node's origin corner.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Port {
     pub(crate) along: (f64, f64),
@@ -37,19 +37,19 @@ pub(crate) struct Port {
     pub(crate) side: Option<End>,
 }
 
-/// A box in the turned frame.
+/// A node in the normalized frame.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Node {
     pub(crate) along: f64,
     pub(crate) across: f64,
     pub(crate) cluster: Option<usize>,
     pub(crate) ports: Vec<Port>,
-    /// Where arrows without a port meet, from the first edge across.
+    /// Attachment offset for edges without a port, from the lower `across` bound.
     pub(crate) anchor: Option<f64>,
     pub(crate) outline: Outline,
 }
 
-/// Room that a cluster keeps at its borders, and the least that it takes.
+/// A cluster's padding and minimum size.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct Pads {
     pub(crate) front: f64,
@@ -58,17 +58,18 @@ pub(crate) struct Pads {
     pub(crate) after: f64,
     pub(crate) least_along: f64,
     pub(crate) least_across: f64,
-    /// Along and across of the title, which stands before everything else across; zero for none.
+    /// Size of the title (along, across), which precedes the contents on the `across` axis; zero
+    /// for none.
     pub(crate) title: (f64, f64),
-    /// Whether the title stands at the last edge along, and not at the first.
+    /// Whether the title is at the end of the `along` axis rather than the start.
     pub(crate) title_at_back: bool,
-    /// How far from the first edge across arrows should come in, to pass the title; zero where they do not
-    /// come in where it stands.
+    /// The `across` offset at which entering edges clear the title; zero if they enter on another
+    /// side.
     pub(crate) entry: f64,
 }
 
 impl Pads {
-    /// Where the title stands in a cluster with these edges along and across.
+    /// Returns the title's rectangle in a cluster with these bounds.
     pub(crate) fn title_in(&self, along: (f64, f64), across: (f64, f64)) -> Option<Rect> {
         let (width, height) = self.title;
         if width <= 0.0 || height <= 0.0 {
@@ -80,30 +81,30 @@ impl Pads {
     }
 }
 
-/// The turned frame of one picture.
+/// The normalized coordinate frame of one layout.
 #[derive(Clone, Debug)]
 pub(crate) struct Frame {
     direction: Direction,
     pub(crate) nodes: Vec<Node>,
     pub(crate) pads: Vec<Pads>,
-    /// Sizes of labels, turned: along, across.
+    /// Label sizes: along, across.
     pub(crate) labels: Vec<Option<(f64, f64)>>,
-    /// Earlier middles of boxes, across.
+    /// The `across` coordinates of node centres in a previous layout.
     pub(crate) previous: Vec<Option<f64>>,
 }
 
 impl Frame {
-    /// Turns the sizes of `graph`.
+    /// Converts the sizes of `graph` to the normalized frame.
     pub(crate) fn new(graph: &SizedGraph) -> Frame {
         let direction = graph.hints.direction;
-        let turn = |size: Size| turned(direction, size.width, size.height);
+        let turn = |size: Size| reversed(direction, size.width, size.height);
         let nodes = graph.boxes.iter().map(|sized| {
             let (along, across) = turn(sized.size);
             let ports = sized.ports.iter().map(|port| {
                 let Rect { x, y, width, height } = port.area;
-                let (from, size) = (turned(direction, x, y), turned(direction, width, height));
+                let (from, size) = (reversed(direction, x, y), reversed(direction, width, height));
                 let far = if is_mirrored(direction) { along - from.0 - size.0 } else { from.0 };
-                // Whatever is said of a port, arrows meet the box itself.
+                // Clamp ports, so that edges always attach to the node itself.
                 let within = |from: f64, size: f64, most: f64| {
                     (from.clamp(0.0, most), (from + size).clamp(0.0, most))
                 };
@@ -129,7 +130,7 @@ impl Frame {
         Frame {
             direction,
             nodes: nodes.collect(),
-            pads: graph.clusters.iter().map(|it| pads(direction, it.title)).collect(),
+            pads: graph.clusters.iter().map(|cluster| pads(direction, cluster.title)).collect(),
             labels: graph.arrows.iter().map(|arrow| arrow.label.map(turn)).collect(),
             previous: previous
                 .map(|at| at.map(|at| if is_upright(direction) { at.x } else { at.y }))
@@ -137,13 +138,13 @@ impl Frame {
         }
     }
 
-    /// Along over across, from width over height.
+    /// Converts an aspect ratio from width / height to along / across.
     pub(crate) fn aspect(&self, asked: Option<f64>) -> Option<f64> {
         let asked = asked.filter(|asked| asked.is_finite() && *asked > 0.0)?;
         Some(if is_upright(self.direction) { 1.0 / asked } else { asked }.clamp(1e-3, 1e3))
     }
 
-    /// Turns an answer back, in place, and moves it to the origin.
+    /// Transforms a layout back in place, and translates it to the origin.
     pub(crate) fn restore(&self, placed: &mut Placed) {
         let point = |at: Point| {
             let along = if is_mirrored(self.direction) { -at.x } else { at.x };
@@ -174,17 +175,17 @@ impl Frame {
     }
 }
 
-/// Whether ranks go down or up instead of sideways.
+/// Whether the rank direction is vertical.
 fn is_upright(direction: Direction) -> bool {
     matches!(direction, Direction::TopDown | Direction::BottomUp)
 }
 
-/// Whether ranks run against the axis of the picture.
+/// Whether ranks run against the coordinate axis.
 fn is_mirrored(direction: Direction) -> bool {
     matches!(direction, Direction::RightLeft | Direction::BottomUp)
 }
 
-fn turned(direction: Direction, x: f64, y: f64) -> (f64, f64) {
+fn reversed(direction: Direction, x: f64, y: f64) -> (f64, f64) {
     if is_upright(direction) { (y, x) } else { (x, y) }
 }
 
@@ -203,7 +204,7 @@ fn end_of(direction: Direction, side: Side) -> End {
     }
 }
 
-/// The title stands at the top left of the picture, wherever the ranks go.
+/// Computes padding with the title at the top left, for any rank direction.
 fn pads(direction: Direction, title: Size) -> Pads {
     let top = if title.height > 0.0 { title.height + TITLE_PAD } else { CLUSTER_PAD };
     let (wide, high) = (title.width + 2.0 * CLUSTER_PAD, top + CLUSTER_PAD);
@@ -219,7 +220,7 @@ fn pads(direction: Direction, title: Size) -> Pads {
         entry: 0.0,
     };
     if title.width > 0.0 && title.height > 0.0 {
-        pads.title = turned(direction, title.width + CLUSTER_PAD, title.height + TITLE_PAD / 2.0);
+        pads.title = reversed(direction, title.width + CLUSTER_PAD, title.height + TITLE_PAD / 2.0);
         if direction == Direction::TopDown {
             pads.entry = title.width + CLUSTER_PAD + BESIDE_TITLE;
         }

@@ -1,57 +1,58 @@
-//! The part as layers: every arrow becomes a chain of links from one rank to the next.
+//! Builds the proper layered graph of a component: each edge becomes a chain of links (segments)
+//! between adjacent ranks.
 //!
-//! Fifth step of the layered layout. Where an arrow passes a rank it gets a bend of its own, its
-//! label stands in the rank half way, and a cluster that has nothing in a rank that it spans gets a
-//! holder, so that nothing else is put there.
+//! Step 5 of the layered layout. An edge gets a dummy node in each rank that it crosses,
+//! and its label goes in the middle rank. A cluster with no item in a rank that it spans gets a
+//! placeholder there, which keeps other items out.
 
 use crate::layout::layered::net::Net;
 use crate::layout::layered::rank::Ranking;
 
-/// Room between two arrows that pass side by side.
+/// Gap between two parallel edges, in points.
 pub(crate) const ARROW_GAP: f64 = 7.0;
-/// Room that an arrow that leads to its own box needs beside it.
+/// Space that a self-loop needs beside its node, in points.
 pub(crate) const LOOP_ROOM: f64 = 11.0;
 
-/// What stands in a rank.
+/// The kind of an item in a rank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
-    /// A box of the part.
+    /// A node of the component.
     Box(usize),
-    /// An arrow passes.
-    Bend(usize),
-    /// The label of an arrow.
+    /// A dummy node of an edge.
+    Dummy(usize),
+    /// The label of an edge.
     Label(usize),
-    /// A cluster keeps its place.
-    Holder,
+    /// A placeholder for a cluster.
+    Placeholder,
 }
 
-/// Something that stands in a rank.
+/// An element of a rank.
 #[derive(Clone, Debug)]
 pub(crate) struct Item {
     pub(crate) kind: Kind,
     pub(crate) rank: usize,
     pub(crate) cluster: Option<usize>,
-    /// From its middle to its first and to its last edge across.
+    /// The `across` distances from its centre to its lower and upper bound.
     pub(crate) before: f64,
     pub(crate) after: f64,
     /// Width along.
     pub(crate) along: f64,
 }
 
-/// A piece of an arrow between two neighbouring ranks.
+/// A segment of an edge between two adjacent ranks.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Link {
     /// Item in the earlier rank, and in the later one.
     pub(crate) ends: [u32; 2],
-    /// Where the link leaves its items: 0 to 63, in the order across.
+    /// Attachment order on each of its items, from 0 to 63 on the `across` axis.
     pub(crate) keys: [u8; 2],
     pub(crate) arrow: u32,
-    /// The boxes that its arrow joins.
+    /// The endpoints of its edge.
     pub(crate) tips: [u32; 2],
 }
 
 impl Link {
-    /// Where it meets its ranks, by the places of items.
+    /// Returns its sort keys in both ranks, given the item positions.
     pub(crate) fn values(&self, places: &[u32]) -> [u32; 2] {
         [0, 1].map(|end| places[self.ends[end] as usize] * 64 + u32::from(self.keys[end]))
     }
@@ -64,7 +65,7 @@ pub(crate) struct Span {
     pub(crate) last: usize,
 }
 
-/// A part in layers.
+/// The proper layered graph of a component.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Layers {
     pub(crate) items: Vec<Item>,
@@ -74,18 +75,18 @@ pub(crate) struct Layers {
     /// Links of each item towards earlier ranks, and towards later ones.
     pub(crate) links_in: Vec<Vec<u32>>,
     pub(crate) links_out: Vec<Vec<u32>>,
-    /// Items of each arrow from its earlier to its later end; empty where both ends share a rank.
+    /// Items of each edge, from the earlier rank to the later; empty for a flat edge.
     pub(crate) chains: Vec<Vec<u32>>,
     pub(crate) spans: Vec<Span>,
-    /// How many arrows lead from each box to itself.
+    /// Number of self-loops of each node.
     pub(crate) loops: Vec<usize>,
 }
 
 impl Layers {
-    /// Puts the ranked part into layers; items of a rank stand in the order of their making.
+    /// Builds the layers of a ranked component, with each rank in creation order.
     ///
-    /// `leaves` says of each arrow whether it leaves the clusters of its tail at once, and enters
-    /// those of its head as late as it can.
+    /// `leaves` specifies for each edge whether it exits its tail's clusters immediately and enters
+    /// its head's as late as possible.
     pub(crate) fn new(net: &Net, ranking: &Ranking, leaves: &[bool]) -> Layers {
         let mut layers = Layers {
             ranks: vec![Vec::new(); ranking.count],
@@ -126,11 +127,11 @@ impl Layers {
         id
     }
 
-    /// Adds the chain of one arrow.
+    /// Adds the chain of one edge.
     fn chain(&mut self, net: &Net, ranking: &Ranking, index: usize, leaves: bool) {
         let arrow = &net.arrows[index];
         let (mut ends, mut ports) = ((arrow.from, arrow.to), (arrow.from_port, arrow.to_port));
-        if ranking.turned[index] {
+        if ranking.reversed[index] {
             (ends, ports) = ((ends.1, ends.0), (ports.1, ports.0));
         }
         let (first, last) = (ranking.rank[ends.0], ranking.rank[ends.1]);
@@ -146,7 +147,7 @@ impl Layers {
             let label = arrow.label.filter(|_| rank == label_rank);
             let half = label.map_or(0.0, |label| label.1 / 2.0);
             chain.push(self.add(Item {
-                kind: if label.is_some() { Kind::Label(index) } else { Kind::Bend(index) },
+                kind: if label.is_some() { Kind::Label(index) } else { Kind::Dummy(index) },
                 rank,
                 cluster,
                 before: half,
@@ -178,8 +179,9 @@ impl Layers {
         self.chains[index] = chain;
     }
 
-    /// The cluster in which an arrow passes `rank`: as long as its tail's clusters last it stays in
-    /// them, and it enters its head's as early as they begin; where both are there, it is between.
+    /// Returns the cluster in which an edge crosses `rank`. It stays in its tail's clusters as long
+    /// as they last and enters its head's as soon as they start; where both are present, it runs
+    /// between them.
     fn passes(
         &self,
         net: &Net,
@@ -199,7 +201,7 @@ impl Layers {
         }
     }
 
-    /// Adds holders where a cluster has nothing in a rank that it spans.
+    /// Adds placeholders where a cluster has no item in a rank that it spans.
     fn hold(&mut self, net: &Net) {
         let mut is_held: Vec<Vec<bool>> =
             self.spans.iter().map(|span| vec![false; span.last + 1 - span.first]).collect();
@@ -208,7 +210,7 @@ impl Layers {
                 is_held[cluster][item.rank - self.spans[cluster].first] = true;
             }
         }
-        // Inner clusters first: what holds them holds the outer ones as well.
+        // Inner clusters first: their placeholders also serve the outer ones.
         for cluster in (0..net.clusters.len()).rev() {
             for rank in self.spans[cluster].first..=self.spans[cluster].last {
                 if is_held[cluster][rank - self.spans[cluster].first] {
@@ -218,7 +220,7 @@ impl Layers {
                     is_held[outer][rank - self.spans[outer].first] = true;
                 }
                 self.add(Item {
-                    kind: Kind::Holder,
+                    kind: Kind::Placeholder,
                     rank,
                     cluster: Some(cluster),
                     before: 0.0,
@@ -229,19 +231,19 @@ impl Layers {
         }
     }
 
-    /// Whether an item is a box.
+    /// Whether an item is a real node.
     pub(crate) fn is_box(&self, item: u32) -> bool {
         matches!(self.items[item as usize].kind, Kind::Box(_))
     }
 
-    /// The place of each item in its rank.
+    /// Returns each item's position in its rank.
     pub(crate) fn places(&self) -> Vec<u32> {
         let mut places = vec![0; self.items.len()];
         self.write_places(&mut places);
         places
     }
 
-    /// Writes the place of each item in its rank.
+    /// Writes each item's position in its rank.
     pub(crate) fn write_places(&self, places: &mut [u32]) {
         for rank in &self.ranks {
             for (place, item) in rank.iter().enumerate() {
@@ -251,7 +253,7 @@ impl Layers {
     }
 }
 
-/// The ranks that each cluster spans, by the boxes in it.
+/// Returns the ranks that each cluster spans, based on its nodes.
 fn spans(net: &Net, ranking: &Ranking) -> Vec<Span> {
     let mut spans = vec![Span { first: usize::MAX, last: 0 }; net.clusters.len()];
     for (node, sized) in net.nodes.iter().enumerate() {

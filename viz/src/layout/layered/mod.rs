@@ -1,4 +1,4 @@
-//! The layered layout: directed, nested graphs with ports, read in one direction throughout.
+//! Layered (Sugiyama) layout for directed graphs with nested clusters and ports.
 //!
 //! ```text
 //! Frame --Net::parts--> Net --acyclic, rank--> Ranking --Layers::new--> Layers --order--> Layers
@@ -6,9 +6,10 @@
 //!   --route (funnel, detour)--> Placed --pack, restore--> Placed
 //! ```
 //!
-//! After Sugiyama, Tagawa and Toda (1981) and Gansner, Koutsofios, North and Vo (1993), with two
-//! differences that make up its character: ranks run through all clusters, so that the picture has
-//! one reading order, and arrows are led round boxes and foreign clusters as obstacles.
+//! The phases are cycle removal, rank assignment, crossing minimization, coordinate assignment and
+//! edge routing, following Sugiyama, Tagawa and Toda (1981) and Gansner, Koutsofios, North and Vo
+//! (1993). There are two differences: ranks are global across clusters, so the drawing has one
+//! reading order, and edges are routed around nodes and unrelated clusters as obstacles.
 
 mod acyclic;
 mod frame;
@@ -30,15 +31,15 @@ use place::{across, along, ends};
 use rank::Ranking;
 use route::Scene;
 
-/// Room between boxes of a rank, where the author asks for none.
+/// Default node separation within a rank, in points.
 const BOX_GAP: f64 = 16.0;
-/// Room between ranks, where the author asks for none.
+/// Default rank separation, in points.
 const RANK_GAP: f64 = 36.0;
 
-/// How much longer arrows may be across, for boxes to stand in the order of the input.
+/// Maximum factor by which `across` edge length may grow to keep nodes in input order.
 const MAX_STRETCHED: f64 = 1.3;
 
-/// Places a graph that has been validated.
+/// Lays out a validated graph.
 pub(crate) fn place(graph: &SizedGraph) -> Placed {
     let mut is_empty = vec![true; graph.clusters.len()];
     for cluster in &graph.clusters {
@@ -52,7 +53,7 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
     if !is_empty.contains(&true) {
         return place_filled(graph);
     }
-    // A cluster with nothing in it is placed by a box of no size.
+    // Give each empty cluster a zero-size node, so that it gets a position.
     let mut filled = graph.clone();
     for cluster in (0..is_empty.len()).filter(|cluster| is_empty[*cluster]) {
         filled.boxes.push(SizedBox { cluster: Some(cluster), ..SizedBox::default() });
@@ -62,7 +63,7 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
     placed
 }
 
-/// As [`place`], where every cluster has a box or another cluster in it.
+/// Like [`place`], for a graph without empty clusters.
 fn place_filled(graph: &SizedGraph) -> Placed {
     let frame = Frame::new(graph);
     let nets = Net::parts(graph, &frame);
@@ -99,7 +100,7 @@ fn place_filled(graph: &SizedGraph) -> Placed {
     placed
 }
 
-/// Places one connected part.
+/// Lays out one connected component.
 fn part(net: &Net, (box_gap, rank_gap): (f64, f64), splines: Splines) -> Placed {
     let ranking = rank::rank(net);
     let Spread { layers, offsets, across } = spread(net, &ranking, box_gap);
@@ -115,7 +116,7 @@ fn part(net: &Net, (box_gap, rank_gap): (f64, f64), splines: Splines) -> Placed 
     route::route(&scene, splines)
 }
 
-/// One order of the ranks, and where everything stands across in it.
+/// An ordering with its `across` coordinates.
 struct Spread {
     layers: Layers,
     offsets: Vec<[f64; 2]>,
@@ -123,14 +124,14 @@ struct Spread {
 }
 
 impl Spread {
-    /// How far all arrows lead across, together.
+    /// Returns the total `across` distance of all edges.
     fn stretch(&self) -> f64 {
         self.across.stretch(&self.layers, &self.offsets)
     }
 }
 
-/// Orders the ranks of a part: near to the input where that makes no arrow much longer, and with no
-/// arrow led a long way round for little.
+/// Orders the ranks of a component, staying close to the input order unless that lengthens edges
+/// much, and avoiding long detours with little benefit.
 fn spread(net: &Net, ranking: &Ranking, box_gap: f64) -> Spread {
     let placed = |layers: Layers| {
         let offsets = ends::offsets(net, ranking, &layers);
@@ -140,8 +141,8 @@ fn spread(net: &Net, ranking: &Ranking, box_gap: f64) -> Spread {
     let (found, settled) = order::order(net, ranking);
     let found = placed(found);
     let most = MAX_STRETCHED * found.stretch();
-    let settled = settled.into_iter().map(placed).find(|it| it.stretch() <= most);
+    let settled = settled.into_iter().map(placed).find(|spread| spread.stretch() <= most);
     let chosen = settled.unwrap_or(found);
     let shorter = order::shorten::shorten(net, &chosen.layers, &chosen.across).map(placed);
-    shorter.filter(|it| it.stretch() < chosen.stretch()).unwrap_or(chosen)
+    shorter.filter(|spread| spread.stretch() < chosen.stretch()).unwrap_or(chosen)
 }

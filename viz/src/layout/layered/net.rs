@@ -1,26 +1,27 @@
-//! One connected part of a picture, with indices of its own.
+//! One connected component of the graph, with local indices.
 //!
-//! Second step of the layered layout: boxes that no arrow and no cluster joins are laid out for
-//! themselves and packed at the end.
+//! Step 2 of the layered layout: nodes that no edge or cluster connects are laid out separately,
+//! and the components are packed at the end.
 
 use petgraph::unionfind::UnionFind;
 
 use crate::layout::geometry::{ArrowHints, RankKind, SizedGraph};
 use crate::layout::layered::frame::{Frame, Node, Pads};
 
-/// A cluster of a part.
+/// A cluster of a component.
 #[derive(Clone, Debug)]
 pub(crate) struct NetCluster {
     pub(crate) parent: Option<usize>,
     pub(crate) depth: usize,
     pub(crate) pads: Pads,
-    /// Index in the whole picture.
+    /// Index in the full graph.
     pub(crate) origin: usize,
-    /// Its number in a walk from outer clusters to inner ones, and the one behind the last in it.
+    /// Its preorder interval in the cluster tree: its own number, and one past its last
+    /// descendant's.
     within: (u32, u32),
 }
 
-/// An arrow of a part.
+/// An edge of a component.
 #[derive(Clone, Debug)]
 pub(crate) struct NetArrow {
     pub(crate) from: usize,
@@ -29,26 +30,27 @@ pub(crate) struct NetArrow {
     pub(crate) to_port: Option<usize>,
     pub(crate) label: Option<(f64, f64)>,
     pub(crate) hints: ArrowHints,
-    /// Index in the whole picture.
+    /// Index in the full graph.
     pub(crate) origin: usize,
 }
 
-/// A connected part.
+/// A connected component.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Net {
     pub(crate) nodes: Vec<Node>,
-    /// Index in the whole picture of each node.
+    /// Each node's index in the full graph.
     pub(crate) origins: Vec<usize>,
     /// Outer clusters before inner ones.
     pub(crate) clusters: Vec<NetCluster>,
     pub(crate) arrows: Vec<NetArrow>,
     pub(crate) ranks: Vec<(RankKind, Vec<usize>)>,
-    /// Where each node was in an earlier picture, across.
+    /// Each node's `across` coordinate in a previous layout.
     pub(crate) previous: Vec<Option<f64>>,
 }
 
 impl Net {
-    /// The parts of `graph`, in the order of their first boxes. Clusters without boxes are in none.
+    /// Returns the components of `graph`, ordered by first node. Clusters without nodes belong to
+    /// none.
     pub(crate) fn parts(graph: &SizedGraph, frame: &Frame) -> Vec<Net> {
         let (boxes, clusters) = (graph.boxes.len(), graph.clusters.len());
         let mut joined = UnionFind::<usize>::new(boxes + clusters);
@@ -65,7 +67,7 @@ impl Net {
         for arrow in &graph.arrows {
             joined.union(arrow.from, arrow.to);
         }
-        // What shares a rank has to be placed together.
+        // Nodes with a shared rank constraint must be in one component.
         for (_, group) in &graph.hints.ranks {
             for pair in group.windows(2) {
                 joined.union(pair[0], pair[1]);
@@ -131,7 +133,7 @@ impl Net {
         nets
     }
 
-    /// Numbers clusters so that those within each are in one run.
+    /// Numbers clusters in preorder, so that each one's descendants are contiguous.
     fn number_clusters(&mut self) {
         let mut sizes = vec![1u32; self.clusters.len()];
         for index in (0..self.clusters.len()).rev() {
@@ -157,13 +159,14 @@ impl Net {
         std::iter::successors(cluster, |at| self.clusters[*at].parent)
     }
 
-    /// Whether `inner` is `outer` or stands in it.
+    /// Whether `inner` is `outer` or a descendant of it.
     pub(crate) fn is_in(&self, inner: Option<usize>, outer: usize) -> bool {
         let (first, end) = self.clusters[outer].within;
         inner.is_some_and(|inner| (first..end).contains(&self.clusters[inner].within.0))
     }
 
-    /// The child of `parent` that `cluster` is or stands in; `None` where it is `parent` itself.
+    /// Returns the child of `parent` that is or contains `cluster`; `None` if `cluster` is
+    /// `parent`.
     pub(crate) fn child_towards(
         &self,
         parent: Option<usize>,
@@ -173,13 +176,13 @@ impl Net {
         self.path(cluster).find(|at| self.clusters[*at].depth == depth)
     }
 
-    /// The innermost cluster that holds both.
+    /// Returns the lowest common ancestor of two clusters.
     pub(crate) fn shared(&self, a: Option<usize>, b: Option<usize>) -> Option<usize> {
         self.path(a).find(|at| self.is_in(b, *at))
     }
 }
 
-/// Whether each cluster has a box in it, at any depth.
+/// Returns whether each cluster contains a node, at any depth.
 fn used(graph: &SizedGraph) -> Vec<bool> {
     let mut is_used = vec![false; graph.clusters.len()];
     for sized in &graph.boxes {

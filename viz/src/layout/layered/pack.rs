@@ -1,18 +1,18 @@
-//! Puts the parts of a picture beside each other.
+//! Packs the connected components into one drawing.
 //!
-//! Used at the end of the layered layout. What fits into a free corner of the largest part stands there.
-//! The others stand in rows along the reading direction, in the order of the input; how long rows may be
-//! is tried out.
+//! Runs at the end of the layered layout. Components that fit a free corner of the largest one go
+//! there. The others are shelf-packed in input order, in rows along the rank direction; several row
+//! lengths are tried.
 
 use crate::layout::geometry::{Placed, Rect, Size};
 use crate::layout::verify::crosses;
 
-/// Room between parts.
+/// Gap between components, in points.
 const GAP: f64 = 24.0;
 /// Row lengths tried.
 const TRIES: usize = 24;
 
-/// Where each part stands: its offset along and across. `aspect` is along over across.
+/// Returns each component's offset (along, across). `aspect` is along / across.
 pub(crate) fn pack(parts: &[Placed], aspect: Option<f64>) -> Vec<(f64, f64)> {
     let area = |at: &usize| parts[*at].size.width * parts[*at].size.height;
     let Some(largest) = (0..parts.len()).rev().max_by(|a, b| area(a).total_cmp(&area(b))) else {
@@ -34,10 +34,10 @@ pub(crate) fn pack(parts: &[Placed], aspect: Option<f64>) -> Vec<(f64, f64)> {
     places
 }
 
-/// For each part, where it fits into a free corner of the largest one, if it does.
+/// Returns each component's position in a free corner of the largest one, if it fits.
 fn corners(parts: &[Placed], largest: usize) -> Vec<Option<(f64, f64)>> {
     let around = &parts[largest];
-    // Never where reading begins.
+    // Never use the corner where reading starts.
     let mut free = vec![(true, false), (false, true), (true, true)];
     let mut corners = vec![None; parts.len()];
     for (at, part) in parts.iter().enumerate().filter(|(at, _)| *at != largest) {
@@ -63,7 +63,7 @@ fn corners(parts: &[Placed], largest: usize) -> Vec<Option<(f64, f64)>> {
     corners
 }
 
-/// Whether nothing of a part comes near a place in it.
+/// Whether a rectangle is clear of everything in a component.
 fn is_free(part: &Placed, place: &Rect) -> bool {
     let room = Rect {
         x: place.x - GAP,
@@ -73,11 +73,11 @@ fn is_free(part: &Placed, place: &Rect) -> bool {
     };
     let labels = part.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
     let mut lines = part.arrows.iter().flat_map(|arrow| arrow.points.windows(2));
-    !part.boxes.iter().chain(&part.clusters).chain(labels).any(|it| it.overlaps(&room, 0.0))
+    !part.boxes.iter().chain(&part.clusters).chain(labels).any(|rect| rect.overlaps(&room, 0.0))
         && !lines.any(|ends| crosses(&ends[0], &ends[1], &room))
 }
 
-/// The parts in rows.
+/// Shelf-packs the components into rows.
 fn pack_rows(sizes: &[Size], aspect: Option<f64>) -> Vec<(f64, f64)> {
     let longest = sizes.iter().map(|size| size.width).fold(0.0, f64::max);
     let total: f64 = sizes.iter().map(|size| size.width + GAP).sum();
@@ -100,7 +100,7 @@ fn pack_rows(sizes: &[Size], aspect: Option<f64>) -> Vec<(f64, f64)> {
     best.map_or_else(Vec::new, |(_, places)| places)
 }
 
-/// Rows no longer than `limit`, and what they take together.
+/// Packs rows no longer than `limit`; also returns their total size.
 fn rows(sizes: &[Size], limit: f64) -> (Vec<(f64, f64)>, Size) {
     let mut places = Vec::with_capacity(sizes.len());
     let (mut along, mut across, mut high) = (0.0, 0.0, 0.0f64);
@@ -132,7 +132,7 @@ mod tests {
         Rect { x, y, width, height }
     }
 
-    /// A box where reading begins, and one in the last corner.
+    /// One node in the starting corner and one in the opposite corner.
     fn around() -> Placed {
         part(900.0, 600.0, &[rect(0.0, 0.0, 200.0, 60.0), rect(700.0, 540.0, 200.0, 60.0)])
     }
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_corner_with_a_box_or_an_arrow_in_it_is_not_free() {
+    fn a_corner_with_a_node_or_edge_is_not_free() {
         let small = part(100.0, 50.0, &[]);
         let mut crossed = around();
         let points = vec![Point { x: 200.0, y: 30.0 }, Point { x: 890.0, y: 30.0 }];
@@ -164,7 +164,7 @@ mod tests {
             (a.0 - b.0).abs() >= 100.0 + GAP || (a.1 - b.1).abs() >= 50.0 + GAP
         };
         for (at, place) in places.iter().enumerate() {
-            assert!(places[at + 1..].iter().all(|it| apart(place, it)), "{places:?}");
+            assert!(places[at + 1..].iter().all(|other| apart(place, other)), "{places:?}");
         }
         assert_eq!(pack(&[], None), []);
     }

@@ -1,8 +1,7 @@
-//! Gives each box its rank.
+//! Rank assignment by network simplex (Gansner et al. 1993).
 //!
-//! Fourth step of the layered layout: the network simplex keeps arrows short, over all clusters at
-//! once, so that one reading order runs through the whole picture. Each cluster holds its boxes
-//! together by a virtual first and last rank of its own.
+//! Step 4 of the layered layout. Edge length is minimized over all clusters at once, so the ranking
+//! is global. Each cluster has virtual first-rank and last-rank nodes that keep it compact.
 
 use petgraph::unionfind::UnionFind;
 
@@ -11,30 +10,30 @@ use crate::layout::layered::acyclic;
 use crate::layout::layered::net::Net;
 use crate::layout::layered::simplex::{self, Arc};
 
-/// What it costs to make an arrow of weight 1 one rank longer.
+/// Cost of lengthening an edge of weight 1 by one rank.
 const ARROW_WEIGHT: f64 = 4.0;
-/// What it costs to make a cluster one rank longer: as much as two arrows. A compact cluster is in
-/// the way of few arrows, and stays compact when something else changes; a heavier one makes the
-/// arrows between clusters long.
+/// Cost of lengthening a cluster by one rank, equal to two edges. A compact cluster obstructs few
+/// edges and stays compact when the graph changes; a higher weight lengthens the edges between
+/// clusters.
 const CLUSTER_WEIGHT: i64 = 8;
-/// Work that the network simplex may do: pivots times nodes.
+/// Work budget of the network simplex: pivots times nodes.
 const WORK: usize = 60_000_000;
 
-/// Ranks of a part.
+/// The rank assignment of a component.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Ranking {
     /// Rank of each node, from 0.
     pub(crate) rank: Vec<usize>,
-    /// Whether each arrow is drawn against the reading direction.
-    pub(crate) turned: Vec<bool>,
-    /// How many ranks there are, empty ones included.
+    /// Whether each edge is reversed.
+    pub(crate) reversed: Vec<bool>,
+    /// Number of ranks, including empty ones.
     pub(crate) count: usize,
 }
 
-/// Ranks the nodes of `net`. With labels, arrows take two ranks: labels stand in the one between.
+/// Ranks the nodes of `net`. With labels, edges span two ranks and labels go in the one between.
 ///
-/// Of all rankings that cost the same, each node takes the earliest rank. There is one such ranking,
-/// so a change of the graph changes no more of it than it must.
+/// Among equal-cost rankings, each node takes the earliest rank. That ranking is unique, so it
+/// changes as little as possible when the graph does.
 pub(crate) fn rank(net: &Net) -> Ranking {
     let step = if net.arrows.iter().any(|arrow| arrow.label.is_some()) { 2 } else { 1 };
     let (group, groups) = groups(net);
@@ -51,9 +50,9 @@ pub(crate) fn rank(net: &Net) -> Ranking {
         })
         .collect();
     let (firsts, lasts) = extremes(net, &group);
-    let mut turned_pairs = acyclic::turned(groups, &ends);
+    let mut turned_pairs = acyclic::reversed(groups, &ends);
     for (is_turned, (from, to, _)) in turned_pairs.iter_mut().zip(&ends) {
-        // Nothing stands before the first rank or behind the last.
+        // Nothing may precede the first rank or follow the last.
         if firsts.contains(to) || lasts.contains(from) {
             *is_turned = true;
         } else if firsts.contains(from) || lasts.contains(to) {
@@ -85,22 +84,22 @@ pub(crate) fn rank(net: &Net) -> Ranking {
     let mut rank: Vec<usize> = group.iter().map(|group| places[*group].max(0) as usize).collect();
     let least = rank.iter().copied().min().unwrap_or(0);
     rank.iter_mut().for_each(|rank| *rank -= least);
-    let turned = net.arrows.iter().map(|arrow| rank[arrow.from] > rank[arrow.to]).collect();
+    let reversed = net.arrows.iter().map(|arrow| rank[arrow.from] > rank[arrow.to]).collect();
     let count = rank.iter().copied().max().map_or(0, |last| last + 1);
-    Ranking { rank, turned, count }
+    Ranking { rank, reversed, count }
 }
 
-/// Makes the earliest of equal rankings the only best one: node number `nodes` holds all `groups`
-/// by arcs that together weigh less than anything else.
+/// Makes the earliest equal-cost ranking the unique optimum: node number `nodes` pulls on all
+/// `groups` with arcs whose total weight is below any other.
 fn earliest(groups: usize, nodes: usize, arcs: &mut Vec<Arc>) {
-    // No cut of the tree has more than `groups` of them, so none outweighs what was there.
+    // A tree cut has at most `groups` of these arcs, so they never outweigh an original arc.
     let heavier = groups as i64 + 1;
     arcs.iter_mut().for_each(|arc| arc.weight *= heavier);
     let first = nodes as u32;
     arcs.extend((0..groups as u32).map(|to| Arc { from: first, to, least: 0, weight: 1 }));
 }
 
-/// Boxes that share a rank are one node here: the group of each box, and how many groups there are.
+/// Contracts nodes that share a rank; returns each node's group and the number of groups.
 fn groups(net: &Net) -> (Vec<usize>, usize) {
     let mut joined = UnionFind::<usize>::new(net.nodes.len());
     for (_, group) in &net.ranks {
@@ -123,7 +122,7 @@ fn groups(net: &Net) -> (Vec<usize>, usize) {
     (group, count)
 }
 
-/// The groups that are asked to stand in the first and in the last rank.
+/// Returns the groups constrained to the first and to the last rank.
 fn extremes(net: &Net, group: &[usize]) -> (Vec<usize>, Vec<usize>) {
     let of = |wanted: RankKind| {
         let lists = net.ranks.iter().filter(|(kind, _)| *kind == wanted);
@@ -138,7 +137,8 @@ fn extremes(net: &Net, group: &[usize]) -> (Vec<usize>, Vec<usize>) {
     (firsts, lasts)
 }
 
-/// Adds a first and a last rank for each cluster, held together by an arc; returns the node count.
+/// Adds virtual first-rank and last-rank nodes for each cluster, joined by an arc; returns the node
+/// count.
 fn virtual_ranks(net: &Net, group: &[usize], groups: usize, arcs: &mut Vec<Arc>) -> usize {
     let mut members: Vec<Vec<usize>> = vec![Vec::new(); net.clusters.len()];
     for (node, sized) in net.nodes.iter().enumerate() {
@@ -189,15 +189,15 @@ mod tests {
     }
 
     #[test]
-    fn of_two_ranks_at_one_price_the_earlier_is_taken() {
-        // Box 4 may stand behind 0 or before 3, and its two arrows are as long together.
+    fn equal_cost_ties_take_the_earlier_rank() {
+        // Node 4 can go right after 0 or right before 3, with the same total edge length.
         let arrows = [(0, 1), (1, 2), (2, 3), (0, 4), (4, 3)];
         assert_eq!(ranks(&[None; 5], &arrows), [0, 1, 2, 3, 1]);
     }
 
     #[test]
     fn clusters_are_held_together() {
-        // Box 3, called from outside, would stand right behind 0.
+        // Node 3, called from outside, would otherwise come right after 0.
         let arrows = [(0, 1), (1, 2), (2, 4), (0, 3), (3, 4)];
         let around = [None, None, None, Some(0), Some(0)];
         assert_eq!(ranks(&around, &arrows), [0, 1, 2, 2, 3]);

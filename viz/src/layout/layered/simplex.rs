@@ -1,11 +1,11 @@
-//! The network simplex: integer places for nodes such that every arc keeps its least length and the
-//! weighted sum of all lengths is as small as can be.
+//! Network simplex: assigns integer positions to nodes so that every arc has at least its minimum
+//! length and the weighted sum of lengths is minimal.
 //!
-//! Used twice by the layered layout: for ranks, and for places across the ranks. After Gansner,
-//! Koutsofios, North, Vo, *A Technique for Drawing Directed Graphs* (1993), section 2.3: a spanning
-//! tree of tight arcs with its cut values kept up to date. Where they number the tree by postorder,
-//! which has to be done again for most of it at each exchange, the side under an arc is marked here
-//! and hung up anew, and nothing else is touched.
+//! The layered layout uses it for rank assignment and for coordinates within ranks. It follows
+//! Gansner, Koutsofios, North, Vo, *A Technique for Drawing Directed Graphs* (1993), section 2.3: a
+//! spanning tree of tight arcs with incrementally updated cut values. The paper numbers the tree in
+//! postorder and must renumber most of it at each pivot; this implementation only marks and
+//! re-attaches the subtree below the arc.
 
 /// One arc: `place[to] - place[from] >= least`, and each unit of its length costs `weight`.
 #[derive(Clone, Copy, Debug)]
@@ -18,11 +18,11 @@ pub(crate) struct Arc {
 
 const NONE: u32 = u32::MAX;
 
-/// Places for `nodes` nodes, the smallest being zero in each connected part, and whether they are
-/// the best (they may be merely good where `pivots` ran out).
+/// Returns positions for `nodes` nodes, normalized to start at zero in each connected component,
+/// and whether they are optimal (they may not be if `pivots` ran out).
 ///
-/// The arcs must have no cycle. Each connected part is solved for itself. `start` are places that
-/// keep all least lengths already, to begin from; the nearer to the best, the less is to be done.
+/// The arcs must be acyclic. Each component is solved independently. `start` is a feasible initial
+/// solution; the closer it is to the optimum, the fewer pivots are needed.
 pub(crate) fn solve(
     nodes: usize,
     arcs: &[Arc],
@@ -42,7 +42,7 @@ pub(crate) fn solve(
     while left > 0 {
         let Some(leave) = simplex.leaving() else { break };
         let Some(enter) = simplex.entering(leave) else {
-            // No arc binds the two sides in that direction: the cut value cannot be used.
+            // No arc connects the two sides in that direction, so the cut value cannot be used.
             simplex.cut[leave as usize] = 0;
             continue;
         };
@@ -55,18 +55,18 @@ pub(crate) fn solve(
 
 struct Simplex<'a> {
     arcs: &'a [Arc],
-    /// Arc numbers at each node, packed: `near[start[n]..start[n + 1]]`.
+    /// Incident arcs of each node, in CSR form: `near[start[n]..start[n + 1]]`.
     start: Vec<u32>,
     near: Vec<u32>,
     place: Vec<i64>,
-    /// Tree arcs, and where each stands in that list.
+    /// Tree arcs, and each one's index in that list.
     tree: Vec<u32>,
     in_tree: Vec<u32>,
     cut: Vec<i64>,
-    /// Rooted form of the tree: arc to the parent, and how many arcs are above each node.
+    /// The rooted tree: each node's parent arc and depth.
     parent: Vec<u32>,
     depth: Vec<u32>,
-    /// The nodes under the arc that leaves, and for each node the round in which it was one.
+    /// The subtree below the leaving arc, and the round in which each node was last marked.
     under: Vec<u32>,
     marked: Vec<u32>,
     round: u32,
@@ -122,7 +122,7 @@ impl<'a> Simplex<'a> {
         self.place[to as usize] - self.place[from as usize] - least
     }
 
-    /// A first feasible answer: every node as far forward as the arcs into it demand.
+    /// Computes an initial feasible solution by longest-path ranking.
     fn longest_paths(&mut self) {
         let nodes = self.place.len();
         let mut waits = vec![0u32; nodes];
@@ -149,10 +149,10 @@ impl<'a> Simplex<'a> {
         }
     }
 
-    /// A spanning tree of tight arcs for each connected part, nodes moved until there is one.
+    /// Builds a feasible spanning tree of tight arcs for each component, shifting nodes as needed.
     ///
-    /// Trees grow by themselves first and are then joined, the smaller one moving: that keeps the
-    /// work near `n log n` where one growing tree would need `n` rounds over everything.
+    /// Subtrees grow independently and are then merged by shifting the smaller one. That keeps the
+    /// work near `n log n`, whereas growing a single tree would take `n` passes over the graph.
     fn tight_tree(&mut self) {
         let nodes = self.place.len();
         let mut group: Vec<u32> = vec![NONE; nodes];
@@ -180,7 +180,7 @@ impl<'a> Simplex<'a> {
             }
             members.push(list);
         }
-        // Smallest groups first: each joins the neighbour that it is nearest to.
+        // Smallest subtrees first: each merges with the neighbour of least slack.
         let mut heap: std::collections::BinaryHeap<std::cmp::Reverse<(usize, u32)>> = members
             .iter()
             .enumerate()
@@ -233,7 +233,7 @@ impl<'a> Simplex<'a> {
         self.tree_near[to as usize].push(arc);
     }
 
-    /// Hangs the part of the tree on the far side of `parent` from there, with `top` uppermost.
+    /// Re-roots the subtree beyond `parent` at `top` and attaches it by that arc.
     fn hang(&mut self, top: u32, parent: u32, depth: u32) {
         self.parent[top as usize] = parent;
         self.depth[top as usize] = depth;
@@ -275,7 +275,7 @@ impl<'a> Simplex<'a> {
         let mut sum = 0;
         for other in self.at(node) {
             let Arc { to, weight, .. } = self.arcs[*other as usize];
-            // Towards `node`'s side counts with the arc if the arc's head is there.
+            // An arc into `node`'s side counts positively if the tree arc's head is there.
             let is_in = (to == node) == is_head;
             if *other == arc {
                 sum += weight;
@@ -289,7 +289,7 @@ impl<'a> Simplex<'a> {
         sum
     }
 
-    /// A tree arc with a negative cut value: the most negative of the next few found.
+    /// Picks the leaving arc: the most negative cut value among the next few negative ones.
     fn leaving(&mut self) -> Option<u32> {
         const LOOK: usize = 30;
         let count = self.tree.len();
@@ -313,7 +313,7 @@ impl<'a> Simplex<'a> {
         best
     }
 
-    /// The node under a tree arc.
+    /// Returns the child endpoint of a tree arc.
     fn below(&self, arc: u32) -> u32 {
         let Arc { from, to, .. } = self.arcs[arc as usize];
         if self.parent[from as usize] == arc { from } else { to }
@@ -341,7 +341,8 @@ impl<'a> Simplex<'a> {
         self.marked[node as usize] == self.round
     }
 
-    /// The arc of least slack that runs from the head's side of `leave` to its tail's side.
+    /// Picks the entering arc: the one of least slack from the head component of `leave` to its
+    /// tail component.
     fn entering(&mut self, leave: u32) -> Option<u32> {
         let top = self.below(leave);
         let wants_out = self.arcs[leave as usize].to == top;
@@ -369,13 +370,13 @@ impl<'a> Simplex<'a> {
         best.map(|(_, arc)| arc)
     }
 
-    /// Exchanges one tree arc for another: moves the side under it, which [`Self::entering`] has
-    /// marked, mends the cut values, and hangs that side up where it is tied now.
+    /// Exchanges one tree arc for another: shifts the subtree that [`Self::entering`] marked,
+    /// updates the cut values, and re-attaches the subtree by the entering arc.
     fn pivot(&mut self, leave: u32, enter: u32) {
         let slack = self.slack(enter);
         let top = self.below(leave);
         if slack > 0 {
-            // Towards its other end by the entering arc's slack.
+            // Shift by the entering arc's slack, towards its other endpoint.
             let shift = if self.arcs[leave as usize].from == top { -slack } else { slack };
             for node in &self.under {
                 self.place[*node as usize] += shift;
@@ -383,7 +384,7 @@ impl<'a> Simplex<'a> {
         }
         let cut = self.cut[leave as usize];
         let Arc { from: tail, to: head, .. } = self.arcs[enter as usize];
-        self.mend_cuts(tail, head, cut);
+        self.update_cut_values(tail, head, cut);
         self.cut[enter as usize] = -cut;
         self.cut[leave as usize] = 0;
         let place = self.in_tree[leave as usize];
@@ -401,8 +402,8 @@ impl<'a> Simplex<'a> {
         self.hang(inside, enter, self.depth[outside as usize] + 1);
     }
 
-    /// Changes the cut values along the way in the tree from `tail` to `head`.
-    fn mend_cuts(&mut self, tail: u32, head: u32, cut: i64) {
+    /// Updates the cut values on the tree path from `tail` to `head`.
+    fn update_cut_values(&mut self, tail: u32, head: u32, cut: i64) {
         let (mut up, mut down) = (tail, head);
         while up != down {
             let is_up = self.depth[up as usize] >= self.depth[down as usize];
@@ -415,7 +416,7 @@ impl<'a> Simplex<'a> {
         }
     }
 
-    /// Moves each connected part so that its smallest place is zero.
+    /// Shifts each component so that its smallest position is zero.
     fn normalize(&mut self) {
         for root in std::mem::take(&mut self.roots) {
             let mut list = vec![root];

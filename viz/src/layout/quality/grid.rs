@@ -1,15 +1,15 @@
-//! Squares of the plane with what lies in them: only neighbours are then held against each other.
+//! Uniform-grid spatial index, so that only nearby objects are tested against each other.
 
 use std::collections::HashMap;
 
 use super::shapes::Corners;
 use crate::layout::geometry::Point;
 
-/// A grid of squares, each with a list of what lies in it.
+/// A uniform grid with a list of objects per cell.
 pub(super) struct Grid {
     edge: f64,
     by_place: HashMap<(i64, i64), usize>,
-    /// In the order in which they were first needed: the same picture gives the same order.
+    /// Cells in order of first use, which keeps iteration deterministic.
     pub(super) cells: Vec<Vec<usize>>,
 }
 
@@ -43,7 +43,7 @@ impl Grid {
         }
     }
 
-    /// Calls `visit` with what lies in each square that a piece of an arrow runs through.
+    /// Calls `visit` with the contents of each cell that a segment crosses.
     pub(super) fn along(&self, from: Point, to: Point, mut visit: impl FnMut(&[usize])) {
         for (column, rows) in self.columns(from, to) {
             for row in rows.0..=rows.1 {
@@ -54,13 +54,13 @@ impl Grid {
         }
     }
 
-    /// Column by column, the first and last row that a piece touches.
+    /// Returns the first and last row that a segment touches in each column.
     fn columns(&self, from: Point, to: Point) -> impl Iterator<Item = (i64, (i64, i64))> + use<> {
         let edge = self.edge;
         let index = move |at: f64| (at / edge).floor() as i64;
         let (left, right) = if from.x <= to.x { (from, to) } else { (to, from) };
         let steep = (right.y - left.y) / (right.x - left.x);
-        // A hair wider than the piece: a crossing on the border of two squares is in both.
+        // Widen by an epsilon, so that a crossing on a cell boundary is in both cells.
         let hair = edge * 1e-6;
         (index(left.x)..=index(right.x)).map(move |column| {
             let height = |x: f64| {

@@ -1,13 +1,13 @@
-//! Lines and rectangles as the quality of a picture needs them: lengths, turns, meetings, clippings.
+//! Geometry primitives for the quality metrics: lengths, bends, intersections and clipping.
 
 use std::f64::consts::PI;
 
 use crate::layout::geometry::{Point, Rect};
 
-/// Pieces with a smaller product of directions than this are parallel.
+/// Segments whose direction cross product is below this are parallel.
 const PARALLEL: f64 = 1e-9;
 
-/// A rectangle by its edges, which is what comparisons need.
+/// A rectangle stored as its bounds, for fast comparison.
 #[derive(Clone, Copy)]
 pub(super) struct Corners {
     pub(super) left: f64,
@@ -36,7 +36,7 @@ impl Corners {
         })
     }
 
-    /// Made smaller (or, below zero, larger) on all sides.
+    /// Insets all sides; a negative value expands them.
     pub(super) fn shrunk(self, by: f64) -> Corners {
         Corners {
             left: self.left + by,
@@ -73,7 +73,7 @@ pub(super) fn length(points: &[Point]) -> f64 {
     points.windows(2).map(|piece| distance(piece[0], piece[1])).sum()
 }
 
-/// How far the way turns in all its corners together, in radians.
+/// Returns a polyline's total bend angle, in radians.
 pub(super) fn bend(points: &[Point]) -> f64 {
     let course = |piece: &[Point]| (piece[1].y - piece[0].y).atan2(piece[1].x - piece[0].x);
     let courses: Vec<f64> = points.windows(2).map(course).collect();
@@ -86,7 +86,7 @@ pub(super) fn bend(points: &[Point]) -> f64 {
         .sum()
 }
 
-/// Where two pieces meet, ends included.
+/// Returns the intersection of two segments, including their endpoints.
 pub(super) fn meeting(one: (Point, Point), other: (Point, Point)) -> Option<Point> {
     let along = (one.1.x - one.0.x, one.1.y - one.0.y);
     let across = (other.1.x - other.0.x, other.1.y - other.0.y);
@@ -102,7 +102,7 @@ pub(super) fn meeting(one: (Point, Point), other: (Point, Point)) -> Option<Poin
         .then_some(Point { x: one.0.x + on_one * along.0, y: one.0.y + on_one * along.1 })
 }
 
-/// How much of a piece lies inside, in points; by the clipping of Liang and Barsky (1984).
+/// Returns the length of a segment inside `area`, in points, by Liang-Barsky clipping (1984).
 pub(super) fn way_in(from: Point, to: Point, area: Corners) -> f64 {
     let (dx, dy) = (to.x - from.x, to.y - from.y);
     let (mut enter, mut leave) = (0.0_f64, 1.0_f64);

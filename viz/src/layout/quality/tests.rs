@@ -1,9 +1,9 @@
-//! Tests of the figures of a placed graph: each answers to its own fault.
+//! Tests that each quality metric detects the defect that it measures.
 
 use super::*;
 use crate::layout::geometry::{PlacedArrow, Size, SizedArrow, SizedBox, SizedCluster};
 
-/// Two arrows over cross between four boxes at the corners of a square; box 4 is in a cluster.
+/// Two edges cross between four nodes at the corners of a square; node 4 is in a cluster.
 fn square() -> (SizedGraph, Placed) {
     let mut boxes = vec![SizedBox::default(); 5];
     boxes[4].cluster = Some(0);
@@ -58,7 +58,7 @@ fn a_plain_cross_is_counted_once() {
 }
 
 #[test]
-fn each_figure_answers_to_its_fault() {
+fn each_metric_detects_its_defect() {
     let shared = changed(|graph, _| graph.arrows[1].from = 0);
     assert_eq!((shared.crossings, shared.independent_crossings), (1, 0));
     let near = changed(|graph, placed| {

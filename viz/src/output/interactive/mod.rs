@@ -1,11 +1,11 @@
-//! Search, zoom and ways to the source in a chart that a browser opens by itself.
+//! Adds search, zoom and source links to a standalone chart for the browser.
 
-/// Makes all that it shows itself, so that other viewers see nothing of it.
+/// The script creates all of its own UI, so viewers without scripting show none of it.
 const CONTROLS: &str = include_str!("controls.js");
 
-/// The SVG that [`draw`](crate::draw) wrote, with search, zoom, and what calls a box and where it stands in the
-/// source, for whoever opens it in a browser. Other viewers, and pages that show it as a picture, run no
-/// scripts and show it as it was.
+/// Adds search, zoom, and each node's callers and source location to an SVG from
+/// [`draw`](crate::draw). These work when the file is opened in a browser. Other viewers, and pages
+/// that embed it as an image, run no scripts and show it unchanged.
 pub fn interactive(svg: &str) -> String {
     let Some((chart, rest)) = svg.rsplit_once("</svg>") else { return svg.to_owned() };
     let is_comment = |line: &&str| line.starts_with("//") || line.starts_with("/**");
@@ -25,7 +25,7 @@ mod tests {
         assert!(drawn.starts_with("<svg>\n <text>&lt;/svg&gt;</text>\n <script>"), "{drawn}");
         assert!(drawn.ends_with("]]></script>\n</svg>\n"), "{drawn}");
         assert_eq!(drawn.matches("]]>").count(), 1);
-        // The names of SVG and HTML, which nobody opens.
+        // The SVG and HTML namespace URIs, which are never fetched.
         assert_eq!(drawn.matches("//").count(), 1, "a comment, or something that is loaded");
     }
 }

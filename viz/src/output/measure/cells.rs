@@ -1,5 +1,5 @@
-//! Room for what stands in an authored box: a grid of cells gets columns and rows as wide as their
-//! contents ask for, and is laid out in one pass down and one up.
+//! Table layout for authored nodes: sizes columns and rows to their contents, in one top-down and
+//! one bottom-up pass over the cell tree.
 
 use raftlens_tracer::sorting::Order as _;
 
@@ -11,19 +11,19 @@ use crate::layout::{Outline, Rect, Size, SizedBox};
 
 use super::{MIN_WIDTH, NOTE_LINE, PAD_X, PAD_Y, TITLE_LINE};
 
-/// Longest line; authors break their lines themselves.
+/// Maximum line width; authors insert their own line breaks.
 const ROOM: f64 = 900.0;
-/// Most lines of one cell; the last one says that there are more.
+/// Maximum lines per cell; the last one indicates truncation.
 const LINES: usize = 120;
-/// Room between two lines round one box.
+/// Gap between a node's concentric outlines, in points.
 pub(crate) const OUTLINE_GAP: f64 = 4.0;
-/// Side of a box that is only a dot.
+/// Size of a point-shaped node.
 const DOT: f64 = 8.0;
 
-/// A part of a box, ready to be drawn.
+/// A laid-out cell of a node.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct DrawnCell {
-    /// From the top left corner of the box.
+    /// Relative to the node's top-left corner.
     pub(crate) area: Rect,
     pub(crate) lines: Vec<(Line, Align)>,
     pub(crate) port: Option<String>,
@@ -31,19 +31,19 @@ pub(crate) struct DrawnCell {
     pub(crate) has_border: bool,
 }
 
-/// All parts of an authored box, outer ones first, with the notes of what was measured below them.
+/// All cells of an authored node, outermost first, with its measurements below them.
 #[derive(Clone, Debug, PartialEq, Default)]
 pub(crate) struct DrawnCells {
     pub(crate) cells: Vec<DrawnCell>,
-    /// The part of the box in which text may stand, less than the whole for ellipses and diamonds.
+    /// The text area, which is smaller than the node for ellipses and diamonds.
     pub(crate) inner: Rect,
-    /// Whether its text is in lines of the box itself, and not in cells.
+    /// Whether the text is directly in the node rather than in cells.
     pub(crate) is_plain: bool,
-    /// Size of its letters over that of ours.
+    /// Font size relative to the default.
     pub(crate) scale: f64,
 }
 
-/// A cell with the room that it needs.
+/// A cell with its minimum size.
 struct Need<'a> {
     cell: &'a Cell,
     lines: Vec<(Line, Align)>,
@@ -53,7 +53,7 @@ struct Need<'a> {
     size: Size,
 }
 
-/// Size and parts of an authored box; `notes` lines stand below its text.
+/// Lays out an authored node, with the `notes` lines below its text.
 pub(crate) fn authored(drawn: &AuthoredBox, notes: &[Line]) -> (SizedBox, DrawnCells) {
     if drawn.shape == Shape::Point {
         let size = Size { width: DOT, height: DOT };
@@ -69,7 +69,7 @@ pub(crate) fn authored(drawn: &AuthoredBox, notes: &[Line]) -> (SizedBox, DrawnC
         Size { width: widest.ceil().max(MIN_WIDTH), height: (need.size.height + noted).ceil() };
     let is_plain = drawn.cell.grid.is_empty();
     let least = Size { width: f64::from(drawn.least.0), height: f64::from(drawn.least.1) };
-    // Cells fill a box that is larger than they need; in a curve, only the curve grows.
+    // Cells stretch to fill an oversized node; for curved shapes, only the outline grows.
     let corners = corners(drawn);
     let is_filled = fills(drawn.shape) && corners.is_none();
     let inner = if is_filled { larger(inner, least) } else { inner };
@@ -96,7 +96,7 @@ pub(crate) fn authored(drawn: &AuthoredBox, notes: &[Line]) -> (SizedBox, DrawnC
     )
 }
 
-/// Whether what stands in a shape reaches to its outline.
+/// Whether a shape's content extends to its outline.
 fn fills(shape: Shape) -> bool {
     matches!(
         shape,
@@ -108,7 +108,7 @@ fn larger(size: Size, least: Size) -> Size {
     Size { width: size.width.max(least.width), height: size.height.max(least.height) }
 }
 
-/// The whole size of a shape that has room for `inner`.
+/// Returns the outer size of a shape that encloses `inner`.
 fn outlined(shape: Shape, inner: Size, is_plain: bool) -> (Size, Outline) {
     let Size { width, height } = inner;
     let grown = |x: f64, y: f64| Size { width: (width * x).ceil(), height: (height * y).ceil() };
@@ -178,8 +178,8 @@ fn need(cell: &Cell, size: f64) -> Need<'_> {
     Need { cell, lines: Vec::new(), parts, columns, rows, size: room }
 }
 
-/// Widths of columns, or heights of rows, so that every cell has its room: first those that take
-/// one, then what wider ones still lack is shared out.
+/// Computes column widths or row heights. Single-span cells are sized first; any shortfall of
+/// multi-span cells is then distributed.
 fn tracks(mut wanted: Vec<((usize, usize), f64)>) -> Vec<f64> {
     let count = wanted.iter().map(|((at, span), _)| at + span).max().unwrap_or(0);
     let mut tracks = vec![0.0f64; count];
@@ -194,7 +194,7 @@ fn tracks(mut wanted: Vec<((usize, usize), f64)>) -> Vec<f64> {
     tracks
 }
 
-/// Gives a cell its area and its parts theirs; what is left over is shared out evenly.
+/// Assigns areas to a cell and its children, distributing spare space evenly.
 fn place(need: &Need<'_>, area: Rect, out: &mut Vec<DrawnCell>) {
     out.push(DrawnCell {
         area,
@@ -227,7 +227,7 @@ fn place(need: &Need<'_>, area: Rect, out: &mut Vec<DrawnCell>) {
     }
 }
 
-/// Height of a line and size of its letters.
+/// Line height and font size.
 pub(crate) const CELL_LINE: (f64, f64) = (TITLE_LINE, TITLE_SIZE);
-/// The same of the notes below.
+/// The same for the notes below.
 pub(crate) const CELL_NOTE: (f64, f64) = (NOTE_LINE, NOTE_SIZE);

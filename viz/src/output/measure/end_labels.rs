@@ -1,4 +1,4 @@
-//! Labels at the ends of an arrow (`taillabel` and `headlabel` of DOT): their text and their place.
+//! Text and position of edge endpoint labels (DOT `taillabel` and `headlabel`).
 
 use super::LABEL_LINE;
 use crate::graph::flow_graph::{Arrow, BoxId, FlowGraph};
@@ -9,13 +9,13 @@ use crate::layout::{Point, Rect, Size};
 
 /// Longest line of such a label, in points.
 const ROOM: f64 = 120.0;
-/// Distance along the arrow from its end, in points: just past an arrowhead.
+/// Distance along the edge from its end, in points: just past an arrowhead.
 pub(super) const OFFSET: f64 = 9.0;
 
-/// Most places that are tried for a label, and most neighbours that it avoids.
+/// Maximum number of positions tried for a label, and of neighbours that it avoids.
 const MAX_TRIES: usize = 16;
 
-/// Splits the label lines of an arrow into those at its tail and head, and those in its middle.
+/// Splits an edge's label lines into tail, head and middle labels.
 pub(super) fn split(
     graph: &FlowGraph,
     (from, to): (BoxId, BoxId),
@@ -44,8 +44,8 @@ pub(super) fn size(lines: &[Line]) -> Size {
     }
 }
 
-/// Returns the place of a label beside the end of an arrow; `points` start at that end. It moves along
-/// the arrow until it is clear of `taken`, the node there and the labels around that.
+/// Returns a label's position beside the end of an edge; `points` start at that end. The label
+/// moves along the edge until it is clear of `taken`: the node there and the labels around it.
 pub(crate) fn place<'a>(
     lines: &[Line],
     points: impl Iterator<Item = &'a Point>,
@@ -58,10 +58,10 @@ pub(crate) fn place<'a>(
     let Size { width, height } = size(lines);
     let beside = |step: usize| {
         let (at, dx, dy) = walk(&points, OFFSET * (1 + step / 2) as f64)?;
-        // Half the extent of the label along the arrow, and across it.
+        // Half the label's extent along the edge, and across it.
         let along = (dx.abs() * width + dy.abs() * height) / 2.0;
         let across = (dy.abs() * width + dx.abs() * height) / 2.0 + 1.0;
-        // Above the arrow first, then below.
+        // Try above the edge first, then below.
         let side = if step.is_multiple_of(2) == (dx > 0.0) { across } else { -across };
         let (x, y) = (at.x + dx * along + dy * side, at.y + dy * along - dx * side);
         Some(Rect { x: x - width / 2.0, y: y - height / 2.0, width, height })

@@ -1,4 +1,4 @@
-//! What the author of a chart said of ways and ranks, as the layout is told it.
+//! Converts authored routing and rank constraints to layout hints.
 
 use std::collections::HashMap;
 
@@ -7,8 +7,8 @@ use crate::layout::{ArrowHints, Hints, Rect, Side, SizedBox, SizedPort};
 
 use super::cells::DrawnCells;
 
-/// Hints for the whole picture; if nobody chose another way, it is read from left to right.
-pub(super) fn of_graph(graph: &FlowGraph) -> Hints {
+/// Returns the graph-level hints. The direction defaults to left to right.
+pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
     let Some(authored) = &graph.authored else {
         return Hints {
             direction: graph.direction().unwrap_or_default(),
@@ -29,7 +29,7 @@ pub(super) fn of_graph(graph: &FlowGraph) -> Hints {
     }
 }
 
-/// Hints for one arrow, with clusters as indices.
+/// Returns the hints of one edge, with clusters as indices.
 pub(super) fn of_arrow(arrow: &Arrow, clusters: &[Cluster]) -> ArrowHints {
     let Some(authored) = &arrow.authored else { return ArrowHints::default() };
     let index = |path: &Option<Vec<String>>| {
@@ -43,15 +43,16 @@ pub(super) fn of_arrow(arrow: &Arrow, clusters: &[Cluster]) -> ArrowHints {
     }
 }
 
-/// The ports of an authored box: its named cells, and each side that an arrow asked for.
+/// The ports of an authored node: its named cells, and each side that an edge requests.
 #[derive(Default)]
 pub(super) struct Ports {
-    // By the name of the cell (none for the whole box) and the side.
+    // Keyed by cell name (`None` for the whole node) and side.
     known: HashMap<(Option<String>, Option<Side>), usize>,
 }
 
 impl Ports {
-    /// The index of the port, made on its first use; `None` where an arrow meets the whole box.
+    /// Returns a port's index, creating it on first use; `None` if the edge attaches to the whole
+    /// node.
     pub(super) fn index(
         &mut self,
         sized: &mut SizedBox,

@@ -1,9 +1,9 @@
-//! Outlines of DOT that are polygons of their own: a house, a star, or any number of sides. Their corners
-//! are parts of the width and height of the box, from its top left corner.
+//! Polygonal DOT shapes: house, star and polygons with any number of sides. Vertices are fractions
+//! of the node's width and height, from its top-left corner.
 
 use crate::graph::authored::{AuthoredBox, Shape};
 
-/// One corner.
+/// A polygon vertex.
 type Corner = (f64, f64);
 
 const HOUSE: [Corner; 5] = [(0.5, 0.0), (1.0, 0.38), (1.0, 1.0), (0.0, 1.0), (0.0, 0.38)];
@@ -23,9 +23,15 @@ const STAR: [Corner; 10] = [
 /// More sides look like an ellipse.
 const MOST_SIDES: u32 = 64;
 
-/// The corners of a box whose author asked for such an outline.
+/// Returns the vertices of a node with a polygonal shape.
 pub(crate) fn corners(drawn: &AuthoredBox) -> Option<Vec<Corner>> {
-    let said = |name: &str| drawn.attributes.iter().find(|it| it.name == name).map(|it| &*it.value);
+    let said = |name: &str| {
+        drawn
+            .attributes
+            .iter()
+            .find(|attribute| attribute.name == name)
+            .map(|attribute| &*attribute.value)
+    };
     let name = said("shape").filter(|_| matches!(drawn.shape, Shape::Box | Shape::Hexagon))?;
     let upright = name.strip_prefix("inv").unwrap_or(name);
     let corners = match upright {
@@ -47,7 +53,7 @@ pub(crate) fn corners(drawn: &AuthoredBox) -> Option<Vec<Corner>> {
     Some(corners.into_iter().map(turned).collect())
 }
 
-/// How much larger than its text such a box must be.
+/// Returns the factor by which such a node must be larger than its text.
 pub(crate) fn room(corners: &[Corner]) -> f64 {
     match corners.len() {
         3 => 2.0,
@@ -57,7 +63,7 @@ pub(crate) fn room(corners: &[Corner]) -> f64 {
     }
 }
 
-/// A polygon with equal sides that stands on one of them, stretched to the whole box.
+/// Returns a regular polygon with a horizontal base, stretched to fill the node.
 fn regular(sides: u32) -> Vec<Corner> {
     let step = std::f64::consts::TAU / f64::from(sides);
     let first = std::f64::consts::FRAC_PI_2 + step / 2.0;
@@ -70,7 +76,7 @@ fn regular(sides: u32) -> Vec<Corner> {
         let least = corners.iter().map(of).fold(f64::INFINITY, f64::min);
         (least, corners.iter().map(of).fold(f64::NEG_INFINITY, f64::max) - least)
     };
-    let ((left, width), (top, height)) = (span(|it| it.0), span(|it| it.1));
+    let ((left, width), (top, height)) = (span(|corner| corner.0), span(|corner| corner.1));
     corners.iter().map(|(x, y)| ((x - left) / width, (y - top) / height)).collect()
 }
 
@@ -85,8 +91,14 @@ mod tests {
         for sides in 3..12 {
             let corners = regular(sides);
             let has = |of: &dyn Fn(&Corner) -> bool| corners.iter().any(of);
-            assert!(has(&|it| it.0 < 1e-9) && has(&|it| it.0 > 1.0 - 1e-9), "{sides}");
-            assert!(has(&|it| it.1 < 1e-9) && has(&|it| it.1 > 1.0 - 1e-9), "{sides}");
+            assert!(
+                has(&|corner| corner.0 < 1e-9) && has(&|corner| corner.0 > 1.0 - 1e-9),
+                "{sides}"
+            );
+            assert!(
+                has(&|corner| corner.1 < 1e-9) && has(&|corner| corner.1 > 1.0 - 1e-9),
+                "{sides}"
+            );
         }
     }
 }

@@ -1,4 +1,4 @@
-//! The text follows Mermaid's grammar as far as it is used here, whatever the labels hold.
+//! Tests that the output conforms to the Mermaid grammar subset in use, for any label text.
 
 use super::*;
 use crate::{Chart, DrawOptions, Format, draw};
@@ -48,7 +48,7 @@ flowchart LR
     );
 }
 
-/// What the part of Mermaid's grammar that is written here allows, statement by statement.
+/// Validates each statement against the subset of Mermaid's grammar that the writer uses.
 fn faults(text: &str) -> Vec<String> {
     let is_id = |id: &str| {
         let number = id.strip_prefix(['b', 'c']).unwrap_or("");
@@ -57,7 +57,7 @@ fn faults(text: &str) -> Vec<String> {
     // Quoted texts become Q; inside, nothing may end the quote or open an element but a line break.
     let bare = |line: &str| {
         let parts: Vec<&str> = line.split('"').collect();
-        // A link is written as any URL, in which nothing can end the quote.
+        // Links are URL-encoded, so nothing in them can end the quote.
         let links = usize::from(line.trim_start().starts_with("click"));
         let texts = parts.iter().skip(1).step_by(2).skip(links);
         let is_bad = |text: &&&str| {
@@ -149,7 +149,7 @@ fn no_label_gets_out_of_its_quotes() {
     let text = mermaid(&graph);
     assert_eq!(faults(&text), Vec::<String>::new(), "{text}");
     assert!(!text.contains("javascript") && !text.contains("<script"));
-    // The checker itself notices what gets out.
+    // The checker itself detects an injection.
     assert_eq!(faults("flowchart LR\n  b0[\"a\"]; click\n").len(), 1);
     assert_eq!(faults("flowchart LR\n  subgraph c0[\"a\"]\n").len(), 1);
 }

@@ -1,4 +1,5 @@
-//! The fonts of PNG and PDF: an own one for most texts, and the system's for all other scripts.
+//! Fonts for PNG and PDF: a bundled font for most text, with system fonts as the fallback for other
+//! scripts.
 
 use std::collections::HashSet;
 use std::path::PathBuf;
@@ -8,20 +9,20 @@ use resvg::usvg::{FontFamily, FontResolver, FontSelectionFn, FontStyle, fontdb};
 
 use crate::graph::style::ASKED_FAMILY;
 
-/// A part of Liberation Sans with the widths that texts are measured by: Latin, Greek, Cyrillic.
-/// With it a picture has letters on machines without any font, and the same ones on all.
+/// A subset of Liberation Sans (Latin, Greek, Cyrillic) with the metrics used for measurement. It
+/// makes text render on machines without fonts, and identically everywhere.
 static OWN: &[u8] = include_bytes!("../../../fonts/RaftlensSans.ttf");
-/// Its name, which is not the original's, as its licence asks.
+/// Its family name, which differs from the original's as the licence requires.
 const OWN_FAMILY: &str = "Raftlens Sans";
 
-/// Where letters come from.
+/// Font sources for PNG and PDF.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PictureFonts {
-    /// Whether the fonts of the system are looked at, for scripts that the built-in font lacks.
+    /// Whether to use system fonts for scripts that the built-in font lacks.
     pub system: bool,
-    /// Folders with more fonts.
+    /// Additional font directories.
     pub folders: Vec<PathBuf>,
-    /// A family that takes the place of the built-in one, e.g. `DejaVu Serif`.
+    /// A font family that replaces the built-in one, e.g. `DejaVu Serif`.
     pub family: Option<String>,
 }
 
@@ -43,13 +44,14 @@ impl PictureFonts {
             fonts.load_fonts_dir(folder);
         }
         drop_heavy(&mut fonts);
-        // Asked for last by every element; the system's may name families that are not there.
+        // This is every element's last fallback, and the system's default may name a missing
+        // family.
         fonts.set_sans_serif_family(OWN_FAMILY);
         fonts.set_serif_family(OWN_FAMILY);
         Arc::new(fonts)
     }
 
-    /// The rule by which an element gets its font.
+    /// Returns the font selection function.
     pub(super) fn selector(&self) -> FontSelectionFn<'static> {
         let family = self.family.clone();
         let usual = FontResolver::default_font_selector();
@@ -58,7 +60,7 @@ impl PictureFonts {
                 Some(FontFamily::Named(name)) => Some(name.as_str()),
                 _ => None,
             };
-            // Only what is upright and not bold is built in.
+            // Only the regular face is built in.
             let is_regular = font.style() == FontStyle::Normal && font.weight() < 600;
             let wanted = match &family {
                 Some(family) => Some(family.as_str()),
@@ -74,16 +76,16 @@ impl PictureFonts {
     }
 }
 
-/// Takes bold and slanted faces away where their family has an upright one.
+/// Removes bold and italic faces from families that have a regular one.
 ///
-/// A letter that the asked font lacks comes from the first face that has it, which may be bold; our
-/// charts ask for upright letters only.
+/// A missing glyph is taken from the first face that has it, which may be bold, whereas charts use
+/// only regular text.
 fn drop_heavy(fonts: &mut fontdb::Database) {
     let is_upright = |face: &fontdb::FaceInfo| {
         (face.weight, face.style) == (fontdb::Weight::NORMAL, fontdb::Style::Normal)
     };
     let family = |face: &fontdb::FaceInfo| face.families.first().map(|(name, _)| name.clone());
-    let upright: HashSet<_> = fonts.faces().filter(|it| is_upright(it)).map(family).collect();
+    let upright: HashSet<_> = fonts.faces().filter(|face| is_upright(face)).map(family).collect();
     let heavy: Vec<fontdb::ID> = fonts
         .faces()
         .filter(|face| !is_upright(face) && upright.contains(&family(face)))

@@ -1,4 +1,4 @@
-//! Arrows with smooth corners, their heads, and their labels.
+//! Renders edges with rounded corners, arrowheads and labels.
 
 use super::Tint;
 use super::authored;
@@ -17,17 +17,17 @@ use crate::graph::text::Line;
 use crate::layout::{Corner, Placed, Point, Rect, corners};
 use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 
-/// Length and half width of a head.
+/// Length and half-width of an arrowhead, in points.
 pub(super) const HEAD: (f64, f64) = (8.0, 3.4);
 
 const LABEL_LOOK: TextLook =
     TextLook { class: "measured", size: ARROW_LABEL_SIZE, fill: QUIET.light };
 
-/// What tells of failures.
+/// Text style of failure rates.
 const FAILED_LOOK: TextLook =
     TextLook { class: "measured failed", size: ARROW_LABEL_SIZE, fill: style::WRONG.line.light };
 
-/// Writes lines and heads; labels come later, above the boxes' shadows.
+/// Writes edge lines and arrowheads. Labels come later, above the nodes' shadows.
 pub(super) fn write(
     out: &mut Markup,
     graph: &FlowGraph,
@@ -39,7 +39,7 @@ pub(super) fn write(
     let repeats = graph.repeated_calls();
     for (id, from, to, arrow) in graph.arrows() {
         let points = &placed.arrows[id.index()].points;
-        if arrow.authored.as_ref().is_some_and(|it| it.look.is_invisible) {
+        if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
         let heat = tint.heated.of_arrow(id.index());
@@ -62,7 +62,7 @@ pub(super) fn write(
         attributes.extend(seen.as_deref().map(|seen| ("data-seen", seen)));
         attributes.extend(faint.then_some(("opacity", "0.45")));
         out.open("g", &attributes);
-        // To the code of what is called; out of the order of the keyboard, which the boxes have.
+        // Link to the callee's source, outside the tab order, which covers only nodes.
         let own = arrow.authored.as_ref().and_then(|author| author.url.as_deref());
         let link = match own {
             Some(url) => plain_link(url),
@@ -117,7 +117,7 @@ pub(super) fn line(
     out.empty("path", &[("class", "head"), ("d", &head), ("fill", color)]);
 }
 
-/// A line with heads and colours as its author wants them.
+/// Writes a line with authored arrowheads and colours.
 fn authored_line(
     out: &mut Markup,
     points: &[Point],
@@ -165,18 +165,19 @@ fn authored_line(
     }
 }
 
-/// Where the head begins: one head's length before the tip, in the direction of the last piece.
+/// Returns the base of an arrowhead: one head length before the tip, along the last segment.
 fn head_base(points: &[Point]) -> Option<Point> {
     let tip = points.last()?;
     let far = |point: &&Point| (point.x - tip.x).hypot(point.y - tip.y) >= HEAD.0;
-    // Pieces shorter than the head have no direction of their own.
+    // Ignore segments shorter than the arrowhead when finding the direction.
     let before = points.iter().rev().find(far).or_else(|| points.first())?;
     let length = (before.x - tip.x).hypot(before.y - tip.y).max(1e-6);
     let share = HEAD.0 / length;
     Some(Point { x: tip.x + (before.x - tip.x) * share, y: tip.y + (before.y - tip.y) * share })
 }
 
-/// A triangle. Markers would be shorter, but their ids clash where pictures share a page.
+/// Returns a triangle path. Markers would be shorter, but their IDs collide when charts share a
+/// page.
 pub(super) fn head(tip: &Point, base: &Point) -> String {
     let (dx, dy) = ((tip.x - base.x) / HEAD.0, (tip.y - base.y) / HEAD.0);
     let corner = |side: f64| (number(base.x - dy * side), number(base.y + dx * side));
@@ -184,7 +185,7 @@ pub(super) fn head(tip: &Point, base: &Point) -> String {
     format!("M{} {}L{} {}L{} {}Z", number(tip.x), number(tip.y), left.0, left.1, right.0, right.1)
 }
 
-/// A path along `shaft`, with the rounded corners of the whole way that it is a part of.
+/// Returns a path along `shaft`, with the rounded corners of the full route.
 fn smooth(points: &[Point], shaft: &[Point]) -> String {
     let mut path = String::new();
     let xy = |point: &Point| format!("{} {}", number(point.x), number(point.y));
@@ -202,13 +203,13 @@ fn smooth(points: &[Point], shaft: &[Point]) -> String {
     path
 }
 
-/// Writes the labels, each on a ground of the colour that it stands on.
+/// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
     let (clusters, _) = graph.clusters();
     let mut taken: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
     let depths: Vec<usize> = clusters.iter().map(|cluster| cluster.path.len() - 1).collect();
     for (id, from, to, arrow) in graph.arrows() {
-        if arrow.authored.as_ref().is_some_and(|it| it.look.is_invisible) {
+        if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
         write_end_labels(
@@ -247,7 +248,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
     }
 }
 
-/// Writes the labels at the tail and head of an arrow; `taken` has, for each box, what they must avoid.
+/// Writes an edge's tail and head labels; `taken` holds the rectangles to avoid for each node.
 fn write_end_labels(
     out: &mut Markup,
     labels: &[Vec<Line>; 2],
@@ -274,7 +275,7 @@ fn write_end_labels(
     }
 }
 
-/// The depth of the innermost cluster that a label stands on.
+/// Returns the depth of the innermost cluster under a label.
 fn depth_at(label: &Rect, placed: &Placed, depths: &[usize]) -> Option<usize> {
     let middle = label.center();
     let point = Rect { x: middle.x, y: middle.y, width: 0.0, height: 0.0 };
@@ -282,7 +283,7 @@ fn depth_at(label: &Rect, placed: &Placed, depths: &[usize]) -> Option<usize> {
     around.map(|(_, depth)| *depth).max()
 }
 
-/// The class that scripts and the style sheet know the kind by.
+/// Returns the CSS class of an edge kind.
 fn class(kind: ArrowKind) -> &'static str {
     match kind {
         ArrowKind::Call => "call",
@@ -290,7 +291,7 @@ fn class(kind: ArrowKind) -> &'static str {
     }
 }
 
-/// The same words on the line and on its label: either may be what the pointer finds.
+/// Returns the tooltip shared by the line and its label, since either may be hovered.
 fn tooltip(graph: &FlowGraph, arrow: &Arrow, (from, to): (BoxId, BoxId)) -> String {
     describe::arrow(arrow, (graph.flow_box(from), graph.flow_box(to))).join("\n")
 }

@@ -1,7 +1,7 @@
-//! Boxes as their authors drew them: outline, colours, cells.
+//! Renders nodes with their authored shape, colours and cells.
 //!
-//! Colours of the author stand in `style` attributes, which win over the style sheet: a box with a
-//! light ground keeps dark letters in a dark page.
+//! Authored colours go in `style` attributes, which override the style sheet, so a node with a
+//! light fill keeps dark text in dark mode.
 
 use super::markup::{Markup, number};
 use crate::graph::authored::{Align, AuthoredBox, Look, Rgba, Shape};
@@ -12,7 +12,7 @@ use crate::output::measure::cells::{CELL_LINE, CELL_NOTE, DrawnCell, DrawnCells,
 use crate::output::measure::polygons::corners;
 use crate::output::measure::{BoxText, PAD_X, PAD_Y};
 
-/// Draws the box that stands at `rect`.
+/// Draws the node at `rect`.
 pub(super) fn write(
     out: &mut Markup,
     rect: &Rect,
@@ -48,7 +48,7 @@ pub(super) fn write(
     notes(out, rect, cells, &text.notes, ink.as_deref());
 }
 
-/// A colour for CSS, made of checked numbers only.
+/// Formats a CSS colour from validated numbers only.
 pub(super) fn css(color: Rgba) -> String {
     let [r, g, b] = color.rgb;
     match color.alpha {
@@ -57,7 +57,7 @@ pub(super) fn css(color: Rgba) -> String {
     }
 }
 
-/// The author's lines as CSS; `is_filled` says whether the element may be filled.
+/// Returns the authored line style as CSS; `is_filled` is whether the element may be filled.
 pub(super) fn line_style(look: &Look, is_filled: bool) -> String {
     let mut parts = Vec::new();
     if is_filled && let Some(fill) = look.fill {
@@ -77,15 +77,15 @@ pub(super) fn line_style(look: &Look, is_filled: bool) -> String {
     parts.join(";")
 }
 
-/// The colour of letters: the author's, else one that can be read on the author's ground.
+/// Returns the text colour: the authored one, or else one that contrasts with the authored fill.
 fn ink(look: &Look) -> Option<String> {
     look.ink.map(css).or_else(|| look.fill.map(readable))
 }
 
-/// Dark letters on light ground, light ones on dark.
+/// Returns dark text for a light background, and light text for a dark one.
 pub(super) fn readable(ground: Rgba) -> String {
     let [r, g, b] = ground.rgb.map(u32::from);
-    // Weights of how bright the three look, in thousandths.
+    // Luma weights, in thousandths.
     let bright = (r * 299 + g * 587 + b * 114) / 1000;
     if bright > 140 || ground.alpha < 128 { INK.light.to_owned() } else { "#ffffff".to_owned() }
 }
@@ -98,7 +98,7 @@ fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredBox, look: BoxStyle) {
         _ => look.fill.light,
     };
     let style = match (drawn.shape, drawn.look.fill, drawn.look.line) {
-        // A dot is of the colour of its line.
+        // A point is filled with its stroke colour.
         (Shape::Point, None, line) => {
             let color = line.map_or_else(|| look.line.light.to_owned(), css);
             format!("fill:{color};{style}")
@@ -185,8 +185,8 @@ fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredBox, look: BoxStyle) {
     out.empty("path", &all);
 }
 
-/// The line round a cell: whole in a table; in a record, which has an outline of its own, only where
-/// it parts the cell from the one before.
+/// Writes a cell's border: complete in a table; in a record, which has its own outline, only the
+/// separator from the previous cell.
 fn border(shape: Shape, area: &Rect, inner: &Rect) -> String {
     let [left, top, right, bottom] = [area.x, area.y, area.right(), area.bottom()].map(number);
     if !matches!(shape, Shape::Record | Shape::RoundRecord) {
@@ -202,7 +202,7 @@ fn border(shape: Shape, area: &Rect, inner: &Rect) -> String {
     path
 }
 
-/// The lines of a cell, in the middle of its height.
+/// Writes a cell's lines, vertically centred.
 fn lines(out: &mut Markup, area: &Rect, cell: &DrawnCell, scale: f64, ink: Option<&str>) {
     let (step, size) = (CELL_LINE.0 * scale, CELL_LINE.1 * scale);
     let height = step * cell.lines.len() as f64;
@@ -210,7 +210,7 @@ fn lines(out: &mut Markup, area: &Rect, cell: &DrawnCell, scale: f64, ink: Optio
     for (line, align) in &cell.lines {
         let (x, anchor) = match align {
             Align::Center => (area.center().x, Some("middle")),
-            // By the widest font, so that it begins inside whichever is used.
+            // Use the widest font, so that the text starts inside the cell in any font.
             Align::Left => (area.x + PAD_X, None),
             Align::Right => (area.right() - PAD_X, Some("end")),
         };
@@ -219,7 +219,7 @@ fn lines(out: &mut Markup, area: &Rect, cell: &DrawnCell, scale: f64, ink: Optio
     }
 }
 
-/// What was measured, below everything else.
+/// Writes the measurements, below everything else.
 fn notes(out: &mut Markup, rect: &Rect, cells: &DrawnCells, notes: &[Line], ink: Option<&str>) {
     let inner = cells.inner.moved(rect.x, rect.y);
     let top = inner.bottom() - PAD_Y / 2.0 - CELL_NOTE.0 * notes.len() as f64;

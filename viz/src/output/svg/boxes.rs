@@ -1,4 +1,4 @@
-//! Boxes: a shape for each kind, title, what was measured, and the fields of a record.
+//! Renders nodes: the shape for each kind, title, measurements and record fields.
 
 use raftlens_tracer::sorting::Order as _;
 
@@ -21,17 +21,17 @@ use crate::output::measure::{
 /// Side of the folded corner of a value.
 const FOLD: f64 = 9.0;
 
-/// How far the second sheet of a fold stands out.
+/// Offset of the second sheet behind a collapsed group, in points.
 const STACKED: f64 = 3.0;
 
 const TITLE_LOOK: TextLook = TextLook { class: "title", size: TITLE_SIZE, fill: INK.light };
 const NOTE_LOOK: TextLook = TextLook { class: "note", size: NOTE_SIZE, fill: QUIET.light };
-/// What tells of failures.
+/// Text style of failure rates.
 const FAILED_LOOK: TextLook =
     TextLook { class: "note failed", size: NOTE_SIZE, fill: style::WRONG.line.light };
 const FIELD_LOOK: TextLook = TextLook { class: "field", size: NOTE_SIZE, fill: QUIET.light };
 
-/// Writes all boxes.
+/// Writes all nodes.
 pub(super) fn write(
     out: &mut Markup,
     graph: &FlowGraph,
@@ -41,7 +41,7 @@ pub(super) fn write(
 ) {
     for (id, flow_box) in in_reading_order(graph, placed) {
         let index = id.index();
-        if flow_box.authored.as_ref().is_some_and(|it| it.look.is_invisible) {
+        if flow_box.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
         let (heat, faint) = (tint.heated.of_box(index), tint.not_executed.has_box(id));
@@ -71,7 +71,7 @@ pub(super) fn write(
         let opens = fold.map(|fold| describe::cut(&fold.name));
         attributes.extend(opens.as_deref().map(|name| ("data-fold", name)));
         let link = source_link(flow_box, source_url);
-        // A link takes the focus by itself.
+        // A link is already focusable.
         attributes.extend(link.is_none().then_some(("tabindex", "0")));
         attributes.extend(faint.then_some(("opacity", "0.45")));
         attributes.extend(mark.map(style::mark_stroke));
@@ -79,7 +79,7 @@ pub(super) fn write(
             attributes.push(("stroke-dasharray", "3 3"));
         }
         out.open("g", &attributes);
-        // The whole box is the link: a title alone is hard to hit.
+        // The whole node is the link, because a title alone is hard to click.
         if let Some(link) = &link {
             out.open("a", &[("href", link)]);
         }
@@ -113,7 +113,7 @@ pub(super) fn write(
     }
 }
 
-/// Boxes as they are read: column by column, or moment by moment. The keyboard follows the file.
+/// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
 fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(BoxId, &'a FlowBox)> {
     let mut boxes: Vec<_> = graph.boxes().collect();
     boxes.order_by(|(one, _), (other, _)| {
@@ -130,7 +130,7 @@ fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(BoxId, &'
     boxes
 }
 
-/// What scripts can ask of a box.
+/// Returns a node's data attributes, for scripts.
 fn told(flow_box: &FlowBox) -> Vec<(&'static str, String)> {
     let mut told = vec![("data-identity", describe::cut(&flow_box.identity))];
     if flow_box.calls > 0 {
@@ -143,7 +143,7 @@ fn told(flow_box: &FlowBox) -> Vec<(&'static str, String)> {
     told
 }
 
-/// The classes that stand beside a kind's own.
+/// Returns the CSS classes in addition to that of the node kind.
 pub(super) fn classes(
     tone: Tone,
     provenance: Provenance,
@@ -166,14 +166,14 @@ pub(super) fn classes(
     all
 }
 
-/// The outline of a kind of box.
+/// Writes the outline for a node kind.
 pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &BoxKind, look: BoxStyle) {
     let colors = [("fill", look.fill.light), ("stroke", look.line.light)];
     match kind {
         BoxKind::Function => out.rect("shape", rect, 5.0, &colors),
         BoxKind::Struct { .. } => out.rect("shape", rect, 0.0, &colors),
         BoxKind::Case => {
-            // Round ends and a dashed border: told apart from functions without colour too.
+            // Round ends and a dashed border distinguish it from functions without colour.
             let dashed = [colors[0], colors[1], ("stroke-dasharray", "4 2")];
             out.rect("shape", rect, (rect.height / 2.0).min(16.0), &dashed);
         }
@@ -228,7 +228,7 @@ fn fields(out: &mut Markup, rect: &Rect, text: &BoxText, look: BoxStyle) {
         out.empty("path", &[("class", "rule"), ("d", &rule), ("stroke", look.line.light)]);
         let baseline = Point { x: rect.x + PAD_X, y: y + FIELD_ROW * 0.68 };
         if field.is_right_to_left() {
-            // Such a line begins at the right.
+            // A right-to-left line starts at the right.
             out.ending(FIELD_LOOK, field, Point { x: rect.right() - PAD_X, ..baseline });
         } else {
             out.text(FIELD_LOOK, field, baseline);

@@ -1,16 +1,16 @@
-//! Heads of arrows in the shapes that authors choose: a path each, and where the line ends for it.
+//! Authored arrowhead shapes: the path of each, and the point where the edge line ends.
 
 use super::arrows::{HEAD, head};
 use super::markup::number;
 use crate::graph::authored::{ArrowHead, HeadShape};
 use crate::layout::Point;
 
-/// A head, ready to be written.
+/// An arrowhead, ready to be written.
 pub(super) struct Drawn {
     pub(super) path: String,
     /// Only its outline.
     pub(super) is_open: bool,
-    /// Where the line of the arrow ends, so that it neither shows in the head nor misses it.
+    /// End point of the edge line, so that it neither shows inside the arrowhead nor leaves a gap.
     pub(super) shaft_end: Point,
 }
 

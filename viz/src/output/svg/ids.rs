@@ -1,4 +1,4 @@
-//! Element ids that stay the same while boxes keep their names, for scripts and links.
+//! Element IDs for scripts and links, stable as long as node names do not change.
 
 use std::collections::HashSet;
 
@@ -8,7 +8,7 @@ use crate::graph::flow_graph::{ArrowKind, BoxId, FlowGraph};
 /// Longest readable part of an id.
 const MAX_LENGTH: usize = 80;
 
-/// The ids of all boxes and arrows.
+/// The IDs of all nodes and edges.
 pub(super) struct Ids {
     boxes: Vec<String>,
     arrows: Vec<String>,
@@ -33,25 +33,25 @@ impl Ids {
         Ids { boxes, arrows }
     }
 
-    /// The id of a box, e.g. `box-Peer.inspect`.
+    /// Returns a node's ID, e.g. `box-Peer.inspect`.
     pub(super) fn of_box(&self, index: usize) -> &str {
         &self.boxes[index]
     }
 
-    /// The id of an arrow, e.g. `call-Peer.propose--Peer.inspect`.
+    /// Returns an edge's ID, e.g. `call-Peer.propose--Peer.inspect`.
     pub(super) fn of_arrow(&self, index: usize) -> &str {
         &self.arrows[index]
     }
 }
 
-/// Letters, digits and hyphens only: good in selectors and in fragments of links.
+/// Reduces a name to letters, digits and hyphens, which are safe in selectors and URL fragments.
 fn word(name: &str) -> String {
     let clean = name.replace("::", ".");
     let keep = |c: char| if c.is_ascii_alphanumeric() || ".-_".contains(c) { c } else { '_' };
     clean.chars().take(MAX_LENGTH).map(keep).collect()
 }
 
-/// `id`, with a number behind it where another element already has it.
+/// Returns `id`, with a numeric suffix if it is already taken.
 fn unique(id: String, taken: &mut HashSet<String>) -> String {
     let mut tried = id.clone();
     let mut number = 2;

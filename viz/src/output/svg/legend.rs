@@ -1,4 +1,4 @@
-//! The legend: a sample of everything that occurs in this picture, and what could not be drawn.
+//! The legend: a sample of each element kind in the chart, and notes on anything not drawn.
 
 use super::Tint;
 use super::markup::{Markup, TextLook};
@@ -13,16 +13,16 @@ use crate::layout::{Point, Rect};
 
 const SIZE: f64 = 10.5;
 const ROW: f64 = 20.0;
-/// From the middle of a row to what its letters stand on.
+/// Offset from the middle of a row to its text baseline.
 const BASELINE: f64 = SIZE * 0.36;
 const SAMPLE: f64 = 30.0;
 const GAP: f64 = 22.0;
-/// Room between the picture and the legend.
+/// Gap between the chart and the legend, in points.
 const ABOVE: f64 = 18.0;
 
 const WORDS_LOOK: TextLook = TextLook { class: "words", size: SIZE, fill: QUIET.light };
 
-/// One sample with its words.
+/// A sample with its caption.
 struct Entry {
     sample: Sample,
     words: Line,
@@ -39,7 +39,7 @@ enum Sample {
     None,
 }
 
-/// Where a row begins whose words stand on `baseline`.
+/// Returns the top of the row whose text is on `baseline`.
 pub(super) fn above(baseline: f64) -> f64 {
     baseline - BASELINE - ROW / 2.0 - ABOVE
 }
@@ -50,7 +50,7 @@ pub(super) struct Legend {
 }
 
 impl Legend {
-    /// What the legend of `graph` holds, in rows of at most `width`.
+    /// Builds the legend of `graph`, in rows of at most `width`.
     pub(super) fn new(graph: &FlowGraph, tint: &Tint, width: f64) -> Legend {
         let mut rows: Vec<Vec<Entry>> = Vec::new();
         let mut used = f64::INFINITY;
@@ -68,7 +68,7 @@ impl Legend {
         Legend { rows }
     }
 
-    /// Height with the room above.
+    /// Returns the height, including the gap above.
     pub(super) fn height(&self) -> f64 {
         if self.rows.is_empty() { 0.0 } else { ABOVE + ROW * self.rows.len() as f64 }
     }
@@ -98,12 +98,12 @@ impl Legend {
 }
 
 impl Entry {
-    /// Measures the words, so that rows can be broken before anything is drawn.
+    /// Measures the caption, so that rows can be wrapped before drawing.
     fn new(sample: Sample, words: &str) -> Entry {
         Entry { sample, words: Line::new(words, SIZE) }
     }
 
-    /// Width of the sample with the gap to its words.
+    /// Returns the sample's width, including the gap to its caption.
     fn sample_width(&self) -> f64 {
         if matches!(self.sample, Sample::None) { 0.0 } else { SAMPLE + 6.0 }
     }
@@ -113,7 +113,7 @@ impl Entry {
         self.sample_width() + self.words.room + GAP
     }
 
-    /// Draws the sample with the same code as the picture, so both always look alike.
+    /// Draws the sample with the same code as the chart, so the two always match.
     fn write(&self, out: &mut Markup, corner: Point) {
         let middle = corner.y + ROW / 2.0;
         match &self.sample {
@@ -182,10 +182,10 @@ impl Entry {
     }
 }
 
-/// Only what occurs in this picture: a legend of things that are not there is noise.
+/// Returns entries only for elements that occur in this chart.
 fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
     let mut entries = Vec::new();
-    // Shapes and colours of a chart are its author's, who knows what they stand for.
+    // Only the author knows what an authored chart's shapes and colours mean.
     if graph.authored.is_some() && graph.arrows().all(|(.., arrow)| arrow.count == 0) {
         entries.extend(left_out(graph.left_out).map(|words| Entry::new(Sample::None, &words)));
         return entries;
@@ -258,7 +258,7 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
     entries
 }
 
-/// What kinds of boxes are where a picture is read in time.
+/// Returns the name of a node kind in a timeline.
 fn in_time(kind: &BoxKind) -> &'static str {
     match kind {
         BoxKind::Function => "asked or answered",
@@ -268,7 +268,7 @@ fn in_time(kind: &BoxKind) -> &'static str {
     }
 }
 
-/// What could not be drawn, in words.
+/// Describes the input that could not be drawn.
 fn left_out(left_out: LeftOut) -> Option<String> {
     let parts: Vec<String> = [
         (

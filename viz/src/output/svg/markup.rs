@@ -1,9 +1,9 @@
-//! Writes elements, attributes and texts so that the file is well-formed whatever they hold.
+//! XML writer that escapes attributes and text, so the output is well-formed for any content.
 
 use crate::graph::text::{Line, printable};
 use crate::layout::{Point, Rect};
 
-/// How a line of text looks.
+/// The style of a text line.
 #[derive(Clone, Copy)]
 pub(super) struct TextLook {
     /// Class for the style sheet.
@@ -110,8 +110,8 @@ impl Markup {
         attributes.extend(anchor);
         self.start("text", &attributes);
         self.out.push('>');
-        // Isolated, a line keeps its own order in every viewer (UAX #9); an attribute `direction`
-        // would turn its anchor too, and not all viewers know it.
+        // A bidirectional isolate (UAX #9) preserves a line's order in every viewer. The
+        // `direction` attribute would also flip its anchor, and not all viewers support it.
         let isolate = match (line.is_right_to_left(), line.turns()) {
             (true, _) => Some('\u{2067}'),
             (false, true) => Some('\u{2066}'),
@@ -152,7 +152,7 @@ impl Markup {
     }
 }
 
-/// As [`printable`], but with the isolates that tooltips put around names of the other direction.
+/// Like [`printable`], but keeps the isolates that tooltips put around opposite-direction names.
 fn visible(text: &str) -> impl Iterator<Item = char> {
     let is_isolate = |character: &char| matches!(*character, '\u{2068}' | '\u{2069}');
     text.split_inclusive(move |character| is_isolate(&character)).flat_map(move |part| {
@@ -161,7 +161,7 @@ fn visible(text: &str) -> impl Iterator<Item = char> {
     })
 }
 
-/// Text between tags or quotes.
+/// Appends XML-escaped text or attribute content.
 fn push_escaped(out: &mut String, text: &str) {
     // Most of a file is numbers, names and paths, which stay as they are.
     let is_plain = |byte: u8| (b' '..0x7f).contains(&byte) && !b"&<>\"'".contains(&byte);
@@ -183,7 +183,7 @@ fn push_escaped(out: &mut String, text: &str) {
 
 /// A coordinate with at most two decimals, and none where they are zero.
 pub(super) fn number(value: f64) -> String {
-    // Beyond this a float has no hundredths; what is no number is written as it is.
+    // Above this, a float cannot represent hundredths. Non-finite values are written unchanged.
     const MAX: f64 = 1e13;
     if value.is_nan() || value.abs() >= MAX {
         return format!("{value}");

@@ -1,8 +1,8 @@
-//! SVG: writes a placed graph as a picture with title, legend, tooltips and links.
+//! SVG writer: renders a laid-out graph with title, legend, tooltips and links.
 //!
-//! Texts are pinned to the width that was measured, so no viewer's font moves them out of their
-//! boxes. Colours are CSS variables with a light and a dark form; viewers without variables use the
-//! light ones, which are also plain attributes. Nothing in the file runs.
+//! Text is pinned to its measured width, so a fallback font cannot overflow a node. Colours are CSS
+//! variables with light and dark variants; viewers without CSS variables use the light colours,
+//! which are also set as presentation attributes. The file contains no scripts.
 
 mod arrows;
 mod authored;
@@ -29,25 +29,26 @@ use crate::output::measure::{CLUSTER_LINE, Scene};
 use ids::Ids;
 use markup::{Markup, TextLook, number};
 
-/// Room around the picture.
+/// Margin around the chart, in points.
 const MARGIN: f64 = 20.0;
-/// Room for the title.
+/// Height reserved for the title, in points.
 const HEADING: f64 = 34.0;
-/// Least width, so that title and legend have room.
+/// Minimum width, so that the title and legend fit.
 const MIN_WIDTH: f64 = 420.0;
-/// Room that the title of a picture in time may claim beyond its columns.
+/// Width that a timeline's title may claim beyond its columns.
 const MAX_HEADING: f64 = 640.0;
 /// Between the title and a legend on the same line.
 const BESIDE_HEADING: f64 = 36.0;
-/// A picture that is higher than wide may get so many times its height wide for that: screens are.
+/// A portrait chart may be widened to this multiple of its height for that, since screens are
+/// landscape.
 const WIDENED: f64 = 1.5;
-/// From one line of a title to the next.
+/// Line height of the title.
 const HEADING_LINE: f64 = 21.0;
 
 const HEADING_LOOK: TextLook = TextLook { class: "heading", size: HEADING_SIZE, fill: INK.light };
 const CLUSTER_LOOK: TextLook = TextLook { class: "title", size: CLUSTER_SIZE, fill: QUIET.light };
 
-/// What the measurements add to the look of the parts.
+/// Styling derived from measurements.
 struct Tint {
     heated: Heated,
     not_executed: NotExecuted,
@@ -59,12 +60,12 @@ impl Tint {
     }
 }
 
-/// What stands around the placed graph: its title above, the legend beside that if there is room, else below.
+/// The page around the graph: the title above, and the legend beside it if it fits, else below.
 struct Sheet {
     heading: Vec<Line>,
     legend: legend::Legend,
     legend_at: Point,
-    /// Room above the graph.
+    /// Space above the graph.
     top: f64,
     size: Size,
 }
@@ -73,7 +74,7 @@ impl Sheet {
     fn new(graph: &FlowGraph, placed: &Placed, tint: &Tint) -> Sheet {
         let least = match graph.reading {
             Reading::Flow => MIN_WIDTH,
-            // A picture of one or two columns is narrower than what it has to say.
+            // A timeline with one or two columns is narrower than its text.
             Reading::Time => {
                 Line::new(&graph.title, HEADING_SIZE).room.clamp(MIN_WIDTH, MAX_HEADING)
             }
@@ -82,7 +83,7 @@ impl Sheet {
         let heading = match (graph.title.is_empty(), graph.reading) {
             (true, _) => Vec::new(),
             (false, Reading::Flow) => vec![Line::shortened(&graph.title, HEADING_SIZE, inner)],
-            // It tells what has happened, which may take a sentence.
+            // A timeline's title describes what happened, and may be a full sentence.
             (false, Reading::Time) => wrap(&graph.title, HEADING_SIZE, inner, 3),
         };
         let more = HEADING_LINE * heading.len().saturating_sub(1) as f64;
@@ -112,18 +113,18 @@ impl Sheet {
     }
 }
 
-/// How large the picture of `graph` is, placed as `placed`, with its title and legend.
+/// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
     Sheet::new(graph, placed, &Tint::new(graph, Heat::None)).size
 }
 
-/// The times of a box or an arrow, for scripts, in nanoseconds.
+/// Returns the latency attributes of a node or edge, in nanoseconds, for scripts.
 fn times(latency: &Latency) -> Vec<(&'static str, String)> {
     let times = [("data-p50-ns", latency.p50_ns()), ("data-p99-ns", latency.p99_ns())];
     times.into_iter().filter_map(|(key, ns)| ns.map(|ns| (key, ns.to_string()))).collect()
 }
 
-/// The picture of `graph`, placed as `placed`.
+/// Renders `graph`, laid out as `placed`.
 pub(crate) fn write(
     graph: &FlowGraph,
     scene: &Scene,
@@ -147,7 +148,7 @@ pub(crate) fn write(
     out.open("g", &[("transform", &format!("translate({left} {})", number(sheet.top)))]);
     let crossed = clusters(&mut out, graph, scene, placed);
     let ids = Ids::new(graph);
-    // Lines under boxes, so that no head paints over a border; labels on top of both.
+    // Edges go under nodes, so that no arrowhead covers a border; labels go on top of both.
     arrows::write(&mut out, graph, placed, (&ids, source_url), &tint);
     boxes::write(&mut out, graph, scene, placed, (&ids, source_url, &tint));
     for (depth, line, at) in crossed {
@@ -160,7 +161,7 @@ pub(crate) fn write(
     out.finish()
 }
 
-/// The root element with what screen readers tell of the picture.
+/// Writes the root element with the description for screen readers.
 fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f64, f64)) {
     let (width, height) = (number(width), number(height));
     out.open(
@@ -183,7 +184,7 @@ fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f6
     out.raw(&sheet::css(graph));
 }
 
-/// How much there is to see, and how it is read.
+/// Summarizes the chart's size and reading direction.
 fn summary(graph: &FlowGraph, direction: Direction) -> String {
     let (boxes, arrows) = (graph.box_count(), graph.arrow_count());
     let way = match (graph.reading, direction) {
@@ -209,8 +210,8 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
     format!("{boxes} and {arrows}, read from {way}{how}")
 }
 
-/// Grounds and titles of clusters: below everything, outer ones first. Gives the titles, with the depth of their
-/// cluster, that no place is free of arrows for.
+/// Writes cluster backgrounds and titles below everything else, outermost first. Returns the titles
+/// that cannot avoid edges, with their cluster depth.
 fn clusters<'a>(
     out: &mut Markup,
     graph: &FlowGraph,
@@ -221,8 +222,9 @@ fn clusters<'a>(
     let (clusters, _) = graph.clusters();
     for (index, (cluster, rect)) in clusters.iter().zip(&placed.clusters).enumerate() {
         let depth = cluster.path.len() - 1;
-        let authored = graph.authored.as_ref().and_then(|it| it.clusters.get(&cluster.path));
-        if authored.is_some_and(|it| it.look.is_invisible) {
+        let authored =
+            graph.authored.as_ref().and_then(|authored| authored.clusters.get(&cluster.path));
+        if authored.is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
         let class = format!("cluster depth{}", depth % style::CLUSTER_FILLS.len());
@@ -233,7 +235,7 @@ fn clusters<'a>(
             [("fill", style::cluster_fill(depth).light), ("stroke", style::CLUSTER_LINE.light)];
         let title = &scene.clusters[index];
         let (at, is_free) = title_place(rect, title.width, placed);
-        match authored.map(|it| &it.look) {
+        match authored.map(|authored| &authored.look) {
             None => {
                 out.rect("ground", rect, 8.0, &look);
                 match is_free {
@@ -255,7 +257,7 @@ fn clusters<'a>(
     crossed
 }
 
-/// A title on a ground of its own, as labels have it, where arrows would run through it.
+/// Writes a title on its own background, like a label, where edges would cross it.
 fn title_above_arrows(out: &mut Markup, depth: usize, title: &Line, at: Point) {
     let level = depth % style::CLUSTER_FILLS.len();
     let ground = Rect {
@@ -270,11 +272,11 @@ fn title_above_arrows(out: &mut Markup, depth: usize, title: &Line, at: Point) {
     out.close("g");
 }
 
-/// Where the title of a cluster stands: at its left, or where the first arrow leaves room that enters it from
-/// above; and whether there is such a place.
+/// Returns the position of a cluster's title, and whether it is free: at the left, or in the first
+/// gap between edges that enter from above.
 fn title_place(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
     const MARGIN: f64 = 10.0;
-    /// Between a letter and an arrow.
+    /// Gap between text and an edge, in points.
     const GAP: f64 = 5.0;
     let baseline = rect.y + CLUSTER_LINE;
     let (top, bottom) = (baseline - CLUSTER_SIZE, baseline + CLUSTER_SIZE / 3.0);
@@ -296,7 +298,7 @@ fn title_place(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
     (Point { x: if is_free { x } else { first }, y: baseline }, is_free)
 }
 
-/// Which stretch of the horizontal a line takes while it is between two heights.
+/// Returns the x range of a segment between two heights.
 fn crossed_between(one: Point, other: Point, (top, bottom): (f64, f64)) -> Option<(f64, f64)> {
     let (upper, lower) = if one.y <= other.y { (one, other) } else { (other, one) };
     if upper.y > bottom || lower.y < top {

@@ -1,7 +1,7 @@
-//! The style sheet: every colour as a CSS variable, light and dark.
+//! The style sheet: defines every colour as a CSS variable, for light and dark mode.
 //!
-//! All of it stands inside `@supports`, so that viewers without variables skip it as a whole and
-//! use the plain attributes of the elements.
+//! It is wrapped in `@supports`, so viewers without CSS variables skip it entirely and use the
+//! elements' presentation attributes.
 
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{ArrowKind, FlowGraph};
@@ -11,10 +11,10 @@ use crate::graph::style::{
     self, BOX_STYLES, CLUSTER_FILLS, CLUSTER_LINE, Color, GROUND, INK, QUIET,
 };
 
-/// The `<style>` element; with the colours of what must not be, if the picture has any.
+/// Returns the `<style>` element, with error colours only if the chart needs them.
 pub(super) fn css(graph: &FlowGraph) -> String {
     let provenances = provenances(graph);
-    // What is gone has the colours of what must not be.
+    // Missing elements use the error colours.
     let is_wrong = |it: &Provenance| {
         style::provenance_style(*it).is_some_and(|look| look.class == style::WRONG.class)
     };
@@ -79,7 +79,7 @@ fn variables(has_wrong: bool, provenances: &[Provenance]) -> Vec<(String, Color)
     all
 }
 
-/// Where parts of the graph are known from, each once.
+/// Returns the distinct provenances in the graph.
 fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
     let boxes = graph.boxes().map(|(_, it)| it.provenance);
     let mut found: Vec<_> = boxes.chain(graph.arrows().map(|(.., it)| it.provenance)).collect();
@@ -87,7 +87,7 @@ fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
     found
 }
 
-/// Heat, and where parts are known from, in place of the colours of kinds.
+/// Returns the heat and provenance rules, which override the colours of kinds.
 fn more_rules(provenances: &[Provenance]) -> Vec<String> {
     let mut names: Vec<(String, String)> =
         (0..SCALE.len()).map(|step| (format!("heat{step}"), format!("heat{step}"))).collect();
@@ -110,7 +110,8 @@ fn more_rules(provenances: &[Provenance]) -> Vec<String> {
     names.into_iter().map(rule).collect()
 }
 
-/// Which element takes which variable. Labels take the colour of the cluster that they stand on.
+/// Returns the rules that map elements to variables. Labels take the colour of the cluster beneath
+/// them.
 fn rules(has_wrong: bool) -> Vec<String> {
     let mut rules: Vec<String> = [
         ".ground{fill:var(--ground)}",
@@ -140,7 +141,7 @@ fn rules(has_wrong: bool) -> Vec<String> {
         rules.push(format!(".{class} .rule{{stroke:var(--{class}-line)}}"));
     }
     if has_wrong {
-        // Behind all others, since it takes their place.
+        // These come last, so that they override the others.
         rules.extend(
             [
                 ".wrong .shape{fill:var(--wrong-fill);stroke:var(--wrong-line)}",

@@ -1,4 +1,4 @@
-//! All text stays inside its box, row, label or cluster, by the widest font that may draw it.
+//! Tests that text fits its node, row, label or cluster in the widest fallback font.
 
 use super::*;
 use crate::DotOptions;
@@ -6,7 +6,7 @@ use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox};
 use crate::layout::{Embedded, Layout};
 use crate::output::measure::{self, measure};
 
-/// Titles of all lengths and scripts, in every kind of box.
+/// Titles of all lengths and scripts, in every node kind.
 fn graph() -> FlowGraph {
     let titles = [
         "f",
@@ -147,7 +147,7 @@ fn services(count: usize) -> FlowGraph {
 }
 
 #[test]
-fn arrows_from_above_pass_the_titles_of_services() {
+fn edges_from_above_avoid_service_titles() {
     for count in [1, 2, 5] {
         let graph = services(count);
         let scene = measure(&graph);
@@ -160,7 +160,7 @@ fn arrows_from_above_pass_the_titles_of_services() {
 }
 
 #[test]
-fn a_call_that_its_box_tells_of_has_no_label() {
+fn an_edge_label_that_duplicates_its_node_is_omitted() {
     let mut graph = FlowGraph::new("calls");
     let mut add = |title: &str, calls| {
         let (identity, title) = (title.to_owned(), title.to_owned());

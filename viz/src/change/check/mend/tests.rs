@@ -1,4 +1,4 @@
-//! Only what is wrong changes.
+//! Tests that a fix changes only the wrong statements.
 
 use super::*;
 
@@ -30,7 +30,7 @@ fn no_call(from: &str, to: &str) -> Fault {
 }
 
 #[test]
-fn a_renamed_box_keeps_its_place_and_its_looks() {
+fn a_renamed_node_keeps_its_position_and_style() {
     let now = Some(("A::first".to_owned(), "src/b.rs".to_owned()));
     let found = mended(&[Fault::NoCode { of: 0, name: "A::one".to_owned(), now }]);
     let line =
@@ -41,23 +41,23 @@ fn a_renamed_box_keeps_its_place_and_its_looks() {
 }
 
 #[test]
-fn an_arrow_goes_with_its_line_or_alone() {
+fn an_edge_is_removed_with_its_line_or_alone() {
     let found = mended(&[no_call("one", "three")]);
     assert_eq!(found.text, CHART.replace("    one -> \"three\" [class=\"call\"];\n", ""));
-    // The comment behind it is kept.
+    // The trailing comment is kept.
     let found = mended(&[no_call("one", "two")]);
     assert_eq!(found.text, CHART.replace("one -> two [class=\"call\"];", ""));
 }
 
 #[test]
-fn an_arrow_in_a_chain_is_left_to_its_author() {
+fn an_edge_in_a_chain_needs_a_manual_fix() {
     let fault = no_call("two", "one");
     let found = mended(std::slice::from_ref(&fault));
     assert_eq!((found.text.as_str(), found.left), (CHART, vec![fault]));
 }
 
 #[test]
-fn a_new_arrow_stands_once_behind_the_others_of_its_tail() {
+fn a_new_edge_is_inserted_once_after_its_siblings() {
     let (from, to) = (|| "A::one".to_owned(), || "A::two".to_owned());
     let in_code = Fault::NotDrawn { of: (0, 1), from: from(), to: to(), place: String::new() };
     let in_run = Fault::Taken { of: (0, 1), from: from(), to: to(), count: 1 };
@@ -68,7 +68,7 @@ fn a_new_arrow_stands_once_behind_the_others_of_its_tail() {
 }
 
 #[test]
-fn damaged_text_is_cut_without_a_panic() {
+fn malformed_text_is_split_without_a_panic() {
     for text in ["", "\"", "digraph { a -> ", "<<<", "a:b:c -> }{ ] [", "/*", "é -> \u{7f}\"\\"] {
         statements(text);
     }

@@ -1,7 +1,7 @@
-//! A SCIP index: which symbol stands where in which file, as a compiler's front end knows it.
+//! SCIP index reader: the symbol occurrences in each file, as resolved by a compiler front end.
 //!
-//! Of the format (`scip.proto`, <https://github.com/sourcegraph/scip>) only what tells of functions is
-//! kept:
+//! Only the parts of the format (`scip.proto`, <https://github.com/sourcegraph/scip>) that describe
+//! functions are kept:
 //!
 //! ```text
 //! Index      1 Metadata (3 project_root)   2 Document*
@@ -10,7 +10,8 @@
 //!            8, 9 the range, 10, 11 the enclosing one: as a message for one line, or for several
 //! ```
 //!
-//! Newer indexers write ranges as messages; where both forms are there, the message counts.
+//! Newer indexers write ranges as messages; if both forms are present, the message takes
+//! precedence.
 
 use std::collections::HashMap;
 use std::path::{Path, PathBuf};
@@ -21,14 +22,13 @@ use super::wire::{Field, Fields, text};
 /// A place in a file: line from 0, and column in units of the document's encoding.
 pub(super) type Place = (u32, u32);
 
-/// What a compiler's front end knows of some source: an index in the format SCIP, as
-/// `rust-analyzer scip .` writes it.
+/// A SCIP index: a compiler front end's symbol information, as written by `rust-analyzer scip .`.
 #[derive(Clone, Debug, Default)]
 pub struct ScipIndex {
     pub(super) documents: Vec<Document>,
-    /// The functions that are mentioned, by number: the name of each, `total`.
+    /// The name of each referenced function, such as `total`, by symbol number.
     pub(super) names: Vec<String>,
-    /// Folders that the paths of documents may be relative to.
+    /// Directories that document paths may be relative to.
     pub(super) roots: Vec<PathBuf>,
 }
 
@@ -37,11 +37,11 @@ pub struct ScipIndex {
 pub(super) struct Document {
     pub(super) path: String,
     pub(super) columns: Columns,
-    /// Of functions alone.
+    /// Function occurrences only.
     pub(super) occurrences: Vec<Occurrence>,
 }
 
-/// What columns count.
+/// The unit of column numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Columns {
     #[default]
@@ -50,10 +50,10 @@ pub(super) enum Columns {
     Characters,
 }
 
-/// A function's name, where it stands.
+/// An occurrence of a function's name.
 #[derive(Clone, Debug)]
 pub(super) struct Occurrence {
-    /// Index in [`ScipIndex::names`]; two functions of one name are two.
+    /// Index in [`ScipIndex::names`]; same-named functions have distinct indices.
     pub(super) symbol: usize,
     pub(super) start: Place,
     pub(super) end: Place,
@@ -63,11 +63,11 @@ pub(super) struct Occurrence {
 }
 
 impl ScipIndex {
-    /// Reads an index from a file; the paths in it are looked for beside the file, and then where it
-    /// says that the project is.
+    /// Reads an index file. Its paths are resolved relative to the file's directory first, then to
+    /// the project root that it records.
     ///
     /// # Errors
-    /// When the file cannot be opened, or is no SCIP index.
+    /// Fails if the file cannot be opened or is not a SCIP index.
     pub fn read(path: &Path) -> Result<ScipIndex, ScipError> {
         let io = |error| ScipError::Io { path: path.to_owned(), error };
         let bytes = std::fs::read(path).map_err(io)?;
@@ -75,10 +75,10 @@ impl ScipIndex {
         ScipIndex::parse(&bytes, folder.unwrap_or(Path::new(".")))
     }
 
-    /// Reads an index from its bytes, with the folder in which its files are looked for first.
+    /// Parses an index. Its paths are resolved relative to `folder` first.
     ///
     /// # Errors
-    /// When it is no SCIP index.
+    /// Fails if `bytes` is not a SCIP index.
     pub fn parse(bytes: &[u8], folder: &Path) -> Result<ScipIndex, ScipError> {
         let mut index = ScipIndex { roots: vec![folder.to_owned()], ..ScipIndex::default() };
         let mut known: HashMap<&str, usize> = HashMap::new();
@@ -181,13 +181,14 @@ fn places(bytes: &[u8], offset: usize) -> Result<Option<(Place, Place)>, ScipErr
     })
 }
 
-/// A range that is a message: line, column, column; or, of several lines, line, column, line, column. What
-/// is zero is not written.
+/// Parses a range message: line, column, column; or, for several lines, line, column, line, column.
+/// Zero fields are omitted on the wire.
 fn typed_places(bytes: &[u8], offset: usize, has_lines: bool) -> Result<(Place, Place), ScipError> {
     let mut numbers = [0; 4];
     let mut fields = Fields::new(bytes, offset);
     while let Some((number, field)) = fields.next()? {
-        let place = usize::try_from(number).ok().and_then(|it| numbers.get_mut(it.checked_sub(1)?));
+        let place =
+            usize::try_from(number).ok().and_then(|field| numbers.get_mut(field.checked_sub(1)?));
         if let (Some(place), Field::Number(value)) = (place, field) {
             *place = u32::try_from(value).unwrap_or(u32::MAX);
         }
@@ -210,7 +211,7 @@ fn function_name(symbol: &str) -> Option<&str> {
     .filter(|name| !name.is_empty())
 }
 
-/// A path out of a URI, in which bytes may be written as `%20`.
+/// Percent-decodes the path of a URI.
 fn unescaped(path: &str) -> PathBuf {
     percent_encoding::percent_decode_str(path).decode_utf8_lossy().into_owned().into()
 }
@@ -220,7 +221,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn functions_are_told_from_other_symbols() {
+    fn functions_are_distinguished_from_other_symbols() {
         let rows = [
             ("rust-analyzer cargo shop 0.1.0 cart/Cart#total().", Some("total")),
             ("rust-analyzer cargo shop 0.1.0 impl#[Cart][Store]get(+1).", Some("get")),
@@ -260,12 +261,12 @@ mod tests {
     }
 
     #[test]
-    fn the_folder_of_a_project_may_have_blanks_in_its_name() {
+    fn project_root_may_contain_spaces() {
         assert_eq!(unescaped("/a%20b/%e8%AF%bb%"), PathBuf::from("/a b/读%"));
     }
 
     #[test]
-    fn what_is_no_index_is_refused_with_the_byte() {
+    fn invalid_index_is_rejected_with_its_byte_offset() {
         let rows: [(&[u8], &str); 6] = [
             (b"", "no file"),
             (b"digraph { a -> b }", "byte "),

@@ -1,5 +1,5 @@
-//! What syntax cannot tell, from an index that a compiler's front end made of the same source:
-//! `rust-analyzer scip .` writes `index.scip`.
+//! Refines the syntactic call graph with a SCIP index of the same source. `rust-analyzer scip .`
+//! writes `index.scip`.
 //!
 //! ```text
 //! SourceGraph --+
@@ -8,11 +8,11 @@
 //!                                                     SourceGraph, corrected
 //! ```
 //!
-//! The syntax says that something is called, and the index says what. Where both tell of a name in one
-//! line of one function, the index is believed: calls that were known by their name alone are confirmed
-//! or taken back, those that could not be told are told, and what the syntax does not show (in
-//! the arguments of macros, on what a macro made) is added. Where the index knows nothing (a file that it
-//! does not have, code that was changed since), all stays as it was, and is counted.
+//! The syntax locates a call and the index identifies its callee. Where both cover a name on the
+//! same line of a function, the index wins: calls resolved by name only are confirmed or removed,
+//! unresolved calls are resolved, and calls invisible to the syntax (in macro arguments, or on
+//! macro-generated items) are added. Calls that the index does not cover (a missing file, or code
+//! changed since indexing) are left unchanged and counted.
 
 mod index;
 mod places;
@@ -29,62 +29,63 @@ pub use index::ScipIndex;
 use places::Places;
 use sites::{Site, sites};
 
-/// What an index changed.
+/// Counts of the corrections made with an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Precise {
-    /// Functions of the source in files that the index has.
+    /// Source functions in files that the index covers.
     pub functions: usize,
-    /// Those of them that the index has too, at the same line: fewer when it is older than the source.
+    /// Those that the index has at the same line; fewer if the index is stale.
     pub known: usize,
-    /// Calls that were known by their name alone, and are right.
+    /// Calls resolved by name only that the index confirmed.
     pub confirmed: usize,
-    /// Calls that could not be told before: of functions of the source.
+    /// Previously unresolved calls, now resolved to source functions.
     pub resolved: usize,
-    /// The same, of functions outside of it.
+    /// Previously unresolved calls, now resolved to external functions.
     pub resolved_outside: usize,
-    /// Calls that were taken for calls of something else, or not seen.
+    /// Calls added because they had been misresolved or missed.
     pub added: usize,
-    /// Calls that are none, or are of something else.
+    /// Calls removed because they are not calls or have another callee.
     pub taken_back: usize,
 }
 
-/// Why an index could not be read.
+/// A failure to read a SCIP index.
 #[derive(Debug, Error)]
 pub enum ScipError {
     /// The file could not be opened.
     #[error("cannot read {path}: {error}", path = path.display())]
     Io {
-        /// Which one.
+        /// The path.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         error: std::io::Error,
     },
-    /// The bytes are no index.
+    /// The data is not a SCIP index.
     #[error(
         "byte {byte}: {why}: this is no SCIP index, or a part of one; `rust-analyzer scip .` makes one"
     )]
     Damaged {
-        /// Where, from 0.
+        /// Byte offset, from 0.
         byte: usize,
-        /// What is wrong there.
+        /// The cause.
         why: &'static str,
     },
-    /// An index of nothing.
+    /// The index is empty.
     #[error("the index holds no file: run `rust-analyzer scip .` in the folder of the project")]
     Empty,
 }
 
 impl SourceGraph {
-    /// Corrects the calls by `index`, which was made of the same source. What it changed.
+    /// Corrects the calls with `index`, which must come from the same source, and returns the
+    /// counts of corrections.
     pub fn correct(&mut self, index: &ScipIndex) -> Precise {
         let places = Places::new(self, index);
         let mut correction = Correction::new(self, &places);
         for site in sites(self, index, &places) {
             correction.site(self, &site);
         }
-        let Correction { precise, wrong, told, made, outside, inside, .. } = correction;
+        let Correction { precise, wrong, resolved_indices, made, outside, inside, .. } = correction;
         keep(&mut self.calls, |number, _| !wrong.contains(&number));
-        keep(&mut self.unresolved, |number, _| !told.contains(&number));
+        keep(&mut self.unresolved, |number, _| !resolved_indices.contains(&number));
         keep(&mut self.external, |_, it| !inside.contains(&(it.from, it.line, it.name.clone())));
         self.calls.extend(made);
         self.external.extend(outside);
@@ -93,25 +94,25 @@ impl SourceGraph {
     }
 }
 
-/// Keeps those of `all` that `is_kept`, which is told the number of each.
+/// Retains the elements of `all` whose index `is_kept` accepts.
 fn keep<T>(all: &mut Vec<T>, is_kept: impl Fn(usize, &T) -> bool) {
     let mut numbers = 0..;
-    all.retain(|it| numbers.next().is_some_and(|number| is_kept(number, it)));
+    all.retain(|element| numbers.next().is_some_and(|number| is_kept(number, element)));
 }
 
-/// The correction of one graph in the making.
+/// State of an ongoing graph correction.
 struct Correction<'a> {
     places: &'a Places<'a>,
     precise: Precise,
-    /// The numbers of what could not be told, by caller and line.
+    /// Indices of unresolved calls, by caller and line.
     open: HashMap<(usize, u32), Vec<usize>>,
-    /// The numbers of those that now are told.
-    told: HashSet<usize>,
-    /// The numbers of calls that are none.
+    /// Indices of those that are now resolved.
+    resolved_indices: HashSet<usize>,
+    /// Indices of false calls.
     wrong: HashSet<usize>,
     made: Vec<Call>,
     outside: Vec<External>,
-    /// Calls that were taken for such as leave the source: caller, line and name.
+    /// Calls wrongly classified as external: caller, line and name.
     inside: HashSet<(usize, u32, String)>,
 }
 
@@ -126,7 +127,7 @@ impl<'a> Correction<'a> {
             places,
             precise: Precise { functions, known, ..Precise::default() },
             open,
-            told: HashSet::new(),
+            resolved_indices: HashSet::new(),
             wrong: HashSet::new(),
             made: Vec::new(),
             outside: Vec::new(),
@@ -134,9 +135,10 @@ impl<'a> Correction<'a> {
         }
     }
 
-    /// Corrects what is known of one name in one line.
+    /// Corrects the calls of one name on one line.
     fn site(&mut self, graph: &mut SourceGraph, site: &Site) {
-        let ours: HashSet<usize> = site.uses.iter().filter_map(|it| it.callee).collect();
+        let ours: HashSet<usize> =
+            site.uses.iter().filter_map(|reference| reference.callee).collect();
         let mut known: HashSet<usize> = HashSet::new();
         for number in &site.calls {
             let call = &mut graph.calls[*number];
@@ -144,7 +146,7 @@ impl<'a> Correction<'a> {
             let right: Vec<usize> =
                 ends.into_iter().flatten().filter(|end| ours.contains(end)).collect();
             known.extend(&right);
-            // Of what a macro makes of its arguments nothing may stand in the file.
+            // A call generated by a macro may not appear in the file.
             let can_be_wrong = self.places.is_known(call.to) && call.kind != CallKind::Macro;
             if right.is_empty() && can_be_wrong {
                 self.wrong.insert(*number);
@@ -160,15 +162,15 @@ impl<'a> Correction<'a> {
         for of in &site.uses {
             match of.callee {
                 Some(callee) if known.insert(callee) => {
-                    match self.tell(graph, site) {
+                    match self.mark_resolved(graph, site) {
                         true => self.precise.resolved += 1,
                         false => self.precise.added += 1,
                     }
                     self.add(graph, site, callee, of.kind);
                 }
-                // The same once more in this line.
-                Some(_) => self.precise.resolved += usize::from(self.tell(graph, site)),
-                None if self.tell(graph, site) => {
+                // A repeat on the same line.
+                Some(_) => self.precise.resolved += usize::from(self.mark_resolved(graph, site)),
+                None if self.mark_resolved(graph, site) => {
                     self.precise.resolved_outside += 1;
                     let (from, name, line) = (site.from, site.name.clone(), site.line);
                     self.outside.push(External { from, name, line });
@@ -181,17 +183,19 @@ impl<'a> Correction<'a> {
         }
     }
 
-    /// Whether a call of this name in this line could not be told; from now on it is.
-    fn tell(&mut self, graph: &SourceGraph, site: &Site) -> bool {
+    /// Marks an unresolved call of this name on this line as resolved; returns whether there was
+    /// one.
+    fn mark_resolved(&mut self, graph: &SourceGraph, site: &Site) -> bool {
         let open = self.open.get(&(site.from, site.line)).map_or(&[][..], Vec::as_slice);
         let is_it = |number: &&usize| {
-            last(&graph.unresolved[**number].text) == site.name && !self.told.contains(number)
+            last(&graph.unresolved[**number].text) == site.name
+                && !self.resolved_indices.contains(number)
         };
         let found = open.iter().find(is_it).copied();
-        found.is_some_and(|number| self.told.insert(number))
+        found.is_some_and(|number| self.resolved_indices.insert(number))
     }
 
-    /// Adds a call; one of a trait's method goes to each implementation of it.
+    /// Adds a call. A trait method call goes to each implementation.
     fn add(&mut self, graph: &SourceGraph, site: &Site, callee: usize, kind: CallKind) {
         let call = |to: usize, kind: CallKind, declared: Option<usize>| Call {
             from: site.from,
@@ -214,7 +218,7 @@ impl<'a> Correction<'a> {
     }
 }
 
-/// The name behind the path or the receiver: `get` of `Cart::get` and of `.get()`.
+/// Returns the name after the path or receiver: `get` for `Cart::get` and `.get()`.
 fn last(text: &str) -> &str {
     let text = text.strip_suffix("()").unwrap_or(text);
     text.rsplit(['.', ':']).next().unwrap_or(text)

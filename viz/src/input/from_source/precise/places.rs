@@ -1,5 +1,4 @@
-//! Which function of a source is which symbol of an index: the one that is defined at its line under
-//! its name.
+//! Matches source functions to index symbols by definition line and name.
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -7,7 +6,7 @@ use std::path::PathBuf;
 use super::index::{Document, Occurrence, ScipIndex};
 use crate::input::from_source::SourceGraph;
 
-/// What both a source and an index have.
+/// The correspondence between a source and an index.
 pub(super) struct Places<'a> {
     /// Documents of the index that are files of the source, by the name that the source gives them.
     pub(super) documents: Vec<(&'a Document, String)>,
@@ -33,7 +32,9 @@ impl<'a> Places<'a> {
         }
         for (document, file) in std::mem::take(&mut places.documents) {
             let mut at_line: HashMap<u32, Vec<&Occurrence>> = HashMap::new();
-            for occurrence in document.occurrences.iter().filter(|it| it.is_definition) {
+            for occurrence in
+                document.occurrences.iter().filter(|occurrence| occurrence.is_definition)
+            {
                 at_line.entry(occurrence.start.0 + 1).or_default().push(occurrence);
             }
             for number in in_file.get(file.as_str()).into_iter().flatten() {
@@ -41,8 +42,9 @@ impl<'a> Places<'a> {
                 let function = &graph.functions[*number];
                 let name = own_name(&function.name);
                 let defined = at_line.get_mut(&function.line).and_then(|all| {
-                    // Two of one name in one line are told apart by their order alone.
-                    let at = all.iter().position(|it| index.names[it.symbol] == name)?;
+                    // Same-named functions on one line are distinguished only by order.
+                    let at =
+                        all.iter().position(|occurrence| index.names[occurrence.symbol] == name)?;
                     Some(all.remove(at))
                 });
                 if let Some(defined) = defined {
@@ -56,7 +58,7 @@ impl<'a> Places<'a> {
         places
     }
 
-    /// The function that a symbol is.
+    /// Returns the function for a symbol.
     pub(super) fn function_of(&self, symbol: usize) -> Option<usize> {
         self.by_symbol.get(&symbol).copied()
     }
@@ -87,7 +89,7 @@ pub(super) fn own_name(name: &str) -> &str {
 
 /// The documents of an index that are files of the source.
 fn documents<'a>(graph: &SourceGraph, index: &'a ScipIndex) -> Vec<(&'a Document, String)> {
-    let names: HashSet<&str> = graph.functions.iter().map(|it| &*it.file).collect();
+    let names: HashSet<&str> = graph.functions.iter().map(|function| &*function.file).collect();
     let real = |name: &str| std::fs::canonicalize(name).unwrap_or_else(|_| PathBuf::from(name));
     let files: HashMap<PathBuf, &str> = names.into_iter().map(|name| (real(name), name)).collect();
     let found = |document: &Document| {
@@ -96,5 +98,5 @@ fn documents<'a>(graph: &SourceGraph, index: &'a ScipIndex) -> Vec<(&'a Document
             .into_iter()
             .find_map(|path| files.get(&path.canonicalize().ok()?).map(|name| (*name).to_owned()))
     };
-    index.documents.iter().filter_map(|it| Some((it, found(it)?))).collect()
+    index.documents.iter().filter_map(|document| Some((document, found(document)?))).collect()
 }

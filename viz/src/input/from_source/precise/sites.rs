@@ -1,4 +1,4 @@
-//! Where the functions of a source name others, as an index has it.
+//! References from source functions to other functions, according to the index.
 
 use std::collections::BTreeMap;
 
@@ -10,32 +10,34 @@ use crate::input::from_source::{CallKind, SourceGraph};
 
 /// A name in one line of a function.
 pub(super) struct Site {
-    /// The function.
+    /// The enclosing function.
     pub(super) from: usize,
     pub(super) line: u32,
     pub(super) name: String,
-    /// What is meant there, once for each time that the name stands there.
+    /// The referent of each occurrence of the name.
     pub(super) uses: Vec<Use>,
-    /// The numbers of the calls that are known there.
+    /// Indices of the known calls at this site.
     pub(super) calls: Vec<usize>,
 }
 
-/// What a name means.
+/// The referent of a name.
 pub(super) struct Use {
     /// The function, if it is one of the source.
     pub(super) callee: Option<usize>,
-    /// How it is written.
+    /// The syntactic form of the call.
     pub(super) kind: CallKind,
 }
 
-/// All places where a function of `graph` names a function, by the function, the line and the name.
+/// Returns all sites where a function of `graph` references a function, sorted by function, line
+/// and name.
 pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, places: &Places<'_>) -> Vec<Site> {
     let mut sites: BTreeMap<(usize, u32, &str), Site> = BTreeMap::new();
     for (document, file) in &places.documents {
         let text = std::fs::read_to_string(file).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
         let bodies = bodies(document, places);
-        for occurrence in document.occurrences.iter().filter(|it| !it.is_definition) {
+        for occurrence in document.occurrences.iter().filter(|occurrence| !occurrence.is_definition)
+        {
             let (line, name) = (occurrence.start.0 + 1, index.names[occurrence.symbol].as_str());
             let from = innermost(&bodies, occurrence.start);
             let kind = kind(&lines, occurrence, name, document.columns);
@@ -59,9 +61,9 @@ pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, places: &Places<'_>)
     sites.into_values().collect()
 }
 
-/// The functions of a document with the text that is theirs, by where that begins.
+/// Returns a document's functions with their text ranges, sorted by start.
 fn bodies(document: &Document, places: &Places<'_>) -> Vec<(Place, Place, usize)> {
-    let defined = document.occurrences.iter().filter(|it| it.is_definition);
+    let defined = document.occurrences.iter().filter(|occurrence| occurrence.is_definition);
     let body = |of: &Occurrence| {
         let (start, end) = of.body?;
         Some((start, end, places.function_of(of.symbol)?))
@@ -71,16 +73,15 @@ fn bodies(document: &Document, places: &Places<'_>) -> Vec<(Place, Place, usize)
     bodies
 }
 
-/// The function around a place that begins last.
+/// Returns the innermost function around a position.
 fn innermost(bodies: &[(Place, Place, usize)], place: Place) -> Option<usize> {
     let begun = bodies.partition_point(|(start, ..)| *start <= place);
     let around = bodies[..begun].iter().rev().find(|(_, end, _)| place < *end);
     around.map(|(.., function)| *function)
 }
 
-/// How a name is written: what is before it and behind it in its line. `None` in an import,
-/// and if it does not stand there: for an operator, whose function nobody names, and after a change of the
-/// file.
+/// Classifies a reference by the text around it on its line. Returns `None` in an import, or if the
+/// name is not there: for an operator, or after the file has changed.
 fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: Columns) -> Option<CallKind> {
     let line = lines.get(at.start.0 as usize)?;
     let (start, end) = (byte_of(line, at.start.1, columns), byte_of(line, at.end.1, columns));
@@ -100,7 +101,7 @@ fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: Columns) -> Option
     })
 }
 
-/// What stands behind the `>` that closes a `<` before `text`.
+/// Returns the text after the `>` that closes a `<` preceding `text`.
 fn behind_brackets(text: &str) -> &str {
     let mut depth = 1;
     let mut last = ' ';
@@ -118,7 +119,7 @@ fn behind_brackets(text: &str) -> &str {
     ""
 }
 
-/// Where a column is, in bytes of its line.
+/// Converts a column to a byte offset in its line.
 fn byte_of(line: &str, column: u32, columns: Columns) -> usize {
     let column = column as usize;
     match columns {
@@ -142,7 +143,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn calls_and_values_are_told_apart_by_what_stands_around_the_name() {
+    fn calls_and_values_are_distinguished_by_context() {
         let rows = [
             ("    cart.total()", "total", Some(CallKind::Method)),
             ("    cart. total::<Vec<u8>>()", "total", Some(CallKind::Method)),

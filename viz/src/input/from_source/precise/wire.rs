@@ -1,4 +1,4 @@
-//! Fields of a protobuf message, one after the other, from the bytes that they stand in.
+//! Protobuf wire-format reader that iterates over the fields of a message.
 
 use super::ScipError;
 
@@ -7,16 +7,16 @@ pub(super) struct Fields<'a> {
     bytes: &'a [u8],
     /// The next byte to read.
     at: usize,
-    /// Where these bytes begin in the file.
+    /// Offset of these bytes in the file.
     offset: usize,
 }
 
-/// What a field holds.
+/// A field's value.
 #[derive(Clone, Copy)]
 pub(super) enum Field<'a> {
-    /// A number or truth value.
+    /// A varint: an integer or boolean.
     Number(u64),
-    /// A text, a message, or packed numbers; and where it begins in the file.
+    /// A length-delimited value (string, message or packed numbers) and its file offset.
     Bytes(&'a [u8], usize),
     /// Four or eight bytes, which SCIP does not use.
     Fixed,
@@ -27,7 +27,7 @@ impl<'a> Fields<'a> {
         Fields { bytes, at: 0, offset }
     }
 
-    /// The number of the next field and what it holds; `None` at the end.
+    /// Returns the next field's number and value; `None` at the end.
     pub(super) fn next(&mut self) -> Result<Option<(u64, Field<'a>)>, ScipError> {
         if self.at >= self.bytes.len() {
             return Ok(None);
@@ -64,7 +64,7 @@ impl<'a> Fields<'a> {
         Ok((numbers, count))
     }
 
-    /// A number in as many bytes as it needs, seven bits each, the lowest first.
+    /// Reads a varint.
     fn number(&mut self) -> Result<u64, ScipError> {
         let start = self.at;
         let mut number = 0u64;

@@ -149,7 +149,7 @@ fn ends_with_return(block: &syn::Block) -> bool {
 fn either(first: Ty, second: Option<Ty>) -> Ty {
     match (first, second) {
         (Ty::Unknown, Some(second)) => second,
-        // An empty list or `None` in one branch says less than the other.
+        // An empty list or `None` in one branch is less informative than the other branch.
         (first, Some(second)) => merge(&first, &second),
         (first, None) => first,
     }

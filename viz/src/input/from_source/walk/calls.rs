@@ -1,4 +1,4 @@
-//! Calls: which function is meant, and what comes out of it.
+//! Resolves the callee and infers the return type of each call.
 
 use syn::{Expr, ExprCall, ExprMethodCall, GenericArgument};
 
@@ -36,7 +36,7 @@ impl Walker<'_, '_> {
         let uses = self.recorder.parameter_uses;
         match self.named(path) {
             Named::Variable(ty) => {
-                let name = path.path.get_ident().map(|it| it.to_string()).unwrap_or_default();
+                let name = path.path.get_ident().map(|ident| ident.to_string()).unwrap_or_default();
                 let args = self.arguments(&call.args, &self.inputs_of(&ty));
                 if self.is_parameter(&name) {
                     self.call_step(StepKind::InvokeParameter, at.line);
@@ -59,7 +59,7 @@ impl Walker<'_, '_> {
                     let receiver = args.first().filter(|_| this.has_self);
                     match receiver.map(|ty| self.tables.method(self.module, ty, &name)) {
                         Some(Found::Function(index, ty)) => {
-                            // The path names the trait, whichever others have such a method.
+                            // The path names the trait, even if other traits have such a method.
                             let named = match ty {
                                 Ty::Local(local, _) => self
                                     .tables
@@ -118,7 +118,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// A tuple struct or variant that is made.
+    /// Handles the construction of a tuple struct or variant.
     fn made(&mut self, index: usize, fields: &[(std::rc::Rc<str>, Ty)], args: &Args) -> Ty {
         let wanted: Vec<Ty> = fields.iter().map(|(_, ty)| ty.clone()).collect();
         let given = self.arguments(args, &wanted);
@@ -131,7 +131,7 @@ impl Walker<'_, '_> {
         Ty::Local(index, args.collect())
     }
 
-    /// A function that is held by a value.
+    /// Handles a call of a function value.
     fn value_call(&mut self, ty: &Ty, _args: &[Ty], name: &str, at: At) -> Ty {
         let mut ty = self.as_outside(&self.looked_through(ty));
         if let Ty::Foreign(_, args) = &ty
@@ -199,8 +199,8 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// Of several functions of one name, from several implementations of one trait for one type, the
-    /// one that takes such arguments.
+    /// Selects, among several impls of one trait for one type, the function that accepts these
+    /// arguments.
     fn overload(&self, index: usize, name: &str, args: &[Ty]) -> usize {
         let Owner::Impl(of) = self.tables.functions[index].owner else { return index };
         let key = match &self.tables.impls[of].self_ty {
@@ -229,7 +229,7 @@ impl Walker<'_, '_> {
         all.iter().find(fits).copied().unwrap_or(index)
     }
 
-    /// A function from outside.
+    /// Handles a call of an external function.
     fn outside_call(&mut self, above: Option<&str>, name: &str, args: &Args, at: At) -> Ty {
         if let Some(above) = above {
             let ty = Ty::Foreign(above.into(), std::rc::Rc::new([]));
@@ -314,7 +314,7 @@ impl Walker<'_, '_> {
                 let mut all = vec![of.clone()];
                 all.extend(args);
                 let index = self.overload(index, &name, &all);
-                // Something that is not known holds a value with such a method.
+                // An unknown wrapper holds a value with such a method.
                 let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
                 self.edge(index, at, None, is_by_name);
                 self.returned(index, Some(&of), &all)
@@ -337,7 +337,7 @@ impl Walker<'_, '_> {
             self.arguments_with(&call.args, |at| std_types::closure_inputs(&outer, name, at));
         self.outside(name, line(call.method.span()));
         self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
-        // What is put into a list tells what is in it.
+        // Infer a list's element type from what is inserted.
         if let Expr::Path(path) = &*call.receiver
             && let Some(variable) = path.path.get_ident()
             && matches!(name, "push" | "push_back" | "push_front" | "insert" | "extend")
@@ -368,7 +368,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// A method of a value whose type is not known: only a name that one function has tells.
+    /// Resolves a method on a receiver of unknown type, which succeeds only if the name is unique.
     fn method_of_unknown(&mut self, call: &ExprMethodCall, name: &str, at: At) -> Ty {
         let args = self.arguments(&call.args, &[]);
         let count = call.args.len();
@@ -392,11 +392,11 @@ impl Walker<'_, '_> {
             self.boundary_step(None, name, at.line, true);
             return Ty::Unknown;
         }
-        // All of one trait are one function too.
+        // Implementations of one trait method count as one function.
         let declared: Vec<Option<usize>> =
             candidates.iter().map(|index| self.declaration(*index, name)).collect();
         if let Some(Some(first)) = declared.first()
-            && declared.iter().all(|it| *it == Some(*first))
+            && declared.iter().all(|other| *other == Some(*first))
         {
             for to in tables.implementations(*first) {
                 self.edge(to, At { kind: CallKind::Trait, ..at }, Some(*first), true);
@@ -431,7 +431,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// Types of arguments; `wanted` tells closures what they are given.
+    /// Infers argument types; `wanted` supplies the parameter types of closures.
     pub(super) fn arguments(&mut self, args: &Args, wanted: &[Ty]) -> Vec<Ty> {
         let inputs: Vec<Vec<Ty>> = wanted.iter().map(|ty| self.inputs_of(ty)).collect();
         self.arguments_with(args, |at| inputs.get(at).cloned().unwrap_or_default())
@@ -448,7 +448,8 @@ impl Walker<'_, '_> {
         })
     }
 
-    /// What the parameters around a method stand for, where it is called on `receiver`.
+    /// Returns the substitutions for a method's enclosing generic parameters when it is called on
+    /// `receiver`.
     pub(super) fn known_of(&self, index: usize, receiver: &Ty) -> Known {
         let mut known = Known::new();
         match self.tables.functions[index].owner {
@@ -461,14 +462,15 @@ impl Walker<'_, '_> {
         known
     }
 
-    /// What a function gives, as far as its receiver and arguments tell; the latter have `self` first.
+    /// Infers a function's return type from its receiver and arguments; the arguments start with
+    /// `self`.
     fn returned(&self, index: usize, receiver: Option<&Ty>, args: &[Ty]) -> Ty {
         let this = &self.tables.functions[index];
         let mut known = receiver.map(|ty| self.known_of(index, ty)).unwrap_or_default();
         let given = if this.has_self { args.get(1..).unwrap_or(&[]) } else { args };
         for (wanted, given) in this.inputs.iter().zip(given) {
             unify(wanted, given, &mut known);
-            // `F: Fn() -> T`: what the closure gives is what `T` is.
+            // `F: Fn() -> T`: the closure's return type binds `T`.
             if let (Ty::Param(param), Ty::Function(made)) = (wanted, given) {
                 for bound in self.tables.params[*param].bounds.iter() {
                     if let crate::input::from_source::ty::TraitRef::Call(signature) = bound {

@@ -12,7 +12,7 @@ use syn::parse::Parser as _;
 use super::Walker;
 use crate::input::from_source::parse;
 
-/// Most expansions in one function. It bounds the work for macros that invoke each other.
+/// Maximum expansions per function. It bounds the work for macros that invoke each other.
 const MAX_EXPANSIONS: usize = 64;
 
 type Arguments = HashMap<String, Vec<TokenTree>>;

@@ -1,4 +1,4 @@
-//! Expressions and statements: what they call, and what type comes out.
+//! Walks expressions and statements, recording calls and inferring types.
 
 use std::rc::Rc;
 
@@ -15,7 +15,7 @@ use crate::input::from_source::std_types;
 use crate::input::from_source::ty::{Known, Signature, Ty, unify};
 
 impl Walker<'_, '_> {
-    /// A block with names of its own; its type is that of its last expression.
+    /// Walks a block in its own scope; its type is that of its last expression.
     pub(super) fn block(&mut self, block: &Block) -> Ty {
         self.scoped(|walker| walker.statements(&block.stmts))
     }
@@ -205,14 +205,16 @@ impl Walker<'_, '_> {
                 self.indexed(&base, &index)
             }
             Expr::Range(expr) => {
-                let start = expr.start.as_ref().map(|it| self.expr(it));
-                let end = expr.end.as_ref().map(|it| self.expr(it));
+                let start = expr.start.as_ref().map(|start| self.expr(start));
+                let end = expr.end.as_ref().map(|end| self.expr(end));
                 let item = start.or(end).unwrap_or(Ty::opaque());
                 Ty::foreign("Range", [item])
             }
-            Expr::Tuple(expr) => Ty::Tuple(expr.elems.iter().map(|it| self.expr(it)).collect()),
+            Expr::Tuple(expr) => {
+                Ty::Tuple(expr.elems.iter().map(|element| self.expr(element)).collect())
+            }
             Expr::Array(expr) => {
-                let items: Vec<Ty> = expr.elems.iter().map(|it| self.expr(it)).collect();
+                let items: Vec<Ty> = expr.elems.iter().map(|element| self.expr(element)).collect();
                 let known = items.into_iter().find(|item| !item.is_unknown());
                 Ty::foreign("Vec", [known.unwrap_or(Ty::Unknown)])
             }
@@ -246,14 +248,14 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// A variable whose type was not known until now.
+    /// Sets the type of a variable whose type was unknown.
     pub(super) fn learn(&mut self, name: &str, ty: &Ty) {
         if let Some((_, known)) = self.variables.iter_mut().rev().find(|(it, _)| &**it == name) {
             *known = merge(known, ty);
         }
     }
 
-    /// What is in the field of a value.
+    /// Returns the type of a field access.
     pub(super) fn field(&mut self, base: &Ty, member: &Member) -> Ty {
         let name: Rc<str> = match member {
             Member::Named(name) => text(name),
@@ -287,7 +289,8 @@ impl Walker<'_, '_> {
                 Ty::Foreign(outer, args) if super::super::lookup::is_wrapper(outer) => {
                     base = args.first().cloned().unwrap_or(Ty::Unknown);
                 }
-                // The field is that of something outside, unless what is in it has one of that name.
+                // The field belongs to an external type, unless its type argument has a field of
+                // that name.
                 Ty::Foreign(_, args) => match args.first() {
                     Some(Ty::Local(index, _)) if self.has_field(*index, &name) => {
                         base = args[0].clone();
@@ -377,7 +380,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// What a function value of this type is given.
+    /// Returns the parameter types of a function value.
     pub(super) fn inputs_of(&self, ty: &Ty) -> Vec<Ty> {
         match ty {
             Ty::Function(signature) => signature.inputs.clone(),
@@ -390,7 +393,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// A closure that is given `inputs`, as far as they are known.
+    /// Walks a closure with the parameter types `inputs`, as far as they are known.
     pub(super) fn closure(&mut self, closure: &syn::ExprClosure, inputs: &[Ty]) -> Ty {
         self.closures += 1;
         let (bound, output) = self.scoped(|walker| {

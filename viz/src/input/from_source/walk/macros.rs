@@ -1,5 +1,6 @@
-//! Macros: arguments that are expressions are read as such, whatever the macro does with them; of a
-//! macro of the source what it becomes is called as well.
+//! Macro invocations: arguments that parse as expressions are walked as such, regardless of what
+//! the macro does with them. For a macro defined in the source, the calls in its expansion count
+//! too.
 
 use std::collections::HashSet;
 
@@ -64,12 +65,12 @@ impl Walker<'_, '_> {
         self.records -= records;
         match name {
             "try_join" | "join" | "select" => Ty::Unknown,
-            // What a macro makes is hardly ever called upon.
+            // Methods are rarely called on a macro's result.
             _ => Ty::opaque(),
         }
     }
 
-    /// Notes what a macro of the source calls when it is expanded. Says whether it is one.
+    /// Records the calls in the expansion of a source macro. Returns whether it is one.
     fn expansion(
         &mut self,
         module: usize,
@@ -138,13 +139,14 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// Arguments between commas; what of them is no expression is looked into for some.
+    /// Walks comma-separated arguments; those that are not expressions are searched for nested
+    /// ones.
     pub(super) fn pieces(&mut self, tokens: &TokenStream, name: &str, at: u32) {
         let parser = Punctuated::<Expr, Token![,]>::parse_terminated;
         if let Ok(all) = parser.parse2(tokens.clone()) {
             for expr in &all {
                 match expr {
-                    // A named argument is no variable.
+                    // A named argument is not a variable.
                     Expr::Assign(named) => self.expr(&named.right),
                     expr => self.expr(expr),
                 };
@@ -167,7 +169,9 @@ impl Walker<'_, '_> {
                     matches!(token, TokenTree::Ident(_) | TokenTree::Literal(_))
                         || is_mark(token, '.')
                 });
-                if is_name && place > 0 && !rest.get(place + 1).is_some_and(|it| is_mark(it, mark))
+                if is_name
+                    && place > 0
+                    && !rest.get(place + 1).is_some_and(|token| is_mark(token, mark))
                 {
                     rest = &rest[place + 1..];
                     break;
@@ -197,7 +201,7 @@ impl Walker<'_, '_> {
             if is_call {
                 let text = format!(
                     "{name}!(.. {}(..) ..)",
-                    before.map_or(String::new(), |it| it.to_string())
+                    before.map_or(String::new(), |token| token.to_string())
                 );
                 self.unresolved(text, at, WhyUnresolved::Macro);
             }
@@ -210,7 +214,7 @@ impl Walker<'_, '_> {
     }
 }
 
-/// Whether a macro of this name writes something down and changes nothing.
+/// Whether a macro of this name only logs or records, without other effects.
 fn is_recording(name: &str) -> bool {
     name.ends_with("span")
         || matches!(name, "trace" | "debug" | "info" | "warn" | "error" | "event" | "log" | "crit")

@@ -1,4 +1,4 @@
-//! The third pass: through every body, with the types of its variables, noting each call.
+//! Pass 3: walks every function body, tracking variable types and recording each call.
 
 mod branches;
 mod calls;
@@ -21,10 +21,10 @@ use super::ty::{TraitRef, Ty};
 use super::{Call, CallKind, External, Mention, Unresolved, WhyUnresolved};
 use record::Recorder;
 
-/// Deepest body that is followed.
+/// Maximum nesting depth walked in a body.
 const MAX_DEPTH: usize = 4_000;
 
-/// What the bodies say.
+/// The results collected from function bodies.
 #[derive(Debug, Default)]
 pub(super) struct Noted {
     pub(super) calls: Vec<Call>,
@@ -86,20 +86,20 @@ pub(super) struct Walker<'t, 'a> {
     file: Arc<str>,
     self_ty: Option<Ty>,
     generics: &'t Generics,
-    /// Names that are bound, inner ones last.
+    /// Variables in scope, innermost last.
     variables: Vec<(Rc<str>, Ty)>,
-    /// How many closures are around.
+    /// Number of enclosing closures.
     closures: usize,
-    /// How many macros that record something are around.
+    /// Number of enclosing logging or tracing macros.
     records: usize,
     depth: usize,
     recorder: Recorder,
-    /// How many macros were expanded in this body, and those that are being expanded.
+    /// Number of macros expanded in this body, and the macros being expanded.
     expansions: usize,
     expanding: Vec<usize>,
 }
 
-/// A call that is being noted.
+/// A call site being recorded.
 #[derive(Clone, Copy)]
 struct At {
     line: u32,
@@ -115,7 +115,7 @@ impl<'t> Walker<'t, '_> {
         self.variables.iter().rev().find(|(known, _)| &**known == name).map(|(_, ty)| ty)
     }
 
-    /// Notes a call.
+    /// Records a call.
     fn edge(&mut self, to: usize, at: At, declared: Option<usize>, is_by_name: bool) {
         let step = StepKind::Call { to, declared, is_by_name };
         match at.kind {
@@ -124,7 +124,8 @@ impl<'t> Walker<'t, '_> {
             }
             _ => self.call_step(step, at.line),
         }
-        // In a closure it runs when that does; what may run is still told by `declared`.
+        // A call in a closure runs when the closure does; `declared` still identifies the possible
+        // callees.
         let kind = match at.kind {
             CallKind::Direct | CallKind::Method if self.records > 0 => CallKind::Macro,
             CallKind::Direct | CallKind::Method if self.closures > 0 => CallKind::Closure,
@@ -134,7 +135,7 @@ impl<'t> Walker<'t, '_> {
         self.noted.calls.push(Call { from, to, kind, declared, is_by_name, file, line: at.line });
     }
 
-    /// Notes a call through a trait: to all that may run.
+    /// Records a trait call to every possible implementation.
     fn dispatch(&mut self, declared: usize, at: At) {
         for to in self.tables.implementations(declared) {
             self.edge(to, At { kind: CallKind::Trait, ..at }, Some(declared), false);
@@ -158,8 +159,8 @@ impl<'t> Walker<'t, '_> {
         self.noted.unresolved.push(Unresolved { from, text, file, line, why });
     }
 
-    /// A type of the source that only its traits are known of, as the type from outside that those
-    /// traits make it: what has `Iterator` hands out items.
+    /// Converts a type known only by its trait bounds to the equivalent external type: an
+    /// `Iterator` bound yields items.
     fn as_outside(&self, ty: &Ty) -> Ty {
         let of_bounds = |bounds: &[TraitRef]| {
             let found = bounds.iter().find_map(|bound| match bound {
@@ -186,7 +187,7 @@ impl<'t> Walker<'t, '_> {
         }
     }
 
-    /// Runs `inner` with names of its own.
+    /// Runs `inner` in a new scope.
     fn scoped<T>(&mut self, inner: impl FnOnce(&mut Self) -> T) -> T {
         let bound = self.variables.len();
         let result = inner(self);

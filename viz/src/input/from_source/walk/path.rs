@@ -1,4 +1,4 @@
-//! Paths in expressions: what they name, and functions that are named without being called.
+//! Resolves paths in expressions, including functions that are referenced but not called.
 
 use std::rc::Rc;
 
@@ -12,7 +12,7 @@ use crate::input::from_source::lower::segments;
 use crate::input::from_source::tables::{Def, Space};
 use crate::input::from_source::ty::{Known, Signature, Ty};
 
-/// What a path names.
+/// The referent of a path.
 pub(super) enum Named {
     /// A variable of this type.
     Variable(Ty),
@@ -27,20 +27,20 @@ pub(super) enum Named {
     /// A variant.
     Variant(usize, Rc<str>),
     Constant(usize),
-    /// Something from outside: the name of its type, if it has one, and its own.
+    /// An external item: the name of its type, if any, and its own name.
     Outside(Option<String>, String),
-    /// A path into the source that leads to nothing.
+    /// A path into the source that does not resolve.
     Nothing,
 }
 
 impl Walker<'_, '_> {
-    /// What a path in an expression names.
+    /// Resolves a path in an expression.
     pub(super) fn named(&self, expr: &ExprPath) -> Named {
         let names = segments(&expr.path);
         let Some(last) = names.last().cloned() else { return Named::Nothing };
         if let Some(of) = &expr.qself {
             let ty = self.tables.lower(&of.ty, self.scope());
-            // `<T as Trait>::f`: of a type that is not known the trait says what may run.
+            // `<T as Trait>::f`: if the type is unknown, the trait determines the possible callees.
             let above: Vec<String> = names[..names.len() - 1].to_vec();
             if let Some((Def::Trait(index), [])) =
                 self.tables.resolve(self.module, &above, Space::Type)
@@ -91,7 +91,7 @@ impl Walker<'_, '_> {
                 let is_inside = matches!(names[0].as_str(), "crate" | "self" | "super");
                 let above = names.len().checked_sub(2).map(|at| names[at].clone());
                 let is_type = |name: &String| name.starts_with(char::is_uppercase);
-                match is_inside && above.as_ref().is_none_or(|it| !is_type(it)) {
+                match is_inside && above.as_ref().is_none_or(|name| !is_type(name)) {
                     true => Named::Nothing,
                     // A primitive type has functions too: `u64::from_le_bytes`.
                     false => Named::Outside(above, last),
@@ -117,7 +117,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// A path that is not called: a function that it names is kept, or handed over.
+    /// Handles a path that is not called: a function that it names is stored or passed.
     pub(super) fn path_value(&mut self, expr: &ExprPath, kind: CallKind) -> Ty {
         let at = At { line: path_line(&expr.path), kind };
         match self.named(expr) {
@@ -159,7 +159,7 @@ impl Walker<'_, '_> {
                 let of = &self.tables.types[index];
                 let made = self.tables.type_of(index, &[]);
                 match of.fields.first() {
-                    // A tuple struct is the function that makes it.
+                    // A tuple struct's name is its constructor function.
                     Some((first, _)) if &**first == "0" => {
                         let inputs = of.fields.iter().map(|(_, ty)| ty.clone()).collect();
                         let signature = Signature { inputs, output: made, is_known: true };

@@ -1,4 +1,4 @@
-//! Patterns: which names they bind, to which types, and what they mention.
+//! Patterns: their bindings, the types of those, and the items that they reference.
 
 use syn::{Member, Pat};
 
@@ -10,11 +10,11 @@ use crate::input::from_source::tables::{Def, Fields, Space};
 use crate::input::from_source::ty::{Known, Ty};
 
 impl Walker<'_, '_> {
-    /// Binds the names in `pat`, which meets a value of type `ty`.
+    /// Binds the names in `pat`, matched against a value of type `ty`.
     pub(super) fn bind(&mut self, pat: &Pat, ty: &Ty) {
         match pat {
             Pat::Ident(pat) => {
-                // A name of a unit struct, variant or constant is no variable.
+                // The name of a unit struct, variant or constant is not a variable.
                 let name = text(&pat.ident);
                 let path = [name.to_string()];
                 let is_upper = name.starts_with(char::is_uppercase);
@@ -45,13 +45,13 @@ impl Walker<'_, '_> {
                 self.expr(&pat.guard);
             }
             Pat::Or(pat) => {
-                // Each alternative binds the same names; the first tells their types best.
+                // All alternatives bind the same names; the first gives the best types.
                 for case in pat.cases.iter().rev() {
                     self.bind(case, ty);
                 }
             }
             Pat::Tuple(pat) => {
-                let rest = pat.elems.iter().position(|it| matches!(it, Pat::Rest(_)));
+                let rest = pat.elems.iter().position(|element| matches!(element, Pat::Rest(_)));
                 let parts = self.parts(ty);
                 for (at, inner) in pat.elems.iter().enumerate() {
                     let at = from_end(at, rest, pat.elems.len(), parts.len());
@@ -74,7 +74,7 @@ impl Walker<'_, '_> {
             Pat::TupleStruct(pat) => {
                 let at = path_line(&pat.path);
                 let fields = self.fields_of_path(&pat.path, ty, at);
-                let rest = pat.elems.iter().position(|it| matches!(it, Pat::Rest(_)));
+                let rest = pat.elems.iter().position(|element| matches!(element, Pat::Rest(_)));
                 for (at, inner) in pat.elems.iter().enumerate() {
                     let ty = match &fields {
                         Some(fields) => {
@@ -128,7 +128,7 @@ impl Walker<'_, '_> {
     fn fields_of_path(&mut self, path: &syn::Path, ty: &Ty, at: u32) -> Option<Fields> {
         let names = segments(path);
         let last = names.last()?.clone();
-        // `Some`, `Ok` and `Err` are everybody's.
+        // `Some`, `Ok` and `Err` are in the prelude.
         let of_std = |at: usize| Some(vec![("0".into(), ty.argument(at))]);
         if names.len() == 1 {
             match (last.as_str(), ty) {
@@ -147,7 +147,7 @@ impl Walker<'_, '_> {
         Some(fields.iter().map(|(name, ty)| (name.clone(), ty.with(&known))).collect())
     }
 
-    /// The type behind wrappers.
+    /// Returns the type inside any wrappers.
     pub(super) fn looked_through(&self, ty: &Ty) -> Ty {
         match ty {
             Ty::Foreign(name, args) if super::super::lookup::is_wrapper(name) => {
@@ -158,7 +158,7 @@ impl Walker<'_, '_> {
         }
     }
 
-    /// The struct or variant that a path names, its type and its fields; it is mentioned.
+    /// Resolves a path to a struct or variant with its type and fields, and records the reference.
     pub(super) fn struct_or_variant(
         &mut self,
         names: &[String],
@@ -193,7 +193,7 @@ impl Walker<'_, '_> {
     }
 }
 
-/// The place of part `at` of a pattern with `..` at `rest` among `count` parts of a value.
+/// Maps element `at` of a pattern with `..` at `rest` to an index among a value's `count` elements.
 fn from_end(at: usize, rest: Option<usize>, parts: usize, count: usize) -> usize {
     match rest {
         Some(rest) if at > rest => (count + at).saturating_sub(parts),
@@ -201,12 +201,12 @@ fn from_end(at: usize, rest: Option<usize>, parts: usize, count: usize) -> usize
     }
 }
 
-/// What is known of a part of a value of which only `ty` is known.
+/// Returns the type of a component of a value for which only `ty` is known.
 pub(super) fn unknown_of(ty: &Ty) -> Ty {
     if !ty.is_unknown() && ty.is_opaque() { Ty::opaque() } else { Ty::Unknown }
 }
 
-/// The type that was written, where it leaves something open filled from the one that was found.
+/// Fills the gaps in a written type from the inferred one.
 pub(super) fn merge(written: &Ty, found: &Ty) -> Ty {
     match (written, found) {
         (Ty::Unknown, found) => found.clone(),
@@ -221,7 +221,7 @@ pub(super) fn merge(written: &Ty, found: &Ty) -> Ty {
                 return Ty::Foreign(a.clone(), filled.collect());
             }
             if matches!(&**a, "Option" | "Result") && a != b {
-                // What is collected may be results of what is wanted.
+                // The collected items may be `Result`s of the wanted type.
                 let inner = right.first().map(|item| item.argument(0)).unwrap_or(Ty::Unknown);
                 let inner = Ty::foreign("Vec", [inner]);
                 let filled = left.iter().enumerate().map(|(at, arg)| match at {

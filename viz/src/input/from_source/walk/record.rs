@@ -26,9 +26,9 @@ pub(super) struct Recorder {
     pub(super) context: StepContext,
     /// The line of the macro invocation that is being expanded.
     pub(super) macro_line: Option<u32>,
-    /// How many of the walker's variables are `self` and the parameters.
+    /// Number of walker variables that are `self` and the parameters.
     pub(super) parameters: usize,
-    /// How often a parameter was mentioned so far.
+    /// Number of parameter references so far.
     pub(super) parameter_uses: usize,
     /// The call whose arguments are evaluated next.
     next_call: CallSite,
@@ -40,7 +40,7 @@ pub(super) struct Recorder {
     pub(super) closure_variables: Vec<(Rc<str>, usize)>,
 }
 
-/// What is known of a call apart from its callee.
+/// The properties of a call other than its callee.
 #[derive(Default)]
 struct CallSite {
     role: CallRole,
@@ -53,7 +53,7 @@ struct CallSite {
     sent: Vec<NameId>,
 }
 
-/// What a callee does with its arguments.
+/// The role of a callee with respect to its arguments.
 #[derive(Clone, Copy, Default, PartialEq, Eq)]
 pub(super) enum CallRole {
     #[default]

@@ -1,30 +1,31 @@
-//! What sifting moves: blocks, and the items that each of them takes along.
+//! Blocks, the units that sifting moves, and the items in each.
 //!
-//! Used by `sift`. A block is a box, the arrow pieces of one cluster, or a cluster with all that is in
-//! it; the items of all blocks stand in one list, since a search makes thousands of these.
+//! Used by `sift`. A block is a node, an edge's dummy nodes within one cluster, or a cluster with
+//! its contents. The items of all blocks share one flat list, because a search builds thousands of
+//! these.
 
 use crate::layout::layered::layers::Layers;
 use crate::layout::layered::net::Net;
 
-/// What is moved as one.
+/// A set of items that sifting moves as a unit.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Block {
     pub(crate) cluster: Option<usize>,
-    /// Its first rank, and the one behind its last.
+    /// Its rank range: first rank, and one past the last.
     pub(crate) first: usize,
     pub(crate) end: usize,
-    /// Where in the list of ranks of all blocks its own begin.
+    /// Offset of its first rank in the flat list of all blocks' ranks.
     pub(crate) ranks: usize,
 }
 
-/// The items of all blocks: of one block after the other, by rank, unordered within a rank.
+/// The items of all blocks, grouped by block and then by rank; unordered within a rank.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Items {
-    /// Where the items of each rank of each block begin, and last where all end.
+    /// Start offset of each rank of each block, followed by the total length.
     starts: Vec<u32>,
     list: Vec<u32>,
-    /// Of each item in the list, whether a link towards earlier ranks leaves the block, and one towards
-    /// later ranks.
+    /// For each item, whether a link leaves its block towards earlier ranks, and towards later
+    /// ranks.
     leaves: Vec<[bool; 2]>,
 }
 
@@ -39,13 +40,13 @@ impl Items {
         &self.list[self.range(block, rank)]
     }
 
-    /// Which of all items those of a block in one of its ranks are.
+    /// Returns the index range of a block's items in one of its ranks.
     pub(crate) fn range(&self, block: &Block, rank: usize) -> std::ops::Range<usize> {
         let start = block.ranks + rank - block.first;
         self.starts[start] as usize..self.starts[start + 1] as usize
     }
 
-    /// One of all items, by number.
+    /// Returns the item at a flat index.
     pub(crate) fn item(&self, at: usize) -> u32 {
         self.list[at]
     }
@@ -55,9 +56,9 @@ impl Items {
         self.leaves[at]
     }
 
-    /// Lists the items of all blocks, and writes into each where its own begin; `block_of` says of
-    /// which each item is by itself, clusters are the blocks from `first_cluster` on.
-    pub(crate) fn of_blocks(
+    /// Lists the items of all blocks and stores each block's offset in it. `block_of` gives each
+    /// item's innermost block; blocks from `first_cluster` on are clusters.
+    pub(crate) fn from_blocks(
         net: &Net,
         layers: &Layers,
         blocks: &mut [Block],
@@ -69,7 +70,7 @@ impl Items {
             block.ranks = ranks;
             ranks += block.end - block.first;
         }
-        // The blocks that an item is in, with the clusters that they are, and its place in each.
+        // The blocks that contain an item, with their clusters and the item's slot in each.
         let slots = |index: usize| {
             let item = &layers.items[index];
             let own = std::iter::once((None, block_of[index] as usize));

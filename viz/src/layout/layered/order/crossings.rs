@@ -1,6 +1,7 @@
-//! What an order of the ranks costs: crossings of links, and links that would cut through a cluster.
+//! Crossing counting: the cost of an ordering, in link crossings and links that cut through a
+//! cluster.
 //!
-//! Used by `order`, which tries to make it small.
+//! This is the objective that `order` minimizes.
 
 use std::cmp::Ordering;
 use std::rc::Rc;
@@ -9,34 +10,34 @@ use crate::layout::layered::layers::Layers;
 use crate::layout::layered::net::Net;
 use crate::layout::layered::order::search::MANY;
 
-/// What a crossing costs of two arrows that have no box in common, and of two that have: the eye
-/// takes those for one bundle.
+/// Cost of a crossing between edges without a shared node, and between edges with one, which read
+/// as a bundle.
 pub(crate) const APART: u64 = 4;
 const TOGETHER: u64 = 1;
-/// What a link through a foreign cluster costs: it has to be led round it. As much as a few crossings;
-/// a search for which it is out of the question does not find what lies behind such an order.
+/// Cost of a link through an unrelated cluster, which must be routed around it. It equals a few
+/// crossings: forbidding cuts would keep the search from reaching better orderings beyond them.
 pub(crate) const CUT_COST: u64 = 6 * APART;
 
-/// Pairs of two items' links up to which comparing all is faster than sorting.
+/// Maximum number of link pairs for which pairwise comparison is faster than sorting.
 const FEW_PAIRS: usize = 16;
 
-/// What lies in the gaps between ranks; the same for every order of the ranks.
+/// The contents of the gaps between ranks, which do not depend on the ordering.
 #[derive(Debug)]
 pub(crate) struct Gaps {
-    /// Links of the gap behind each rank.
+    /// Links in the gap after each rank.
     pub(crate) links: Vec<Vec<u32>>,
-    /// Clusters that span the gap behind each rank, with an item of theirs on either side.
+    /// Clusters that span the gap after each rank, with one of their items on either side.
     pub(crate) fences: Vec<Vec<Fence>>,
     /// An item of each cluster in each of its ranks.
     pub(crate) members: Vec<Vec<u32>>,
-    /// Far ends of the links of each item towards earlier ranks and towards later ones, packed.
+    /// Opposite endpoints of each item's links towards earlier and later ranks, in flat lists.
     far: [Vec<Far>; 2],
     first: [Vec<u32>; 2],
-    /// Whether crossings cost by their arrows; in a large graph all cost the same.
+    /// Whether crossing costs depend on the edges; in a large graph they are uniform.
     weighs: bool,
 }
 
-/// The far end of a link, seen from its other end.
+/// The opposite endpoint of a link.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Far {
     pub(crate) item: u32,
@@ -45,7 +46,7 @@ pub(crate) struct Far {
 }
 
 impl Far {
-    /// Where it meets its rank.
+    /// Returns its sort key within its rank.
     pub(crate) fn value(&self, places: &[u32]) -> u32 {
         places[self.item as usize] * 64 + self.key
     }
@@ -88,18 +89,18 @@ impl Gaps {
         Gaps { links, fences, members, far, first, weighs }
     }
 
-    /// The far ends of the links of an item, towards later ranks or towards earlier ones.
+    /// Returns the opposite endpoints of an item's outgoing or incoming links.
     pub(crate) fn far(&self, item: u32, is_out: bool) -> &[Far] {
         let (side, item) = (usize::from(is_out), item as usize);
         &self.far[side][self.first[side][item] as usize..self.first[side][item + 1] as usize]
     }
 
-    /// What a crossing of two arrows costs.
+    /// Returns the cost of a crossing between two edges.
     pub(crate) fn price(&self, [a, b]: [u32; 2], [c, d]: [u32; 2]) -> u64 {
         if self.weighs && (a == c || a == d || b == c || b == d) { TOGETHER } else { APART }
     }
 
-    /// What is saved by exchanging two items whose links lead to these far ends.
+    /// Returns the gain from swapping two items whose links have these opposite endpoints.
     pub(crate) fn saved(&self, places: &[u32], (one, other): (&Far, &Far)) -> i64 {
         let (a, b) = (one.value(places), other.value(places));
         match a.cmp(&b) {
@@ -109,7 +110,7 @@ impl Gaps {
         }
     }
 
-    /// What two items' links on one side save where the items change places; `near` is room to work in.
+    /// Returns the gain on one side from swapping two items; `near` is scratch space.
     pub(crate) fn exchanged(
         &self,
         places: &[u32],
@@ -128,14 +129,14 @@ impl Gaps {
         inversions(near)
     }
 
-    /// Whether what pairs of links cost is best found out by looking at each of them.
+    /// Whether to compute the cost by comparing every pair of links.
     pub(crate) fn is_paired(&self, pairs: usize) -> bool {
         self.weighs || pairs <= FEW_PAIRS
     }
 }
 
 impl Fence {
-    /// Whether `link` passes from one side of the cluster to its other, being none of its own.
+    /// Whether `link` crosses from one side of the cluster to the other without belonging to it.
     pub(crate) fn is_cut(&self, net: &Net, layers: &Layers, places: &[u32], link: u32) -> bool {
         let ends = layers.links[link as usize].ends;
         let is_before =
@@ -146,13 +147,13 @@ impl Fence {
     }
 }
 
-/// Counts crossings; keeps its working memory.
+/// Crossing counter with reusable scratch space.
 #[derive(Debug)]
 pub(crate) struct Counter {
     gaps: Rc<Gaps>,
     ends: Vec<(u32, u32, [u32; 2])>,
     tree: Vec<u32>,
-    /// For each place of either rank, how many fences stand before it.
+    /// For each position in either rank, the number of fences before it.
     before: [Vec<i32>; 2],
 }
 
@@ -166,7 +167,7 @@ impl Counter {
         }
     }
 
-    /// The cost of the whole order; gives up early once it is above `limit`.
+    /// Returns the cost of the ordering, stopping early once it exceeds `limit`.
     pub(crate) fn cost(&mut self, net: &Net, layers: &Layers, places: &[u32], limit: u64) -> u64 {
         let mut sum = 0;
         for rank in 0..layers.ranks.len() {
@@ -179,8 +180,8 @@ impl Counter {
         sum
     }
 
-    /// Crossings in the gap behind `rank`: inversions, counted in a binary indexed tree (Barth,
-    /// Jünger, Mutzel, *Simple and Efficient Bilayer Cross Counting*, 2002).
+    /// Counts the crossings in the gap after `rank` as inversions, with a binary indexed tree
+    /// (Barth, Jünger, Mutzel, *Simple and Efficient Bilayer Cross Counting*, 2002).
     fn crossings(&mut self, layers: &Layers, places: &[u32], rank: usize) -> u64 {
         let links = &self.gaps.links[rank];
         if links.len() < 2 {
@@ -230,10 +231,11 @@ impl Counter {
         sum * APART
     }
 
-    /// Links behind `rank` that pass from one side of a foreign cluster to its other.
+    /// Counts the links after `rank` that cut through an unrelated cluster.
     ///
-    /// Clusters stand in one order on both sides, so a link cuts as many as it has more before it on
-    /// one side than on the other, its own left out: no cluster need be looked at.
+    /// Clusters have the same order on both sides, so a link's cuts are the difference between the
+    /// numbers of clusters before its two endpoints, excluding its own. No cluster has to be
+    /// visited.
     fn cuts(&mut self, net: &Net, layers: &Layers, places: &[u32], rank: usize) -> u64 {
         let fences = &self.gaps.fences[rank];
         if fences.is_empty() {
@@ -255,7 +257,8 @@ impl Counter {
             let at = ends.map(|end| places[end as usize]);
             let clusters = ends.map(|end| layers.items[end as usize].cluster);
             let mut more = self.before[0][at[0] as usize] - self.before[1][at[1] as usize];
-            let of_later = net.path(clusters[1]).take_while(|it| !net.is_in(clusters[0], *it));
+            let of_later =
+                net.path(clusters[1]).take_while(|cluster| !net.is_in(clusters[0], *cluster));
             for own in net.path(clusters[0]).chain(of_later) {
                 let first = layers.spans[own].first;
                 let Some(offset) = rank.checked_sub(first) else { continue };
@@ -279,7 +282,7 @@ pub(crate) fn members(net: &Net, layers: &Layers) -> Vec<Vec<u32>> {
         layers.spans.iter().map(|span| vec![0; span.last + 1 - span.first]).collect();
     for (index, item) in layers.items.iter().enumerate() {
         for cluster in net.path(item.cluster) {
-            // Bends inside a cluster stay within its span.
+            // Dummy nodes inside a cluster stay within its span.
             let at = item.rank - layers.spans[cluster].first;
             members[cluster][at] = index as u32;
         }
@@ -287,13 +290,13 @@ pub(crate) fn members(net: &Net, layers: &Layers) -> Vec<Vec<u32>> {
     members
 }
 
-/// Where a link meets its rank: by the place of its item, then by where it leaves the item.
+/// Returns a link endpoint's sort key: the item's position, then the attachment point on the item.
 pub(crate) fn value(places: &[u32], item: u32, key: u8) -> u32 {
     places[item as usize] * 64 + u32::from(key)
 }
 
-/// What pairs of the first list's and the second's values cost that cross, less those that cross the
-/// other way round; both lists are sorted, all crossings cost the same.
+/// Returns the cost of the crossing pairs between two sorted lists, minus that of the pairs that
+/// would cross after a swap. All crossings cost the same.
 pub(crate) fn inversions([a, b]: &[Vec<u32>; 2]) -> i64 {
     let (mut now, mut then) = (0i64, 0i64);
     let (mut below, mut same) = (0, 0);
@@ -319,7 +322,7 @@ mod tests {
     use crate::layout::layered::order::sift::Sifter;
     use crate::layout::layered::rank::rank;
 
-    /// A graph of 24 boxes, in clusters of four that stand in larger ones.
+    /// A graph of 24 nodes, in clusters of four nested in larger ones.
     fn nested() -> SizedGraph {
         let mut graph = SizedGraph::default();
         for index in 0..6 {
@@ -338,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn cuts_are_as_many_as_each_cluster_and_link_by_themselves_say() {
+    fn cut_count_matches_brute_force() {
         let graph = nested();
         let nets = Net::parts(&graph, &Frame::new(&graph));
         let mut seen = 0;

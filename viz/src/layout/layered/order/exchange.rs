@@ -1,6 +1,6 @@
-//! What it saves to exchange two neighbours of a list: blocks with all that is in them.
+//! Computes the cost saved by swapping two adjacent blocks, including their contents.
 //!
-//! Used by `sift`, which walks blocks through their lists by such exchanges, thousands of times.
+//! Used by `sift`, which moves blocks through their lists with thousands of such swaps.
 
 use std::rc::Rc;
 
@@ -10,7 +10,7 @@ use crate::layout::layered::order::crossings::{CUT_COST, inversions};
 use crate::layout::layered::order::sift::Sifter;
 
 impl Sifter<'_> {
-    /// Exchanges two neighbours of a list; returns what that saves.
+    /// Swaps two adjacent blocks of a list; returns the gain.
     pub(crate) fn exchange(
         &mut self,
         layers: &mut Layers,
@@ -26,7 +26,7 @@ impl Sifter<'_> {
         saved
     }
 
-    /// Moves a block through its list without asking what that saves.
+    /// Moves a block through its list without computing the gain.
     pub(crate) fn carry(
         &mut self,
         layers: &mut Layers,
@@ -44,7 +44,7 @@ impl Sifter<'_> {
         one.0.max(other.0) as usize..one.1.min(other.1) as usize
     }
 
-    /// What it saves to exchange two blocks that are neighbours in their list.
+    /// Returns the gain from swapping two adjacent blocks.
     fn saving(&mut self, layers: &Layers, places: &[u32], pair: [u32; 2]) -> i64 {
         self.work += 1;
         let ranks = self.shared_ranks(pair);
@@ -54,7 +54,7 @@ impl Sifter<'_> {
         let [a, b] = pair;
         let [first, second] = pair.map(|block| self.blocks[block as usize]);
         if first.cluster.is_none() && second.cluster.is_none() {
-            // Side by side from rank to rank nothing changes: only where they meet and part.
+            // Nothing changes where the blocks run in parallel, only where they meet and diverge.
             let at = |rank: usize| [first, second].map(|block| self.items.at(&block, rank)[0]);
             let (meet, part) = (at(ranks.start), at(ranks.end - 1));
             return self.side(places, meet, false) + self.side(places, part, true);
@@ -68,7 +68,7 @@ impl Sifter<'_> {
                     let [one, other] = [one, other].map(|at| items.item(at));
                     let one = Mover { item: one, block: a, cluster: first.cluster };
                     let other = Mover { item: other, block: b, cluster: second.cluster };
-                    // Links that both go on side by side cross as before.
+                    // Links that continue in parallel cross as before.
                     if leaves[1] || others[1] {
                         gain += self.pair(layers, places, [one, other], true);
                     }
@@ -84,7 +84,7 @@ impl Sifter<'_> {
         gain
     }
 
-    /// Exchanges the block at a place of a list and the next one, in the list and in all their ranks.
+    /// Swaps the block at a list position with the next, in the list and in all their ranks.
     fn turn(&mut self, layers: &mut Layers, places: &mut [u32], list: usize, low: usize) {
         let pair = [low, low + 1].map(|place| self.lists[list][place]);
         self.lists[list].swap(low, low + 1);
@@ -107,8 +107,8 @@ impl Sifter<'_> {
         }
     }
 
-    /// What the links of two items on one side save after an exchange, where not both go on in their
-    /// blocks.
+    /// Returns the gain on one side from swapping two items, unless both links continue within
+    /// their blocks.
     fn side(&mut self, places: &[u32], pair: [u32; 2], is_out: bool) -> i64 {
         let [a, b] = pair.map(|item| self.gaps.far(item, is_out));
         if a.is_empty() || b.is_empty() {
@@ -118,7 +118,8 @@ impl Sifter<'_> {
         self.gaps.exchanged(places, [a, b], &mut self.near)
     }
 
-    /// Crossings of two items' links on one side: now, less those after an exchange of their blocks.
+    /// Returns the crossings of two items' links on one side, minus those after swapping their
+    /// blocks.
     fn pair(&mut self, layers: &Layers, places: &[u32], pair: [Mover; 2], is_out: bool) -> i64 {
         let gaps = Rc::clone(&self.gaps);
         let [a, b] = pair.map(|mover| gaps.far(mover.item, is_out));
@@ -131,7 +132,8 @@ impl Sifter<'_> {
             for one in a {
                 let stays = self.stays(layers, pair[0], one.item);
                 for other in b {
-                    // Both blocks go on side by side: what they do there is counted there.
+                    // Both blocks continue in parallel; those crossings are counted in the next
+                    // rank.
                     if !(stays && self.stays(layers, pair[1], other.item)) {
                         gain += gaps.saved(places, (one, other));
                     }
@@ -157,7 +159,7 @@ impl Sifter<'_> {
         gain
     }
 
-    /// Whether `end` is of the block that moves with `mover`.
+    /// Whether `end` belongs to the block that moves with `mover`.
     fn stays(&self, layers: &Layers, mover: Mover, end: u32) -> bool {
         match mover.cluster {
             Some(cluster) => self.net.is_in(layers.items[end as usize].cluster, cluster),
@@ -165,8 +167,8 @@ impl Sifter<'_> {
         }
     }
 
-    /// What is saved where the items of `block` change to the other side of the cluster `fence`,
-    /// `is_before` saying on which side they are now.
+    /// Returns the gain from moving the items of `block` to the other side of the cluster `fence`;
+    /// `is_before` is their current side.
     fn cuts(
         &self,
         layers: &Layers,

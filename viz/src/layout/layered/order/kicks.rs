@@ -1,27 +1,28 @@
-//! Leaves a good order by one block at a time, and comes back to a better one.
+//! Iterated local search (Lourenço, Martin, Stützle 2003): perturbs an ordering one block at a time
+//! to escape a local minimum.
 //!
-//! Used by `order` when sweeps and sifting find nothing more: iterated local search (Lourenço, Martin,
-//! Stützle 2003). A tangled block is put somewhere else in its list, what it is then tangled with finds
-//! new places before it may move again, and what cost more in the end is undone. A kick looks at a few
-//! blocks and not at the whole part, so hundreds take the time of a few starts.
+//! Used by `order` once sweeps and sifting have converged. A kick moves a block that has crossings
+//! to another position in its list. The blocks that it then crosses are repositioned before it may
+//! move again, and the kick is undone if the cost went up. A kick touches a few blocks rather than
+//! the whole component, so hundreds of kicks cost as much as a few restarts.
 
 use crate::layout::layered::layers::Layers;
-use crate::layout::layered::order::sift::{Sifter, WISHES};
+use crate::layout::layered::order::sift::{CROSSING_WEIGHT, Sifter};
 
-/// Work that all kicks of a part may do.
+/// Work budget for all kicks in a component.
 const WORK: u64 = 1_000_000;
-/// Kicks in vain after which there are no more: so many, and so many for each tangled block.
+/// Number of unsuccessful kicks before stopping: a base, plus an amount per block with crossings.
 const PATIENCE: (usize, usize) = (6, 2);
-/// Rounds in which what a kick has disturbed may settle.
+/// Rounds of local search after a kick.
 const ROUNDS: usize = 4;
 
-/// Where blocks are kicked to, as shares of their list: all blocks to the first, then all to the next,
-/// and so on. Drawing lots would do as well, but then a box more would change all that come after.
+/// Kick targets, as fractions of the list length: all blocks try the first, then the next, and so
+/// on. Random targets would work as well, but adding a node would then change all later kicks.
 const SHARES: [f64; 9] = [0.0, 1.0, 0.5, 0.25, 0.75, 0.125, 0.375, 0.625, 0.875];
 
 impl Sifter<'_> {
-    /// Kicks blocks until the order costs nothing or nothing comes of it; `cost` is what the order in
-    /// which `layers` stands costs, which stands in the best one afterwards.
+    /// Kicks blocks until the cost is zero or stops improving. `cost` is the current cost of
+    /// `layers`, which is left in the best ordering found.
     pub(crate) fn kick(&mut self, layers: &mut Layers, places: &mut [u32], cost: u64) {
         let mut cost = cost as i64;
         let mut kept = (self.lists.clone(), layers.ranks.clone());
@@ -37,13 +38,15 @@ impl Sifter<'_> {
             let (list, block) = tangled[kicks % tangled.len()];
             let share = SHARES[kicks / tangled.len() % SHARES.len()];
             kicks += 1;
-            let Some(home) = self.lists[list].iter().position(|it| *it == block) else { break };
+            let Some(home) = self.lists[list].iter().position(|other| *other == block) else {
+                break;
+            };
             let to = ((self.lists[list].len() - 1) as f64 * share).round() as usize;
             if to == home {
                 continue;
             }
             let mut saved = self.walk(layers, places, list, (home, to));
-            saved += self.mend(layers, places, (list, block));
+            saved += self.repair_around(layers, places, (list, block));
             self.work += layers.items.len() as u64 / 4;
             if saved < 0 {
                 self.lists.clone_from(&kept.0);
@@ -51,7 +54,7 @@ impl Sifter<'_> {
                 layers.write_places(places);
                 continue;
             }
-            // Another order of the same cost is taken: it may lead to a better one.
+            // Accept equal-cost moves: they may lead to a better ordering.
             cost -= saved;
             kept.0.clone_from(&self.lists);
             kept.1.clone_from(&layers.ranks);
@@ -61,12 +64,12 @@ impl Sifter<'_> {
             }
             tangled = self.tangled(layers, places);
         }
-        // Where it did not, the wandering was for nothing.
+        // They did not, so restore the best ordering.
         (self.lists, layers.ranks) = best;
         layers.write_places(places);
     }
 
-    /// Moves a block through its list; returns what that saves.
+    /// Moves a block through its list; returns the gain.
     fn walk(
         &mut self,
         layers: &mut Layers,
@@ -83,16 +86,21 @@ impl Sifter<'_> {
         saved
     }
 
-    /// Finds new places for what a block is tangled with, then for itself; returns what that saves.
-    fn mend(&mut self, layers: &mut Layers, places: &mut [u32], kicked: (usize, u32)) -> i64 {
+    /// Sifts the blocks that cross a block, then the block itself; returns the gain.
+    fn repair_around(
+        &mut self,
+        layers: &mut Layers,
+        places: &mut [u32],
+        kicked: (usize, u32),
+    ) -> i64 {
         let mut saved = 0;
         for _ in 0..ROUNDS {
             let mut gained = 0;
             let crossed = self.crossed(layers, places, kicked.1);
             for (list, block) in crossed {
-                gained += self.sift(layers, places, list, block) / WISHES;
+                gained += self.sift(layers, places, list, block) / CROSSING_WEIGHT;
             }
-            gained += self.sift(layers, places, kicked.0, kicked.1) / WISHES;
+            gained += self.sift(layers, places, kicked.0, kicked.1) / CROSSING_WEIGHT;
             saved += gained;
             if gained == 0 {
                 break;
@@ -101,7 +109,7 @@ impl Sifter<'_> {
         saved
     }
 
-    /// All tangled blocks with their lists.
+    /// Returns all blocks with crossings, and their lists.
     fn tangled(&mut self, layers: &Layers, places: &[u32]) -> Vec<(usize, u32)> {
         self.tangles.find(self.net, layers, (&self.gaps, places));
         self.work += layers.links.len() as u64;

@@ -1,7 +1,8 @@
-//! The order of the items in every rank, so that few links cross.
+//! Crossing minimization: orders the items within each rank.
 //!
-//! Sixth step of the layered layout: `search` looks for a good order, here it is tried how arrows had
-//! better pass the clusters of their ends, and `settle` brings the best near to the input.
+//! Step 6 of the layered layout. `search` finds a good ordering, this module tries alternative ways
+//! for edges to pass through the clusters of their endpoints, and `settle` moves the best ordering
+//! towards the input order.
 
 pub(crate) mod blocks;
 pub(crate) mod crossings;
@@ -25,19 +26,19 @@ use crate::layout::layered::order::search::{MANY, Search, search};
 use crate::layout::layered::order::sift::Sifter;
 use crate::layout::layered::rank::Ranking;
 
-/// Work that may be spent on trying whether arrows leave their clusters.
+/// Work budget for testing whether edges should exit their clusters early.
 const LEAVING_WORK: u64 = 200_000;
-/// Work that may be spent on bringing the best order near that of the input.
+/// Work budget for moving the best ordering towards the input order.
 const SETTLING_WORK: u64 = 300_000;
 
-/// The layers of a ranked part in the best order that was found, and in others that are as good: the
-/// nearest to the order of the input first.
+/// Returns the layers of a ranked component in the best ordering found, and in equally good
+/// alternatives, closest to the input order first.
 ///
-/// Where clusters are, it is also tried whether arrows had better leave them at once: first all of
-/// them, then one by one.
+/// With clusters, it also tests whether edges should exit them immediately: first all edges, then
+/// one at a time.
 pub(crate) fn order(net: &Net, ranking: &Ranking) -> (Layers, Vec<Layers>) {
     let (best, cost) = fewest(net, ranking);
-    // Nobody finds a box of a large graph by where it stands in the file.
+    // In a large graph, input order does not help readers find a node.
     let is_large = best.items.len() > MANY;
     let has_previous = net.previous.iter().any(Option::is_some);
     let keeps = has_previous || is_large;
@@ -45,7 +46,7 @@ pub(crate) fn order(net: &Net, ranking: &Ranking) -> (Layers, Vec<Layers>) {
     (best, settled)
 }
 
-/// The layers in the best order that was found, and what it costs.
+/// Returns the layers in the best ordering found, and its cost.
 fn fewest(net: &Net, ranking: &Ranking) -> (Layers, u64) {
     let mut leaves = vec![false; net.arrows.len()];
     let mut best = Layers::new(net, ranking, &leaves);
@@ -84,7 +85,7 @@ fn fewest(net: &Net, ranking: &Ranking) -> (Layers, u64) {
             leaves[*index] = !leaves[*index];
             let mut other = Layers::new(net, ranking, &leaves);
             let other_cost = again(net, &best, cost, &mut other, *index, &mut work);
-            // Of two equal ways the straight one through the cluster is taken.
+            // On a tie, prefer the straight route through the cluster.
             if other_cost < cost || (other_cost == cost && !leaves[*index] && round == 0) {
                 (best, cost) = (other, other_cost);
             } else {
@@ -99,24 +100,24 @@ fn fewest(net: &Net, ranking: &Ranking) -> (Layers, u64) {
     (best, cost)
 }
 
-/// The same with the order of the input deciding where crossings do not: in all, and only in which
-/// way up clusters and the whole stand.
+/// Returns the layers with ties broken by input order: once fully, and once by mirroring clusters
+/// and the whole layout only.
 fn settled(net: &Net, best: &Layers, cost: u64) -> Vec<Layers> {
     let mut layers = best.clone();
     let gaps = Rc::new(Gaps::new(net, &layers));
     let mut places = layers.places();
     let mut sifter = Sifter::new(net, &layers, &gaps);
     sifter.resume(&mut layers, &mut places);
-    let turned = sifter.settle(&mut layers, &mut places, SETTLING_WORK);
+    let reversed = sifter.settle(&mut layers, &mut places, SETTLING_WORK);
     let mut counter = Counter::new(&gaps);
-    // Blocks leave out what only exchanges within a rank can do.
+    // Block orderings cannot express what only swaps within a rank achieve.
     let is_as_good = |other: &Layers| counter.cost(net, other, &other.places(), cost) <= cost;
-    let mut found = vec![layers, turned];
+    let mut found = vec![layers, reversed];
     found.retain(is_as_good);
     found
 }
 
-/// Looks for a better order than that of `layers`; returns its cost.
+/// Tries to improve the ordering of `layers` with kicks; returns its cost.
 fn kicked(net: &Net, layers: &mut Layers, cost: u64) -> u64 {
     let mut search = Search::new(net, layers);
     search.best = Some((cost, layers.ranks.clone()));
@@ -124,8 +125,8 @@ fn kicked(net: &Net, layers: &mut Layers, cost: u64) -> u64 {
     search.finish(layers)
 }
 
-/// Orders `other`, which differs from `best` in where one arrow passes, from where that stands;
-/// returns its cost. Where the arrow alone does not come near the best cost, nothing else is moved.
+/// Orders `other`, which differs from `best` in one edge's route, starting from `best`; returns its
+/// cost. If moving that edge alone does not approach the best cost, nothing else is moved.
 fn again(
     net: &Net,
     best: &Layers,
@@ -134,16 +135,16 @@ fn again(
     arrow: usize,
     work: &mut u64,
 ) -> u64 {
-    /// What the best cost may be exceeded by, for moving everything to save it: two crossings.
+    /// Maximum excess over the best cost for which a full reordering is tried: two crossings.
     const NEAR: u64 = 2 * APART;
-    // To put everything into layers anew costs as much as a few looks at every link.
+    // Rebuilding the layers costs as much as a few visits to every link.
     *work += 30 * (other.links.len() + other.items.len()) as u64;
     let mut search = Search::new(net, other);
     let mut keys = fractions(best);
     keys.resize(other.items.len(), 0.5);
-    // Boxes and bends are made in the same order; holders, which come last, may be others.
+    // Nodes and dummy nodes are created in the same order; placeholders come last and may differ.
     for (key, item) in keys.iter_mut().zip(&other.items) {
-        if item.kind == Kind::Holder {
+        if item.kind == Kind::Placeholder {
             *key = 0.5;
         }
     }
@@ -162,7 +163,7 @@ fn again(
     search.finish(other)
 }
 
-/// The place of each item in its rank, from 0 to 1.
+/// Returns each item's relative position in its rank, from 0 to 1.
 pub(crate) fn fractions(layers: &Layers) -> Vec<f64> {
     let mut keys = vec![0.0; layers.items.len()];
     for rank in &layers.ranks {

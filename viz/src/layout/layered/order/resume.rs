@@ -1,21 +1,21 @@
-//! Reads the lists of blocks out of an order of the ranks.
+//! Derives the block lists from a per-rank ordering.
 //!
-//! Used by `order` wherever sifting goes on from an order that something else has found. A block comes
-//! behind those that stand before it in any rank; where ranks contradict each other, or say nothing,
-//! the mean of its places decides.
+//! Used by `order` whenever sifting continues from an ordering found by another method. A block
+//! follows every block that precedes it in any rank; where ranks conflict or give no constraint,
+//! its mean position decides.
 
 use crate::layout::layered::layers::Layers;
 use crate::layout::layered::order::fractions;
 use crate::layout::layered::order::sift::Sifter;
 
 impl Sifter<'_> {
-    /// Takes the order in which `layers` stands, as far as lists can say it, and brings `layers` into
-    /// the order of the lists.
+    /// Derives the lists from the ordering of `layers`, as far as they can express it, then
+    /// reorders `layers` to match.
     pub(crate) fn resume(&mut self, layers: &mut Layers, places: &mut [u32]) {
         let keys = self.means(&fractions(layers));
         let (after, mut waits) = self.precedences(layers);
         for list in &mut self.lists {
-            // From the smallest key on, whatever waits for nothing: lists are short.
+            // Topological sort, smallest key first; the lists are short.
             let mut left = std::mem::take(list);
             left.sort_by(|a, b| keys[*a as usize].total_cmp(&keys[*b as usize]));
             while !left.is_empty() {
@@ -32,7 +32,7 @@ impl Sifter<'_> {
         self.write(layers, places);
     }
 
-    /// For each block those that come right behind it in a rank, and how often it comes behind one.
+    /// Returns each block's immediate successors in any rank, and its in-degree.
     fn precedences(&self, layers: &Layers) -> (Vec<Vec<u32>>, Vec<u32>) {
         let whole = self.net.clusters.len();
         let mut after: Vec<Vec<u32>> = vec![Vec::new(); self.blocks.len()];
@@ -46,7 +46,7 @@ impl Sifter<'_> {
                     let list = cluster.unwrap_or(whole);
                     let before = last[list].replace((rank, block));
                     match before.filter(|(other, _)| *other == rank) {
-                        // The same cluster goes on, and with it all around it.
+                        // The same cluster continues, and so do all its ancestors.
                         Some((_, before)) if before == block => break,
                         Some((_, before)) => {
                             after[before as usize].push(block);
@@ -75,7 +75,7 @@ mod tests {
     use crate::layout::layered::order::crossings::{Counter, Gaps};
     use crate::layout::layered::rank::rank;
 
-    /// A graph of 24 boxes, half of them in four clusters, and many arrows.
+    /// A graph of 24 nodes, half of them in four clusters, with many edges.
     fn tangle() -> Net {
         let boxed = |index: usize| SizedBox {
             cluster: index.is_multiple_of(2).then_some(index / 6),
@@ -98,7 +98,7 @@ mod tests {
     }
 
     #[test]
-    fn an_order_that_lists_can_say_is_kept_and_kicks_make_it_better() {
+    fn block_lists_preserve_an_ordering_and_kicks_improve_it() {
         let net = &tangle();
         let mut layers = Layers::new(net, &rank(net), &vec![false; net.arrows.len()]);
         let gaps = Rc::new(Gaps::new(net, &layers));

@@ -1,10 +1,10 @@
-//! Looks for an order of the ranks with few crossings.
+//! Layer-sweep search for an ordering with few crossings.
 //!
-//! Used by `order`. Sweeps over the ranks put each item where its neighbours are (weighted median and
-//! barycentre: Sugiyama, Tagawa, Toda 1981; Gansner et al. 1993), exchanges of neighbours and the
-//! sifting of whole blocks then do what sweeps cannot. Clusters stay together in each rank, and any
-//! two of them stand in the same order in all ranks that they share: a list per enclosing cluster,
-//! begun anew by each sweep, says which.
+//! Used by `order`. Sweeps position each item by its neighbours (weighted median and barycentre
+//! heuristics: Sugiyama, Tagawa, Toda 1981; Gansner et al. 1993). Adjacent swaps and block sifting
+//! then remove crossings that sweeps cannot. Clusters stay contiguous in each rank, and any two
+//! keep the same relative order in all ranks that they share. That order is recorded in one list
+//! per enclosing cluster, which each sweep rebuilds.
 
 use std::rc::Rc;
 
@@ -16,18 +16,18 @@ use crate::layout::layered::order::sift::Sifter;
 use crate::layout::layered::order::starts::{Rule, depth_first, input, previous, wanted};
 use crate::layout::layered::order::swap::Swaps;
 
-/// Work that one look for a good order may do: one unit is one link looked at.
+/// Work budget of one search, in link visits.
 const WORK: u64 = 500_000;
-/// Items above which a graph is large.
+/// Item count above which a graph is large.
 pub(crate) const MANY: usize = 1_000;
-/// Work that is always done, however large the graph.
+/// Minimum number of sweeps, regardless of graph size.
 const MIN_SWEEPS: u32 = 5;
-/// Sweeps from each start: what they do not find, sifting does in less time.
+/// Sweeps per start; sifting finds further improvements faster.
 const SWEEPS: u32 = 6;
-/// Sweeps without progress after which a start is given up.
+/// Sweeps without progress after which a start is abandoned.
 const PATIENCE: u32 = 3;
 
-/// Looks for a good order of `layers`; returns its cost.
+/// Searches for a good ordering of `layers`; returns its cost.
 pub(crate) fn search(net: &Net, layers: &mut Layers, work: &mut u64) -> u64 {
     let mut search = Search::new(net, layers);
     let has_previous = net.previous.iter().any(Option::is_some);
@@ -41,7 +41,7 @@ pub(crate) fn search(net: &Net, layers: &mut Layers, work: &mut u64) -> u64 {
             (depth_first(layers, true), Rule::Median),
             (depth_first(layers, false), Rule::Mean),
         ];
-        // Where there is work for one start only, it should not depend on how the file is written.
+        // If the budget allows only one start, it should not depend on the input order.
         if layers.items.len() > MANY {
             starts.rotate_left(1);
         }
@@ -67,12 +67,12 @@ pub(crate) struct Search<'a> {
     pub(crate) counter: Counter,
     swaps: Swaps<'a>,
     sifter: Option<Sifter<'a>>,
-    /// For each cluster, and last for the whole: its child clusters in their order across.
+    /// The ordered child clusters of each cluster, and finally of the root.
     siblings: Vec<Vec<usize>>,
     pub(crate) best: Option<(u64, Vec<Vec<u32>>)>,
     pub(crate) work: u64,
     is_flat: bool,
-    /// Whether what wants the same place changes its order.
+    /// Whether items with equal keys are reversed.
     turns_equal: bool,
 }
 
@@ -93,7 +93,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Gives `layers` the best order that was found; returns its cost.
+    /// Applies the best ordering found to `layers`; returns its cost.
     pub(crate) fn finish(self, layers: &mut Layers) -> u64 {
         let Some((cost, ranks)) = self.best else { return u64::MAX };
         layers.ranks = ranks;
@@ -104,7 +104,7 @@ impl<'a> Search<'a> {
         self.work > WORK || self.best.as_ref().is_some_and(|(cost, _)| *cost == 0)
     }
 
-    /// Takes the order that `keys` give.
+    /// Starts from the ordering given by `keys`.
     fn start(&mut self, layers: &mut Layers, keys: &[f64]) {
         self.turns_equal = false;
         self.siblings.iter_mut().for_each(Vec::clear);
@@ -113,7 +113,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Sweeps and exchanges from where `layers` stands, until nothing helps; keeps the best found.
+    /// Runs sweeps and swaps from the current ordering until convergence; keeps the best found.
     fn improve(&mut self, layers: &mut Layers, rule: Rule, sweeps: u32) {
         let mut places = layers.places();
         let mut least = self.judge(layers, &mut places, false);
@@ -130,7 +130,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Exchanges neighbours as long as it helps, and keeps the order if it is the best so far.
+    /// Runs adjacent swaps until convergence, and keeps the ordering if it is the best so far.
     pub(crate) fn judge(
         &mut self,
         layers: &mut Layers,
@@ -212,7 +212,7 @@ impl<'a> Search<'a> {
         layers.ranks[rank] = items;
     }
 
-    /// As [`Self::arrange`], for the items of one cluster in one rank.
+    /// Like [`Self::arrange`], for the items of one cluster in one rank.
     fn arrange_within(
         &mut self,
         layers: &Layers,
@@ -231,7 +231,7 @@ impl<'a> Search<'a> {
         for item in items {
             let cluster = self.net.child_towards(parent, layers.items[*item as usize].cluster);
             let key = keys[*item as usize];
-            let known = cluster.and_then(|_| units.iter_mut().find(|it| it.cluster == cluster));
+            let known = cluster.and_then(|_| units.iter_mut().find(|unit| unit.cluster == cluster));
             match known {
                 Some(unit) => {
                     unit.items.push(*item);
@@ -246,7 +246,7 @@ impl<'a> Search<'a> {
                 None => units.push(Unit { cluster, key, keyed: 1.0, items: vec![*item] }),
             }
         }
-        // Without an opinion the quotient is no number, as it should be.
+        // Without keys the quotient is NaN, as intended.
         sort_movable(&mut units, |unit| unit.key / unit.keyed, self.turns_equal);
         self.keep_order(parent, &mut units);
         for unit in units {
@@ -257,7 +257,8 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Puts clusters into the order of the list; those that it lacks are added where they stand.
+    /// Sorts clusters into list order; clusters missing from the list are added at their current
+    /// position.
     fn keep_order(&mut self, parent: Option<usize>, units: &mut [Unit]) {
         let list = &mut self.siblings[parent.unwrap_or(self.net.clusters.len())];
         let slots: Vec<usize> =
@@ -265,10 +266,10 @@ impl<'a> Search<'a> {
         let known: Vec<usize> = slots
             .iter()
             .copied()
-            .filter(|slot| units[*slot].cluster.is_some_and(|it| list.contains(&it)))
+            .filter(|slot| units[*slot].cluster.is_some_and(|cluster| list.contains(&cluster)))
             .collect();
-        // The known ones change places among themselves.
-        let rank_of = |unit: &Unit| list.iter().position(|it| Some(*it) == unit.cluster);
+        // Permute the known clusters among their own slots.
+        let rank_of = |unit: &Unit| list.iter().position(|cluster| Some(*cluster) == unit.cluster);
         for round in 0..known.len() {
             for pair in 0..known.len() - 1 - round {
                 let (a, b) = (known[pair], known[pair + 1]);
@@ -280,7 +281,7 @@ impl<'a> Search<'a> {
         let mut after = 0;
         for slot in slots {
             let Some(cluster) = units[slot].cluster else { continue };
-            match list.iter().position(|it| *it == cluster) {
+            match list.iter().position(|other| *other == cluster) {
                 Some(place) => after = place + 1,
                 None => {
                     list.insert(after, cluster);
@@ -290,7 +291,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Small graphs: kicks blocks out of the best order.
+    /// For small graphs, runs iterated local search from the best ordering.
     pub(crate) fn kick(&mut self, layers: &mut Layers) {
         let Some((_, ranks)) = &self.best else { return };
         if layers.items.len() > MANY {
@@ -306,7 +307,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// What is moved as one: an item, or a cluster's items in one rank.
+/// A unit that moves as a whole: an item, or a cluster's items in one rank.
 #[derive(Default)]
 struct Unit {
     cluster: Option<usize>,
@@ -316,10 +317,10 @@ struct Unit {
     items: Vec<u32>,
 }
 
-/// Sorts what has a key; what has none keeps its slot.
+/// Sorts the elements that have a key; the others keep their slots.
 fn sort_movable<T: Default>(list: &mut [T], key: impl Fn(&T) -> f64, turns_equal: bool) {
     let by_key = |a: &T, b: &T| key(a).total_cmp(&key(b));
-    if !list.iter().any(|it| key(it).is_nan()) {
+    if !list.iter().any(|element| key(element).is_nan()) {
         if turns_equal {
             list.reverse();
         }

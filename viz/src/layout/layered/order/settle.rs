@@ -1,9 +1,10 @@
-//! Lets the order of the input decide where crossings do not.
+//! Breaks ties between equally good orderings in favour of the input order.
 //!
-//! Used by `order` at the end. Which of many equally good orders a search comes upon is luck, and
-//! another box may bring another one. So clusters, and the picture as a whole, are turned over until
-//! their first two boxes that share a rank stand as in the input, and blocks go to the place among
-//! equal ones where fewest stand against the input. Both also find some crossings that can be saved.
+//! The final step of `order`. The search returns an arbitrary one of many equal-cost orderings, and
+//! adding a node can change which. For stability, clusters and the whole layout are mirrored until
+//! their first two nodes that share a rank are in input order, and each block moves to the
+//! equal-cost position with the fewest inversions against the input. Both steps also remove some
+//! crossings.
 
 use std::collections::HashMap;
 
@@ -17,14 +18,14 @@ use crate::layout::layered::order::sift::Sifter;
 const ROUNDS: usize = 6;
 
 impl Sifter<'_> {
-    /// Settles the order of the lists, unless `limit` is used up before; returns the order before any
-    /// block has gone to another place, when clusters and the whole have been turned over.
+    /// Settles the list order within the work budget `limit`. Returns the intermediate ordering
+    /// after mirroring, before any block has moved.
     pub(crate) fn settle(&mut self, layers: &mut Layers, places: &mut [u32], limit: u64) -> Layers {
         let pairs = first_pairs(self.net, layers);
         let mut counter = Counter::new(&self.gaps);
         self.wishes = self.wishes(layers);
         let mut has_changed = self.turn_over(layers, places, &mut counter, &pairs, limit);
-        let turned = layers.clone();
+        let reversed = layers.clone();
         for _ in 0..ROUNDS {
             for list in (0..self.lists.len()).rev() {
                 for block in self.lists[list].clone() {
@@ -40,10 +41,10 @@ impl Sifter<'_> {
             has_changed = self.turn_over(layers, places, &mut counter, &pairs, limit);
         }
         self.wishes.clear();
-        turned
+        reversed
     }
 
-    /// By how much an exchange of two neighbours of a list comes nearer to the order of the input.
+    /// Returns how much swapping two adjacent blocks moves the ordering towards the input order.
     pub(crate) fn wish(&self, list: usize, at: usize, next: usize) -> i64 {
         if self.wishes.is_empty() {
             return 0;
@@ -58,8 +59,8 @@ impl Sifter<'_> {
         i64::from(a > b) - i64::from(a < b)
     }
 
-    /// For each block a number in the order of the input: a box, the earlier end of an arrow, the
-    /// first box of a cluster.
+    /// Returns each block's input-order key: that of a node, an edge's earlier endpoint, or a
+    /// cluster's first node.
     fn wishes(&self, layers: &Layers) -> Vec<usize> {
         let net = self.net;
         let mut first = vec![usize::MAX; net.clusters.len()];
@@ -71,17 +72,17 @@ impl Sifter<'_> {
             match (block.cluster, item.map(|item| layers.items[item as usize].kind)) {
                 (Some(cluster), _) => first[cluster],
                 (None, Some(Kind::Box(node))) => node,
-                (None, Some(Kind::Bend(arrow) | Kind::Label(arrow))) => {
+                (None, Some(Kind::Dummy(arrow) | Kind::Label(arrow))) => {
                     net.arrows[arrow].from.min(net.arrows[arrow].to)
                 }
-                (None, Some(Kind::Holder) | None) => 0,
+                (None, Some(Kind::Placeholder) | None) => 0,
             }
         };
         self.blocks.iter().map(wish).collect()
     }
 
-    /// Turns clusters over, with all that is in them, where that saves crossings, or costs none and
-    /// brings their first pair into the order of the input.
+    /// Mirrors clusters with their contents where that reduces crossings, or is free and puts their
+    /// first pair into input order.
     fn turn_over(
         &mut self,
         layers: &mut Layers,
@@ -101,9 +102,9 @@ impl Sifter<'_> {
             let is_right = places[first] < places[second];
             self.reverse(list);
             self.write(layers, places);
-            let turned = counter.cost(self.net, layers, places, cost);
-            if turned < cost || (turned == cost && !is_right) {
-                cost = turned;
+            let reversed = counter.cost(self.net, layers, places, cost);
+            if reversed < cost || (reversed == cost && !is_right) {
+                cost = reversed;
                 has_changed = true;
             } else {
                 self.reverse(list);
@@ -113,7 +114,7 @@ impl Sifter<'_> {
         has_changed
     }
 
-    /// Turns round a list and those of all clusters in it.
+    /// Reverses a list and, recursively, those of its clusters.
     fn reverse(&mut self, list: usize) {
         let mut open = vec![list];
         while let Some(list) = open.pop() {
@@ -124,15 +125,15 @@ impl Sifter<'_> {
     }
 }
 
-/// For each cluster, and last for the whole, its first box that shares a rank with a later one, and
-/// the first of those. The two are of different blocks of it: what stands within one of its clusters
-/// is for that one to decide.
+/// For each cluster, and finally the root, returns its first node that shares a rank with a later
+/// one, and the first such later node. The two are in different blocks; a child cluster decides its
+/// own internal order.
 fn first_pairs(net: &Net, layers: &Layers) -> Vec<Option<(usize, usize)>> {
     let whole = net.clusters.len();
     let mut pairs: Vec<Option<(usize, usize)>> = vec![None; whole + 1];
     let mut first_in_rank = HashMap::new();
     for (node, sized) in net.nodes.iter().enumerate() {
-        // The block that the box is of: itself in its own cluster, then each cluster in the next one.
+        // The node's block: itself in its own cluster, then each cluster in its parent.
         let mut block = None;
         for list in net.path(sized.cluster).chain([whole]) {
             let rank = layers.items[node].rank;
@@ -158,8 +159,8 @@ mod tests {
     use crate::layout::layered::order::fractions;
     use crate::layout::layered::rank::rank;
 
-    /// The ranks of a graph of `boxes` boxes in one cluster, after settling from the order turned
-    /// over, boxes by number.
+    /// Returns the ranks, as node numbers, of a one-cluster graph of `boxes` nodes after settling
+    /// from the reversed order.
     fn settled(boxes: usize, arrows: &[(usize, usize)]) -> Vec<Vec<u32>> {
         let boxed = SizedBox { cluster: Some(0), ..SizedBox::default() };
         let arrow = |(from, to): &(usize, usize)| SizedArrow {
@@ -185,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn what_crosses_nothing_stands_as_in_the_input() {
+    fn items_without_crossings_keep_input_order() {
         assert_eq!(settled(4, &[(0, 1), (0, 2), (0, 3)]), [vec![0], vec![1, 2, 3]]);
         let two = [(0, 1), (0, 2), (1, 4), (1, 3), (2, 5)];
         assert_eq!(settled(6, &two), [vec![0], vec![1, 2], vec![3, 4, 5]]);

@@ -1,7 +1,7 @@
-//! Brings arrows that go a long way round nearer to the straight way, where that costs few crossings.
+//! Shortens edges with long detours, where that adds few crossings.
 //!
-//! Used last of all that orders the ranks, once it is known where things stand across: a search that
-//! counts nothing but crossings leads an arrow round the whole picture to save one.
+//! This is the last reordering pass, run once `across` coordinates are known. A search that counts
+//! only crossings will route an edge around the whole layout to save one.
 
 use std::rc::Rc;
 
@@ -12,12 +12,13 @@ use crate::layout::layered::order::search::MANY;
 use crate::layout::layered::order::sift::Sifter;
 use crate::layout::layered::place::across::Across;
 
-/// The way, in points, that is as bad as a crossing of two arrows: about two boxes.
+/// Edge length, in points, that costs as much as one crossing: about two nodes.
 const WORTH: f64 = 250.0;
 
-/// The layers with such arrows led another way; `None` where there are none.
+/// Returns the layers with long detours rerouted, or `None` if there are none.
 pub(crate) fn shorten(net: &Net, layers: &Layers, across: &Across) -> Option<Layers> {
-    // Where boxes stand by an earlier picture, arrows do as well; in a large graph nobody follows one.
+    // If a previous layout fixes the nodes, keep the edges too. In a large graph nobody traces a
+    // single edge.
     if net.previous.iter().any(Option::is_some) || layers.items.len() > MANY {
         return None;
     }
@@ -37,7 +38,7 @@ pub(crate) fn shorten(net: &Net, layers: &Layers, across: &Across) -> Option<Lay
     let cost = counter.cost(net, &layers, &places, u64::MAX);
     let mut sifter = Sifter::new(net, &layers, &gaps);
     sifter.resume(&mut layers, &mut places);
-    // Lists of blocks cannot say every order.
+    // Block lists cannot express every ordering.
     if counter.cost(net, &layers, &places, cost) > cost {
         return None;
     }
@@ -45,24 +46,25 @@ pub(crate) fn shorten(net: &Net, layers: &Layers, across: &Across) -> Option<Lay
     let mut has_moved = false;
     for arrow in far {
         let chain = layers.chains[arrow].clone();
-        for block in sifter.of_arrow(&layers, arrow) {
+        for block in sifter.edge_blocks(&layers, arrow) {
             has_moved |= sifter.straighten(&mut layers, &mut places, &mut at, (&chain, block));
         }
     }
     has_moved.then_some(layers)
 }
 
-/// How far a chain leads across.
+/// Returns the total `across` distance of a chain.
 fn way(chain: &[u32], at: &[f64]) -> f64 {
     let length = |pair: &[u32]| (at[pair[1] as usize] - at[pair[0] as usize]).abs();
     chain.windows(2).map(length).sum()
 }
 
 impl Sifter<'_> {
-    /// Moves a block of a chain to where its way and its crossings are least together; whether it did.
+    /// Moves a block of a chain to the position that minimizes length plus crossings; returns
+    /// whether it moved.
     ///
-    /// `at` says where everything stands across. Nothing makes room there for the block: that it is
-    /// led beside something is all that has to be known.
+    /// `at` holds the `across` coordinates. No space is made for the block, because only its
+    /// neighbour matters.
     fn straighten(
         &mut self,
         layers: &mut Layers,
@@ -70,7 +72,9 @@ impl Sifter<'_> {
         at: &mut [f64],
         (chain, (list, block)): (&[u32], (usize, u32)),
     ) -> bool {
-        let Some(home) = self.lists[list].iter().position(|it| *it == block) else { return false };
+        let Some(home) = self.lists[list].iter().position(|other| *other == block) else {
+            return false;
+        };
         let items = self.items.of(&self.blocks[block as usize]).to_vec();
         let own: Vec<f64> = items.iter().map(|item| at[*item as usize]).collect();
         let mut best = (way(chain, at), home, own.clone());
@@ -100,8 +104,8 @@ impl Sifter<'_> {
         best.1 != home
     }
 
-    /// The first or the last edge across of a block in the rank of an item; `None` where it has
-    /// nothing there.
+    /// Returns a block's lower or upper `across` bound in an item's rank; `None` if it has no item
+    /// there.
     fn edge(
         &self,
         layers: &Layers,
@@ -131,8 +135,9 @@ mod tests {
     use crate::layout::layered::place::{across, ends};
     use crate::layout::layered::rank::rank;
 
-    /// Box 0 calls `count` boxes in one rank, the last five of which call one more, which 0 calls too:
-    /// whether that arrow, led past all of them on the far side, is led back to the last ones.
+    /// Node 0 calls `count` nodes in one rank, the last five of which call one more node that 0
+    /// also calls. Returns whether that edge, initially routed past all of them on the far side,
+    /// moves next to the last ones.
     fn is_led_back(count: usize) -> bool {
         let last = count + 1;
         let sized = SizedBox { size: Size { width: 60.0, height: 60.0 }, ..SizedBox::default() };
@@ -145,7 +150,7 @@ mod tests {
         let net = &Net::parts(&graph, &Frame::new(&graph))[0];
         let ranking = rank(net);
         let mut layers = Layers::new(net, &ranking, &vec![false; net.arrows.len()]);
-        // The bend is made last; it comes to stand first.
+        // The dummy node is created last; move it to the front.
         layers.ranks[1].rotate_right(1);
         let offsets = ends::offsets(net, &ranking, &layers);
         let across = across::place(net, &layers, &offsets, 16.0);
@@ -154,12 +159,12 @@ mod tests {
     }
 
     #[test]
-    fn an_arrow_that_goes_round_everything_is_led_back() {
+    fn a_long_detour_is_shortened() {
         assert!(is_led_back(12));
     }
 
     #[test]
-    fn an_arrow_that_goes_round_little_stays() {
+    fn a_short_detour_is_kept() {
         assert!(!is_led_back(5));
     }
 }

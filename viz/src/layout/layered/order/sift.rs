@@ -1,10 +1,10 @@
-//! Moves whole arrows, boxes and clusters past each other where that saves crossings.
+//! Global sifting: moves whole edges, nodes and clusters past each other to reduce crossings.
 //!
-//! Used by `order` beside its sweeps. Here the order is one list for each cluster: of its boxes, of
-//! the arrows that pass through it, each as one block over all its ranks, and of its child clusters.
-//! Every block is tried at every place of its list (global sifting: Bachmaier, Brandenburg, Brunner,
-//! Hübner, *Global k-Level Crossing Reduction*, 2011, with nested lists). An arrow then stays on one
-//! side of a cluster by itself, and two clusters stand in one order in all ranks.
+//! Used by `order` in addition to its sweeps. The ordering is one list per cluster, holding its
+//! nodes, its child clusters and the edges that pass through it, each edge as one block across all
+//! its ranks. Every block is tried at every position in its list (Bachmaier, Brandenburg, Brunner,
+//! Hübner, *Global k-Level Crossing Reduction*, 2011, extended to nested lists). By construction,
+//! an edge stays on one side of a cluster, and two clusters have the same order in all ranks.
 
 use std::rc::Rc;
 
@@ -14,28 +14,27 @@ use crate::layout::layered::order::blocks::{Block, Items};
 use crate::layout::layered::order::crossings::Gaps;
 use crate::layout::layered::order::tangles::Tangles;
 
-/// What a crossing counts against two blocks that stand against their wishes.
-pub(crate) const WISHES: i64 = 1 << 20;
+/// Weight of a crossing relative to one inversion against the input order.
+pub(crate) const CROSSING_WEIGHT: i64 = 1 << 20;
 
-/// The blocks of a part.
+/// Sifting state: the blocks of a component.
 pub(crate) struct Sifter<'a> {
     pub(crate) net: &'a Net,
     pub(crate) blocks: Vec<Block>,
     pub(crate) items: Items,
-    /// First rank of each block, and the one behind its last.
+    /// Rank range of each block: first rank, and one past the last.
     pub(crate) spans: Vec<(u32, u32)>,
-    /// The block that each item is of, in the list of its innermost cluster.
+    /// Each item's block, in the list of its innermost cluster.
     pub(crate) block_of: Vec<u32>,
-    /// The block that the first cluster is.
+    /// Block index of the first cluster.
     pub(crate) first_cluster: u32,
     pub(crate) gaps: Rc<Gaps>,
     pub(crate) tangles: Tangles,
-    /// For each cluster, and last for the whole, the blocks in it.
+    /// The ordered blocks of each cluster, and finally of the root.
     pub(crate) lists: Vec<Vec<u32>>,
     pub(crate) near: [Vec<u32>; 2],
     pub(crate) work: u64,
-    /// Where each block would stand if only the order of the input counted; empty while that does
-    /// not count.
+    /// Each block's input-order key; empty while input order is ignored.
     pub(crate) wishes: Vec<usize>,
 }
 
@@ -55,15 +54,15 @@ impl<'a> Sifter<'a> {
             work: 0,
             wishes: Vec::new(),
         };
-        // Pieces of one arrow in neighbouring ranks and the same cluster are one block.
+        // An edge's dummy nodes in adjacent ranks and the same cluster form one block.
         let mut open: Vec<Option<u32>> = vec![None; net.arrows.len()];
         for (index, item) in layers.items.iter().enumerate() {
             let arrow = match item.kind {
-                Kind::Bend(arrow) | Kind::Label(arrow) => Some(arrow),
-                Kind::Box(_) | Kind::Holder => None,
+                Kind::Dummy(arrow) | Kind::Label(arrow) => Some(arrow),
+                Kind::Box(_) | Kind::Placeholder => None,
             };
             let known = arrow.and_then(|arrow| open[arrow]).filter(|block| {
-                // Pieces of an arrow are made one behind the other.
+                // An edge's dummy nodes are created consecutively.
                 let is_next = sifter.blocks[*block as usize].end == item.rank;
                 is_next && layers.items[index - 1].cluster == item.cluster
             });
@@ -81,7 +80,7 @@ impl<'a> Sifter<'a> {
             let span = layers.spans[index];
             sifter.add(cluster.parent, Some(index), (span.first, span.last + 1));
         }
-        sifter.items = Items::of_blocks(net, layers, &mut sifter.blocks, &sifter.block_of, first);
+        sifter.items = Items::from_blocks(net, layers, &mut sifter.blocks, &sifter.block_of, first);
         let span = |block: &Block| (block.first as u32, block.end as u32);
         sifter.spans = sifter.blocks.iter().map(span).collect();
         sifter
@@ -124,7 +123,7 @@ impl<'a> Sifter<'a> {
         self.blocks.iter().map(mean).collect()
     }
 
-    /// Orders the ranks as the lists say.
+    /// Applies the list order to the ranks.
     pub(crate) fn write(&self, layers: &mut Layers, places: &mut [u32]) {
         layers.ranks.iter_mut().for_each(Vec::clear);
         let mut open: Vec<(usize, usize)> = vec![(self.net.clusters.len(), 0)];
@@ -147,7 +146,7 @@ impl<'a> Sifter<'a> {
         }
     }
 
-    /// Sifts every block, round by round, until nothing helps or `limit` is used up.
+    /// Sifts every block, in rounds, until convergence or until `limit` is exhausted.
     pub(crate) fn run(&mut self, layers: &mut Layers, places: &mut [u32], limit: u64) {
         for _ in 0..12 {
             let mut gained = 0;
@@ -171,7 +170,7 @@ impl<'a> Sifter<'a> {
         }
     }
 
-    /// Whether moving the block may save anything.
+    /// Whether moving the block could reduce the cost.
     pub(crate) fn is_tangled(&self, block: u32) -> bool {
         let block = &self.blocks[block as usize];
         match block.cluster {
@@ -180,20 +179,20 @@ impl<'a> Sifter<'a> {
         }
     }
 
-    /// Sifts the blocks of one arrow only.
+    /// Sifts the blocks of one edge only.
     pub(crate) fn run_arrow(&mut self, layers: &mut Layers, places: &mut [u32], arrow: usize) {
-        for (list, block) in self.of_arrow(layers, arrow) {
+        for (list, block) in self.edge_blocks(layers, arrow) {
             self.sift(layers, places, list, block);
         }
     }
 
-    /// The blocks of one arrow, with the lists that they are in.
-    pub(crate) fn of_arrow(&self, layers: &Layers, arrow: usize) -> Vec<(usize, u32)> {
-        let of_arrow = |item: &&u32| {
+    /// Returns the blocks of one edge, with their lists.
+    pub(crate) fn edge_blocks(&self, layers: &Layers, arrow: usize) -> Vec<(usize, u32)> {
+        let edge_blocks = |item: &&u32| {
             matches!(layers.items[**item as usize].kind,
-                Kind::Bend(of) | Kind::Label(of) if of == arrow)
+                Kind::Dummy(of) | Kind::Label(of) if of == arrow)
         };
-        let items = layers.chains[arrow].iter().filter(of_arrow);
+        let items = layers.chains[arrow].iter().filter(edge_blocks);
         let list = |item: &u32| layers.items[*item as usize].cluster;
         let mut blocks: Vec<(usize, u32)> = items
             .map(|item| {
@@ -205,7 +204,7 @@ impl<'a> Sifter<'a> {
         blocks
     }
 
-    /// Moves one block to its best place; returns what that saves, a crossing being [`WISHES`].
+    /// Moves one block to its best position; returns the gain, with a crossing worth [`CROSSING_WEIGHT`].
     pub(crate) fn sift(
         &mut self,
         layers: &mut Layers,
@@ -213,14 +212,16 @@ impl<'a> Sifter<'a> {
         list: usize,
         block: u32,
     ) -> i64 {
-        let Some(home) = self.lists[list].iter().position(|it| *it == block) else { return 0 };
+        let Some(home) = self.lists[list].iter().position(|other| *other == block) else {
+            return 0;
+        };
         let count = self.lists[list].len();
         let (mut best, mut best_at) = (0, home);
         let mut at = home;
-        // To the nearer end first: less to walk.
+        // Go to the nearer end first, which takes fewer swaps.
         let ways: [isize; 2] = if home * 2 < count { [-1, 1] } else { [1, -1] };
         for way in ways {
-            // What it costs to go back is known.
+            // The cost of the return trip is already known.
             self.carry(layers, places, list, (at, home));
             at = home;
             let mut gain = 0;
@@ -230,9 +231,9 @@ impl<'a> Sifter<'a> {
                     break;
                 }
                 gain += self.wish(list, at, next as usize);
-                gain += self.exchange(layers, places, list, at, next as usize) * WISHES;
+                gain += self.exchange(layers, places, list, at, next as usize) * CROSSING_WEIGHT;
                 at = next as usize;
-                // Of equal places the nearest to home is taken, so that nothing moves for nothing.
+                // On a tie, prefer the position nearest to the original, to avoid needless moves.
                 let is_nearer = at.abs_diff(home) < best_at.abs_diff(home);
                 if gain > best || (gain == best && best > 0 && is_nearer) {
                     (best, best_at) = (gain, at);

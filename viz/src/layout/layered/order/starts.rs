@@ -1,5 +1,5 @@
-//! Where items want to stand: by their neighbours, by a walk along the arrows, by the order of the
-//! input, or by an earlier picture.
+//! Sort keys for orderings: by neighbour positions, graph traversal, input order or a previous
+//! layout.
 //!
 //! Used by `search`.
 
@@ -7,14 +7,15 @@ use crate::layout::layered::layers::{Kind, Layers};
 use crate::layout::layered::net::Net;
 use crate::layout::layered::order::crossings::value;
 
-/// Which way of putting an item among its neighbours.
+/// The heuristic that positions an item relative to its neighbours.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rule {
     Median,
     Mean,
 }
 
-/// Where the neighbours of an item in the rank before stand; `None` without any.
+/// Returns the median or barycentre of an item's neighbours in the previous rank; `None` without
+/// any.
 pub(crate) fn wanted(
     layers: &Layers,
     places: &[u32],
@@ -43,7 +44,7 @@ pub(crate) fn wanted(
             if count % 2 == 1 {
                 return Some(all[middle]);
             }
-            // Between the two middle ones, nearer to the side where neighbours are closer.
+            // Weighted median: between the two middle values, biased to the denser side.
             let (left, right) = (all[middle - 1] - all[0], all[count - 1] - all[middle]);
             let sum = left + right;
             let share = if sum > 0.0 { left / sum } else { 0.5 };
@@ -52,7 +53,7 @@ pub(crate) fn wanted(
     }
 }
 
-/// Keys by a depth-first walk along the arrows, or against them.
+/// Returns keys from a depth-first search along or against the edges.
 pub(crate) fn depth_first(layers: &Layers, is_forward: bool) -> Vec<f64> {
     let mut keys = vec![f64::NAN; layers.items.len()];
     let mut next = 0.0;
@@ -77,18 +78,18 @@ pub(crate) fn depth_first(layers: &Layers, is_forward: bool) -> Vec<f64> {
     keys
 }
 
-/// Keys by where boxes were in an earlier picture.
+/// Returns keys from the node positions of a previous layout.
 pub(crate) fn previous(net: &Net, layers: &Layers) -> Vec<f64> {
     by_boxes(net, layers, |node| net.previous[node])
 }
 
-/// Keys by the order of the input.
+/// Returns keys from the input order.
 pub(crate) fn input(net: &Net, layers: &Layers) -> Vec<f64> {
     by_boxes(net, layers, |node| Some(node as f64))
 }
 
-/// Keys of boxes as `of` says, of bends between those of their ends. Boxes that it does not know
-/// stand at the mean of their neighbours that it does.
+/// Returns keys from `of` for nodes, interpolated between endpoints for dummy nodes. A node without
+/// a key gets the mean of its neighbours that have one.
 fn by_boxes(net: &Net, layers: &Layers, of: impl Fn(usize) -> Option<f64>) -> Vec<f64> {
     let mut known: Vec<Option<f64>> = (0..net.nodes.len()).map(&of).collect();
     for _ in 0..3 {
@@ -116,8 +117,8 @@ fn by_boxes(net: &Net, layers: &Layers, of: impl Fn(usize) -> Option<f64>) -> Ve
         .iter()
         .map(|item| match item.kind {
             Kind::Box(node) => key(node),
-            Kind::Bend(arrow) | Kind::Label(arrow) => between(arrow, item.rank),
-            Kind::Holder => 0.0,
+            Kind::Dummy(arrow) | Kind::Label(arrow) => between(arrow, item.rank),
+            Kind::Placeholder => 0.0,
         })
         .collect()
 }

@@ -1,7 +1,8 @@
-//! Exchanges neighbours in a rank as long as that saves crossings.
+//! Adjacent-exchange (transpose) heuristic: swaps neighbours in a rank while that reduces
+//! crossings.
 //!
-//! Used by `order` after each sweep. What is exchanged are two items of one cluster, or an item and
-//! a whole cluster beside it; two clusters never, because their order runs through all their ranks.
+//! Used by `order` after each sweep. It swaps two items of one cluster, or an item and an adjacent
+//! cluster. It never swaps two clusters, because their order must agree across all their ranks.
 
 use std::rc::Rc;
 
@@ -12,7 +13,7 @@ use crate::layout::layered::order::crossings::{CUT_COST, Gaps};
 /// Rounds over all ranks.
 const ROUNDS: usize = 10;
 
-/// The exchanges of one part.
+/// Adjacent-swap state for one component.
 pub(crate) struct Swaps<'a> {
     net: &'a Net,
     gaps: Rc<Gaps>,
@@ -35,10 +36,9 @@ impl<'a> Swaps<'a> {
         Swaps { net, gaps: Rc::clone(gaps), work: 0, least: 1, near }
     }
 
-    /// Exchanges until nothing helps or `limit` is used up; returns the work done.
+    /// Swaps until convergence or until `limit` is exhausted; returns the work done.
     ///
-    /// With `moves_equal`, first every exchange is made that costs nothing, which may open a way to
-    /// others.
+    /// With `moves_equal`, all zero-cost swaps are made first, which may enable further ones.
     pub(crate) fn run(
         &mut self,
         layers: &mut Layers,
@@ -121,7 +121,7 @@ impl<'a> Swaps<'a> {
         }
     }
 
-    /// How much is saved by exchanging `a` and `b`.
+    /// Returns the gain from swapping `a` and `b`.
     fn gain(&mut self, layers: &Layers, places: &[u32], rank: usize, a: Run, b: Run) -> i64 {
         let mut gain = 0;
         for first in a.from..a.upto {
@@ -144,15 +144,15 @@ impl<'a> Swaps<'a> {
         }
     }
 
-    /// Crossings of two items' links on one side: now, less those after an exchange.
+    /// Returns the crossings of two items' links on one side, minus those after a swap.
     fn pair(&mut self, places: &[u32], pair: [u32; 2], is_out: bool) -> i64 {
         let [a, b] = pair.map(|item| self.gaps.far(item, is_out));
         self.work += (a.len() + b.len()) as u64;
         self.gaps.exchanged(places, [a, b], &mut self.near)
     }
 
-    /// What is saved where `item` changes to the other side of `cluster`: links that stay on one
-    /// side of it in the ranks that it spans can be drawn.
+    /// Returns the gain from moving `item` to the other side of `cluster`. A link avoids a cut if
+    /// it stays on one side in all ranks that the cluster spans.
     fn cuts(
         &self,
         layers: &Layers,

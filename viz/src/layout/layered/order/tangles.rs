@@ -1,23 +1,23 @@
-//! Which items have a link that crosses another, or that would cut through a cluster.
+//! Finds the items with a link that crosses another link or cuts through a cluster.
 //!
-//! Used by `sift`: moving a block of which no link does either cannot save anything, and in most
-//! charts that is most of them.
+//! Used by `sift` for pruning: moving a block without such a link cannot reduce the cost, and in
+//! most charts most blocks have none.
 
 use crate::layout::layered::layers::Layers;
 use crate::layout::layered::net::Net;
 use crate::layout::layered::order::crossings::{Gaps, value};
 
-/// What is tangled in one order.
+/// The items and clusters involved in crossings or cuts in one ordering.
 #[derive(Debug, Default)]
 pub(crate) struct Tangles {
     items: Vec<bool>,
-    /// Clusters with such an item in them, or in whose way a link is.
+    /// Clusters that contain such an item or are cut by a link.
     clusters: Vec<bool>,
     ends: Vec<(u32, u32, u32)>,
 }
 
 impl Tangles {
-    /// Finds them anew.
+    /// Recomputes the sets.
     pub(crate) fn find(&mut self, net: &Net, layers: &Layers, (gaps, places): (&Gaps, &[u32])) {
         self.items.clear();
         self.items.resize(layers.items.len(), false);
@@ -51,7 +51,7 @@ impl Tangles {
             (at(0), at(1), *id)
         }));
         ends.sort_unstable();
-        // The farthest end of all that begin before, then the nearest of all that begin behind.
+        // Prefix maximum of the endpoints of earlier links, then suffix minimum of later ones.
         let mut far = 0;
         for group in ends.chunk_by(|a, b| a.0 == b.0) {
             for (_, end, link) in group {
@@ -59,7 +59,7 @@ impl Tangles {
                     self.mark(layers, *link);
                 }
             }
-            far = far.max(group.iter().map(|it| it.1).max().unwrap_or(0));
+            far = far.max(group.iter().map(|link| link.1).max().unwrap_or(0));
         }
         let mut near = u32::MAX;
         for group in ends.chunk_by(|a, b| a.0 == b.0).rev() {
@@ -68,7 +68,7 @@ impl Tangles {
                     self.mark(layers, *link);
                 }
             }
-            near = near.min(group.iter().map(|it| it.1).min().unwrap_or(u32::MAX));
+            near = near.min(group.iter().map(|link| link.1).min().unwrap_or(u32::MAX));
         }
         self.ends = ends;
     }
@@ -93,7 +93,8 @@ mod tests {
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::rank::rank;
 
-    /// The boxes and clusters that are tangled, boxes of a rank in the order of their numbers.
+    /// Returns the nodes and clusters with crossings or cuts, with each rank ordered by node
+    /// number.
     fn tangled(boxes: usize, inside: &[usize], arrows: &[(usize, usize)]) -> (Vec<u32>, bool) {
         let every = vec![SizedBox::default(); boxes];
         let mut graph = SizedGraph { boxes: every, ..SizedGraph::default() };
@@ -120,15 +121,15 @@ mod tests {
     }
 
     #[test]
-    fn what_crosses_is_found_and_nothing_else() {
+    fn exactly_the_crossing_items_are_found() {
         let crossing = [(0, 3), (1, 2), (0, 2), (1, 4)];
         assert_eq!(tangled(5, &[], &crossing), (vec![0, 1, 2, 3], false));
         assert_eq!(tangled(4, &[], &[(0, 2), (1, 3), (0, 3)]), (vec![], false));
     }
 
     #[test]
-    fn what_would_cut_through_a_cluster_is_found() {
-        // The arrow from 0 to 3 begins before the cluster of 1 and 2 and ends behind it.
+    fn cluster_cuts_are_found() {
+        // The edge from 0 to 3 starts before the cluster of 1 and 2 and ends after it.
         assert_eq!(tangled(4, &[1, 2], &[(0, 2), (0, 3), (1, 3)]), (vec![0, 3], true));
         assert_eq!(tangled(4, &[1, 3], &[(0, 2), (0, 3), (1, 3)]), (vec![], false));
     }

@@ -1,36 +1,37 @@
-//! Places across the ranks: boxes, bends and the borders of clusters, in one network simplex.
+//! Coordinate assignment within ranks: positions nodes, dummy nodes and cluster borders with one
+//! network simplex run.
 //!
-//! Eighth step of the layered layout. Neighbours in a rank keep apart, clusters keep around what is
-//! theirs and apart from what is not, and long arrows are pulled straight (Gansner et al. 1993,
-//! section 4.2, with cluster borders as nodes of the same problem).
+//! Step 8 of the layered layout. Constraints separate neighbours in a rank and make each cluster
+//! enclose its members and exclude everything else; weights straighten long edges (Gansner et al.
+//! 1993, section 4.2, with cluster borders as additional nodes of the auxiliary graph).
 
 use crate::layout::layered::layers::{ARROW_GAP, Item, Kind, Layers, Link};
 use crate::layout::layered::net::Net;
 use crate::layout::layered::place::relax;
 use crate::layout::layered::simplex::{self, Arc};
 
-/// Units of the simplex in a point.
+/// Simplex units per point.
 pub(crate) const SCALE: f64 = 2.0;
-/// Room between a cluster and what stands beside it.
+/// Gap between a cluster and its neighbour, in points.
 const CLUSTER_GAP: f64 = 12.0;
-/// Room between an arrow that passes and a box.
+/// Gap between a passing edge and a node, in points.
 const PASS_GAP: f64 = 8.0;
 /// Cost of making a cluster larger across, per point.
 const CLUSTER_WEIGHT: i64 = 3;
-/// Work that the network simplex may do: pivots times nodes.
+/// Work budget of the network simplex: pivots times nodes.
 const WORK: usize = 400_000_000;
 
-/// Places across.
+/// Coordinates on the `across` axis.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Across {
-    /// Middle of each item.
+    /// Centre of each item.
     pub(crate) items: Vec<f64>,
-    /// First and last edge of each cluster.
+    /// Lower and upper bound of each cluster.
     pub(crate) clusters: Vec<(f64, f64)>,
 }
 
 impl Across {
-    /// How far all links lead across, together.
+    /// Returns the total `across` distance of all links.
     pub(crate) fn stretch(&self, layers: &Layers, offsets: &[[f64; 2]]) -> f64 {
         let length = |(link, offset): (&Link, &[f64; 2])| {
             let [from, to] = [0, 1].map(|end| self.items[link.ends[end] as usize] + offset[end]);
@@ -40,7 +41,7 @@ impl Across {
     }
 }
 
-/// Places everything across; `box_gap` is the room between boxes, in points.
+/// Assigns `across` coordinates; `box_gap` is the node separation, in points.
 pub(crate) fn place(net: &Net, layers: &Layers, offsets: &[[f64; 2]], box_gap: f64) -> Across {
     let mut arcs = Arcs { arcs: Vec::new(), net, layers, box_gap };
     let items = layers.items.len();
@@ -54,7 +55,7 @@ pub(crate) fn place(net: &Net, layers: &Layers, offsets: &[[f64; 2]], box_gap: f
             continue;
         }
         let shift = units(offsets[index][0] - offsets[index][1]);
-        // A node below both ends: what it costs is how far apart they are.
+        // An auxiliary node below both endpoints, whose cost is their distance.
         let below = nodes as u32;
         nodes += 1;
         let least = [(-shift).max(0), shift.max(0)];
@@ -76,19 +77,19 @@ pub(crate) fn place(net: &Net, layers: &Layers, offsets: &[[f64; 2]], box_gap: f
     }
 }
 
-/// Makes those of equally good places the best that have boxes first across: a node before all
-/// others holds them by arcs that together weigh less than anything else. Otherwise the way to the
-/// answer would choose, and the same part of two pictures might look different.
+/// Breaks ties in favour of the smallest `across` coordinates: a source node pulls on all nodes
+/// with arcs whose total weight is below any other. Otherwise the pivot sequence would decide, and
+/// the same component could look different in two charts.
 fn first_of_equals(net: &Net, arcs: &mut Vec<Arc>, start: &mut Vec<i64>) {
     let heavier = net.nodes.len() as i64 + 1;
     arcs.iter_mut().for_each(|arc| arc.weight *= heavier);
     let first = start.len() as u32;
-    // Boxes are the first items.
+    // Nodes are the first items.
     arcs.extend((0..net.nodes.len() as u32).map(|to| Arc { from: first, to, least: 0, weight: 1 }));
     start.push(start.iter().copied().min().unwrap_or(0));
 }
 
-/// Points as units, rounded up so that nothing comes too near.
+/// Converts points to simplex units, rounding up to preserve minimum gaps.
 fn units(points: f64) -> i64 {
     (points * SCALE).ceil() as i64
 }
@@ -110,7 +111,8 @@ impl Arcs<'_> {
         self.layers.items.len() + 2 * cluster + usize::from(is_last)
     }
 
-    /// Neighbours in each rank keep apart: themselves, or the borders of clusters between them.
+    /// Adds separation constraints between neighbours in each rank, or the cluster borders between
+    /// them.
     fn ranks(&mut self) {
         for rank in &self.layers.ranks {
             let mut before: Option<u32> = None;
@@ -147,7 +149,8 @@ impl Arcs<'_> {
         self.keep(from, to, edge + gap + other);
     }
 
-    /// Borders of the clusters that end behind `id`, up to `outer`: the outermost of them.
+    /// Constrains the borders of the clusters that end after `id`, up to `outer`; returns the
+    /// outermost.
     fn close(&mut self, id: u32, outer: Option<usize>) -> Option<(usize, f64)> {
         let item = &self.layers.items[id as usize];
         let mut inner = (id as usize, item.after);
@@ -161,7 +164,7 @@ impl Arcs<'_> {
         found
     }
 
-    /// Borders of the clusters that begin before `id`.
+    /// Constrains the borders of the clusters that start before `id`.
     fn open(&mut self, id: u32, outer: Option<usize>) -> Option<(usize, f64)> {
         let item = &self.layers.items[id as usize];
         let mut inner = (id as usize, item.before);
@@ -175,7 +178,7 @@ impl Arcs<'_> {
         found
     }
 
-    /// Clusters take the room that they need at least, and no more than they must.
+    /// Gives each cluster its minimum size and penalizes any excess.
     fn clusters(&mut self) {
         for (index, cluster) in self.net.clusters.iter().enumerate() {
             let (first, last) = (self.border(index, false), self.border(index, true));
@@ -193,7 +196,8 @@ impl Arcs<'_> {
         }
     }
 
-    /// The first item across by which an arrow comes into a cluster from the rank before it.
+    /// Returns the first item, in `across` order, at which an edge enters a cluster from the
+    /// previous rank.
     fn entry(&self, cluster: usize) -> Option<u32> {
         let rank = self.layers.ranks.get(self.layers.spans[cluster].first)?;
         let is_in = |id: u32| self.net.is_in(self.layers.items[id as usize].cluster, cluster);
@@ -212,7 +216,7 @@ impl Arcs<'_> {
         }
     }
 
-    /// What a point of a link across costs: the longer the arrow, the straighter it is.
+    /// Returns a link's cost per point of `across` distance. Longer edges are kept straighter.
     fn weight(&self, arrow: usize, ends: [u32; 2]) -> i64 {
         let boxes = ends.iter().filter(|end| self.layers.is_box(**end)).count();
         let straight = match boxes {
@@ -221,12 +225,12 @@ impl Arcs<'_> {
             _ => 1.0,
         };
         let weight = self.net.arrows[arrow].hints.weight.clamp(0.0, 1000.0);
-        // Even an arrow of no weight should not wander.
+        // Even a zero-weight edge should stay reasonably straight.
         ((weight.max(0.1) * straight * 2.0).round() as i64).max(1)
     }
 }
 
-/// Whether an item is but an arrow or a holder passing.
+/// Whether an item is only a dummy node or a placeholder.
 fn is_thin(item: &Item) -> bool {
-    matches!(item.kind, Kind::Bend(_) | Kind::Holder)
+    matches!(item.kind, Kind::Dummy(_) | Kind::Placeholder)
 }

@@ -1,34 +1,35 @@
-//! Places along the reading direction: where each rank begins, and where each box stands in it.
+//! Coordinate assignment along the rank direction: the offset of each rank, and of each node within
+//! it.
 //!
-//! Ninth step of the layered layout. Ranks are as wide as their widest box; between them is room for
-//! the borders of clusters that end and begin there. A box that is only called stands at the front
-//! of its rank and one that only calls at its back: their arrows are as short as can be.
+//! Step 9 of the layered layout. A rank is as wide as its widest node, and the gaps between ranks
+//! leave space for the borders of clusters that start or end there. A sink is aligned to the front
+//! of its rank and a source to the back, which minimizes their edge lengths.
 
 use crate::layout::layered::layers::{Kind, Layers};
 use crate::layout::layered::net::Net;
 
-/// Room between a cluster's border and the next rank.
+/// Gap between a cluster's border and the next rank, in points.
 const BORDER_GAP: f64 = 10.0;
 
-/// Places along.
+/// Coordinates on the `along` axis.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Along {
-    /// First and last edge of each rank.
+    /// Start and end of each rank.
     pub(crate) ranks: Vec<(f64, f64)>,
-    /// First and last edge of each item.
+    /// Start and end of each item.
     pub(crate) items: Vec<(f64, f64)>,
-    /// First and last edge of each cluster.
+    /// Start and end of each cluster.
     pub(crate) clusters: Vec<(f64, f64)>,
-    /// The part of the gap behind each rank that neither boxes nor borders reach into.
+    /// The part of the gap after each rank that is free of nodes and borders.
     pub(crate) gaps: Vec<(f64, f64)>,
 }
 
-/// Places everything along; `rank_gap` is the room between ranks, in points.
+/// Assigns `along` coordinates; `rank_gap` is the rank separation, in points.
 pub(crate) fn place(net: &Net, layers: &Layers, rank_gap: f64) -> Along {
     let count = layers.ranks.len();
     let fronts = fronts(net, layers);
     let has_labels = layers.items.iter().any(|item| matches!(item.kind, Kind::Label(_)));
-    // With labels every other rank holds labels alone: both gaps beside it make one.
+    // With labels, every other rank holds only labels, so its two gaps count as one.
     let rank_gap = if has_labels { rank_gap * 0.55 } else { rank_gap };
     let none = (f64::INFINITY, f64::NEG_INFINITY);
     let mut inner = vec![none; net.clusters.len()];
@@ -56,7 +57,7 @@ pub(crate) fn place(net: &Net, layers: &Layers, rank_gap: f64) -> Along {
                 inner[cluster] = (known.0.min(place.0), known.1.max(place.1));
             }
         }
-        // Inner clusters come first in the list: outer ones reach round them.
+        // Inner clusters come first in the list; outer ones extend around them.
         let mut reach = upto;
         for cluster in &ends[rank] {
             let pads = &net.clusters[*cluster].pads;
@@ -77,7 +78,7 @@ pub(crate) fn place(net: &Net, layers: &Layers, rank_gap: f64) -> Along {
     along
 }
 
-/// Where an item stands within its rank: as near as can be to where most of its arrows lead.
+/// Aligns an item within its rank, towards the side where most of its edges lead.
 fn within(layers: &Layers, index: u32, (from, upto): (f64, f64)) -> (f64, f64) {
     let item = &layers.items[index as usize];
     let room = (upto - from - item.along).max(0.0);
@@ -86,7 +87,7 @@ fn within(layers: &Layers, index: u32, (from, upto): (f64, f64)) -> (f64, f64) {
     let share = match item.kind {
         Kind::Box(_) if out == 0 && into > 0 => 0.0,
         Kind::Box(_) if into == 0 && out > 0 => 1.0,
-        Kind::Box(_) | Kind::Bend(_) | Kind::Label(_) | Kind::Holder => {
+        Kind::Box(_) | Kind::Dummy(_) | Kind::Label(_) | Kind::Placeholder => {
             0.5 + (out as f64 - into as f64).clamp(-2.0, 2.0) * 0.125
         }
     };
@@ -94,7 +95,7 @@ fn within(layers: &Layers, index: u32, (from, upto): (f64, f64)) -> (f64, f64) {
     (front, front + item.along)
 }
 
-/// How much room the borders of clusters need before each rank.
+/// Returns the space needed for cluster borders before each rank.
 fn fronts(net: &Net, layers: &Layers) -> Vec<f64> {
     let mut fronts = vec![0.0f64; layers.ranks.len()];
     for (index, span) in layers.spans.iter().enumerate() {

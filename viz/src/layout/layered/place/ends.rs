@@ -1,7 +1,7 @@
-//! Where arrows meet their boxes.
+//! Port assignment: the points where edges attach to their nodes.
 //!
-//! Seventh step of the layered layout. Arrows of one side of a box, or of one row of a record, are
-//! spread over it in the order of their other ends, so that they neither cross nor hide each other.
+//! Step 7 of the layered layout. The edges on one side of a node, or on one row of a record, are
+//! distributed in the order of their opposite endpoints, so that they neither cross nor overlap.
 
 use raftlens_tracer::sorting::Order as _;
 
@@ -11,12 +11,12 @@ use crate::layout::layered::net::{Net, NetArrow};
 use crate::layout::layered::order::crossings::value;
 use crate::layout::layered::rank::Ranking;
 
-/// Most room between two arrows that meet the same side.
+/// Maximum spacing between two edges on the same side, in points.
 const SPREAD: f64 = 7.0;
-/// Part of a side that arrows may use.
+/// Fraction of a side that edges may attach to.
 const USABLE: f64 = 0.72;
 
-/// For each link, how far from the middle of its two items it meets them, across.
+/// Returns each link's `across` offsets from the centres of its two items.
 pub(crate) fn offsets(net: &Net, ranking: &Ranking, layers: &Layers) -> Vec<[f64; 2]> {
     let places = layers.places();
     let mut offsets = vec![[0.0; 2]; layers.links.len()];
@@ -49,14 +49,15 @@ pub(crate) fn offsets(net: &Net, ranking: &Ranking, layers: &Layers) -> Vec<[f64
     offsets
 }
 
-/// The port of the link's arrow at the box that the link's `near` end is.
+/// Returns the port of the link's edge at the link's `near` endpoint.
 fn port_at(net: &Net, ranking: &Ranking, link: &Link, near: usize) -> Option<usize> {
     let arrow = &net.arrows[link.arrow as usize];
-    let is_tail = (near == 0) != ranking.turned[link.arrow as usize];
+    let is_tail = (near == 0) != ranking.reversed[link.arrow as usize];
     if is_tail { arrow.from_port } else { arrow.to_port }
 }
 
-/// The middle of where arrows meet a box, from its first edge across, and how far they may spread.
+/// Returns the centre of a node's attachment range, from its lower `across` bound, and the range's
+/// extent.
 pub(crate) fn meets(node: &Node, port: Option<usize>) -> (f64, f64) {
     match (port, node.anchor) {
         (Some(port), _) => {
@@ -68,14 +69,14 @@ pub(crate) fn meets(node: &Node, port: Option<usize>) -> (f64, f64) {
     }
 }
 
-/// Whether an arrow is asked to meet a box at a side that the ranks do not lead to.
+/// Whether an edge must attach to a side that does not face its other ranks.
 pub(crate) fn is_contrary(net: &Net, ranking: &Ranking, arrow: usize) -> bool {
     use crate::layout::layered::frame::End;
     let NetArrow { from, to, from_port, to_port, .. } = net.arrows[arrow];
     let side =
-        |node: usize, port: Option<usize>| port.and_then(|it| net.nodes[node].ports[it].side);
-    let turned = ranking.turned[arrow];
-    let (out, into) = if turned { (End::Front, End::Back) } else { (End::Back, End::Front) };
+        |node: usize, port: Option<usize>| port.and_then(|port| net.nodes[node].ports[port].side);
+    let reversed = ranking.reversed[arrow];
+    let (out, into) = if reversed { (End::Front, End::Back) } else { (End::Back, End::Front) };
     side(from, from_port).is_some_and(|asked| asked != out)
         || side(to, to_port).is_some_and(|asked| asked != into)
 }

@@ -1,4 +1,4 @@
-//! Where boxes stand: across the ranks, along the reading direction, and where arrows meet them.
+//! Coordinate assignment: node positions on both axes, and edge attachment points.
 
 pub(crate) mod across;
 pub(crate) mod along;

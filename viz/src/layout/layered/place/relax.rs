@@ -1,8 +1,8 @@
-//! A first answer for the places across: everything near its neighbours, nothing too near.
+//! Relaxation that computes an initial feasible solution for the `across` coordinates.
 //!
-//! Used by `across`, whose network simplex is done the sooner the better it begins. Passes over the
-//! constraints, from the first edge to the last and back, put each node where its neighbours in the
-//! other ranks are on average, as far as what was placed before it allows.
+//! Used by `across`, whose network simplex converges faster from a good start. Forward and backward
+//! passes over the constraints move each node to the mean of its neighbours in other ranks, as far
+//! as the nodes already placed allow.
 
 use crate::layout::layered::layers::Layers;
 use crate::layout::layered::place::across::SCALE;
@@ -11,8 +11,8 @@ use crate::layout::layered::simplex::Arc;
 /// Passes in each direction.
 const PASSES: usize = 8;
 
-/// Places that keep all of `arcs`; the first `nodes` nodes are the items, then a first and a last
-/// border for each cluster.
+/// Returns positions that satisfy all `arcs`. The first `nodes` nodes are the items, followed by
+/// two borders per cluster.
 pub(crate) fn start(layers: &Layers, offsets: &[[f64; 2]], arcs: &[Arc], nodes: usize) -> Vec<i64> {
     let items = layers.items.len();
     let mut near: Vec<Vec<(u32, i64)>> = vec![Vec::new(); nodes];
@@ -31,7 +31,7 @@ pub(crate) fn start(layers: &Layers, offsets: &[[f64; 2]], arcs: &[Arc], nodes: 
         let sum: i64 = list.iter().map(|(other, shift)| place[*other as usize] + shift).sum();
         (!list.is_empty()).then(|| sum / list.len() as i64)
     };
-    // Borders keep close to what is in them: the first one is pushed forwards, the last one back.
+    // Keep borders tight: push the first forwards and the last back.
     let is_border =
         |node: usize, is_last: bool| node >= items && (node - items) % 2 == usize::from(is_last);
     for pass in 0..=PASSES {
@@ -65,7 +65,7 @@ pub(crate) fn start(layers: &Layers, offsets: &[[f64; 2]], arcs: &[Arc], nodes: 
     place
 }
 
-/// For each node a list of others with a distance, packed.
+/// Flat adjacency lists, with a distance per entry.
 struct Lists {
     start: Vec<u32>,
     list: Vec<(u32, i64)>,
@@ -94,7 +94,7 @@ impl Lists {
     }
 }
 
-/// All nodes, each behind those that it must keep a distance from.
+/// Returns the nodes in topological order of the separation constraints.
 fn sorted(forward: &Lists, backward: &Lists, nodes: usize) -> Vec<u32> {
     let mut waits: Vec<usize> = (0..nodes).map(|node| forward.at(node).count()).collect();
     let mut order: Vec<u32> = (0..nodes as u32).filter(|node| waits[*node as usize] == 0).collect();

@@ -1,9 +1,9 @@
-//! Leads the arrows that ranks cannot lead: those within a rank, those to their own box, and those
-//! that must leave or meet a box at an odd side.
+//! Routes the edges that rank-based routing cannot handle: flat (same-rank) edges, self-loops, and
+//! edges that must attach to an unusual side of a node.
 //!
-//! Last step of the layered layout for a part, for few arrows. The way is the cheapest along corners
-//! of what stands in between (length plus a price for turns), found by A* on the visibility graph,
-//! whose lines are looked for only where the search comes by.
+//! The last step of the layered layout for a component; it applies to few edges. A* finds the
+//! cheapest path (length plus a bend penalty) in the visibility graph of obstacle corners. The
+//! visibility graph is built lazily, only where the search reaches.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
@@ -15,18 +15,19 @@ use crate::layout::layered::place::ends::meets;
 use crate::layout::layered::route::grid::{Grid, Obstacle};
 use crate::layout::layered::route::{Scene, inset};
 
-/// Room that a detour keeps from what it passes.
+/// Clearance between a detour and obstacles, in points.
 const CLEAR: f64 = 5.0;
-/// How far an arrow goes straight out of its box.
+/// Length of the straight stub where an edge leaves its node, in points.
 const STUB: f64 = 9.0;
-/// Price of one radian of turning, in points.
+/// Bend penalty per radian, in points.
 const TURN: f64 = 14.0;
-/// Boxes and clusters whose corners a way may turn at: few at first, more where that leaves none.
+/// Number of nearby nodes and clusters whose corners are candidate vertices: few at first, more if
+/// that finds no path.
 const NEAREST: [usize; 2] = [48, 160];
-/// Places that one search may settle.
+/// Maximum number of vertices that one search may settle.
 const SETTLED: usize = 3000;
 
-/// The search for detours in one part.
+/// The detour router for one component.
 pub(crate) struct Detours<'a> {
     scene: &'a Scene<'a>,
     boxes: Vec<Rect>,
@@ -44,8 +45,9 @@ impl<'a> Detours<'a> {
         };
         let boxes = (0..detours.boxes.len()).map(Obstacle::Box);
         let all = boxes.chain((0..detours.clusters.len()).map(Obstacle::Cluster));
-        // A stub ends at its box, hence the box as it is and not with room around it.
-        let rects: Vec<(Obstacle, Rect)> = all.map(|it| (it, detours.rect(it, -0.5))).collect();
+        // A stub ends at its node, so use the node's rectangle without clearance.
+        let rects: Vec<(Obstacle, Rect)> =
+            all.map(|obstacle| (obstacle, detours.rect(obstacle, -0.5))).collect();
         detours.grid = Grid::new(rects);
         detours
     }
@@ -63,7 +65,7 @@ impl<'a> Detours<'a> {
         }
     }
 
-    /// Leads the arrows `left` and writes their ways; returns those that found none.
+    /// Routes the edges in `left`; returns those for which no path was found.
     pub(crate) fn lead(&self, left: &[usize], placed: &mut Placed) -> Vec<usize> {
         let mut lost = Vec::new();
         let mut loops: HashMap<usize, usize> = HashMap::new();
@@ -72,9 +74,9 @@ impl<'a> Detours<'a> {
             placed.arrows[*index].points = if arrow.from == arrow.to {
                 let count = loops.entry(arrow.from).or_default();
                 *count += 1;
-                self.to_itself(*index, *count - 1)
+                self.self_loop(*index, *count - 1)
             } else {
-                // A side that is built in is not worth a line through something else.
+                // If the requested side is blocked, use another rather than cross an obstacle.
                 let found = self.way(*index, true).or_else(|| self.way(*index, false));
                 found.unwrap_or_else(|| {
                     lost.push(*index);
@@ -85,8 +87,8 @@ impl<'a> Detours<'a> {
         lost
     }
 
-    /// An arrow to its own box: under it, or beside its rows.
-    fn to_itself(&self, index: usize, before: usize) -> Vec<Point> {
+    /// Routes a self-loop, below its node or beside its rows.
+    fn self_loop(&self, index: usize, before: usize) -> Vec<Point> {
         let arrow = &self.scene.net.arrows[index];
         let (rect, node) = (&self.boxes[arrow.from], &self.scene.net.nodes[arrow.from]);
         if arrow.from_port != arrow.to_port {
@@ -112,7 +114,7 @@ impl<'a> Detours<'a> {
         ]
     }
 
-    /// Where an arrow may meet a box: the point on its edge and the point that it goes straight to.
+    /// Returns an edge's candidate attachments to a node: a border point and the end of its stub.
     fn gates(&self, node: usize, port: Option<usize>, as_asked: bool) -> Vec<(Point, Point)> {
         let (rect, sized) = (&self.boxes[node], &self.scene.net.nodes[node]);
         let mut sides = vec![End::Back, End::Front, End::Before, End::After];
@@ -120,7 +122,7 @@ impl<'a> Detours<'a> {
         if let Some(asked) = asked {
             sides = vec![asked];
         } else if !as_asked {
-            // Whatever side is open.
+            // Use any free side.
         } else if port.is_some_and(|port| !touches(sized, port)) || sized.anchor.is_some() {
             sides.truncate(2);
         }
@@ -128,7 +130,7 @@ impl<'a> Detours<'a> {
         sides.into_iter().map(|side| gate(rect, sized, port, side, stub)).collect()
     }
 
-    /// The cheapest way of an arrow, from and to the sides that are asked for or any.
+    /// Returns an edge's cheapest path, between the requested sides or any sides.
     fn way(&self, index: usize, as_asked: bool) -> Option<Vec<Point>> {
         let net = self.scene.net;
         let arrow = &net.arrows[index];
@@ -140,7 +142,7 @@ impl<'a> Detours<'a> {
         NEAREST.into_iter().find_map(|nearest| search.find(&starts, &ends, nearest))
     }
 
-    /// The straight line between two boxes, whatever it passes.
+    /// Returns the straight line between two nodes, ignoring obstacles.
     fn straight(&self, index: usize) -> Vec<Point> {
         let arrow = &self.scene.net.arrows[index];
         let (from, to) = (&self.boxes[arrow.from], &self.boxes[arrow.to]);
@@ -149,7 +151,7 @@ impl<'a> Detours<'a> {
     }
 }
 
-/// Whether a port is at both edges along, so that arrows can meet it from either.
+/// Whether a port spans the node's full `along` extent, so edges can attach from either side.
 fn touches(node: &Node, port: usize) -> bool {
     let port = &node.ports[port];
     port.along.0 < 1.0 && port.along.1 > node.along - 1.0 && port.across.0 < 1.0
@@ -173,7 +175,7 @@ fn gate(rect: &Rect, node: &Node, port: Option<usize>, side: End, stub: f64) -> 
     (point, Point { x: point.x + dx * stub, y: point.y + dy * stub })
 }
 
-/// Where the line from the middle of a box to another point leaves the box.
+/// Returns where the line from a node's centre to another point exits the node.
 fn edge(rect: &Rect, from: Point, to: Point) -> Point {
     let (dx, dy) = (to.x - from.x, to.y - from.y);
     let share = |half: f64, step: f64| if step.abs() > 1e-9 { half / step.abs() } else { 1.0 };
@@ -181,15 +183,15 @@ fn edge(rect: &Rect, from: Point, to: Point) -> Point {
     Point { x: from.x + dx * share, y: from.y + dy * share }
 }
 
-/// One search.
+/// One A* search.
 struct Search<'a> {
     detours: &'a Detours<'a>,
-    /// Clusters around either end, which may be passed.
+    /// Clusters around either endpoint, which the path may cross.
     own: Vec<usize>,
 }
 
 impl Search<'_> {
-    /// The cheapest way from one of `starts` to one of `ends`.
+    /// Returns the cheapest path from one of `starts` to one of `ends`.
     fn find(
         &self,
         starts: &[(Point, Point)],
@@ -197,7 +199,7 @@ impl Search<'_> {
         nearest: usize,
     ) -> Option<Vec<Point>> {
         let corners = self.corners(starts, ends, nearest);
-        // Places: stubs of the starts, stubs of the ends, then corners.
+        // Vertices: start stubs, end stubs, then corners.
         let mut places: Vec<Point> = starts.iter().chain(ends).map(|(_, stub)| *stub).collect();
         places.extend(&corners);
         let (first_end, first_corner) = (starts.len(), starts.len() + ends.len());
@@ -232,7 +234,7 @@ impl Search<'_> {
                 if is_done[next] {
                     continue;
                 }
-                // Most places cost too much for their distance alone.
+                // Distance alone rules out most vertices.
                 let mut price = cost[at] + distance(&places[at], &places[next]);
                 if price >= cost[next] {
                     continue;
@@ -254,7 +256,7 @@ impl Search<'_> {
         None
     }
 
-    /// Corners of the `nearest` things, the nearest to the straight way first.
+    /// Returns the corners of the `nearest` obstacles, closest to the straight line first.
     fn corners(
         &self,
         starts: &[(Point, Point)],
@@ -268,9 +270,9 @@ impl Search<'_> {
         let boxes = (0..detours.boxes.len()).map(Obstacle::Box);
         let clusters = (0..detours.clusters.len()).map(Obstacle::Cluster);
         let mut near: Vec<(f64, Rect)> = boxes
-            .chain(clusters.filter(|it| self.counts(*it)))
-            .map(|it| {
-                let rect = detours.rect(it, CLEAR + 2.0);
+            .chain(clusters.filter(|obstacle| self.counts(*obstacle)))
+            .map(|obstacle| {
+                let rect = detours.rect(obstacle, CLEAR + 2.0);
                 let middle = rect.center();
                 let far =
                     distance(a, &middle) + distance(b, &middle) - (rect.width + rect.height) / 2.0;
@@ -299,13 +301,13 @@ impl Search<'_> {
         }
     }
 
-    /// Whether a line meets nothing.
+    /// Whether a segment intersects no obstacle.
     fn is_free(&self, a: &Point, b: &Point) -> bool {
         self.detours.grid.passes(a, b, |obstacle| self.counts(obstacle))
     }
 }
 
-/// The way back from `at` to a start, turned round.
+/// Reconstructs the path from a start to `at`.
 fn unwind(
     at: usize,
     from: &[Option<usize>],
@@ -321,7 +323,7 @@ fn unwind(
     }
     points.push(starts[at].0);
     points.reverse();
-    // Points on a straight line turn nothing.
+    // Drop collinear points.
     let mut kept: Vec<Point> = Vec::with_capacity(points.len());
     for (index, point) in points.iter().enumerate() {
         let is_end = index == 0 || index + 1 == points.len();
@@ -335,12 +337,12 @@ fn unwind(
 }
 
 fn distance(a: &Point, b: &Point) -> f64 {
-    // No coordinate is so large that its square would be none: `hypot` would be right and slow.
+    // Coordinates are too small for their squares to overflow, so the slower `hypot` is not needed.
     let (dx, dy) = (a.x - b.x, a.y - b.y);
     (dx * dx + dy * dy).sqrt()
 }
 
-/// The angle by which a way turns at `b`, in radians.
+/// Returns the bend angle at `b`, in radians.
 pub(crate) fn turn(a: &Point, b: &Point, c: &Point) -> f64 {
     let (first, second) = ((b.x - a.x, b.y - a.y), (c.x - b.x, c.y - b.y));
     if first == (0.0, 0.0) || second == (0.0, 0.0) {
@@ -351,7 +353,7 @@ pub(crate) fn turn(a: &Point, b: &Point, c: &Point) -> f64 {
     cross.atan2(dot).abs()
 }
 
-/// A price that can be ordered.
+/// A totally ordered cost.
 #[derive(Clone, Copy, Debug, PartialEq)]
 struct Cost(f64);
 

@@ -1,15 +1,15 @@
-//! Rectangles in the cells of a grid, to find those that a line meets without looking at all of them.
+//! Uniform-grid spatial index for finding the rectangles that a segment intersects.
 //!
-//! Used by `detour`, which asks for some thousand lines in a large picture.
+//! Used by `detour`, which queries a few thousand segments in a large layout.
 
 use crate::layout::geometry::{Point, Rect};
 
-/// Side of a cell, at least.
+/// Minimum cell size, in points.
 const CELL: f64 = 96.0;
-/// Cells along either side, at most: a grid is never much larger than what is in it.
+/// Maximum cells per axis, so that a grid is never much larger than its contents.
 const MAX: f64 = 256.0;
 
-/// What a line may not meet.
+/// An obstacle that a segment must not intersect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Obstacle {
     Box(usize),
@@ -83,7 +83,7 @@ impl Grid {
             .collect()
     }
 
-    /// Whether a line meets none of the obstacles that count.
+    /// Whether a segment avoids all obstacles that `counts` accepts.
     pub(crate) fn passes(&self, a: &Point, b: &Point, counts: impl Fn(Obstacle) -> bool) -> bool {
         if self.rects.is_empty() {
             return true;
@@ -93,7 +93,7 @@ impl Grid {
         let reach = (a.y.min(b.y), a.y.max(b.y));
         let (first, last) = (self.column(a.x), self.column(b.x));
         for column in first..=last {
-            // The piece of the line in this column; outside of the grid nothing stands.
+            // Clip the segment to this column; there is nothing outside the grid.
             let left = self.origin.x + column as f64 * self.cell.0;
             let from = if column == first { a.y } else { a.y + (left - a.x) * slope };
             let upto = if column == last { b.y } else { a.y + (left + self.cell.0 - a.x) * slope };
@@ -140,9 +140,9 @@ fn meets_line(a: &Point, b: &Point, rect: &Rect) -> bool {
 mod tests {
     use super::*;
 
-    /// The grid finds what looking at every rectangle finds, for lines of every slope and beyond it.
+    /// The grid agrees with brute force, for segments of every slope and beyond its bounds.
     #[test]
-    fn a_grid_leaves_nothing_out() {
+    fn grid_matches_brute_force() {
         let mut state = 7u64;
         let mut draw = |most: f64| {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);

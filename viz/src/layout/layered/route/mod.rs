@@ -1,8 +1,8 @@
-//! Leads arrows from box to box, round everything that is not theirs.
+//! Edge routing around unrelated nodes and clusters.
 //!
-//! Tenth step of the layered layout. In each rank that an arrow passes, what stands before and
-//! behind it there bounds a door; the shortest way through all doors is the arrow. Other arrows
-//! between it and an obstacle keep their room, so that arrows round one corner run side by side.
+//! Step 10 of the layered layout. In each rank that an edge crosses, the obstacles on either side
+//! bound a portal; the route is the shortest path through all portals. Space is reserved for
+//! other edges between it and an obstacle, so edges around the same corner run in parallel.
 
 pub(crate) mod detour;
 pub(crate) mod funnel;
@@ -20,16 +20,16 @@ use crate::layout::layered::place::along::Along;
 use crate::layout::layered::place::ends;
 use crate::layout::layered::rank::Ranking;
 use crate::layout::layered::route::detour::Detours;
-use crate::layout::layered::route::funnel::{Door, shortest};
+use crate::layout::layered::route::funnel::{Portal, shortest};
 
-/// Room between an arrow and the obstacle that it passes, across and along.
+/// Clearance between an edge and an obstacle, in points: across, along.
 const CLEAR: (f64, f64) = (7.0, 3.0);
-/// Room between an arrow and the title of a cluster that it enters.
+/// Clearance between an edge and the title of a cluster that it enters, in points.
 const TITLE_CLEAR: f64 = 4.0;
-/// Obstacles looked at on either side of an arrow in one rank.
+/// Number of obstacles examined on either side of an edge in one rank.
 const LOOK: usize = 60;
 
-/// All that is known when arrows are led.
+/// The input of edge routing.
 pub(crate) struct Scene<'a> {
     pub(crate) net: &'a Net,
     pub(crate) ranking: &'a Ranking,
@@ -39,7 +39,7 @@ pub(crate) struct Scene<'a> {
     pub(crate) along: &'a Along,
 }
 
-/// Places boxes and clusters of a part, and leads its arrows.
+/// Positions the nodes and clusters of a component and routes its edges.
 pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
     let Scene { net, layers, across, along, .. } = scene;
     let rect = |(left, right): (f64, f64), (top, bottom): (f64, f64)| Rect {
@@ -72,12 +72,12 @@ pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
         match points.flatten() {
             Some(mut points) => {
                 if splines == Splines::Orthogonal {
-                    let turned = scene.ranking.turned[index];
-                    if turned {
+                    let reversed = scene.ranking.reversed[index];
+                    if reversed {
                         points.reverse();
                     }
-                    points = scene.squared(&points, &tracks, index);
-                    if turned {
+                    points = scene.orthogonal(&points, &tracks, index);
+                    if reversed {
                         points.reverse();
                     }
                 }
@@ -101,7 +101,7 @@ pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
     }
     if !left.is_empty() {
         for index in Detours::new(scene, &placed).lead(&left, &mut placed) {
-            // Rather by the ranks, at another side than asked for, than through something else.
+            // Prefer rank-based routing to a different side over crossing an obstacle.
             let arrow = &net.arrows[index];
             let ends = [arrow.from, arrow.to].map(|end| net.nodes[end].cluster);
             own.iter_mut().enumerate().for_each(|(cluster, own)| {
@@ -126,8 +126,8 @@ pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
 }
 
 impl Scene<'_> {
-    /// Whether the order of the ranks leads an arrow from one side of a foreign cluster to the other
-    /// where that stands in between.
+    /// Whether the ordering takes an edge from one side of an unrelated cluster to the other, with
+    /// the cluster in between.
     fn is_cut(&self, places: &[u32], fences: &[Vec<u32>], index: usize, own: &[bool]) -> bool {
         let chain = &self.layers.chains[index];
         let (Some(first), Some(last)) = (chain.first(), chain.last()) else { return false };
@@ -148,7 +148,7 @@ impl Scene<'_> {
         false
     }
 
-    /// The way of an arrow through the doors of its ranks, from its tail to its head.
+    /// Routes an edge through the portals of its ranks, from tail to head.
     fn through(
         &self,
         placed: &Placed,
@@ -179,20 +179,20 @@ impl Scene<'_> {
         };
         let (start, end) = (end(first, out, true), end(last, into, false));
         let passage = Passage { places, own, index, start, end };
-        // An arrow rather crosses the title of a cluster of its own than anything else.
+        // Prefer crossing the title of one of the edge's own clusters over any other obstacle.
         let titles = self.titles(placed, index);
         let led =
             |passage: &Passage<'_>| self.led(passage, &titles).or_else(|| self.led(passage, &[]));
         let mut points = led(&passage)?;
         points = sides::straighter(self, placed, &passage, points, led);
-        if self.ranking.turned[index] {
+        if self.ranking.reversed[index] {
             points.reverse();
         }
         Some(points)
     }
 
-    /// The titles of the clusters around either end of an arrow: all others are passed with their
-    /// clusters.
+    /// Returns the titles of the clusters around either endpoint. Other titles are avoided along
+    /// with their clusters.
     fn titles(&self, placed: &Placed, index: usize) -> Vec<Rect> {
         let arrow = &self.net.arrows[index];
         let clusters = [arrow.from, arrow.to].map(|end| self.net.nodes[end].cluster);
@@ -207,10 +207,10 @@ impl Scene<'_> {
         from.chain(to).filter_map(title).collect()
     }
 
-    /// The shortest way through the doors of an arrow.
+    /// Returns the shortest path through an edge's portals.
     fn led(&self, passage: &Passage<'_>, titles: &[Rect]) -> Option<Vec<Point>> {
         let (chain, start, end) = (&self.layers.chains[passage.index], passage.start, passage.end);
-        let mut doors = Vec::with_capacity(chain.len() * 4);
+        let mut portals = Vec::with_capacity(chain.len() * 4);
         for item in chain {
             let bound = if Some(item) == chain.first() {
                 (start.x, f64::INFINITY, start.y)
@@ -219,29 +219,29 @@ impl Scene<'_> {
             } else {
                 (f64::NEG_INFINITY, f64::INFINITY, self.across.items[*item as usize])
             };
-            self.doors(passage, titles, *item, bound, &mut doors);
+            self.portals(passage, titles, *item, bound, &mut portals);
             if self.layers.items[*item as usize].kind == Kind::Label(passage.index) {
-                // Within its label an arrow is not seen: it may pass from corner to corner.
+                // The label hides the edge, so it may cross it diagonally.
                 let item = *item as usize;
                 let (middle, half) = (self.across.items[item], self.layers.items[item].before);
                 let (from, upto) = self.along.items[item];
                 for along in [from, upto] {
-                    doors.push(Door { along, low: middle - half, high: middle + half });
+                    portals.push(Portal { along, low: middle - half, high: middle + half });
                 }
             }
         }
-        shortest(start, end, &mut doors)
+        shortest(start, end, &mut portals)
     }
 
-    /// The doors that stand around `item` in its rank, within `from..upto` along; `at` is where
-    /// the item is across, which is free in any case.
-    fn doors(
+    /// Computes the portals around `item` in its rank, within `from..upto` along. `at` is the
+    /// item's `across` coordinate, which is always free.
+    fn portals(
         &self,
         passage: &Passage<'_>,
         titles: &[Rect],
         item: u32,
         (from, upto, at): (f64, f64, f64),
-        doors: &mut Vec<Door>,
+        portals: &mut Vec<Portal>,
     ) {
         let rank = self.layers.items[item as usize].rank;
         let place = passage.places[item as usize] as usize;
@@ -261,18 +261,26 @@ impl Scene<'_> {
                 before.push(Obstacle { from, upto, edge: title.bottom() + TITLE_CLEAR });
             }
         }
-        let edges = before.iter().chain(&behind).flat_map(|it| [it.from, it.upto]);
+        let edges =
+            before.iter().chain(&behind).flat_map(|obstacle| [obstacle.from, obstacle.upto]);
         for along in edges.filter(|along| *along > from && *along < upto) {
             let covers = |it: &&Obstacle| it.from <= along && along <= it.upto;
-            let low =
-                before.iter().filter(covers).map(|it| it.edge).fold(f64::NEG_INFINITY, f64::max);
-            let high = behind.iter().filter(covers).map(|it| it.edge).fold(f64::INFINITY, f64::min);
-            doors.push(Door { along, low: low.min(at), high: high.max(at) });
+            let low = before
+                .iter()
+                .filter(covers)
+                .map(|obstacle| obstacle.edge)
+                .fold(f64::NEG_INFINITY, f64::max);
+            let high = behind
+                .iter()
+                .filter(covers)
+                .map(|obstacle| obstacle.edge)
+                .fold(f64::INFINITY, f64::min);
+            portals.push(Portal { along, low: low.min(at), high: high.max(at) });
         }
     }
 
-    /// What stands on one side of an arrow in a rank, nearest first, as far as it is not hidden by
-    /// nearer things.
+    /// Returns the obstacles on one side of an edge in a rank, nearest first, except those occluded
+    /// by nearer ones.
     fn obstacles<'b>(
         &self,
         rank: usize,
@@ -294,11 +302,11 @@ impl Scene<'_> {
                     let (first, last) = self.across.clusters[cluster];
                     (self.along.clusters[cluster], if is_behind { first } else { last })
                 }
-                (None, Kind::Bend(_)) => {
+                (None, Kind::Dummy(_)) => {
                     passing += ARROW_GAP;
                     continue;
                 }
-                (None, Kind::Holder) => continue,
+                (None, Kind::Placeholder) => continue,
                 (None, Kind::Box(_) | Kind::Label(_)) => {
                     let middle = self.across.items[id];
                     let edge = if is_behind { middle - item.before } else { middle + item.after };
@@ -318,7 +326,7 @@ impl Scene<'_> {
                 break;
             }
             if seen == LOOK {
-                // What is further away is not looked at: nothing may go there.
+                // Anything further away is not examined, so treat it as blocked.
                 found.push(Obstacle { from: limits.0, upto: limits.1, edge });
                 break;
             }
@@ -326,8 +334,8 @@ impl Scene<'_> {
         found
     }
 
-    /// How far along a rank bounds what passes it: nearly to the middle of the gaps beside it, where
-    /// neither its own nor its neighbour's borders reach.
+    /// Returns the `along` range in which a rank constrains edges: nearly to the middle of its
+    /// adjacent gaps, clear of its own and its neighbour's borders.
     fn limits(&self, rank: usize) -> (f64, f64) {
         let middle = |gap: usize| f64::midpoint(self.along.gaps[gap].0, self.along.gaps[gap].1);
         let before = rank.checked_sub(1).map_or(f64::NEG_INFINITY, |gap| middle(gap) + 1.0);
@@ -335,9 +343,9 @@ impl Scene<'_> {
         (before, if is_last { f64::INFINITY } else { middle(rank) - 1.0 })
     }
 
-    /// The way of an arrow along and across only: it changes its place in the gaps between ranks,
-    /// each link of a gap at a place of its own.
-    fn squared(&self, points: &[Point], tracks: &[f64], index: usize) -> Vec<Point> {
+    /// Makes a route orthogonal. It changes `across` position in the gaps between ranks, with one
+    /// track per link.
+    fn orthogonal(&self, points: &[Point], tracks: &[f64], index: usize) -> Vec<Point> {
         let chain = &self.layers.chains[index];
         let (Some(start), Some(end)) = (points.first(), points.last()) else { return Vec::new() };
         let mut way = vec![*start];
@@ -359,8 +367,8 @@ impl Scene<'_> {
         way
     }
 
-    /// For each link, where it may change its place across: spread over its gap, those that go
-    /// furthest up first, so that few cross twice.
+    /// Assigns each link a track, spread over its gap. Links that go furthest up come first, so
+    /// that few cross twice.
     fn tracks(&self) -> Vec<f64> {
         let mut tracks = vec![0.0; self.layers.links.len()];
         let mut gaps: Vec<Vec<u32>> = vec![Vec::new(); self.layers.ranks.len()];
@@ -388,7 +396,7 @@ impl Scene<'_> {
         tracks
     }
 
-    /// Where the label of an arrow stands, if it has a place in the ranks.
+    /// Returns the position of an edge's label, if it has an item in the ranks.
     fn label(&self, index: usize) -> Option<Rect> {
         let is_label = |item: &&u32| self.layers.items[**item as usize].kind == Kind::Label(index);
         let item = *self.layers.chains[index].iter().find(is_label)? as usize;
@@ -404,7 +412,7 @@ impl Scene<'_> {
     }
 }
 
-/// An arrow on its way through the ranks.
+/// An edge being routed through the ranks.
 #[derive(Clone, Copy)]
 pub(crate) struct Passage<'a> {
     pub(crate) places: &'a [u32],
@@ -415,7 +423,7 @@ pub(crate) struct Passage<'a> {
     pub(crate) end: Point,
 }
 
-/// Something in the way: its extent along, and the last place across that an arrow may take.
+/// An obstacle: its `along` extent, and the last `across` coordinate that an edge may use.
 #[derive(Clone, Copy, Debug)]
 struct Obstacle {
     from: f64,
@@ -423,7 +431,7 @@ struct Obstacle {
     edge: f64,
 }
 
-/// How far inside its rectangle an outline lies, `offset` beside its middle.
+/// Returns the inset of an outline from its bounding rectangle, at `offset` from the centre.
 pub(crate) fn inset(outline: Outline, along: f64, across: f64, offset: f64) -> f64 {
     let share = (2.0 * offset / across.max(1e-6)).clamp(-1.0, 1.0).abs();
     let half = along / 2.0;
@@ -434,12 +442,12 @@ pub(crate) fn inset(outline: Outline, along: f64, across: f64, offset: f64) -> f
     }
 }
 
-/// Ends (or begins) a way at the border of a cluster instead of inside it.
+/// Clips the end (or start) of a route to a cluster's border.
 fn cut(points: &mut Vec<Point>, cluster: &Rect, at_head: bool) {
     if at_head {
         points.reverse();
     }
-    // From inside outwards: the first piece that leaves.
+    // Walk outwards to the first segment that exits.
     let is_inside = |at: &Point| {
         at.x >= cluster.x
             && at.x <= cluster.right()

@@ -1,25 +1,26 @@
-//! Lets steep arrows leave and meet a box at its long side.
+//! Attaches steep edges to the long side of a node.
 //!
-//! Used by `route`. The first and the last arrow of a side may begin at the edge next to it instead,
-//! where nothing stands close by: one that leads far across for its length then turns less. All
-//! others keep to the side, so that the arrows of a box stay in their order.
+//! Used by `route`. The first and last edge on a side may move to the adjacent side if nothing is
+//! nearby, which reduces bending for an edge that travels far across for its length. All other
+//! edges stay, so the edge order around the node is preserved.
 
 use crate::layout::geometry::{Outline, Placed, Point};
 use crate::layout::layered::layers::{Kind, Layers};
 use crate::layout::layered::route::detour::turn;
 use crate::layout::layered::route::{Passage, Scene};
 
-/// How far from its end a long side is met, as shares of the box along.
+/// Candidate attachment positions on a long side, as fractions of the node's `along` size from its
+/// end.
 const SHARES: [f64; 2] = [0.22, 0.5];
-/// Turning that has to be saved, in radians.
+/// Minimum reduction in bend angle, in radians.
 const WORTH: f64 = 0.2;
-/// Room to a box beside the long side, and to an arrow that passes there.
+/// Clearance from the long side to a node and to a passing edge, in points.
 const ROOM: (f64, f64) = (12.0, 60.0);
-/// How far a way leads across at a long side, at least, for each point along: none grazes its box.
+/// Minimum slope (across / along) at a long side, so that no edge grazes its node.
 const STEEP: f64 = 0.5;
 
-/// The way `points` of an arrow, or a straighter one from or to long sides of its boxes; `led` leads it
-/// from other ends.
+/// Returns the route `points`, or a straighter one attached to long sides of its nodes; `led`
+/// reroutes between new endpoints.
 pub(crate) fn straighter(
     scene: &Scene<'_>,
     placed: &Placed,
@@ -38,29 +39,32 @@ pub(crate) fn straighter(
         for at in candidates(scene, placed, passage, is_tail, &best).into_iter().flatten() {
             let (start, end) = if is_tail { (at, own.1) } else { (own.0, at) };
             let Some(way) = led(&Passage { start, end, ..*passage }) else { continue };
-            let turned = turning(&way);
-            let far =
-                if is_tail { way.get(1) } else { way.len().checked_sub(2).map(|it| &way[it]) };
+            let reversed = turning(&way);
+            let far = if is_tail {
+                way.get(1)
+            } else {
+                way.len().checked_sub(2).map(|index| &way[index])
+            };
             let middle = placed.boxes[item(scene, passage, is_tail) as usize].center().y;
             let is_steep = far.is_some_and(|far| {
                 let off = (far.y - at.y) * (at.y - middle).signum();
                 off > STEEP * (far.x - at.x).abs()
             });
-            if is_steep && turned < least - WORTH {
-                (best, least, ends) = (way, turned, (start, end));
+            if is_steep && reversed < least - WORTH {
+                (best, least, ends) = (way, reversed, (start, end));
             }
         }
     }
     best
 }
 
-/// The box at one end of an arrow, as an item.
+/// Returns the item at one endpoint of an edge.
 fn item(scene: &Scene<'_>, passage: &Passage<'_>, is_tail: bool) -> u32 {
     let chain = &scene.layers.chains[passage.index];
     if is_tail { chain[0] } else { chain[chain.len() - 1] }
 }
 
-/// Where an arrow may begin or end at the long side that it leads to, if it may.
+/// Returns the candidate attachment points, if any, on the long side that an edge heads towards.
 fn candidates(
     scene: &Scene<'_>,
     placed: &Placed,
@@ -90,7 +94,7 @@ fn candidates(
     })
 }
 
-/// Whether an arrow is the last on its side of a box, or the first.
+/// Whether an edge is the first or last on its side of a node.
 fn is_outermost(
     scene: &Scene<'_>,
     passage: &Passage<'_>,
@@ -110,12 +114,13 @@ fn is_outermost(
     list.iter().map(offset).all(|other| if is_behind { other <= own } else { other >= own })
 }
 
-/// Whether nothing stands close to the long side of a box, and no arrow passes there.
+/// Whether the long side of a node is clear of nearby nodes and passing edges.
 fn has_room(scene: &Scene<'_>, places: &[u32], index: u32, is_behind: bool) -> bool {
     let Scene { layers, across, .. } = scene;
     let (item, place) = (&layers.items[index as usize], places[index as usize] as usize);
     let row = &layers.ranks[item.rank];
-    let next = if is_behind { row.get(place + 1) } else { place.checked_sub(1).map(|it| &row[it]) };
+    let next =
+        if is_behind { row.get(place + 1) } else { place.checked_sub(1).map(|index| &row[index]) };
     let Some(next) = next else { return true };
     let other = &layers.items[*next as usize];
     let (own, far) = (across.items[index as usize], across.items[*next as usize]);
@@ -124,10 +129,10 @@ fn has_room(scene: &Scene<'_>, places: &[u32], index: u32, is_behind: bool) -> b
     } else {
         own - item.before - (far + other.after)
     };
-    room >= if matches!(other.kind, Kind::Bend(_)) { ROOM.1 } else { ROOM.0 }
+    room >= if matches!(other.kind, Kind::Dummy(_)) { ROOM.1 } else { ROOM.0 }
 }
 
-/// How much a way turns, in radians.
+/// Returns a route's total bend angle, in radians.
 fn turning(way: &[Point]) -> f64 {
     way.windows(3).map(|three| turn(&three[0], &three[1], &three[2])).sum()
 }
