@@ -1,31 +1,32 @@
-//! Reads documents that stand among other lines: what a program printed beside its spans, what a logger
-//! put before each line, the headers of a reply, or a prompt that was copied along.
+//! Reads JSON documents embedded in other text: program output, log prefixes, HTTP response headers
+//! or a pasted shell prompt.
 
 use memchr::{memchr, memmem};
 
 use super::builder::Builder;
-use super::detect::{Beginning, KINDS, Kind};
+use super::detect::{InputPrefix, KINDS, Kind};
 use super::parse::fault::{Fault, Parsed};
 use super::parse::json::Cursor;
 use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
 use raftlens_model::TraceSet;
 
-/// Where the first document with traces in `text` begins, and what it is.
+/// Returns the offset and kind of the first trace document in `text`.
 pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
     let mut at = 0;
     while let Some(next) = memchr(b'{', &text[at..]) {
         let start = at + next;
-        let beginning = Beginning::new(&text[start..]);
+        let beginning = InputPrefix::new(&text[start..]);
         // An empty object may be anything.
         let is_empty = text[start + 1..].trim_ascii_start().starts_with(b"}");
-        // Lines of a store's log are read with those between them.
+        // A store's log is read as a whole, including the lines in between.
         let is_document = |kind: &&Kind| !matches!(kind.name, AMONG | STORE_LOG);
-        let is_it = |kind: &&Kind| !is_empty && is_document(kind) && (kind.is_it)(&beginning);
-        if let Some(kind) = KINDS.iter().find(is_it) {
+        let is_match =
+            |kind: &&Kind| !is_empty && is_document(kind) && (kind.recognizes)(&beginning);
+        if let Some(kind) = KINDS.iter().find(is_match) {
             return Some((start, kind));
         }
-        // The line may have another one, but rarely more than a few.
+        // A line may hold more documents, but rarely many.
         at = start + 1;
         if start > MAX_BYTES {
             break;
@@ -34,20 +35,20 @@ pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
     None
 }
 
-/// What the table calls this reader.
+/// Name of this reader in the table of kinds.
 pub(super) const AMONG: &str = "JSON among other lines";
-/// What it calls that of a store's log.
+/// Name of the store log reader in the table of kinds.
 pub(super) const STORE_LOG: &str = "the log of a store";
-/// How far the first document is looked for.
+/// Maximum number of bytes searched for the first document.
 const MAX_BYTES: usize = 64 << 10;
 
-/// Finds the documents, and has them read by the reader of their kind.
+/// Finds embedded documents and delegates each to the reader for its kind.
 pub(super) struct AmongText {
     inner: Option<Box<dyn Reader>>,
     line: Line,
 }
 
-/// What the current line holds. One without a usable document is counted, and so is a damaged one.
+/// State of the current line. Lines without a usable document and corrupt lines are counted.
 #[derive(Default)]
 struct Line {
     has_text: bool,
@@ -72,7 +73,7 @@ impl Line {
 }
 
 impl AmongText {
-    /// Reads documents of the kind that the first one in `prefix` is of.
+    /// Creates a reader for documents of the same kind as the first one in `prefix`.
     pub(super) fn new(prefix: &[u8]) -> Self {
         let inner = first_document(prefix).map(|(_, kind)| (kind.reader)(prefix));
         AmongText { inner, line: Line::default() }
@@ -100,7 +101,7 @@ impl Reader for AmongText {
             let outcome = cursor.skip().or_else(|fault| match fault.is_cut() {
                 true => Err(fault),
                 false => {
-                    // No JSON: an object as Node.js prints it, or a brace in a sentence.
+                    // Not JSON: an object printed by Node.js, or a brace in prose.
                     let mut text = Loose::new(piece.bytes, start, &mut builder.interner);
                     text.value()?;
                     cursor.at = text.at;

@@ -1,12 +1,12 @@
-//! Reads AppMaps: the calls and returns of a program, in the order in which each thread made them. A return names
-//! its call, and says how long that took.
+//! Reads AppMap recordings: call and return events, in order per thread. A return event refers to
+//! its call and has the duration.
 
 use std::collections::HashMap;
 
 use super::builder::Builder;
 use super::builder::plain_durations::Unit;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::inside;
 use super::parse::fault::{Fault, Parsed};
 use super::parse::ids::{fnv1a_128, foreign_span_id};
@@ -15,12 +15,12 @@ use super::reader::{Piece, Reader};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Span, SpanKind, Status, TraceId, Value};
 
-/// Whether an input is such a recording.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
+/// Returns whether the input is an AppMap recording.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
     let has_calls =
-        || it.has_inside("events", &["thread_id"]) && it.has_inside("events", &["event"]);
-    let names_methods = || memchr::memmem::find(it.text, b"\"defined_class\"").is_some();
-    has_calls() && (it.has("classMap") || names_methods())
+        || input.has_inside("events", &["thread_id"]) && input.has_inside("events", &["event"]);
+    let names_methods = || memchr::memmem::find(input.text, b"\"defined_class\"").is_some();
+    has_calls() && (input.has("classMap") || names_methods())
 }
 
 /// Reads the file as a whole.
@@ -39,22 +39,22 @@ impl Reader for AppMap {
         let service =
             service.map(|value| Attribute { key: builder.interner.text(SERVICE_NAME), value });
         let resource = builder.resource(service.into_iter().collect());
-        // Events have the same numbers in every recording.
+        // Event ids repeat across recordings.
         let seed = fnv1a_128(&String::from_utf8_lossy(rest.bytes));
         let Some(Value::Array(events)) = inside(Some(&file), &["events"]) else { return Ok(()) };
-        // By thread, the calls that have not returned: their numbers, rising, and the places of their spans.
+        // The open calls of each thread: their event ids, ascending, and their span indices.
         let mut threads: HashMap<Option<i64>, Vec<(i64, usize)>> = HashMap::new();
         for event in events.iter() {
             let open = threads.entry(integer(event, &["thread_id"])).or_default();
             if let (Some("call"), Some(id)) = (text(event, &["event"]), integer(event, &["id"])) {
-                let caller = open.last().map(|it| &builder.traces.spans[it.1]);
+                let caller = open.last().map(|call| &builder.traces.spans[call.1]);
                 let span = Span {
                     trace_id: caller.map_or_else(
                         || TraceId(fnv1a_128(&format!("{seed} {id}"))),
-                        |it| it.trace_id,
+                        |caller| caller.trace_id,
                     ),
                     span_id: foreign_span_id(&format!("call {id}")),
-                    parent_span_id: caller.map(|it| it.span_id),
+                    parent_span_id: caller.map(|caller| caller.span_id),
                     resource,
                     ..call(event, builder)
                 };
@@ -64,7 +64,7 @@ impl Reader for AppMap {
                 continue;
             }
             let id = integer(event, &["parent_id"]);
-            match id.and_then(|id| open.binary_search_by_key(&id, |it| it.0).ok()) {
+            match id.and_then(|id| open.binary_search_by_key(&id, |call| call.0).ok()) {
                 Some(at) => end(event, open.remove(at).1, builder),
                 None => builder.notices.no_spans += 1,
             }
@@ -74,12 +74,12 @@ impl Reader for AppMap {
     }
 }
 
-/// What was called: a request that came or went, a statement, or a method.
+/// Builds the span of a call: an incoming or outgoing request, a statement, or a method.
 fn call(event: &Value, builder: &mut Builder) -> Span {
     let request = |key: &str| {
         let place = ["normalized_path_info", "path_info", "url"]
             .iter()
-            .find_map(|it| text(event, &[key, it]))?;
+            .find_map(|name| text(event, &[key, name]))?;
         let place = place.split('?').next().unwrap_or(place);
         Some(format!("{} {place}", text(event, &[key, "request_method"])?))
     };
@@ -88,7 +88,7 @@ fn call(event: &Value, builder: &mut Builder) -> Span {
             .or_else(|| text(event, &["sql_query", "sql"]).map(str::to_owned))
     };
     let method = || {
-        let parts = ["defined_class", "method_id"].iter().filter_map(|it| text(event, &[it]));
+        let parts = ["defined_class", "method_id"].iter().filter_map(|name| text(event, &[name]));
         parts.collect::<Vec<_>>().join(".")
     };
     let (name, kind) = request("http_server_request")
@@ -112,7 +112,7 @@ fn call(event: &Value, builder: &mut Builder) -> Span {
 
 fn end(event: &Value, place: usize, builder: &mut Builder) {
     let span = &mut builder.traces.spans[place];
-    span.end_ns = Unit::Seconds.of(match inside(Some(event), &["elapsed"]) {
+    span.end_ns = Unit::Seconds.to_ns(match inside(Some(event), &["elapsed"]) {
         Some(Value::Double(seconds)) => *seconds,
         _ => integer(event, &["elapsed"]).unwrap_or(0) as f64,
     });

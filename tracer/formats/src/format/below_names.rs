@@ -1,7 +1,7 @@
-//! What may stand below the names of a table's columns: their types, or what their numbers count.
+//! Recognizes a second header row in a table, which holds the column types or units.
 
-/// Whether the cells name the types of their columns, as databases write them below the names:
-/// `String`, `DateTime64(9)`, `varchar(32)`.
+/// Returns whether the cells are column types, as databases print below the header: `String`,
+/// `DateTime64(9)`, `varchar(32)`.
 pub(super) fn are_types(cells: &[String]) -> bool {
     const TYPES: [&str; 38] = [
         "string",
@@ -45,14 +45,16 @@ pub(super) fn are_types(cells: &[String]) -> bool {
     ];
     let is_type = |cell: &str| {
         let name = cell.split(['(', '<', '[', ':', ' ']).next().unwrap_or(cell);
-        let name = name.trim_end_matches(|it: char| it.is_ascii_digit()).to_ascii_lowercase();
+        let name = name
+            .trim_end_matches(|character: char| character.is_ascii_digit())
+            .to_ascii_lowercase();
         TYPES.contains(&&*name)
     };
     let mut said = cells.iter().map(|cell| cell.trim()).filter(|cell| !cell.is_empty());
     said.clone().count() > 1 && said.all(is_type)
 }
 
-/// The names of the columns with what they count, if the cells say that, as profilers write it below the names:
+/// Returns the column names with their units, if the cells are a unit row as profilers print it:
 /// `ms,us,,KB`.
 pub(super) fn with_units(columns: &[String], cells: &[String]) -> Option<Vec<String>> {
     const TIMES: [&str; 5] = ["ns", "us", "\u{b5}s", "ms", "s"];
@@ -64,7 +66,7 @@ pub(super) fn with_units(columns: &[String], cells: &[String]) -> Option<Vec<Str
     };
     let are_units = cells.len() == columns.len()
         && cells.iter().all(is_unit)
-        && cells.iter().any(|it| is_time(&it));
+        && cells.iter().any(|cell| is_time(&cell));
     are_units.then(|| {
         let has_unit = |column: &str, unit: &str| {
             let last_word =

@@ -1,5 +1,5 @@
-//! Reads spans as OpenTelemetry's exporter for C++ prints them, and after it those of other programs:
-//! fields in a column, and indented below them what has several values.
+//! Reads the output of the OpenTelemetry C++ console exporter and its imitators: aligned fields,
+//! with multi-valued fields indented below.
 //!
 //! ```text
 //! {
@@ -10,21 +10,22 @@
 //! }
 //! ```
 //!
-//! It looks like JSON and is none. An object of such lines is read as all others are that [`flat`] reads.
+//! The output resembles JSON but is not. Each block is converted to an object and passed to the
+//! [`flat`] reader.
 //!
 //! [`flat`]: super::flat
 
 use super::builder::{Builder, Interner};
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::take_span;
 use super::parse::fault::Parsed;
 use super::printed_spans::{each_line, plain};
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value};
 
-/// Where the colon stands behind the name of a field.
+/// Column of the colon after a field name.
 const COLUMN: usize = 14;
-/// The fields, each with the name that it has elsewhere.
+/// The fields, each with its common name.
 const FIELDS: [(&str, &str); 16] = [
     ("name", "name"),
     ("trace_id", "trace_id"),
@@ -43,17 +44,17 @@ const FIELDS: [(&str, &str); 16] = [
     ("resources", "resource"),
     ("instr-lib", "scope_name"),
 ];
-/// Those with values of their own below them.
+/// Fields with nested values.
 const LISTS: [&str; 4] = ["attributes", "resource", "events", "links"];
-/// A span, and an event in it.
+/// Maximum nesting depth: a span, and an event in it.
 const MAX_DEPTH: usize = 2;
 
-/// Whether an input has a span that was printed so.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    memchr::memmem::find(it.text, b" trace_id      :").is_some()
+/// Returns whether the input has a span in this format.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    memchr::memmem::find(input.text, b" trace_id      :").is_some()
 }
 
-/// Reads one line after another.
+/// Line-by-line reader for C++ exporter output.
 #[derive(Default)]
 pub(super) struct CppSpans {
     /// The span that is open, and an event or a link in it.
@@ -63,7 +64,7 @@ pub(super) struct CppSpans {
 #[derive(Default)]
 struct Object {
     fields: Vec<Attribute>,
-    /// The field whose values come, if there is one.
+    /// The field whose nested values are being read, if any.
     list: &'static str,
     entries: Vec<Attribute>,
     objects: Vec<Value>,
@@ -145,7 +146,7 @@ impl CppSpans {
     }
 }
 
-/// Numbers and texts are printed alike.
+/// Infers a value's type, since numbers and strings are printed alike.
 fn value_of(text: &str, interner: &mut Interner) -> Value {
     let number = text.parse::<i64>().ok().filter(|number| number.to_string() == text);
     number.map_or_else(|| Value::Str(interner.text(text)), Value::Int)

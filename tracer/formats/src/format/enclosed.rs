@@ -1,10 +1,9 @@
-//! What was recorded, inside of what is shown: a file that people open in a viewer holds the spans that
-//! they see, and within them, packed, the spans that those stand for.
+//! Embeds the recorded spans in the simplified spans that a trace viewer displays.
 //!
-//! A span that is shown in the place of others has the scope [`SCOPE`]; one of them has the others in
-//! events named [`EVENT`]. Every reader of [`format`](mod@crate::format) opens them, so that charts,
-//! verdicts and conversions work on what was recorded. It is OTLP protobuf, packed with gzip, in base64:
-//! some fifty spans are then as large as three of them.
+//! A display span has the scope [`SCOPE`]. One of them carries the recorded spans in events named
+//! [`EVENT`]. Every reader in [`format`](mod@crate::format) extracts them, so charts, verdicts and
+//! conversions work on the recorded spans. The payload is gzipped OTLP protobuf in base64, which
+//! makes about fifty spans as large as three plain ones.
 
 use std::io::{Read as _, Write as _};
 
@@ -19,22 +18,23 @@ use raftlens_model::{
     ArcStr, Attribute, Resource, Span, SpanEvent, TraceSet, Value, find, remembered,
 };
 
-/// The scope of spans that are there for viewers alone.
+/// Instrumentation scope of the display spans, which exist only for viewers.
 pub const SCOPE: &str = "raftlens.reader_view";
-/// The name of the event that has what was recorded.
+/// Name of the event that carries the recorded spans.
 pub const EVENT: &str = "recorded";
-/// How many spans it has; for people.
+/// Attribute with the number of embedded spans, for display only.
 const SPANS: &str = "recorded.spans";
-/// The spans, packed.
+/// Attribute with the compressed spans.
 const PACKED: &str = "recorded.otlp_gzip";
-/// One event has no more spans than so many.
+/// Maximum number of spans per event.
 const SPANS_MAX: usize = 1_000;
-/// What an event unpacks to at most, in bytes: a thousand spans of 64 KB.
+/// Maximum decompressed size of one event in bytes: a thousand spans of 64 KB.
 const UNPACKED_BYTES_MAX: u64 = 64 << 20;
-/// What all events of a set unpack to at most, in bytes.
+/// Maximum decompressed size of all events of a set, in bytes.
 const ALL_UNPACKED_BYTES_MAX: u64 = 1 << 30;
 
-/// Packs spans of `traces` into events at `time_ns`; none for no spans.
+/// Compresses `spans`, which belong to `traces`, into events at `time_ns`. Returns no events if
+/// there are no spans.
 #[doc(hidden)]
 pub fn enclose(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> Vec<SpanEvent> {
     let pieces = spans.chunks(SPANS_MAX);
@@ -57,11 +57,11 @@ fn event(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> SpanEvent {
 }
 
 fn pack(traces: &TraceSet, spans: &[&Span]) -> String {
-    // Only the resources that they are of: each event stands alone.
+    // Include only the referenced resources, so that each event is self-contained.
     let mut set = TraceSet::default();
     let mut known: Vec<u32> = Vec::new();
     for span in spans {
-        let place = known.iter().position(|it| *it == span.resource).unwrap_or_else(|| {
+        let place = known.iter().position(|index| *index == span.resource).unwrap_or_else(|| {
             known.push(span.resource);
             let resource = traces.resources.get(span.resource as usize);
             set.resources.push(resource.cloned().unwrap_or_default());
@@ -71,14 +71,14 @@ fn pack(traces: &TraceSet, spans: &[&Span]) -> String {
         set.spans.push(Span { resource, ..Span::clone(span) });
     }
     let mut packer = GzEncoder::new(Vec::new(), Compression::default());
-    // Memory takes whatever is written to it.
+    // Writing to memory cannot fail.
     let written = format::write(&set, &mut packer, Format::OtlpProtobuf);
     let bytes = written.and_then(|()| packer.flush()).and_then(|()| packer.finish());
     STANDARD.encode(bytes.unwrap_or_default())
 }
 
-/// Takes what was recorded out of the spans that stand for it, and leaves those away; other spans stay
-/// as they are, and so does everything if what is packed is damaged.
+/// Replaces the display spans with the recorded spans that they carry. Other spans are unchanged.
+/// A display span with a corrupt payload is kept as it is.
 #[doc(hidden)]
 pub fn open(traces: TraceSet) -> TraceSet {
     if !traces.spans.iter().any(|span| *span.scope_name == *SCOPE) {
@@ -97,7 +97,7 @@ pub fn open(traces: TraceSet) -> TraceSet {
         match recorded {
             Some(recorded) => {
                 told.extend(remembered::told_by(&span));
-                recorded.into_iter().for_each(|it| opened.take(it));
+                recorded.into_iter().for_each(|set| opened.take(set));
             }
             None => opened.push(&resources, span),
         }
@@ -108,7 +108,7 @@ pub fn open(traces: TraceSet) -> TraceSet {
     opened.traces
 }
 
-/// A set that is put together from others; it has the resources that its spans are of.
+/// A set merged from other sets, with only the resources that its spans refer to.
 #[derive(Default)]
 struct Opened {
     traces: TraceSet,
@@ -122,7 +122,8 @@ impl Opened {
     }
 
     fn take(&mut self, more: TraceSet) {
-        let places: Vec<u32> = more.resources.into_iter().map(|it| self.place_of(it)).collect();
+        let places: Vec<u32> =
+            more.resources.into_iter().map(|resource| self.place_of(resource)).collect();
         self.traces.spans.extend(more.spans.into_iter().map(|span| {
             let resource = places.get(span.resource as usize).copied().unwrap_or_default();
             Span { resource, ..span }
@@ -131,7 +132,7 @@ impl Opened {
 
     fn place_of(&mut self, resource: Resource) -> u32 {
         let known = &mut self.traces.resources;
-        let place = known.iter().rposition(|it| *it == resource).unwrap_or_else(|| {
+        let place = known.iter().rposition(|known| *known == resource).unwrap_or_else(|| {
             known.push(resource);
             known.len() - 1
         });
@@ -154,7 +155,7 @@ fn unpack(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {
     }
     *bytes_left -= length;
     let report = format::read_shown_as(&bytes[..], Format::OtlpProtobuf);
-    // Nothing that was recorded has others inside; a file could nest them without end.
+    // Recorded spans never embed others; allowing it would permit unbounded nesting.
     let is_recorded = report.traces.spans.iter().all(|span| *span.scope_name != *SCOPE);
     (report.error.is_none() && is_recorded).then_some(report.traces)
 }

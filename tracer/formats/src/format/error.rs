@@ -1,4 +1,4 @@
-//! What can be wrong with a trace file, where, and what to do about it.
+//! Errors of reading and writing trace files, with their position and a suggested fix.
 
 use std::io;
 use std::path::PathBuf;
@@ -8,18 +8,18 @@ use super::input::unpack::Packing;
 use super::input::window::Position;
 use super::parse::fault::{Fault, FaultKind};
 
-/// Why a trace could not be read, or not to its end.
+/// An error that prevented reading a trace file, or reading it to the end.
 #[derive(Debug, thiserror::Error)]
 pub enum FormatError {
-    /// The input itself could not be read.
+    /// An I/O error occurred while reading the input.
     #[error("the trace could not be read: {0}")]
     Io(#[source] io::Error),
 
-    /// There was nothing in it.
+    /// The input is empty.
     #[error("the trace is empty: expected OTLP, Jaeger JSON, Chrome trace events or Zipkin JSON")]
     Empty,
 
-    /// It is in no format that is known.
+    /// The input is in no known format.
     #[error(
         "this is not a trace ({found}): expected OTLP JSON (`resourceSpans`), its JSON lines, \
          OTLP protobuf, Jaeger JSON (`data` or `spans`), Chrome trace events (`traceEvents`), Zipkin \
@@ -27,69 +27,69 @@ pub enum FormatError {
          and an end_time or duration_ms"
     )]
     Unknown {
-        /// What it begins with.
+        /// A description of the start of the input.
         found: String,
     },
 
-    /// It is in a format that is known and not read.
+    /// The format was recognized but is not supported.
     #[error("{dialect} is not read; {advice}")]
     Unsupported {
         /// The format's name.
         dialect: &'static str,
-        /// How to get one that is read.
+        /// Advice on how to obtain a supported format.
         advice: &'static str,
     },
 
-    /// It ends before it is complete.
+    /// The input is truncated.
     #[error(
         "{} ends at {position} before it is complete; {whole_spans} spans before it are \
          whole (a partial read yields them); copy the file again, or wait until it is written",
         subject(.format)
     )]
     Cut {
-        /// The format that it is in.
+        /// The format of the input.
         format: Format,
-        /// Where it ends.
+        /// The position at which the input ends.
         position: Position,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
     },
 
-    /// It is not well-formed JSON or protobuf.
+    /// The input is not well-formed JSON or protobuf.
     #[error(
         "{} is not well-formed at {position}: {reason}; {whole_spans} spans before it \
          are whole; repair or remove what stands there",
         subject(.format)
     )]
     Syntax {
-        /// The format that it is in.
+        /// The format of the input.
         format: Format,
-        /// Where.
+        /// The position of the syntax error.
         position: Position,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
-        /// What was wrong, and what was expected.
+        /// A description of the error and of the expected input.
         reason: String,
     },
 
-    /// It is well-formed, but a value is not what the format says.
+    /// The input is well-formed, but a value violates the format's schema.
     #[error(
         "{} has a wrong value before {position}: {reason}; {whole_spans} spans before \
          it are whole; correct the program that wrote it, or remove the span",
         subject(.format)
     )]
     Invalid {
-        /// The format that it is in.
+        /// The format of the input.
         format: Format,
-        /// Where reading stopped: right after the value, or after the object that it is in.
+        /// The position at which reading stopped: right after the value or its enclosing object.
         position: Position,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
-        /// What was wrong, and what was expected.
+        /// A description of the error and of the expected value.
         reason: String,
     },
 
-    /// Something that must be in memory as a whole is larger than it may be.
+    /// An item that must be buffered whole exceeds the size limit.
     #[error(
         "{} has a span (or a value beside spans, or in Jaeger JSON a trace) of more than \
          {limit} bytes at {position}; {whole_spans} spans before it are whole; split it, or raise \
@@ -97,63 +97,63 @@ pub enum FormatError {
         subject(.format)
     )]
     TooLarge {
-        /// The format that it is in.
+        /// The format of the input.
         format: Format,
-        /// Where it begins.
+        /// The position at which the item starts.
         position: Position,
-        /// The most bytes that it may have.
+        /// The size limit in bytes.
         limit: usize,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
     },
 
-    /// A packed input unpacks to more than is read as a whole.
+    /// A compressed input exceeds the decompressed size limit for non-streaming reads.
     #[error(
         "the {packing} input unpacks to more than {limit} bytes; {whole_spans} spans in them are \
          whole; read it as a stream, or raise the limit (`ReadOptions::most_unpacked_bytes`)"
     )]
     UnpacksToTooMuch {
-        /// How it is packed.
+        /// The compression format.
         packing: Packing,
-        /// The most bytes that are unpacked.
+        /// The decompressed size limit in bytes.
         limit: u64,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
     },
 
-    /// A packed input is damaged.
+    /// A compressed input is corrupt.
     #[error(
         "the {packing} input is damaged: {reason}; what comes before {position} was unpacked, with \
          {whole_spans} whole spans; copy the file again"
     )]
     Damaged {
-        /// How it is packed.
+        /// The compression format.
         packing: Packing,
-        /// How much was unpacked before.
+        /// The position up to which decompression succeeded.
         position: Position,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
-        /// What the unpacker says.
+        /// The decompressor's error message.
         reason: String,
     },
 
-    /// A line is longer than any request should be.
+    /// A line of OTLP JSON lines exceeds the length limit.
     #[error(
         "line {line} of the OTLP JSON lines is longer than {limit} bytes; {whole_spans} spans \
          before it are whole; split the request that it holds"
     )]
     LineTooLong {
-        /// The line, from 1.
+        /// The 1-based line number.
         line: usize,
-        /// The most bytes that a line may have.
+        /// The line length limit in bytes.
         limit: usize,
-        /// How many spans were read before.
+        /// Number of complete spans before the error.
         whole_spans: usize,
     },
 }
 
-/// What a fault is in. Much that is read has no name of its own among the formats, only that of OTLP
-/// JSON, whose spans it holds; its faults then say what it is.
+/// Returns the subject of an error message. Many inputs have no format of their own and are classed
+/// as OTLP JSON; their errors name the actual kind.
 fn subject(format: &Format) -> String {
     match format {
         Format::OtlpJson => "the trace".to_owned(),
@@ -162,7 +162,7 @@ fn subject(format: &Format) -> String {
 }
 
 impl FormatError {
-    /// How many spans were whole before the fault.
+    /// Returns the number of complete spans before the error.
     pub fn whole_spans(&self) -> usize {
         match self {
             FormatError::Io(_)
@@ -179,7 +179,7 @@ impl FormatError {
         }
     }
 
-    /// The same fault, with this many whole spans before it.
+    /// Returns this error with the number of complete spans set to `count`.
     pub(super) fn with_whole_spans(mut self, count: usize) -> Self {
         match &mut self {
             FormatError::Io(_)
@@ -197,7 +197,7 @@ impl FormatError {
         self
     }
 
-    /// Gives a fault its place in the input.
+    /// Converts a parser fault to an error with its position in the input.
     pub(super) fn from_fault(
         format: Format,
         fault: Fault,
@@ -219,15 +219,15 @@ impl FormatError {
     }
 }
 
-/// The parser's words without its own line and column, which count from where it began.
+/// Returns serde's message without its line and column, which are relative to where it started.
 pub(super) fn reason_of(error: &serde_json::Error) -> String {
     let text = error.to_string();
     let place = format!(" at line {} column {}", error.line(), error.column());
     text.strip_suffix(&place).unwrap_or(&text).to_owned()
 }
 
-/// Where in `document` the parser stopped. Its line and column are turned into a byte offset,
-/// since a trace is often one line of many megabytes.
+/// Converts serde's line and column to a byte offset in `document`, since a trace is often a single
+/// line of many megabytes.
 pub(super) fn position_of(document: &[u8], error: &serde_json::Error) -> Position {
     let line_start = document
         .iter()
@@ -237,7 +237,7 @@ pub(super) fn position_of(document: &[u8], error: &serde_json::Error) -> Positio
         .nth(error.line().saturating_sub(2))
         .filter(|_| error.line() > 1)
         .unwrap_or(0);
-    // The parser's column names the last byte that it took, counted from 1.
+    // serde's column is the last byte consumed, counted from 1.
     let byte = (line_start + error.column().saturating_sub(1)).min(document.len());
     let byte = if error.is_eof() { document.len() } else { byte };
     let column =
@@ -245,12 +245,12 @@ pub(super) fn position_of(document: &[u8], error: &serde_json::Error) -> Positio
     Position { byte, line: error.line().max(1), column, is_unpacked: false }
 }
 
-/// A trace file that could not be written; nothing of it is left behind.
+/// An error while writing a trace file. No partial file is left behind.
 #[derive(Debug, thiserror::Error)]
 #[error("{} could not be written: {source}; check that the folder exists, is writable and has room", path.display())]
 pub struct WriteFileError {
-    /// The file that was wanted.
+    /// The destination path.
     pub path: PathBuf,
-    /// What went wrong.
+    /// The underlying I/O error.
     pub source: io::Error,
 }

@@ -1,31 +1,31 @@
-//! Reads spans that a script printed with a field in each line, as `span_id = 01` or `Span ID: 01`. A span ends
-//! at a line without letters, or where one of its fields comes again.
+//! Reads spans printed with one field per line, such as `span_id = 01` or `Span ID: 01`. A span
+//! ends at a line without letters, or when one of its fields repeats.
 
 use super::builder::Builder;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::take_span;
 use super::parse::fault::Parsed;
 use super::printed_spans::{each_line, plain};
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value, find};
 
-/// More fields than a span has.
+/// Upper bound on the fields of one span.
 const MAX_FIELDS: usize = 256;
 
-/// Whether a span was printed so near the beginning.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    if it.is_json() {
+/// Returns whether a span in this format appears near the start of the input.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    if input.is_json() {
         return false;
     }
     let (mut lines, mut builder) = (FieldLines::default(), Builder::default());
-    for line in it.text.split(|byte| *byte == b'\n').take(MAX_FIELDS) {
+    for line in input.text.split(|byte| *byte == b'\n').take(MAX_FIELDS) {
         lines.line(&plain(line), &mut builder);
     }
     lines.finish(&mut builder);
     !builder.traces.spans.is_empty()
 }
 
-/// Reads one line after another.
+/// Reader for spans with one field per line.
 #[derive(Default)]
 pub(super) struct FieldLines {
     fields: Vec<Attribute>,
@@ -38,7 +38,7 @@ impl FieldLines {
         }
         let Some((key, value)) = line.split_once(['=', ':']) else { return };
         let (key, value) = (key.trim(), value.trim());
-        // Pieces of a broken document, or of a screen with frames, are no such fields.
+        // Reject fragments of a broken document or of a screen with borders.
         if key.contains(['"', '\'']) || !key.is_ascii() || value.ends_with(',') {
             return;
         }

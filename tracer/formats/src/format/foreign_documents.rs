@@ -4,10 +4,10 @@
 
 use super::builder::Builder;
 
-/// What the keys of the current document have shown so far.
+/// Classification of the current document by its keys so far.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Keys {
-    /// It has had no key.
+    /// No key has been seen.
     #[default]
     None,
     /// The reader has skipped all of its keys.

@@ -1,8 +1,8 @@
-//! Lists that are taken from their end, and give their memory back meanwhile: what is made of them needs it.
+//! Shrinks a `Vec` while it is drained from the end, to free memory for the values built from it.
 
-/// Gives back what a list that becomes shorter no longer needs, half of it at a time.
-pub(super) fn give_back<T>(list: &mut Vec<T>) {
-    /// Less is not worth a move.
+/// Releases the unused capacity of a shrinking `Vec`, half at a time.
+pub(super) fn shrink_drained<T>(list: &mut Vec<T>) {
+    /// Smaller capacities are not worth a reallocation.
     const LEAST: usize = 4_096;
     if list.capacity() > LEAST && list.len() < list.capacity() / 2 {
         list.shrink_to_fit();
@@ -14,11 +14,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_left_stays() {
+    fn shrinking_keeps_remaining_elements() {
         let mut list: Vec<usize> = (0..100_000).collect();
         while let Some(last) = list.pop() {
             assert_eq!(last, list.len());
-            give_back(&mut list);
+            shrink_drained(&mut list);
             assert!(list.capacity() <= 4_096.max(2 * list.len() + 1));
         }
     }

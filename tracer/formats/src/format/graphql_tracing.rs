@@ -1,10 +1,10 @@
-//! Reads what GraphQL servers add to a reply to say how long each field took: `extensions.tracing`, which began
-//! with Apollo. The reply is a trace, and what it did are spans in it: fields are found one after another, so none
-//! runs inside the one around it.
+//! Reads Apollo-style resolver timings from the `extensions.tracing` field of a GraphQL response.
+//! Each response is a trace with one span per step. Fields are resolved sequentially, so a field's
+//! span is not nested in that of its parent field.
 
 use super::builder::Builder;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::next_object;
 use super::flat::times::moment;
 use super::parse::fault::Parsed;
@@ -13,15 +13,15 @@ use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Span, SpanId, Value, find};
 
-/// Whether an input is such a reply.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let is_there = |key: &[u8]| memchr::memmem::find(it.text, key).is_some();
-    it.has_any(&["extensions", "tracing"])
+/// Returns whether the input is a GraphQL response with tracing.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let is_there = |key: &[u8]| memchr::memmem::find(input.text, key).is_some();
+    input.has_any(&["extensions", "tracing"])
         && is_there(b"\"resolvers\"")
         && is_there(b"\"startOffset\"")
 }
 
-/// Reads one reply after another.
+/// Reader for a sequence of responses.
 #[derive(Default)]
 pub(super) struct GraphQlTracing;
 
@@ -55,10 +55,14 @@ fn reply_spans(reply: &[Attribute], builder: &mut Builder) -> Option<()> {
     let (start_ns, _) = moment(find(tracing, "startTime")?)?;
     let lasted_ns = number(tracing, "duration")?;
     let fields = list(find(map(find(tracing, "execution")), "resolvers"));
-    let of_query =
-        || fields.iter().map(|it| map(Some(it))).filter(|it| list(find(it, "path")).len() == 1);
-    let operation = of_query().next().map_or("Query", |it| text(it, "parentType"));
-    let names: Vec<&str> = of_query().map(|it| text(it, "fieldName")).collect();
+    let of_query = || {
+        fields
+            .iter()
+            .map(|field| map(Some(field)))
+            .filter(|field| list(find(field, "path")).len() == 1)
+    };
+    let operation = of_query().next().map_or("Query", |field| text(field, "parentType"));
+    let names: Vec<&str> = of_query().map(|field| text(field, "fieldName")).collect();
     let name = format!("{} {}", operation.to_lowercase(), names.join(", "));
     let mut root = new_span();
     builder.made_ids += 1;
@@ -71,11 +75,13 @@ fn reply_spans(reply: &[Attribute], builder: &mut Builder) -> Option<()> {
     for phase in ["parsing", "validation"] {
         steps.add(map(find(tracing, phase)), phase, root.span_id, builder);
     }
-    for field in fields.iter().map(|it| map(Some(it))) {
+    for field in fields.iter().map(|field| map(Some(field))) {
         let name = format!("{}.{}", text(field, "parentType"), text(field, "fieldName"));
         let Some(id) = steps.add(field, &name, root.span_id, builder) else { continue };
-        // Dgraph says what it did for a field.
-        for step in field.iter().flat_map(|it| list(Some(&it.value))).map(|it| map(Some(it))) {
+        // Dgraph lists the steps of each field.
+        for step in
+            field.iter().flat_map(|entry| list(Some(&entry.value))).map(|value| map(Some(value)))
+        {
             steps.add(step, text(step, "label"), id, builder);
         }
     }
@@ -85,14 +91,14 @@ fn reply_spans(reply: &[Attribute], builder: &mut Builder) -> Option<()> {
     Some(())
 }
 
-/// What was done for a reply.
+/// The steps of one response.
 struct Steps<'a> {
     reply: &'a Span,
     spans: Vec<Span>,
 }
 
 impl Steps<'_> {
-    /// Adds a step if it says when it was done, and gives its id.
+    /// Adds a step if it has a time, and returns its id.
     fn add(
         &mut self,
         step: &[Attribute],
@@ -108,7 +114,7 @@ impl Steps<'_> {
         span.name = builder.interner.text(name);
         (span.start_ns, span.end_ns) =
             (start_ns, start_ns.saturating_add(number(step, "duration")?));
-        span.attributes = step.iter().filter(|it| &*it.key == "path").cloned().collect();
+        span.attributes = step.iter().filter(|entry| &*entry.key == "path").cloned().collect();
         let id = span.span_id;
         self.spans.push(span);
         Some(id)
@@ -127,7 +133,7 @@ fn text<'a>(entries: &'a [Attribute], key: &str) -> &'a str {
     find(entries, key).and_then(Value::as_str).unwrap_or_default()
 }
 
-/// Nanoseconds.
+/// Returns a field's value in nanoseconds.
 fn number(entries: &[Attribute], key: &str) -> Option<u64> {
     match find(entries, key)? {
         Value::Int(number) => u64::try_from(*number).ok(),

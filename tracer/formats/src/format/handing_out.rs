@@ -1,27 +1,27 @@
-//! Hands out what was read as a whole in batches of the usual size: whoever takes them should not need room
-//! for all at once.
+//! Splits a fully parsed trace set into regular batches, so that the consumer need not hold all
+//! spans at once.
 
-use super::giving_back::give_back;
+use super::giving_back::shrink_drained;
 use raftlens_model::{Resource, Span, TraceSet};
 
-/// Spans that wait to be handed out, with the resources that they are of.
+/// Spans waiting to be emitted, with their resources.
 #[derive(Default)]
-pub(super) struct HandingOut {
-    /// The next one is the last.
+pub(super) struct PendingSpans {
+    /// In reverse order: the next span is the last element.
     spans: Vec<Span>,
     resources: Vec<Resource>,
-    /// For each resource its place in the batch that is being made, if it has one.
+    /// Index of each resource in the current batch, if it is in it.
     places: Vec<Option<u32>>,
 }
 
-impl HandingOut {
+impl PendingSpans {
     pub(super) fn new(mut all: TraceSet) -> Self {
         let places = vec![None; all.resources.len()];
         all.spans.reverse();
-        HandingOut { spans: all.spans, resources: all.resources, places }
+        PendingSpans { spans: all.spans, resources: all.resources, places }
     }
 
-    /// The next batch, with the resources of its spans; none if nothing waits.
+    /// Returns the next batch with its resources, or `None` if no spans are left.
     pub(super) fn next(&mut self, most_spans: usize) -> Option<TraceSet> {
         if self.spans.is_empty() {
             return None;
@@ -40,7 +40,7 @@ impl HandingOut {
             }
             batch.spans.push(span);
         }
-        give_back(&mut self.spans);
+        shrink_drained(&mut self.spans);
         for from in used {
             self.places[from as usize] = None;
             batch.resources.push(self.resources[from as usize].clone());
@@ -50,7 +50,7 @@ impl HandingOut {
 }
 
 #[cfg(test)]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
@@ -70,7 +70,7 @@ mod tests {
             resources: (0..5).map(resource).collect(),
             spans: (0..23).map(span).collect(),
         };
-        let mut handing_out = HandingOut::new(all);
+        let mut handing_out = PendingSpans::new(all);
         let mut at = 0;
         while let Some(batch) = handing_out.next(3) {
             assert!(batch.spans.len() <= 3 && batch.resources.len() <= batch.spans.len());

@@ -1,10 +1,10 @@
-//! Reads HAR files, which browsers and proxies save: the requests of a page, each with what it waited for. A page
-//! is a trace, and so is a request that no page asked for or waited for.
+//! Reads HAR files from browsers and proxies: the requests of each page, with their timing phases.
+//! Each page is a trace, and so is each request that no page issued or waited for.
 
 use super::builder::Builder;
 use super::builder::plain_durations::Unit;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::times::moment;
 use super::parse::fault::{Fault, Parsed};
 use super::parse::ids::{fnv1a_128, foreign_span_id};
@@ -15,33 +15,33 @@ use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, Value, find};
 
-/// What a request does, one after the other; `ssl` is a part of `connect`.
+/// The sequential phases of a request; `ssl` is part of `connect`.
 const PHASES: [&str; 6] = ["blocked", "dns", "connect", "send", "wait", "receive"];
 
-/// The status of HTTP with which a WebSocket is opened.
+/// The HTTP status of a WebSocket upgrade.
 const SWITCHING_PROTOCOLS: f64 = 101.0;
 
-/// Unless the browser says when a page had loaded, it has when it asks for nothing for so long: what follows,
-/// somebody's click or a timer asks for.
+/// Without a load event, a page counts as loaded after this many nanoseconds of network inactivity.
+/// Later requests come from clicks or timers.
 const QUIET_NS: u64 = 2_000_000_000;
 
-/// Scripts of a page that has loaded fetch more, one thing after the other. Pauses of so long in all are those of
-/// a timer.
+/// After the load event, scripts fetch more resources sequentially. Pauses that total this many
+/// nanoseconds indicate a timer.
 const IDLE_NS: u64 = 500_000_000;
 
-/// So long a script may work between two requests, which is no pause.
+/// Nanoseconds of script execution between two requests that do not count as a pause.
 const SCRIPT_NS: u64 = 50_000_000;
 
-/// Whether an input is such a file, with a request in it.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    /// Before its time, the first request may have the whole stack of who asked for it.
+/// Returns whether the input is a HAR file with at least one request.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    /// The first request may have its initiator's whole stack trace before its time.
     const ENTRIES: &[u8] = b"\"entries\"";
     let has_request = || {
-        let at = memchr::memmem::find(it.text, ENTRIES)? + ENTRIES.len();
-        let list = it.text[at..].trim_ascii_start().strip_prefix(b":")?.trim_ascii_start();
+        let at = memchr::memmem::find(input.text, ENTRIES)? + ENTRIES.len();
+        let list = input.text[at..].trim_ascii_start().strip_prefix(b":")?.trim_ascii_start();
         Some(list.strip_prefix(b"[")?.trim_ascii_start().starts_with(b"{"))
     };
-    it.has_inside("log", &["entries", "creator", "version"]) && has_request() == Some(true)
+    input.has_inside("log", &["entries", "creator", "version"]) && has_request() == Some(true)
 }
 
 /// Reads the file as a whole.
@@ -56,18 +56,23 @@ impl Reader for HarFile {
         let file = Loose::new(rest.bytes, 0, &mut builder.interner).value()?;
         let Some(Value::Map(file)) = file else { return Ok(()) };
         let log = map(find(&file, "log"));
-        let client = ["browser", "creator"].iter().find_map(|it| find(map(find(log, it)), "name"));
+        let client =
+            ["browser", "creator"].iter().find_map(|name| find(map(find(log, name)), "name"));
         let service = client.cloned().into_iter();
         let service =
             service.map(|value| Attribute { key: builder.interner.text(SERVICE_NAME), value });
         let service = service.collect();
         let resource = builder.resource(service);
-        let mut pages: Vec<Page> =
-            list(find(log, "pages")).iter().filter_map(|it| page(map(Some(it)), builder)).collect();
+        let mut pages: Vec<Page> = list(find(log, "pages"))
+            .iter()
+            .filter_map(|value| page(map(Some(value)), builder))
+            .collect();
         let mut requests: Vec<Span> = Vec::new();
         let mut entries: Vec<&[Attribute]> =
-            list(find(log, "entries")).iter().map(|it| map(Some(it))).collect();
-        entries.order_by_key(|it| find(it, "startedDateTime").and_then(moment).map(|it| it.0));
+            list(find(log, "entries")).iter().map(|element| map(Some(element))).collect();
+        entries.order_by_key(|request| {
+            find(request, "startedDateTime").and_then(moment).map(|moment| moment.0)
+        });
         for entry in entries {
             let Some(mut span) = request(entry, None, &mut builder.interner) else {
                 builder.notices.no_spans += 1;
@@ -78,12 +83,12 @@ impl Reader for HarFile {
             span.span_id = foreign_span_id(&format!("{} {} {at}", span.name, span.start_ns));
             span.trace_id = TraceId(fnv1a_128(&format!("{at} {}", span.start_ns)));
             let id = find(entry, "pageref").and_then(Value::as_str).unwrap_or_default();
-            // The time of a WebSocket is how long it stayed open, and no page waits for that.
+            // A WebSocket's time is the lifetime of the connection, which no page waits for.
             let status = number(find(map(find(entry, "response")), "status"));
             let is_socket = status == Some(SWITCHING_PROTOCOLS);
             let idle_ns = |it: &Page| span.start_ns.saturating_sub(it.span.end_ns);
             let is_loading = |it: &&mut Page| idle_ns(it) < it.patience_ns;
-            let page = pages.iter_mut().find(|it| it.id == id && !is_socket);
+            let page = pages.iter_mut().find(|page| page.id == id && !is_socket);
             if let Some(page) = page.filter(is_loading) {
                 if page.has_loaded && idle_ns(page) > SCRIPT_NS {
                     page.patience_ns -= idle_ns(page);
@@ -97,8 +102,11 @@ impl Reader for HarFile {
             phases(entry, &span, builder, &mut requests);
             requests.push(span);
         }
-        let spans =
-            pages.into_iter().filter(|it| it.has_requests).map(|it| it.span).chain(requests);
+        let spans = pages
+            .into_iter()
+            .filter(|page| page.has_requests)
+            .map(|page| page.span)
+            .chain(requests);
         builder.traces.spans.extend(spans.map(|span| Span { resource, ..span }));
         Ok(())
     }
@@ -108,22 +116,22 @@ impl Reader for HarFile {
 struct Page {
     id: String,
     span: Span,
-    /// Whether the span lasts at least until the browser says that it has loaded.
+    /// Whether the span lasts at least until the load event.
     has_loaded: bool,
-    /// For how long it may ask for nothing before its next request.
+    /// The allowed idle time before its next request, in nanoseconds.
     patience_ns: u64,
     has_requests: bool,
 }
 
 fn page(page: &[Attribute], builder: &mut Builder) -> Option<Page> {
     let id = find(page, "id").and_then(Value::as_str)?.to_owned();
-    let title = find(page, "title").and_then(Value::as_str).filter(|it| !it.is_empty());
+    let title = find(page, "title").and_then(Value::as_str).filter(|title| !title.is_empty());
     let mut span = new_span();
     span.start_ns = find(page, "startedDateTime").and_then(moment)?.0;
     let loaded_ms = number(find(map(find(page, "pageTimings")), "onLoad")).unwrap_or(0.0);
-    span.end_ns = span.start_ns.saturating_add(Unit::Millis.of(loaded_ms.max(0.0)));
-    // Chrome's title is the address.
-    let title = title.map(|it| if it.contains("://") { without_query(it) } else { it });
+    span.end_ns = span.start_ns.saturating_add(Unit::Millis.to_ns(loaded_ms.max(0.0)));
+    // Chrome uses the URL as the title.
+    let title = title.map(|title| if title.contains("://") { without_query(title) } else { title });
     span.name = builder.interner.text(title.unwrap_or(&id));
     span.trace_id = TraceId(fnv1a_128(&format!("{id} {}", span.start_ns)));
     span.span_id = foreign_span_id(&format!("{id} {}", span.start_ns));
@@ -132,14 +140,17 @@ fn page(page: &[Attribute], builder: &mut Builder) -> Option<Page> {
     Some(Page { id, span, has_loaded, patience_ns, has_requests: false })
 }
 
-/// Adds what the request spent its time with.
+/// Adds a span for each timing phase of a request.
 fn phases(entry: &[Attribute], request: &Span, builder: &mut Builder, spans: &mut Vec<Span>) {
     let timings = map(find(entry, "timings"));
     let mut start_ns = request.start_ns;
     for phase in PHASES {
-        // What did not happen says -1.
-        let Some(lasted_ms) = number(find(timings, phase)).filter(|it| *it > 0.0) else { continue };
-        let end_ns = start_ns.saturating_add(Unit::Millis.of(lasted_ms)).min(request.end_ns);
+        // A phase that did not occur is -1.
+        let Some(lasted_ms) = number(find(timings, phase)).filter(|duration| *duration > 0.0)
+        else {
+            continue;
+        };
+        let end_ns = start_ns.saturating_add(Unit::Millis.to_ns(lasted_ms)).min(request.end_ns);
         spans.push(Span {
             trace_id: request.trace_id,
             span_id: part_id(request.span_id, phase),

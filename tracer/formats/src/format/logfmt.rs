@@ -1,23 +1,23 @@
-//! Reads logs that have a span a line as keys with their values: `trace_id=0a span_id=01 duration=5ms`, as programs
-//! in Go write them. Other lines may stand between them.
+//! Reads logfmt with one span per line, as Go programs write it:
+//! `trace_id=0a span_id=01 duration=5ms`. Other lines may be interleaved.
 
 use super::builder::{Builder, Interner};
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::{names_id, take_line};
 use super::parse::fault::{Fault, Parsed};
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value};
 
-/// Whether a line near the beginning is a span.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    /// Programs say other things before their first span.
+/// Returns whether a line near the start of the input is a span.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    /// Number of lines searched, since programs log other things before their first span.
     const MAX_LINES: usize = 256;
     let mut builder = Builder::default();
-    let lines = it.text.split(|byte| *byte == b'\n').take(MAX_LINES);
-    !it.is_json() && lines.into_iter().any(|line| take(line, &mut builder))
+    let lines = input.text.split(|byte| *byte == b'\n').take(MAX_LINES);
+    !input.is_json() && lines.into_iter().any(|line| take(line, &mut builder))
 }
 
-/// Reads one line after another.
+/// Reader for logfmt lines.
 #[derive(Default)]
 pub(super) struct Logfmt;
 
@@ -47,7 +47,7 @@ impl Reader for Logfmt {
     }
 }
 
-/// Takes the span that a line says; whether it says one.
+/// Adds the span in a line; returns whether there was one.
 fn take(line: &[u8], builder: &mut Builder) -> bool {
     let names_span = || {
         let marks = [&b"span"[..], b"Span"];
@@ -61,7 +61,7 @@ fn take(line: &[u8], builder: &mut Builder) -> bool {
     entries.len() > 2 && take_line(&entries, builder)
 }
 
-/// The keys of a line with their values; words that are neither say nothing.
+/// Parses the key-value pairs of a line, ignoring bare words.
 fn entries(line: &str, interner: &mut Interner) -> Vec<Attribute> {
     let mut entries = Vec::new();
     let mut rest = line.trim();
@@ -85,7 +85,7 @@ fn entries(line: &str, interner: &mut Interner) -> Vec<Attribute> {
     entries
 }
 
-/// The value that a text begins with, and what is behind it.
+/// Splits `text` into its leading value and the remainder.
 fn value(text: &str) -> (String, &str) {
     let Some(quoted) = text.strip_prefix('"') else {
         let end = text.find([' ', '\t']).unwrap_or(text.len());

@@ -1,4 +1,4 @@
-//! What a format cannot hold, and how much of it a trace has: what a conversion loses.
+//! Counts the data that a trace set loses when it is converted to a format.
 
 use std::collections::HashSet;
 use std::fmt;
@@ -7,18 +7,18 @@ use super::Format;
 use super::jaeger::tags::UNKNOWN_SERVICE;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
-/// A part of a trace that not every format can hold.
+/// A feature of the span model that not every format can represent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Detail {
-    /// Resources that no span comes from.
+    /// Resources that no span refers to.
     UnusedResources,
-    /// Spans whose trace or own id is zero, or whose parent's is.
+    /// Spans whose trace id, span id or parent id is zero.
     SpansWithoutId,
     /// Links whose trace or span id is zero.
     LinksWithoutId,
-    /// Service names that read as "no name": empty, or Jaeger's `unknown-service`.
+    /// Service names that mean "unnamed": empty, or Jaeger's `unknown-service`.
     EmptyServices,
-    /// Times that are no whole microseconds.
+    /// Timestamps with sub-microsecond precision.
     Nanoseconds,
     /// Spans that end before they start.
     BackwardSpans,
@@ -30,39 +30,39 @@ pub enum Detail {
     NestedValues,
 }
 
-/// What becomes of a [`Detail`] in a format.
+/// The way a format stores a [`Detail`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// The format has a place for it that every program knows.
+    /// Stored in a standard field that all tools understand.
     Kept,
-    /// It stands in tags or arguments of our own: raftlens reads it back, others do not.
+    /// Stored in raftlens-specific tags or arguments, which other tools do not interpret.
     OwnTags,
-    /// It is gone or changed.
+    /// Dropped or altered.
     Lost,
 }
 
-/// A detail, with how often it occurs.
+/// A detail and its number of occurrences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Loss {
-    /// What it is.
+    /// The affected detail.
     pub detail: Detail,
-    /// How often it occurs; never zero.
+    /// Number of occurrences; never zero.
     pub count: usize,
 }
 
-/// What a set loses in a format.
+/// The data that a trace set loses in a format.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Losses {
-    /// What is gone or changed when the file is read again.
+    /// Details that a round trip drops or alters.
     pub lost: Vec<Loss>,
-    /// What only raftlens reads back.
+    /// Details that only raftlens reads back.
     pub own_tags: Vec<Loss>,
 }
 
 /// Counts what `traces` would lose if written in `format`.
 ///
-/// Keys that occur twice in one list of attributes are not looked at: OpenTelemetry forbids them,
-/// and programs differ in which of the two they take.
+/// Duplicate keys in an attribute list are not counted: OpenTelemetry forbids them, and tools
+/// differ in which value they use.
 pub fn losses(traces: &TraceSet, format: Format) -> Losses {
     let mut losses = Losses::default();
     for detail in Detail::ALL {
@@ -93,7 +93,7 @@ impl Detail {
         Detail::NestedValues,
     ];
 
-    /// What becomes of it in `format`; for one that is not written, in what it would be written.
+    /// Returns how `format` stores this detail. A read-only format is treated like OTLP.
     pub fn fate(self, format: Format) -> Fate {
         let is_jaeger = format == Format::JaegerJson;
         let is_chrome = format == Format::ChromeJson;
@@ -116,7 +116,7 @@ impl Detail {
         }
     }
 
-    /// How often it occurs in `traces`.
+    /// Counts the occurrences of this detail in `traces`.
     pub fn count(self, traces: &TraceSet) -> usize {
         let spans = traces.spans.iter();
         let links = traces.spans.iter().flat_map(|span| &span.links);
@@ -157,22 +157,26 @@ impl Detail {
                 links.filter(|link| !ids.contains(&(link.trace_id, link.span_id))).count()
             }
             Detail::NestedValues => {
-                let of_resources = traces.resources.iter().map(|it| &it.attributes);
+                let of_resources = traces.resources.iter().map(|resource| &resource.attributes);
                 let of_spans = traces.spans.iter().flat_map(|span| {
                     let events = span.events.iter().map(|event| &event.attributes);
                     std::iter::once(&span.attributes).chain(events)
                 });
-                of_resources.chain(of_spans).flatten().filter(|it| is_nested(it)).count()
+                of_resources
+                    .chain(of_spans)
+                    .flatten()
+                    .filter(|attribute| is_nested(attribute))
+                    .count()
             }
         }
     }
 
-    /// What it is, in the plural.
+    /// Returns the plural display name.
     pub fn name(self) -> &'static str {
         self.names().1
     }
 
-    /// What one of it is, and what many of it are.
+    /// Returns the singular and plural display names.
     fn names(self) -> (&'static str, &'static str) {
         match self {
             Detail::UnusedResources => ("resource without spans", "resources without spans"),
@@ -222,14 +226,14 @@ impl fmt::Display for Loss {
 }
 
 impl Losses {
-    /// Whether every program reads everything back.
+    /// Returns whether the conversion is lossless for all tools.
     pub fn is_none(&self) -> bool {
         self.lost.is_empty() && self.own_tags.is_empty()
     }
 }
 
 impl fmt::Display for Losses {
-    /// One line: what is lost, then what only raftlens reads back.
+    /// Formats one line: lost details, then those that only raftlens reads back.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let list =
             |losses: &[Loss]| losses.iter().map(Loss::to_string).collect::<Vec<_>>().join(", ");

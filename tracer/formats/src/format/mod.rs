@@ -1,19 +1,19 @@
-//! Trace files: which formats there are, and the way in and out of each. Everything meets in the
-//! span model; no reader knows a writer.
+//! Readers and writers for trace file formats. All of them convert to or from the span model, so no
+//! reader depends on a writer.
 //!
-//! - [`read`] takes a whole trace or fails; [`read_partial`] also gives what was whole before the
-//!   fault, so a file that was cut off is still worth something.
-//! - [`stream`] hands out the spans of an input of any size in batches, in memory that does not grow;
-//!   [`OtlpLines`] does so for JSON lines, request by request.
-//! - [`write()`] writes to anything, [`write_file`] so that no half-written file is ever seen.
+//! - [`read`] reads a whole input or fails. [`read_partial`] also returns the complete spans before
+//!   an error, so a truncated file is still usable.
+//! - [`stream`] yields the spans of an input of any size in batches, in bounded memory.
+//!   [`OtlpLines`] does the same for JSON lines, one request at a time.
+//! - [`write()`] writes to any writer; [`write_file`] writes a file atomically.
 //!
-//! - [`losses`] counts what a trace would lose in a format, before it is written.
+//! - [`losses`] counts what a trace set would lose in a format, before it is written.
 //!
 //! # What each format cannot hold
 //!
-//! Everything of the model that is not in this table is kept by every format that is written. `own
-//! tags` means that it stands where only raftlens looks: in Jaeger JSON in tags named `raftlens.*`,
-//! in Chrome trace events in `args`.
+//! Every writable format preserves all parts of the model that this table does not list. `own tags`
+//! means that only raftlens reads the detail back: it is stored in tags named `raftlens.*` in
+//! Jaeger JSON, and in `args` in Chrome trace events.
 //!
 //! | detail | `otlp-jsonl` | `otlp-json` | `otlp-proto` | `jaeger` | `chrome` |
 //! |---|---|---|---|---|---|
@@ -27,35 +27,37 @@
 //! | links to spans elsewhere | kept | kept | kept | kept | own tags |
 //! | attributes that are lists or maps | kept | kept | kept | own tags | kept |
 //!
-//! Spans without an id are refused by OTLP's readers and get an id from ours in the other two. The
-//! order of spans and attributes may change; a resource that occurs twice becomes one. What is lost
-//! on the way in is a [`Warning`] instead: attributes of scopes, Chrome's counters and samples.
+//! OTLP readers reject spans without an id; in the other two formats, our readers assign one. The
+//! order of spans and attributes may change, and duplicate resources are merged. Data lost while
+//! reading is reported as a [`Warning`] instead: scope attributes, and Chrome's counters and
+//! samples.
 //!
-//! Read and not written: Zipkin.
+//! Zipkin is read-only.
 //!
-//! # What is read of OTLP
+//! # Supported OTLP variants
 //!
-//! | form | also |
+//! | variant | also accepted |
 //! |---|---|
-//! | JSON, one document or several, JSON lines, a list of requests | upper-case ids, numbers or texts for 64 bits, `null` for missing |
+//! | JSON, one document or several, JSON lines, a list of requests | upper-case ids, 64-bit integers as numbers or strings, `null` for absent |
 //! | Jaeger's api_v3: `{"result":{...}}`, one or several | |
 //! | Tempo's JSON: `batches`, `{"trace":{...}}` | ids in base64, names for enums |
-//! | protobuf, one request or several | a length before each, as a varint or in four bytes |
+//! | protobuf, one request or several | length prefixes, as a varint or four bytes |
 //! | files from before 2022 | `instrumentationLibrarySpans` |
 //!
-//! Everything may be packed with gzip or zstd. All of it is told by content.
+//! Any input may be compressed with gzip or zstd. Format and compression are detected from the
+//! content.
 //!
-//! # Bounds
+//! # Limits
 //!
-//! Values nest no deeper than 128 levels. A stream holds a window of the input, one batch, and a few
-//! thousand texts that it has seen; no single span may be larger than
-//! [`ReadOptions::most_item_bytes`]. Reading as a whole stops when a packed input unpacks to more than
-//! [`ReadOptions::most_unpacked_bytes`]; what is not packed is as large as the file that it is in.
+//! Values may nest at most 128 levels deep. A stream holds a window of the input, one batch, and a
+//! few thousand interned strings; no span may be larger than [`ReadOptions::most_item_bytes`]. A
+//! non-streaming read stops when a compressed input expands to more than
+//! [`ReadOptions::most_unpacked_bytes`]. An uncompressed input is bounded only by its file size.
 //!
-//! # What is not read
+//! # Unsupported formats
 //!
-//! Refused by name, with what to do instead: Jaeger's protobuf and Thrift, Zipkin's protobuf, Perfetto's
-//! protobuf, profiles, archives but ZIP.
+//! These are recognized and rejected with advice: Jaeger's protobuf and Thrift, Zipkin's protobuf,
+//! Perfetto's protobuf, profiles, and archives other than ZIP.
 
 mod among_text;
 mod app_map;
@@ -130,17 +132,17 @@ pub use otlp::proto_count::count_spans;
 /// A trace file format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Format {
-    /// OpenTelemetry's file form: one `ExportTraceServiceRequest` as JSON on each line.
+    /// The OpenTelemetry file format: one JSON `ExportTraceServiceRequest` per line.
     OtlpJsonLines,
     /// One `ExportTraceServiceRequest` as a JSON document.
     OtlpJson,
-    /// One `ExportTraceServiceRequest` as protobuf, or several that follow one another.
+    /// One `ExportTraceServiceRequest` as protobuf, or several concatenated ones.
     OtlpProtobuf,
-    /// What Jaeger's UI uploads and downloads and its `/api/traces` returns.
+    /// The JSON that Jaeger's UI uploads and downloads, and that its `/api/traces` returns.
     JaegerJson,
     /// Chrome's trace events, which Perfetto opens.
     ChromeJson,
-    /// Zipkin's version 2 list of spans; read, not written.
+    /// Zipkin's version 2 span list; read-only.
     ZipkinJson,
 }
 
@@ -155,8 +157,8 @@ impl Format {
         Format::ZipkinJson,
     ];
 
-    /// The name that [`FromStr`] takes: `otlp-jsonl`, `otlp-json`, `otlp-proto`, `jaeger`, `chrome`
-    /// or `zipkin`.
+    /// Returns the name that [`FromStr`] accepts: `otlp-jsonl`, `otlp-json`, `otlp-proto`,
+    /// `jaeger`, `chrome` or `zipkin`.
     pub fn name(self) -> &'static str {
         match self {
             Format::OtlpJsonLines => "otlp-jsonl",
@@ -168,7 +170,7 @@ impl Format {
         }
     }
 
-    /// The usual end of a file's name, without the leading dot: `otlp.jsonl`.
+    /// Returns the conventional file extension without the leading dot, such as `otlp.jsonl`.
     pub fn extension(self) -> &'static str {
         match self {
             Format::OtlpJsonLines => "otlp.jsonl",
@@ -180,8 +182,8 @@ impl Format {
         }
     }
 
-    /// The format that a file's name says: by [`Format::extension`], or by `.jsonl`, `.pb` and the
-    /// like. `None` for a plain `.json`, which may be any of four.
+    /// Infers the format from a file extension: [`Format::extension`], or `.jsonl`, `.pb` and
+    /// similar. Returns `None` for plain `.json`, which four formats use.
     pub fn of_path(path: &Path) -> Option<Format> {
         const OTHERS: [(&str, Format); 6] = [
             (".jsonl", Format::OtlpJsonLines),
@@ -199,7 +201,7 @@ impl Format {
         usual.or_else(|| other().map(|(_, format)| *format))
     }
 
-    /// Whether [`write()`] takes it.
+    /// Returns whether [`write()`] supports this format.
     pub fn is_written(self) -> bool {
         self != Format::ZipkinJson
     }
@@ -218,7 +220,7 @@ impl fmt::Display for Format {
     }
 }
 
-/// The name of a format that does not exist.
+/// The error for an unknown format name.
 #[derive(Debug, thiserror::Error)]
 #[error(
     "there is no trace format {0:?}; take one of otlp-jsonl, otlp-json, otlp-proto, jaeger, chrome, zipkin"
@@ -236,12 +238,13 @@ impl FromStr for Format {
     }
 }
 
-/// Reads a whole trace, whatever its format.
+/// Reads a whole input, detecting its format.
 ///
 /// # Errors
 ///
-/// [`FormatError`] when the input is not a trace in a format that is read, is cut off, or could
-/// not be read at all. It says where, and how many spans were whole; [`read_partial`] gives them.
+/// Returns [`FormatError`] if the input is in no supported format, is truncated, or cannot be read.
+/// The error has the position and the number of complete spans; [`read_partial`] returns those
+/// spans.
 pub fn read(input: impl BufRead) -> Result<ReadReport, FormatError> {
     let mut report = read_partial(input);
     match report.error.take() {
@@ -250,18 +253,18 @@ pub fn read(input: impl BufRead) -> Result<ReadReport, FormatError> {
     }
 }
 
-/// Reads as much of a trace as is whole: never fails, but says in [`ReadReport::error`] what
-/// stopped it.
+/// Reads all complete spans up to the first error, which is stored in [`ReadReport::error`]. Never
+/// fails.
 pub fn read_partial(input: impl BufRead) -> ReadReport {
     read_with(input, ReadOptions::default())
 }
 
-/// As [`read_partial`], with bounds of your own.
+/// Like [`read_partial`], with custom limits.
 pub fn read_with(input: impl BufRead, options: ReadOptions) -> ReadReport {
     read_with_notices(input, options).0
 }
 
-/// As [`read_with`], and also says what was left out or taken for granted.
+/// Like [`read_with`], and also returns notices about skipped data and assumptions.
 pub fn read_with_notices(input: impl BufRead, options: ReadOptions) -> (ReadReport, Vec<Notice>) {
     match SpanStream::open(input, None, options) {
         Ok(stream) => opened(stream.read_whole()),
@@ -269,7 +272,8 @@ pub fn read_with_notices(input: impl BufRead, options: ReadOptions) -> (ReadRepo
     }
 }
 
-/// As [`read_with_notices`], on several threads where the format allows: see [`SpanStream::with_threads`].
+/// Like [`read_with_notices`], but in parallel where the format allows; see
+/// [`SpanStream::with_threads`].
 pub fn read_with_threads(
     input: impl BufRead,
     options: ReadOptions,
@@ -281,12 +285,12 @@ pub fn read_with_threads(
     }
 }
 
-/// Reads as much of a trace as is whole, in a format that is known.
+/// Reads all complete spans up to the first error, in the given format.
 pub fn read_as(input: impl BufRead, format: Format) -> ReadReport {
     read_as_with_notices(input, format).0
 }
 
-/// As [`read_as`], and also says what was left out.
+/// Like [`read_as`], and also returns notices about skipped data.
 #[doc(hidden)]
 pub fn read_as_with_notices(input: impl BufRead, format: Format) -> (ReadReport, Vec<Notice>) {
     match SpanStream::open(input, Some(format), ReadOptions::default()) {
@@ -295,8 +299,8 @@ pub fn read_as_with_notices(input: impl BufRead, format: Format) -> (ReadReport,
     }
 }
 
-/// As [`read_as`], but gives the spans that people see in a viewer, where those stand for others that
-/// were recorded; see `reader_view`.
+/// Like [`read_as`], but returns the display spans instead of the recorded spans embedded in them;
+/// see `reader_view`.
 pub fn read_shown_as(input: impl BufRead, format: Format) -> ReadReport {
     match SpanStream::open(input, Some(format), ReadOptions::default()) {
         Ok(stream) => stream.read_whole().0,
@@ -304,7 +308,7 @@ pub fn read_shown_as(input: impl BufRead, format: Format) -> ReadReport {
     }
 }
 
-/// With what was recorded in the place of what is shown; see [`enclosed`].
+/// Replaces display spans with the recorded spans; see [`enclosed`].
 fn opened((mut report, notices): (ReadReport, Vec<Notice>)) -> (ReadReport, Vec<Notice>) {
     let shown = report.traces.spans.len();
     report.traces = enclosed::open(report.traces);
@@ -319,13 +323,13 @@ fn opened((mut report, notices): (ReadReport, Vec<Notice>)) -> (ReadReport, Vec<
 ///
 /// # Errors
 ///
-/// What `output` says; nothing in the model can fail to be written.
+/// Returns the I/O errors of `output`. Serializing the model itself cannot fail.
 pub fn write(traces: &TraceSet, mut output: impl Write, format: Format) -> io::Result<()> {
     write_to(traces, &mut output, format)
 }
 
-/// One piece of code for all outputs: a writer for each takes long to compile, and with room of their own
-/// they need not know what they write to.
+/// Non-generic to avoid compiling the serializers once per writer type. The internal buffer makes
+/// dynamic dispatch cheap.
 fn write_to(traces: &TraceSet, output: &mut dyn Write, format: Format) -> io::Result<()> {
     let mut room = BufWriter::with_capacity(1 << 14, output);
     let output = &mut room;
@@ -340,17 +344,17 @@ fn write_to(traces: &TraceSet, output: &mut dyn Write, format: Format) -> io::Re
         }
     };
     let written = written.and_then(|()| room.flush());
-    // What could not be written is not tried again.
+    // Discard the buffer, so that a failed write is not retried on drop.
     let _ = room.into_parts();
     written
 }
 
-/// Writes `traces` to the file at `path`, which appears only when it is complete: it is written
-/// beside its place and renamed at the end, and removed when anything fails.
+/// Writes `traces` to `path` atomically: a temporary file in the same directory is renamed on
+/// success and removed on failure.
 ///
 /// # Errors
 ///
-/// [`WriteFileError`], which names the file.
+/// Returns [`WriteFileError`], which names the file.
 pub fn write_file(traces: &TraceSet, path: &Path, format: Format) -> Result<(), WriteFileError> {
     write_whole(path, |output| write(traces, output, format))
         .map_err(|source| WriteFileError { path: path.to_owned(), source })

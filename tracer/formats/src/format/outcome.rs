@@ -1,21 +1,21 @@
-//! What means that a span failed, in the words of all programs.
+//! Derives a span's error status from the field names and values that different producers use.
 //!
-//! A program says it in one of three ways: by a status, by a field that is there or true when something
-//! went wrong, or by one that is true when all went well. Fields are named as
-//! [`Record`](super::flat) has them, in small letters without what stands between words.
+//! A producer reports failure in one of three ways: a status field, an error field that is present
+//! or true on failure, or a success flag. Field names are normalized as in [`Record`](super::flat):
+//! lowercase, without separators.
 
 use raftlens_model::{Attribute, Value};
 
-/// How a span ended, as far as its program says.
+/// A span's status as reported by its producer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Outcome {
-    /// Neither good nor bad.
+    /// Neither success nor failure.
     Unset,
     Good,
     Failed,
 }
 
-/// Fields with a status, the surest first.
+/// Status fields, most reliable first.
 pub(super) const STATUS: &[&str] = &[
     "status.code",
     "status.statuscode",
@@ -33,7 +33,8 @@ pub(super) const STATUS: &[&str] = &[
     "status",
 ];
 
-/// Fields that may say it in a word. A number in them counts something else, such as how severe a log is.
+/// Fields that may hold the status as a word. Numeric values mean something else, such as log
+/// severity.
 pub(super) const RESULT: &[&str] = &[
     "event.outcome",
     "outcome",
@@ -49,7 +50,7 @@ pub(super) const RESULT: &[&str] = &[
     "level",
 ];
 
-/// Fields that say what went wrong, or that something did.
+/// Fields that hold an error message or an error flag.
 pub(super) const FAULT: &[&str] = &[
     "error",
     "fault",
@@ -76,14 +77,15 @@ pub(super) const FAULT: &[&str] = &[
     "errorinfo",
 ];
 
-/// Fields with a word for how it ended, beside a code that may not have been filled in.
+/// Fields with a status word, next to a status code that may be unset.
 pub(super) const WORDS: &[&str] =
     &["status.message", "status.description", "statusmessage", "statusdescription"];
 
-/// Fields that say that all went well.
+/// Success flags.
 pub(super) const SUCCESS: &[&str] = &["success", "issuccess", "successful", "succeeded"];
 
-/// Words for a failure: those of OpenTelemetry and of CI, and the codes of gRPC, which Sentry has, too.
+/// Failure words from OpenTelemetry and CI systems, and the gRPC status codes, which Sentry also
+/// uses.
 const BAD: &[&str] = &[
     "error",
     "errored",
@@ -122,7 +124,7 @@ const BAD: &[&str] = &[
 
 const GOOD: &[&str] = &["ok", "success", "succeeded", "successful", "passed"];
 
-/// Words for what was planned and never begun.
+/// Status words for work that was scheduled but never started.
 const NOT_BEGUN: &[&str] = &[
     "notexecuted",
     "notbuilt",
@@ -134,29 +136,33 @@ const NOT_BEGUN: &[&str] = &[
     "blocked",
 ];
 
-/// Whether a status says that nothing was done.
+/// Returns whether a status means that the work never started.
 pub(super) fn was_not_begun(value: &Value) -> bool {
     value.as_str().is_some_and(|text| {
-        let letters = text.chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase);
+        let letters = text
+            .chars()
+            .filter(|character| character.is_alphanumeric())
+            .flat_map(char::to_lowercase);
         NOT_BEGUN.contains(&&*letters.collect::<String>())
     })
 }
 
-/// What a status says; `None` if it is none, as the HTTP status of an answer or the level of a log.
-pub(super) fn of_status(value: &Value) -> Option<Outcome> {
+/// Parses a status. Returns `None` for other values, such as an HTTP response status or a log
+/// level.
+pub(super) fn parse_status(value: &Value) -> Option<Outcome> {
     match value {
         Value::Str(text) => match text.trim().parse::<f64>() {
-            Ok(number) => of_number(number),
-            Err(_) => of_word(text),
+            Ok(number) => parse_status_code(number),
+            Err(_) => parse_status_word(text),
         },
-        Value::Int(number) => of_number(*number as f64),
-        Value::Double(number) => of_number(*number),
+        Value::Int(number) => parse_status_code(*number as f64),
+        Value::Double(number) => parse_status_code(*number),
         _ => None,
     }
 }
 
-/// OpenTelemetry has three codes, gRPC sixteen, and HTTP those from 100 to 599.
-fn of_number(number: f64) -> Option<Outcome> {
+/// Parses a numeric status. OpenTelemetry has three codes, gRPC sixteen, and HTTP uses 100 to 599.
+fn parse_status_code(number: f64) -> Option<Outcome> {
     match number as i64 {
         0 => Some(Outcome::Unset),
         1 => Some(Outcome::Good),
@@ -165,11 +171,15 @@ fn of_number(number: f64) -> Option<Outcome> {
     }
 }
 
-/// `STATUS_CODE_ERROR`, `StatusCode.ERROR`, `Error`, `deadline_exceeded`, `HTTP 5xx`.
-pub(super) fn of_word(text: &str) -> Option<Outcome> {
+/// Parses a status word: `STATUS_CODE_ERROR`, `StatusCode.ERROR`, `Error`, `deadline_exceeded`,
+/// `HTTP 5xx`.
+pub(super) fn parse_status_word(text: &str) -> Option<Outcome> {
     let last = text.rsplit('.').next().unwrap_or(text);
-    let word: String =
-        last.chars().filter(|it| it.is_alphanumeric()).flat_map(char::to_lowercase).collect();
+    let word: String = last
+        .chars()
+        .filter(|character| character.is_alphanumeric())
+        .flat_map(char::to_lowercase)
+        .collect();
     let word = word.strip_prefix("spanstatus").unwrap_or(&word);
     let word = word.strip_prefix("statuscode").unwrap_or(word);
     match word {
@@ -180,25 +190,26 @@ pub(super) fn of_word(text: &str) -> Option<Outcome> {
     }
 }
 
-/// The words of a text, in small letters.
+/// Splits `text` into lowercase words.
 fn words(text: &str) -> Vec<String> {
-    let words = text.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty());
+    let words =
+        text.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty());
     words.map(str::to_lowercase).collect()
 }
 
-/// Whether a status of several words says a failure: `ERROR: no route`, `tool_failed`.
+/// Returns whether a multi-word status indicates failure: `ERROR: no route`, `tool_failed`.
 pub(super) fn has_word_for_failure(text: &str) -> bool {
     let begins = |first: &String| first != "internal" && BAD.contains(&&**first);
-    of_word(text) == Some(Outcome::Failed)
+    parse_status_word(text) == Some(Outcome::Failed)
         || words(text).first().is_some_and(begins)
         || ends_with_failure(text)
 }
 
-/// Whether the name of an event ends with a word that only failures have: `error`, `llm.call.failed`.
+/// Returns whether an event name ends with an unambiguous failure word: `error`, `llm.call.failed`.
 pub(super) fn ends_with_failure(text: &str) -> bool {
     const LAST: [&str; 6] = ["error", "failed", "failure", "fatal", "exception", "timeout"];
-    // Most texts are told from these without being taken apart.
-    let bare = text.trim_end_matches(|it: char| !it.is_alphanumeric()).as_bytes();
+    // Fast path: most strings are rejected without splitting them into words.
+    let bare = text.trim_end_matches(|character: char| !character.is_alphanumeric()).as_bytes();
     let ends_with = |word: &&str| {
         bare.len() >= word.len()
             && bare[bare.len() - word.len()..].eq_ignore_ascii_case(word.as_bytes())
@@ -208,10 +219,10 @@ pub(super) fn ends_with_failure(text: &str) -> bool {
     }
     let words = words(text);
     words.last().is_some_and(|last| LAST.contains(&&**last))
-        && !words.iter().any(|it| matches!(&**it, "no" | "not" | "without" | "on" | "set"))
+        && !words.iter().any(|word| matches!(&**word, "no" | "not" | "without" | "on" | "set"))
 }
 
-/// Whether a status that is neither good nor bad is known to be no failure.
+/// Returns whether a neutral status is known not to be a failure.
 pub(super) fn is_harmless(text: &str) -> bool {
     const HARMLESS: &[&str] = &[
         "completed",
@@ -239,12 +250,12 @@ pub(super) fn is_harmless(text: &str) -> bool {
         "null",
     ];
     words(text).first().is_none_or(|first| {
-        first.starts_with(|it: char| it.is_ascii_digit())
+        first.starts_with(|character: char| character.is_ascii_digit())
             || [HARMLESS, GOOD, NOT_BEGUN].iter().any(|known| known.contains(&&**first))
     })
 }
 
-/// Whether a field of [`FAULT`] says that something went wrong: with `true`, a count, or what it was.
+/// Returns whether a [`FAULT`] field indicates an error: `true`, a count, or a message.
 pub(super) fn is_fault(value: &Value) -> bool {
     match value {
         Value::Bool(truth) => *truth,
@@ -252,12 +263,12 @@ pub(super) fn is_fault(value: &Value) -> bool {
         Value::Double(number) => *number != 0.0,
         Value::Str(text) => !is_no(text),
         Value::Array(values) => !values.is_empty(),
-        Value::Map(entries) => entries.iter().any(|it| is_fault(&it.value)),
+        Value::Map(entries) => entries.iter().any(|entry| is_fault(&entry.value)),
         Value::Bytes(_) => false,
     }
 }
 
-/// Whether a field of [`SUCCESS`] says that it did not go well.
+/// Returns whether a [`SUCCESS`] field indicates failure.
 pub(super) fn is_no_success(value: &Value) -> bool {
     match value {
         Value::Bool(truth) => !truth,
@@ -267,12 +278,12 @@ pub(super) fn is_no_success(value: &Value) -> bool {
     }
 }
 
-/// Whether a field of [`WORDS`] has a word for a failure, and not a message of its own.
+/// Returns whether a [`WORDS`] field holds a failure word rather than a free-form message.
 pub(super) fn is_word_for_failure(value: &Value) -> bool {
-    value.as_str().and_then(of_word) == Some(Outcome::Failed)
+    value.as_str().and_then(parse_status_word) == Some(Outcome::Failed)
 }
 
-/// Whether a text says no, or nothing.
+/// Returns whether `text` is a negative or empty value.
 pub(super) fn is_no(text: &str) -> bool {
     const NO: &[&str] = &[
         "",
@@ -301,8 +312,8 @@ pub(super) fn is_no(text: &str) -> bool {
     NO.iter().any(|no| text.trim().eq_ignore_ascii_case(no))
 }
 
-/// Whether the attributes of a span say that it failed, where it has no status of its own.
-pub(super) fn of_attributes(attributes: &[Attribute]) -> Option<Outcome> {
+/// Derives the status from the attributes, for a span without an explicit status.
+pub(super) fn from_attributes(attributes: &[Attribute]) -> Option<Outcome> {
     const OF_OPENTELEMETRY: [&str; 2] = ["otel.status_code", "status.code"];
     const OF_OTHERS: [&str; 6] = [
         "error",
@@ -312,10 +323,11 @@ pub(super) fn of_attributes(attributes: &[Attribute]) -> Option<Outcome> {
         "exception",
         "clickhouse.exception",
     ];
-    let status = attributes.iter().find(|it| OF_OPENTELEMETRY.contains(&&*it.key));
-    let status = status.and_then(|it| of_status(&it.value));
-    let is_bad = |it: &Attribute| {
-        OF_OTHERS.iter().any(|key| it.key.trim().eq_ignore_ascii_case(key)) && is_fault(&it.value)
+    let status = attributes.iter().find(|attribute| OF_OPENTELEMETRY.contains(&&*attribute.key));
+    let status = status.and_then(|attribute| parse_status(&attribute.value));
+    let is_bad = |entry: &Attribute| {
+        OF_OTHERS.iter().any(|key| entry.key.trim().eq_ignore_ascii_case(key))
+            && is_fault(&entry.value)
     };
     match attributes.iter().any(is_bad) {
         true => Some(Outcome::Failed),
@@ -323,11 +335,11 @@ pub(super) fn of_attributes(attributes: &[Attribute]) -> Option<Outcome> {
     }
 }
 
-/// Whether a span had an answer that HTTP calls a fault of the server. It counts where its program says nothing
-/// else of how it ended.
-pub(super) fn of_answer(attributes: &[Attribute]) -> Option<Outcome> {
+/// Derives the status from an HTTP server error response. It applies only if the producer reports
+/// no other status.
+pub(super) fn from_http_status(attributes: &[Attribute]) -> Option<Outcome> {
     const CODES: [&str; 3] = ["http.response.status_code", "http.status_code", "/http/status_code"];
-    let code = attributes.iter().find(|it| CODES.contains(&&*it.key))?;
+    let code = attributes.iter().find(|attribute| CODES.contains(&&*attribute.key))?;
     let code = match &code.value {
         Value::Int(code) => *code,
         value => value.as_str()?.trim().parse().ok()?,
@@ -340,7 +352,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_program_has_its_own_words() {
+    fn status_words_of_all_producers_are_recognized() {
         for (text, expected) in [
             ("STATUS_CODE_ERROR", Some(Outcome::Failed)),
             ("StatusCode.ERROR", Some(Outcome::Failed)),
@@ -355,12 +367,12 @@ mod tests {
             ("cancelled", Some(Outcome::Unset)),
             ("DEFAULT", None),
         ] {
-            assert_eq!(of_status(&Value::Str(text.into())), expected, "{text}");
+            assert_eq!(parse_status(&Value::Str(text.into())), expected, "{text}");
         }
     }
 
     #[test]
-    fn a_fault_is_a_truth_a_count_or_a_reason() {
+    fn an_error_is_a_flag_a_count_or_a_message() {
         for value in [
             Value::Bool(true),
             Value::Int(1),

@@ -1,5 +1,5 @@
-//! Reads spans that were printed for people, a field a line: by the collector's `debug` exporter, by the
-//! console exporter of OpenTelemetry for .NET, and by `opentelemetry-stdout` for Rust.
+//! Reads human-readable span dumps with one field per line, from the collector's `debug` exporter,
+//! the OpenTelemetry .NET console exporter and Rust's `opentelemetry-stdout`.
 //!
 //! ```text
 //! Span #0
@@ -12,30 +12,30 @@
 //!      -> http.status: Int(200)
 //! ```
 //!
-//! Lines become the fields of an object, which is then read as all others are that [`flat`] reads.
+//! The lines of a span are converted to an object and passed to the [`flat`] reader.
 //!
 //! [`flat`]: super::flat
 
 use std::borrow::Cow;
 
 use super::builder::Builder;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::take_span;
 use super::parse::fault::{Fault, Parsed};
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value};
 
-/// Whether an input has a span that was printed so.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let has = |text: &str| memchr::memmem::find(it.text, text.as_bytes()).is_some();
-    !it.is_json()
+/// Returns whether the input has a span in this format.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let has = |text: &str| memchr::memmem::find(input.text, text.as_bytes()).is_some();
+    !input.is_json()
         && (has("Activity.TraceId:")
             || has("Span #")
                 && (has("Trace ID ") || has("TraceId "))
                 && (has("Start time") || has("StartTime")))
 }
 
-/// Has every whole line read, until there are `max_spans` spans; how far that came.
+/// Reads complete lines until there are `max_spans` spans, and returns the bytes consumed.
 pub(super) fn each_line(
     piece: Piece<'_>,
     (builder, max_spans): (&mut Builder, usize),
@@ -55,14 +55,14 @@ pub(super) fn each_line(
     (at, Ok(()))
 }
 
-/// The text of a line as its program printed it.
+/// Restores a line to the text that the program printed.
 pub(super) fn plain(line: &[u8]) -> String {
-    // What is copied from a web page may have spaces that do not break.
+    // Text copied from a web page may have non-breaking spaces.
     let line = String::from_utf8_lossy(line).replace('\u{a0}', " ");
     behind_name(&without_colours(&line)).to_owned()
 }
 
-/// A line without what a terminal takes for colours: `\x1b[32mSpan #0\x1b[0m`.
+/// Strips ANSI colour codes: `\x1b[32mSpan #0\x1b[0m`.
 fn without_colours(line: &str) -> Cow<'_, str> {
     let Some((first, rest)) = line.split_once("\x1b[") else { return Cow::Borrowed(line) };
     let mut plain = first.to_owned();
@@ -73,7 +73,7 @@ fn without_colours(line: &str) -> Cow<'_, str> {
     Cow::Owned(plain)
 }
 
-/// A line without the name of its container, as `docker compose logs` puts it: `shop-1  | Span #0`.
+/// Strips the container name that `docker compose logs` adds: `shop-1  | Span #0`.
 fn behind_name(line: &str) -> &str {
     match line.split_once('|') {
         Some((name, rest)) if name.ends_with(' ') && !name.trim_end().contains([' ', '\t']) => {
@@ -83,7 +83,7 @@ fn behind_name(line: &str) -> &str {
     }
 }
 
-/// What the lines that come belong to.
+/// The section that the following lines belong to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Part {
     #[default]
@@ -94,7 +94,7 @@ enum Part {
     Other,
 }
 
-/// Reads one line after another.
+/// Line-by-line reader for printed spans.
 #[derive(Default)]
 pub(super) struct PrintedSpans {
     part: Part,
@@ -102,7 +102,7 @@ pub(super) struct PrintedSpans {
     is_in_span: bool,
     fields: Vec<Attribute>,
     attributes: Vec<Attribute>,
-    /// Stated before the spans, or behind them by .NET.
+    /// The resource, which precedes the spans or, in .NET, follows them.
     resource: Vec<Attribute>,
 }
 
@@ -132,11 +132,11 @@ impl PrintedSpans {
         if text.is_empty() && self.part == Part::Other {
             self.part = Part::Span;
         }
-        // The collector's logger ends each print with an object of its own.
-        // What else it logs begins with a date.
+        // The collector's logger ends each dump with an object. Its other log lines start with a
+        // date.
         if text.is_empty()
             || text.starts_with('{')
-            || line.starts_with(|it: char| it.is_ascii_digit())
+            || line.starts_with(|character: char| character.is_ascii_digit())
         {
             return;
         }
@@ -147,7 +147,7 @@ impl PrintedSpans {
         let (key, value) = text.split_once(':').unwrap_or((text, ""));
         let (key, value) = (key.trim(), value.trim());
         let is_detail = text.starts_with("->") || text.starts_with("=>");
-        // .NET prints attributes without an arrow, only further to the right.
+        // .NET prints attributes indented, without an arrow.
         let is_indented =
             self.part != Part::Span && line.starts_with("    ") && !text.contains(" : ");
         match key {
@@ -156,7 +156,7 @@ impl PrintedSpans {
             | "Resource labels"
             | "Resource"
             | "Resource associated with Activity" => {
-                // The collector prints it before its spans, and .NET behind each.
+                // The collector prints the resource before its spans, and .NET after each span.
                 if key != "Resource associated with Activity" {
                     self.end_span(builder);
                 }
@@ -174,7 +174,7 @@ impl PrintedSpans {
                 self.part = Part::Span;
                 let key = key.trim_start_matches("Activity.");
                 let key = if key == "ID" { "Span ID" } else { key };
-                if self.is_in_span && self.fields.iter().all(|it| &*it.key != key) {
+                if self.is_in_span && self.fields.iter().all(|entry| &*entry.key != key) {
                     let value = Value::Str(builder.interner.text(value.trim_matches('"')));
                     self.fields.push(Attribute { key: builder.interner.text(key), value });
                 }

@@ -1,23 +1,24 @@
-//! What reads one format: it is given the input piece by piece, and fills a [`Builder`] with spans.
+//! The interface of a format reader, which consumes the input in chunks and adds spans to a
+//! [`Builder`].
 
 use super::builder::Builder;
 use super::parse::fault::{Fault, Parsed};
 use raftlens_model::TraceSet;
 use raftlens_model::threads::Threads;
 
-/// A part of the input that is in memory.
+/// A chunk of the input that is in memory.
 #[derive(Clone, Copy)]
 pub(crate) struct Piece<'a> {
     pub(crate) bytes: &'a [u8],
-    /// How many bytes of the input stand before it.
+    /// Offset of the chunk in the input, in bytes.
     pub(crate) before: usize,
 }
 
-/// Reads one format, from the beginning of an input to its end.
+/// An incremental reader for one format.
 pub(crate) trait Reader: Send {
-    /// Reads from the first byte of `piece` on into `builder` until it has `max_spans` spans, or
-    /// something stands in the way, which the end of the piece always does
-    /// ([`Fault::cut`]). Gives how many bytes were taken; the next piece begins behind them.
+    /// Parses `piece` into `builder` until that has `max_spans` spans or a fault occurs. Reaching
+    /// the end of the chunk is always a fault ([`Fault::cut`]). Returns the number of bytes
+    /// consumed; the next chunk starts there.
     fn advance(
         &mut self,
         piece: Piece<'_>,
@@ -25,13 +26,13 @@ pub(crate) trait Reader: Send {
         max_spans: usize,
     ) -> (usize, Parsed<()>);
 
-    /// Takes `rest`, which [`advance`](Self::advance) could not, as the end of the input.
+    /// Handles the end of the input. `rest` is what [`advance`](Self::advance) did not consume.
     ///
     /// # Errors
     ///
-    /// The fault of an input that may not end so.
+    /// Returns a fault if the input may not end here.
     fn end(&mut self, rest: Piece<'_>, _builder: &mut Builder) -> Parsed<()> {
-        // A piece of a list may end with its comma.
+        // A fragment of an array may end with a comma.
         let is_blank = |byte: &u8| byte.is_ascii_whitespace() || *byte == b',';
         match !self.is_inside() && rest.bytes.iter().all(is_blank) {
             true => Ok(()),
@@ -39,48 +40,50 @@ pub(crate) trait Reader: Send {
         }
     }
 
-    /// Whether something was begun that has not ended.
+    /// Returns whether the reader is inside an unfinished item.
     fn is_inside(&self) -> bool {
         false
     }
 
-    /// Nothing more will be read, because of the end or of a fault: gives the builder what was held
-    /// back.
+    /// Flushes buffered data to the builder, after the end of the input or a fault.
     fn finish(&mut self, _builder: &mut Builder) {}
 
-    /// Whether the spans so far may be handed out. What belongs together, such as the spans of a
-    /// Jaeger trace and the processes behind them, must first be complete.
+    /// Returns whether a batch may end here. Related data, such as the spans of a Jaeger trace and
+    /// the processes that follow them, must be complete first.
     fn may_pause(&self) -> bool {
         true
     }
 
-    /// Whether items come next that a new reader would read as this one does.
+    /// Returns whether the reader is at an item boundary, from which a new reader would behave
+    /// identically.
     fn is_between_items(&self) -> bool {
         false
     }
 
-    /// Where such an item first seems to end in `bytes`, which begin anywhere.
+    /// Guesses the offset of the first item boundary in `bytes`, which may start anywhere.
     fn item_end(&self, _bytes: &[u8]) -> Option<usize> {
         None
     }
 
-    /// May parse what `piece` holds on other threads, for [`advance`](Self::advance) to find it done.
+    /// Optionally parses `piece` on other threads, so that [`advance`](Self::advance) can reuse the
+    /// results.
     fn parse_ahead(&mut self, _piece: Piece<'_>, _threads: &Threads) {}
 
-    /// From now on spans may be left for later, since [`make_later`](Self::make_later) will be called.
-    fn allow_later(&mut self) {}
+    /// Allows the reader to defer building spans; the caller will call
+    /// [`build_deferred`](Self::build_deferred).
+    fn allow_deferred(&mut self) {}
 
-    /// Whether spans of what was read are still to be made.
-    fn has_later(&self) -> bool {
+    /// Returns whether deferred spans remain.
+    fn has_deferred(&self) -> bool {
         false
     }
 
-    /// Makes some of those.
-    fn make_later(&mut self, _builder: &mut Builder) -> Parsed<()> {
+    /// Builds some of the deferred spans.
+    fn build_deferred(&mut self, _builder: &mut Builder) -> Parsed<()> {
         Ok(())
     }
 
-    /// Hands out what was read so far.
+    /// Returns the spans read so far as a batch.
     fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
         builder.take_batch()
     }

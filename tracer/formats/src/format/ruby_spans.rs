@@ -1,5 +1,5 @@
-//! Reads what the console exporter of OpenTelemetry for Ruby prints: a struct as `inspect` shows it, with
-//! the bytes of ids.
+//! Reads the output of the OpenTelemetry Ruby console exporter: structs in `inspect` format, with
+//! ids as raw bytes.
 //!
 //! ```text
 //! #<struct OpenTelemetry::SDK::Trace::SpanData
@@ -12,22 +12,22 @@
 use memchr::memmem;
 
 use super::builder::Builder;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::take_span;
 use super::parse::fault::{Fault, Parsed};
 use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value};
 
-/// What each span begins with.
+/// Prefix of each span.
 const SPAN: &[u8] = b"#<struct OpenTelemetry::SDK::Trace::SpanData";
 
-/// Whether an input has a span that was printed so.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    memmem::find(it.text, SPAN).is_some()
+/// Returns whether the input has a span in this format.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    memmem::find(input.text, SPAN).is_some()
 }
 
-/// Reads one span after another; other lines may stand between them.
+/// Reader for Ruby spans, which may be interleaved with other lines.
 #[derive(Default)]
 pub(super) struct RubySpans;
 
@@ -41,7 +41,7 @@ impl Reader for RubySpans {
         let mut at = 0;
         while builder.traces.spans.len() < max_spans {
             let Some(next) = memmem::find(&piece.bytes[at..], SPAN) else {
-                // The beginning of one may stand at the end.
+                // The chunk may end inside a span's prefix.
                 let rest = piece.bytes.len().saturating_sub(SPAN.len()).max(at);
                 return (rest, Err(Fault::cut(piece.bytes.len())));
             };
@@ -54,7 +54,7 @@ impl Reader for RubySpans {
                     at = end;
                     let Some(Value::Map(entries)) = value else { continue };
                     let mut entries = entries.to_vec();
-                    entries.iter_mut().for_each(in_the_words_of_others);
+                    entries.iter_mut().for_each(normalize_entry);
                     builder.notices.no_spans += usize::from(!take_span(&entries, builder));
                 }
                 Err(fault) => return (at, Err(fault)),
@@ -71,8 +71,8 @@ impl Reader for RubySpans {
     }
 }
 
-/// Ids as digits, and a status that counts as OpenTelemetry does; Ruby's begins with "ok".
-fn in_the_words_of_others(entry: &mut Attribute) {
+/// Converts ids to digits, and the status to OpenTelemetry's numbering; Ruby's starts with "ok".
+fn normalize_entry(entry: &mut Attribute) {
     match (&*entry.key, &entry.value) {
         ("trace_id" | "span_id" | "parent_span_id", Value::Str(bytes)) => {
             let digits: String = bytes.chars().map(|byte| format!("{:02x}", byte as u32)).collect();
@@ -82,19 +82,19 @@ fn in_the_words_of_others(entry: &mut Attribute) {
             let mut links = links.to_vec();
             for link in &mut links {
                 if let Value::Map(parts) = link {
-                    parts.iter_mut().for_each(in_the_words_of_others);
+                    parts.iter_mut().for_each(normalize_entry);
                 }
             }
             entry.value = links.into();
         }
         ("span_context", Value::Map(context)) => {
             let mut context = context.to_vec();
-            context.iter_mut().for_each(in_the_words_of_others);
+            context.iter_mut().for_each(normalize_entry);
             entry.value = context.into();
         }
         ("status", Value::Map(status)) => {
             let mut status = status.to_vec();
-            for part in status.iter_mut().filter(|it| &*it.key == "code") {
+            for part in status.iter_mut().filter(|entry| &*entry.key == "code") {
                 part.value = match part.value {
                     Value::Int(0) => Value::Int(1),
                     Value::Int(1) => Value::Int(0),

@@ -1,8 +1,9 @@
-//! Reads sections of one input side by side, where its format has items that need nothing of each other.
+//! Parses sections of one input in parallel, for formats whose items are independent.
 //!
-//! Where a section ends is a guess ([`Reader::item_end`]), which is proved by reading it: it must end with
-//! an item. From a section on that does not, or has a fault, the input's own reader goes on and says what is
-//! wrong. Sections depend on the bytes alone, so any number of threads gives the same batches.
+//! Section boundaries are speculative ([`Reader::item_end`]) and are validated by parsing: a
+//! section must end exactly at the end of an item. From the first section that does not, or that
+//! has an error, the sequential reader takes over and reports the error. Boundaries depend only on
+//! the bytes, so the batches are the same for any number of threads.
 
 use std::mem;
 use std::ops::Range;
@@ -15,25 +16,25 @@ use super::reader::{Piece, Reader};
 use raftlens_model::threads::{Threads, lock};
 use raftlens_model::{Span, TraceSet};
 
-/// A section ends with the first item behind so many bytes,
+/// Target section size in bytes. A section ends at the first item boundary after it.
 const SECTION_BYTES: usize = 128 << 10;
-/// and has no more than so many; nor are more sections begun behind them.
+/// Maximum section size in bytes, and the offset beyond which no new section starts.
 const BYTES_MAX: usize = 16 << 20;
-/// So many sections make starting a thread worth it.
-const SECTIONS_A_THREAD: usize = 8;
+/// Number of sections that justifies starting a thread.
+const SECTIONS_PER_THREAD: usize = 8;
 
-/// What a section has.
+/// The result of parsing one section.
 struct Section {
     batches: Vec<TraceSet>,
-    /// With what was noticed.
+    /// Holds the section's warnings and notices.
     builder: Builder,
 }
 
-/// Reads an input in sections.
+/// Parallel reader for the sections of an input.
 pub(super) struct Sections {
     kind: &'static Kind,
     threads: Threads,
-    /// The texts that earlier sections had.
+    /// Interners reused from earlier sections.
     interners: Mutex<Vec<Interner>>,
 }
 
@@ -42,8 +43,8 @@ impl Sections {
         Sections { kind, threads, interners: Mutex::default() }
     }
 
-    /// Takes the next sections out of the window, as batches of about `batch_spans`, and tells `builder` what
-    /// was noticed. None if `reader` has to go on by itself.
+    /// Consumes the next sections from the window, returns them as batches of about `batch_spans`,
+    /// and adds their notices to `builder`. Returns `None` if `reader` must continue sequentially.
     pub(super) fn read<R: Input>(
         &self,
         window: &mut Window<R>,
@@ -51,7 +52,7 @@ impl Sections {
         builder: &mut Builder,
         batch_spans: usize,
     ) -> Option<Vec<TraceSet>> {
-        let count = self.threads.items_at_once(SECTIONS_A_THREAD);
+        let count = self.threads.items_at_once(SECTIONS_PER_THREAD);
         let ranges = ranges(window, reader, count, self.threads.section_bytes(SECTION_BYTES));
         let sections = self.read_all(window.rest(), &ranges, batch_spans);
         let taken = ranges.get(sections.len().checked_sub(1)?)?.end;
@@ -67,10 +68,10 @@ impl Sections {
         Some(batches)
     }
 
-    /// The sections up to the first that cannot be read by itself.
+    /// Parses sections up to the first one that is not self-contained.
     fn read_all(&self, bytes: &[u8], ranges: &[Range<usize>], batch_spans: usize) -> Vec<Section> {
         let read = |range: &Range<usize>| self.read_one(bytes.get(range.clone())?, batch_spans);
-        self.threads.map(ranges, read).into_iter().map_while(|it| it).collect()
+        self.threads.map(ranges, read).into_iter().map_while(|section| section).collect()
     }
 
     fn read_one(&self, mut bytes: &[u8], batch_spans: usize) -> Option<Section> {
@@ -98,7 +99,7 @@ impl Sections {
     }
 }
 
-/// Where the next sections lie in the window, which is filled for `count` of them at most.
+/// Fills the window for at most `count` sections and returns their byte ranges.
 fn ranges<R: Input>(
     window: &mut Window<R>,
     reader: &dyn Reader,
@@ -109,7 +110,7 @@ fn ranges<R: Input>(
     while ranges.len() < count && start < BYTES_MAX {
         let (least, most) = (start + section_bytes, start + BYTES_MAX);
         let seen = window.rest_bytes().min(most);
-        match window.rest().get(least..seen).and_then(|it| reader.item_end(it)) {
+        match window.rest().get(least..seen).and_then(|bytes| reader.item_end(bytes)) {
             Some(end) => {
                 ranges.push(start..least + end);
                 start = least + end;

@@ -1,4 +1,5 @@
-//! The slow log of TiDB: [`tidb`](crate::logs::tidb) makes spans of its statements.
+//! Reader adapter for TiDB's slow log; [`tidb`](crate::logs::tidb) converts its statements to
+//! spans.
 
 use super::builder::Builder;
 use super::parse::fault::{Fault, Parsed};
@@ -6,7 +7,7 @@ use super::reader::{Piece, Reader};
 use crate::logs::tidb::ReadStatements;
 use raftlens_model::TraceSet;
 
-/// Reads a slow log, or rows with what it says.
+/// Reader for a slow log, or for table rows with the same fields.
 pub(super) struct SlowLog<R>(pub(super) R);
 
 impl<R: ReadStatements> Reader for SlowLog<R> {
@@ -24,7 +25,7 @@ impl<R: ReadStatements> Reader for SlowLog<R> {
         }
     }
 
-    /// Nothing follows the last statement.
+    /// Reads the last statement, which has no successor to end it.
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
         self.0.finish(rest.bytes, &mut builder.traces);
         builder.notices.add_unread(self.0.take_unread());

@@ -1,14 +1,14 @@
-//! Reads JSON logs of `tracing-subscriber` with span events (`FmtSpan::CLOSE`): each span says at its
-//! end how long it was busy and idle, and which spans were around it.
+//! Reads JSON logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), which have
+//! each span's busy time, idle time and ancestors.
 //!
-//! Such logs have no ids. A span is inside the one that ended next after it, with the name and the
-//! fields that it gives, and lasted longer on both sides; the outermost one makes a trace.
+//! These logs have no ids. A span's parent is the next span to close that has the expected name and
+//! fields and encloses it in time. Each root span starts a trace.
 
 use std::collections::HashMap;
 
 use super::builder::Builder;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::next_object;
 use super::flat::times::{duration_ns, moment};
 use super::parse::fault::Parsed;
@@ -17,18 +17,18 @@ use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, TraceId, Value, find};
 
-/// Whether an input begins as such a log does, and has a span that ended.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let is_log = it.has("level") && it.has_any(&["fields", "message"]);
-    is_log && memchr::memmem::find(it.text, b"\"time.busy\"").is_some()
+/// Returns whether the input is such a log and has a close event.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let is_log = input.has("level") && input.has_any(&["fields", "message"]);
+    is_log && memchr::memmem::find(input.text, b"\"time.busy\"").is_some()
 }
 
-/// Reads one line after another.
+/// Line-by-line reader for span close events.
 #[derive(Default)]
 pub(super) struct SpanLog {
-    /// Spans that ended and whose caller did not, by what they say is around them, each with its index.
+    /// Indices of closed spans whose parent is still open, by ancestor path.
     inside: HashMap<String, Vec<usize>>,
-    /// The span that each one is in.
+    /// The parent of each span.
     callers: Vec<Option<usize>>,
 }
 
@@ -58,7 +58,7 @@ impl Reader for SpanLog {
 
     fn finish(&mut self, builder: &mut Builder) {
         let spans = &mut builder.traces.spans;
-        // Whoever called ended later, and so stands behind.
+        // Parents close later, so they come after their children.
         for index in (0..self.callers.len()).rev() {
             let caller = self.callers[index];
             let (trace_id, parent) = match caller {
@@ -71,14 +71,14 @@ impl Reader for SpanLog {
         self.inside.clear();
     }
 
-    /// What calls a span ends behind it.
+    /// A span's parent closes after it.
     fn may_pause(&self) -> bool {
         self.callers.is_empty()
     }
 }
 
 impl SpanLog {
-    /// Takes the end of a span; `None` for any other line.
+    /// Adds the span of a close event; returns `None` for any other line.
     fn take(&mut self, line: &[Attribute], builder: &mut Builder) -> Option<()> {
         let fields = match find(line, "fields") {
             Some(Value::Map(fields)) => fields,
@@ -95,14 +95,14 @@ impl SpanLog {
             Some(Value::Array(spans)) => spans.iter().collect(),
             _ => Vec::new(),
         };
-        // Some versions count the span among those around it.
+        // Some versions list a span among its own ancestors.
         around.pop_if(|last| matches!(last, Value::Map(last) if last == itself));
         let path: String = around.iter().map(|it| format!("{it:?}\n")).collect();
         let inside = format!("{path}{:?}\n", Value::Map(itself.clone()));
 
         let index = builder.traces.spans.len();
         let mut span = new_span();
-        // What tracing-opentelemetry calls it, then what the code does.
+        // Prefer the tracing-opentelemetry name to the name in the code.
         let name = find(itself, "otel.name").or_else(|| find(itself, "name"));
         span.name = builder.interner.text(name.and_then(Value::as_str).unwrap_or("span"));
         span.kind = match find(itself, "otel.kind").and_then(Value::as_str) {
@@ -117,7 +117,7 @@ impl SpanLog {
         span.span_id = SpanId(foreign_span_id(&format!("{index} {inside}{end_ns}")).0);
         span.attributes = itself
             .iter()
-            .filter(|it| !matches!(&*it.key, "name" | "otel.name" | "otel.kind"))
+            .filter(|entry| !matches!(&*entry.key, "name" | "otel.name" | "otel.kind"))
             .cloned()
             .collect();
         for (key, value) in [("busy_ns", busy_ns), ("idle_ns", idle_ns)] {
@@ -136,9 +136,9 @@ impl SpanLog {
         Some(())
     }
 
-    /// Puts those that ended inside of a span into it.
+    /// Makes the spans that closed inside `span` its children.
     fn adopt(&mut self, path: &str, caller: usize, span: &Span, spans: &[Span]) {
-        /// The times of two lines are taken one after the other.
+        /// Tolerance in nanoseconds, since two lines are timestamped sequentially.
         const SLACK_NS: u64 = 1_000_000;
         let Some(waiting) = self.inside.remove(path) else { return };
         let begins_inside = |index: &usize| spans[*index].start_ns + SLACK_NS >= span.start_ns;

@@ -1,4 +1,5 @@
-//! The log of a store, such as etcd: [`logs`](crate::logs) makes spans of its lines.
+//! Reader adapter for the log of a store such as etcd; [`logs`](crate::logs) converts its lines to
+//! spans.
 
 use std::time::SystemTime;
 
@@ -8,11 +9,11 @@ use super::reader::{Piece, Reader};
 use crate::logs::LogReader;
 use raftlens_model::TraceSet;
 
-/// Reads a log.
+/// Reader for a store's log.
 pub(super) struct StoreLog(LogReader);
 
 impl StoreLog {
-    /// A reader of an input that begins with `prefix`.
+    /// Creates a reader for the input that starts with `prefix`.
     pub(super) fn new(prefix: &[u8]) -> Self {
         StoreLog(LogReader::new(prefix, SystemTime::now()))
     }
@@ -33,7 +34,7 @@ impl Reader for StoreLog {
         }
     }
 
-    /// What nothing ends is the last line.
+    /// Reads the last line, which has no line terminator.
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
         self.0.finish(rest.bytes, &mut builder.traces);
         builder.notices.add_unread(self.0.take_unread());

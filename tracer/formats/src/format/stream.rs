@@ -1,4 +1,5 @@
-//! Reads traces of any size in batches: memory holds a window of the input and one batch of spans.
+//! Streams inputs of any size in batches, holding only a window of the input and one batch of spans
+//! in memory.
 
 mod members;
 mod whole;
@@ -10,7 +11,7 @@ use super::builder::Builder;
 use super::builder::notices::Notice;
 use super::builder::report::{self, Warning};
 use super::detect::{self, Kind};
-use super::handing_out::HandingOut;
+use super::handing_out::PendingSpans;
 use super::input::unpack::{self, Packing, Unpacked, without_byte_order_mark};
 use super::input::window::{Filled, Window};
 use super::parse::ahead::PIECE_BYTES;
@@ -23,26 +24,26 @@ use members::Members;
 use raftlens_model::TraceSet;
 use raftlens_model::threads::Threads;
 
-/// How many bytes are looked at to tell the format.
+/// Size of the prefix used for format detection, in bytes.
 const DETECT_BYTES: usize = 64 * 1024;
-/// A batch ends early when so much text went into it.
+/// A batch ends early after this many input bytes.
 const BATCH_BYTES: usize = 8 << 20;
-/// How far a reader looks ahead for the number or date format of a column: a quarter of the default
-/// window, and about 100,000 rows.
+/// Lookahead in bytes for inferring a column's number or date format: a quarter of the default
+/// window, or about 100,000 rows.
 const LOOKAHEAD_BYTES: usize = 16 << 20;
 
-/// Bounds for reading.
+/// Batch size and size limits for reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadOptions {
-    /// How many spans [`SpanStream`] hands out at a time, about; 512, which are still near the
-    /// processor when they are used. A Jaeger trace is never split.
+    /// Approximate number of spans per [`SpanStream`] batch. The default of 512 keeps a batch in
+    /// the CPU cache until it is consumed. A Jaeger trace is never split.
     pub batch_spans: usize,
-    /// The most bytes that a thing which must be in memory as a whole may have: a span, a value
-    /// beside spans that is passed over, a trace of Jaeger JSON, or in a stream a whole document of
-    /// a format that is not read in pieces. 64 MB. No less than 128 KB is taken.
+    /// Maximum size in bytes of an item that must be buffered whole: a span, a skipped non-span
+    /// value, a Jaeger JSON trace or, when streaming, a document of a format without an incremental
+    /// reader. Defaults to 64 MB; values below 128 KB are raised to that.
     pub most_item_bytes: usize,
-    /// The most bytes that a packed input may unpack to when it is read as a whole; 1 GB. A stream
-    /// has no such bound, since it does not keep what it has read.
+    /// Maximum decompressed size in bytes for non-streaming reads; 1 GB by default. It does not
+    /// apply to a stream, which does not retain what it has read.
     pub most_unpacked_bytes: u64,
 }
 
@@ -52,11 +53,11 @@ impl Default for ReadOptions {
     }
 }
 
-/// Reads the trace in `input` in batches, whatever its format and packing.
+/// Reads `input` in batches, detecting its format and compression.
 ///
 /// # Errors
 ///
-/// [`FormatError`] when the format is not one that is read; faults further on come from the stream.
+/// Returns [`FormatError`] if the format is not supported. Later errors are yielded by the stream.
 ///
 /// # Examples
 ///
@@ -77,11 +78,11 @@ pub fn stream<R: BufRead>(input: R) -> Result<SpanStream<R>, FormatError> {
     stream_with(input, ReadOptions::default())
 }
 
-/// As [`stream`], with bounds of your own.
+/// Like [`stream`], with custom limits.
 ///
 /// # Errors
 ///
-/// As [`stream`].
+/// See [`stream`].
 pub fn stream_with<R: BufRead>(
     input: R,
     options: ReadOptions,
@@ -89,11 +90,12 @@ pub fn stream_with<R: BufRead>(
     SpanStream::open(input, None, options)
 }
 
-/// Batches of spans, each with its own resources; ends after the first fault.
+/// An iterator over batches of spans, each with its own resources. It ends after the first error.
 ///
-/// The spans of one trace may stand in several batches, except in Jaeger JSON. What is whole before
-/// a fault is handed out before the fault is. Chrome trace events of other programs tell what belongs
-/// together only at their end, so all of them are in memory by then, packed if they are many.
+/// A trace may be split across batches, except in Jaeger JSON. Complete spans before an error are
+/// yielded before the error. Chrome trace events from other producers can only be assembled at the
+/// end of the document, so all of them are buffered until then, in a compact encoding if there are
+/// many.
 pub struct SpanStream<R> {
     window: Window<Unpacked<R>>,
     packing: Option<Packing>,
@@ -102,17 +104,17 @@ pub struct SpanStream<R> {
     reader: Box<dyn Reader>,
     builder: Builder,
     options: ReadOptions,
-    /// What was read and not handed out.
-    handing_out: HandingOut,
-    /// As long as the input can be read in sections, and the batches of those that were.
+    /// Spans that were read but not yet emitted.
+    handing_out: PendingSpans,
+    /// The parallel reader, while the input allows it, and the batches that it has produced.
     sections: Option<Sections>,
     of_sections: vec::IntoIter<TraceSet>,
-    /// Where the reader parses ahead.
+    /// Thread budget for parsing ahead.
     threads: Threads,
-    /// How many bytes are read at most.
+    /// Maximum number of bytes to read.
     most_bytes: u64,
-    /// With so many spans there was room for more.
-    had_room: usize,
+    /// Number of spans at the last successful memory check.
+    spans_at_last_check: usize,
     has_ended: bool,
     error: Option<FormatError>,
     /// The members of a ZIP archive, which are read in place of the window.
@@ -120,7 +122,7 @@ pub struct SpanStream<R> {
 }
 
 impl<R: BufRead> SpanStream<R> {
-    /// Looks at the beginning of `input`, in `format` or in the one that it turns out to be in.
+    /// Opens `input` in `format`, or detects the format from its prefix.
     pub(super) fn open(
         input: R,
         format: Option<Format>,
@@ -145,7 +147,7 @@ impl<R: BufRead> SpanStream<R> {
             (None, None) => (Self::detect(&mut window, &options)?, None),
         };
         let format = format.unwrap_or(kind.format);
-        // A reader that another one feeds with single documents cannot wait for more.
+        // A nested reader that is fed single documents cannot look ahead.
         if matches!(kind.name, detect::FLAT | detect::TABLE) {
             builder.lookahead_bytes = LOOKAHEAD_BYTES.min(options.most_item_bytes / 2);
         }
@@ -164,20 +166,20 @@ impl<R: BufRead> SpanStream<R> {
             reader,
             builder,
             options,
-            handing_out: HandingOut::default(),
+            handing_out: PendingSpans::default(),
             sections: None,
             of_sections: vec::IntoIter::default(),
             threads: Threads::default(),
             most_bytes: u64::MAX,
-            had_room: 0,
+            spans_at_last_check: 0,
             has_ended: false,
             error: None,
             members,
         })
     }
 
-    /// Looks at more and more of the input until it says what it is: some files begin with megabytes
-    /// of other things.
+    /// Grows the prefix until the format is detected; some files start with megabytes of other
+    /// data.
     fn detect(
         window: &mut Window<Unpacked<R>>,
         options: &ReadOptions,
@@ -195,8 +197,8 @@ impl<R: BufRead> SpanStream<R> {
         }
     }
 
-    /// Whether the input is of no known format, and its spans were made out by the words and values of its fields.
-    /// It may then be no trace at all.
+    /// Returns whether the format is unknown and the spans were inferred from field names and
+    /// values. Such an input may not be a trace at all.
     pub fn is_inferred(&self) -> bool {
         std::ptr::eq(self.kind, &detect::INFERRED)
     }
@@ -206,8 +208,8 @@ impl<R: BufRead> SpanStream<R> {
         !self.is_inferred() || detect::known_kind(self.window.rest()).is_ok()
     }
 
-    /// Reads OTLP JSON lines, Jaeger's and Zipkin's lists and Chrome's events on several threads. The batches
-    /// are the same for any number of them; up to 64 MB of the input are read ahead.
+    /// Parses OTLP JSON lines, Jaeger and Zipkin lists and Chrome events in parallel, with up to 64
+    /// MB of read-ahead. The batches do not depend on the number of threads.
     #[must_use]
     pub fn with_threads(mut self, threads: Threads) -> Self {
         let has_items =
@@ -220,7 +222,7 @@ impl<R: BufRead> SpanStream<R> {
         self
     }
 
-    /// The batches of the next sections, if the input can be read so here.
+    /// Returns the batches of the next sections, if parallel reading is possible here.
     fn read_sections(&mut self, batch_spans: usize) -> Option<Vec<TraceSet>> {
         let is_allowed = self.window.taken() as u64 <= self.most_bytes;
         let sections =
@@ -233,39 +235,40 @@ impl<R: BufRead> SpanStream<R> {
         batches
     }
 
-    /// The format that was found.
+    /// Returns the detected format.
     pub fn format(&self) -> Format {
         self.format
     }
 
-    /// How the input is packed, if it is.
+    /// Returns the compression format, if the input is compressed.
     pub fn packing(&self) -> Option<Packing> {
         self.packing
     }
 
-    /// How many bytes were read so far, after unpacking.
+    /// Returns the number of bytes read so far, after decompression.
     pub fn bytes_read(&self) -> usize {
         self.members.as_ref().map_or(self.window.taken(), |members| members.bytes_read())
     }
 
-    /// What the input is, in words: `console output of OpenTelemetry for Python` is more than
-    /// [`format`](Self::format) can say.
+    /// Returns a description of the input that is more specific than [`format`](Self::format), such
+    /// as `console output of OpenTelemetry for Python`.
     pub fn kind(&self) -> &'static str {
         self.kind.name
     }
 
-    /// What was left out or taken for granted so far, beyond the [warnings](Self::warnings).
+    /// Returns the notices about skipped data and assumptions so far, in addition to the
+    /// [warnings](Self::warnings).
     pub fn notices(&self) -> Vec<Notice> {
         self.builder.told()
     }
 
-    /// What is odd about the input so far, beyond what its spans show: for those see
+    /// Returns the reader's warnings so far. For those that can be derived from the spans, see
     /// [`oddities`](super::oddities).
     pub fn warnings(&self) -> Vec<Warning> {
         report::noticed(&self.builder)
     }
 
-    /// Reads until there are `most_spans` spans, or about as many bytes as belong into a batch;
+    /// Reads until the batch has `most_spans` spans or reaches its approximate byte limit. Returns
     /// whether the input has ended.
     fn fill_batch(&mut self, most_spans: usize, most_bytes: usize) -> Result<bool, FormatError> {
         let outcome = self.read_on(most_spans, most_bytes);
@@ -306,8 +309,8 @@ impl<R: BufRead> SpanStream<R> {
                 }
             }
             if most_spans == usize::MAX {
-                self.need_room()?;
-                self.make_room();
+                self.check_memory()?;
+                self.reserve_expected();
             }
             let has_enough = self.window.taken() - first_byte >= most_bytes;
             if has_enough && self.reader.may_pause() && !self.builder.traces.spans.is_empty() {
@@ -319,7 +322,7 @@ impl<R: BufRead> SpanStream<R> {
         }
     }
 
-    /// Fills the window further, within the bounds.
+    /// Refills the window, within the size limits.
     fn fill(&mut self) -> Result<Filled, FormatError> {
         let whole_spans = self.builder.whole_spans();
         let read = (self.window.taken() + self.window.rest_bytes()) as u64;
@@ -359,7 +362,7 @@ impl<R: BufRead> SpanStream<R> {
         Err(FormatError::from_fault(self.format, *fault, position, 0))
     }
 
-    /// The next batch as its reader gives it, which may be empty.
+    /// Returns the reader's next batch, which may be empty.
     fn read_batch(&mut self, usual_spans: usize) -> TraceSet {
         if self.of_sections.as_slice().is_empty() {
             self.of_sections = self.read_sections(usual_spans).unwrap_or_default().into_iter();
@@ -368,9 +371,9 @@ impl<R: BufRead> SpanStream<R> {
             self.builder.handed_out += batch.spans.len();
             return batch;
         }
-        self.reader.allow_later();
-        if self.reader.has_later() {
-            return self.later_batch();
+        self.reader.allow_deferred();
+        if self.reader.has_deferred() {
+            return self.deferred_batch();
         }
         let mut most_spans = usual_spans;
         loop {
@@ -384,20 +387,20 @@ impl<R: BufRead> SpanStream<R> {
         }
     }
 
-    /// The next of the spans that the reader has left for later.
-    fn later_batch(&mut self) -> TraceSet {
-        if let Err(fault) = self.reader.make_later(&mut self.builder) {
+    /// Returns the next batch of deferred spans.
+    fn deferred_batch(&mut self) -> TraceSet {
+        if let Err(fault) = self.reader.build_deferred(&mut self.builder) {
             let position = self.window.position(0);
             self.error = Some(FormatError::from_fault(self.format, *fault, position, 0));
             self.has_ended = true;
         }
         let whole_spans = self.builder.whole_spans();
-        self.error = self.error.take().map(|it| it.with_whole_spans(whole_spans));
+        self.error = self.error.take().map(|error| error.with_whole_spans(whole_spans));
         self.reader.take_batch(&mut self.builder)
     }
 }
 
-/// The fault of an input that cannot be read on.
+/// Builds the error for an input that cannot be read further.
 fn failure(
     error: io::Error,
     packing: Option<Packing>,
@@ -405,7 +408,7 @@ fn failure(
     whole_spans: usize,
 ) -> FormatError {
     match packing {
-        // What the system says is no damage.
+        // An OS error does not indicate corrupt data.
         Some(packing) if error.raw_os_error().is_none() => {
             FormatError::Damaged { packing, position, whole_spans, reason: error.to_string() }
         }
@@ -424,7 +427,7 @@ impl<R: BufRead> Iterator for SpanStream<R> {
         if let Some(batch) = self.handing_out.next(usual_spans) {
             return Some(Ok(batch));
         }
-        while !self.has_ended || self.reader.has_later() {
+        while !self.has_ended || self.reader.has_deferred() {
             let is_zipkin = self.format == Format::ZipkinJson;
             let mut batch = self.read_batch(usual_spans);
             self.builder.notices.without_start += complete(&mut batch, is_zipkin);
@@ -434,7 +437,7 @@ impl<R: BufRead> Iterator for SpanStream<R> {
             let batch = enclosed::open(batch);
             let is_split = is_zipkin || self.format == Format::ChromeJson;
             if is_split && batch.spans.len() > 2 * usual_spans {
-                self.handing_out = HandingOut::new(batch);
+                self.handing_out = PendingSpans::new(batch);
                 return self.handing_out.next(usual_spans).map(Ok);
             }
             if !batch.spans.is_empty() {

@@ -1,15 +1,15 @@
-//! Reads tables with a span in each row, as databases and spreadsheets save them: CSV, also with
-//! semicolons or tabs, with other lines above the names of the columns and their types below; tables that
-//! consoles draw; and rows that are lists of JSON.
+//! Reads tables with one span per row, as databases and spreadsheets export them: CSV (also with
+//! semicolons or tabs, a preamble above the header, or a row of types below it), console tables,
+//! and rows that are JSON arrays.
 //!
-//! A row becomes the fields of an object, which is then read as all others are that [`flat`] reads.
+//! Each row is converted to an object and passed to the [`flat`] reader.
 //!
 //! [`flat`]: super::flat
 
 use super::below_names::{are_types, with_units};
 use super::builder::notices::Meaning;
 use super::builder::{Builder, Interner};
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::{
     ColumnFormats, Lookahead, can_be_requests, can_be_spans, can_hold_spans, must_be_exact,
     names_id, take_line, take_request, take_span, without_prefix,
@@ -20,43 +20,45 @@ use super::reader::{Piece, Reader};
 use crate::delimited::row;
 use raftlens_model::{Attribute, Value};
 
-/// What may stand between two cells.
+/// Supported cell separators.
 pub(super) const SEPARATORS: [u8; 4] = *b",;\t|";
-/// How many lines may stand above the names of the columns.
+/// Maximum number of lines above the header.
 const MAX_LINES_ABOVE: usize = 10;
-/// How many bytes of rows without a span may come before the first one: exports have log records, too.
+/// Maximum bytes of non-span rows before the first span; exports may also contain log records.
 const MAX_BROKEN_BYTES: usize = 16 << 20;
-/// So many letters of a row are shown.
+/// Maximum number of characters of a row in an error message.
 const MAX_SHOWN: usize = 200;
 
-/// Whether an input has a line that names the columns of spans.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    header(it.text).is_some()
+/// Returns whether the input has a header with span columns.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    header(input.text).is_some()
 }
 
-/// Whether an input has rows of spans, and no line that names their columns.
-pub(super) fn lacks_names(it: &Beginning<'_>) -> bool {
-    /// The fewest that describe a span: ids, a name and two times.
+/// Returns whether the input has span rows but no header.
+pub(super) fn lacks_names(input: &InputPrefix<'_>) -> bool {
+    /// Minimum number of columns for a span: ids, a name and two times.
     const COLUMNS: usize = 5;
     let is_trace_id = |cell: &String| {
-        let digits: String = cell.trim().chars().filter(|it| *it != '-').collect();
-        digits.len() == 32 && digits.bytes().all(|it| it.is_ascii_hexdigit())
+        let digits: String = cell.trim().chars().filter(|character| *character != '-').collect();
+        digits.len() == 32 && digits.bytes().all(|byte| byte.is_ascii_hexdigit())
     };
     let has_id = |cells: &Vec<String>| cells.len() >= COLUMNS && cells.iter().any(is_trace_id);
-    let line = it.text.split(|byte| *byte == b'\n').next().unwrap_or_default();
+    let line = input.text.split(|byte| *byte == b'\n').next().unwrap_or_default();
     let line = [line, b"\n"].concat();
-    !it.is_json()
-        && SEPARATORS.iter().any(|it| row(&line, *it).is_some_and(|(cells, _)| has_id(&cells)))
+    !input.is_json()
+        && SEPARATORS
+            .iter()
+            .any(|separator| row(&line, *separator).is_some_and(|(cells, _)| has_id(&cells)))
 }
 
-/// The names of the columns and what is between them, with where the first row begins.
+/// Returns the parsed header and the offset of the first row.
 fn header(text: &[u8]) -> Option<(Table, usize)> {
     if text.first() == Some(&b'[') {
         let (cells, length) = list(text, &mut Interner::default())?;
         let name = |cell: Option<Value>| cell.as_ref().and_then(Value::as_str).map(str::to_owned);
         let columns: Vec<String> = cells.into_iter().map(name).collect::<Option<_>>()?;
-        let is_it = can_be_spans(columns.iter().map(|it| &**it));
-        return is_it.then_some((
+        let is_match = can_be_spans(columns.iter().map(|column| &**column));
+        return is_match.then_some((
             Table { form: Form::Lists, columns, take: take_span, prefix: None },
             length,
         ));
@@ -70,7 +72,8 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
             let Some((columns, length)) = row(&text[at..], separator) else { continue };
             let can_be = |columns: &[String]| how_to_take(columns).is_some();
             let renamed = (!can_be(&columns)).then(|| without_prefix(&columns, can_be)).flatten();
-            let (prefix, columns) = renamed.map_or((None, columns), |it| (Some(it.0), it.1));
+            let (prefix, columns) =
+                renamed.map_or((None, columns), |renamed| (Some(renamed.0), renamed.1));
             if let Some(take) = how_to_take(&columns) {
                 let form = Form::Cells { separator };
                 let begin = at + length;
@@ -86,12 +89,12 @@ fn header(text: &[u8]) -> Option<(Table, usize)> {
     None
 }
 
-/// Takes the spans of a row; whether it has any.
+/// Adds the spans of a row; returns whether it has any.
 type Take = fn(&[Attribute], &mut Builder) -> bool;
 
-/// What rows below these names are: spans, what holds spans, or requests without ids.
+/// Chooses the row handler for these columns: spans, containers of spans, or requests without ids.
 fn how_to_take(columns: &[String]) -> Option<Take> {
-    let names = || columns.iter().map(|it| &**it);
+    let names = || columns.iter().map(|column| &**column);
     if can_be_spans(names()) {
         Some(take_span)
     } else if can_hold_spans(names()) {
@@ -101,13 +104,13 @@ fn how_to_take(columns: &[String]) -> Option<Take> {
     }
 }
 
-/// How rows are written.
+/// Row syntax.
 #[derive(Clone, Copy)]
 enum Form {
     Cells {
         separator: u8,
     },
-    /// A list of JSON in each line.
+    /// One JSON array per line.
     Lists,
 }
 
@@ -115,11 +118,11 @@ struct Table {
     form: Form,
     columns: Vec<String>,
     take: Take,
-    /// The word that was taken off the names of columns.
+    /// The prefix that was stripped from the column names.
     prefix: Option<String>,
 }
 
-/// Reads one row after another.
+/// Reader for a table of spans.
 #[derive(Default)]
 pub(super) struct TableOfSpans {
     table: Option<Table>,
@@ -194,12 +197,13 @@ impl Reader for TableOfSpans {
         }
         // The last byte may be one half of `\r\n`.
         let rows = Piece { bytes: piece.bytes.strip_suffix(b"\r").unwrap_or(piece.bytes), ..piece };
-        // Rows before the first span are kept: if none comes, the first of them says what is wrong.
+        // Remember bad rows before the first span: if no span follows, the first of them is the
+        // error.
         let (mut broken, mut count) = (None::<Broken>, 0);
         while builder.traces.spans.len() < max_spans {
             let Some((entries, length)) = self.row(rows, at, builder.lookahead_bytes, builder)
             else {
-                let taken = broken.map_or(at, |it| it.at);
+                let taken = broken.map_or(at, |broken| broken.at);
                 return (taken, Err(Fault::cut(piece.bytes.len())));
             };
             builder.notices.look_at(&rows.bytes[at..at + length]);
@@ -215,7 +219,8 @@ impl Reader for TableOfSpans {
                     count += 1;
                 }
             }
-            if let Some(Broken { at, reason }) = broken.take_if(|it| at - it.at > MAX_BROKEN_BYTES)
+            if let Some(Broken { at, reason }) =
+                broken.take_if(|broken| at - broken.at > MAX_BROKEN_BYTES)
             {
                 return (at, Err(Fault::invalid(at, reason)));
             }
@@ -255,7 +260,7 @@ impl Reader for TableOfSpans {
     }
 }
 
-/// A row that is none of a span.
+/// A row that is not a valid span.
 struct Broken {
     at: usize,
     reason: String,
@@ -272,7 +277,7 @@ impl Table {
         Some((entries.into(), length))
     }
 
-    /// Takes the span in a row; `false` for a row that only divides others.
+    /// Adds the span in a row. Returns `false` for a separator row.
     fn take(&self, entries: &[Attribute], builder: &mut Builder) -> Result<bool, String> {
         if entries.is_empty() {
             return Ok(false);
@@ -283,8 +288,8 @@ impl Table {
             }
             return Ok(true);
         }
-        let cells: Vec<String> = entries.iter().map(|it| format!("{:?}", it.value)).collect();
-        let said = entries.iter().filter_map(|it| it.value.as_str());
+        let cells: Vec<String> = entries.iter().map(|entry| format!("{:?}", entry.value)).collect();
+        let said = entries.iter().filter_map(|entry| entry.value.as_str());
         let shown = if said.clone().count() > 0 { said.collect::<Vec<_>>() } else { Vec::new() };
         let shown = if shown.is_empty() { cells.join(" ") } else { shown.join(" ") };
         let shown: String = shown.chars().take(MAX_SHOWN).collect();
@@ -295,7 +300,7 @@ impl Table {
     }
 }
 
-/// The fields that the cells of a row are; none in a row that only divides others.
+/// Converts the cells of a row to fields. A separator row has none.
 pub(super) fn fields(
     columns: &[String],
     cells: &[String],
@@ -317,7 +322,7 @@ pub(super) fn fields(
             ));
         }
         let cell = cell.trim();
-        // Of ids, pandas writes `5.0` for 5, and other fractions are numbers in a tree.
+        // pandas writes the id 5 as `5.0`; other decimals are hierarchical ids.
         let is_text = cell.contains('.') && !cell.ends_with(".0") && names_id(column);
         let value = if is_text {
             Some(Value::Str(interner.text(cell)))
@@ -331,7 +336,8 @@ pub(super) fn fields(
     Ok(entries)
 }
 
-/// The values of the list that a line is, and how long it is with its line end.
+/// Parses a line that is a JSON array. Returns its values and its length, including the line
+/// ending.
 fn list(text: &[u8], interner: &mut Interner) -> Option<(Vec<Option<Value>>, usize)> {
     let end = memchr::memchr(b'\n', text)?;
     let line = text[..end].trim_ascii();
@@ -341,7 +347,7 @@ fn list(text: &[u8], interner: &mut Interner) -> Option<(Vec<Option<Value>>, usi
     let inner = line.strip_prefix(b"[").map(|_| Loose::new(line, 0, interner).value());
     let cells = match inner {
         Some(Ok(Some(Value::Array(values)))) => {
-            // What is missing is an empty text there.
+            // Missing values are empty strings in this format.
             let is_there = |value: &Value| value.as_str() != Some("");
             values.iter().map(|value| Some(value.clone()).filter(is_there)).collect()
         }
@@ -350,27 +356,28 @@ fn list(text: &[u8], interner: &mut Interner) -> Option<(Vec<Option<Value>>, usi
     Some((cells, end + 1))
 }
 
-/// Whether a cell is what spreadsheets make of long numbers: `1.79E+18`.
+/// Returns whether a spreadsheet rounded the cell to scientific notation: `1.79E+18`.
 fn is_rounded(cell: &str) -> bool {
-    /// Fewer than any id or time has.
+    /// Fewer digits than any id or timestamp has.
     const DIGITS: usize = 10;
     cell.trim().split_once("E+").is_some_and(|(digits, exponent)| {
-        let is_number = |text: &str| text.bytes().all(|it| matches!(it, b'0'..=b'9' | b'.' | b','));
+        let is_number =
+            |text: &str| text.bytes().all(|byte| matches!(byte, b'0'..=b'9' | b'.' | b','));
         digits.len() < DIGITS && is_number(digits) && is_number(exponent)
     })
 }
 
-/// What a cell says; `None` if it is empty.
+/// Parses a cell; returns `None` if it is empty.
 fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
     if cell.is_empty() || matches!(cell, "NULL" | "null" | "None" | "\\N" | "-" | " - ") {
         return None;
     }
-    // Names may stand in brackets: `[CUDA memcpy HtoD]`.
+    // Names may be bracketed: `[CUDA memcpy HtoD]`.
     let is_list = || {
         let inside = cell.strip_prefix('[').map(str::trim_start);
-        inside.is_some_and(|it| {
-            it.starts_with(['{', '[', ']', '"', '\'', '-'])
-                || it.starts_with(|it: char| it.is_ascii_digit())
+        inside.is_some_and(|inner| {
+            inner.starts_with(['{', '[', ']', '"', '\'', '-'])
+                || inner.starts_with(|inner: char| inner.is_ascii_digit())
         })
     };
     if cell.starts_with('{') || is_list() {
@@ -381,7 +388,7 @@ fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
             return value;
         }
     }
-    // Digits with a zero in front, or with an `e` among them, are ids.
+    // Digits with a leading zero or an `e` are ids.
     if let Ok(number) = cell.parse::<i64>()
         && number.to_string() == cell
     {
@@ -390,8 +397,8 @@ fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
     if let Some(number) = grouped(cell, separator) {
         return Some(number);
     }
-    let is_fraction = |text: &str| text.bytes().all(|it| it.is_ascii_digit() || it == b'.');
-    // Where a semicolon separates cells, a comma separates fractions.
+    let is_fraction = |text: &str| text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
+    // Semicolon-separated tables use a decimal comma.
     let fraction = if separator == b';' { cell.replace(',', ".") } else { cell.to_owned() };
     match fraction.parse() {
         Ok(number) if is_fraction(&fraction) && fraction.contains('.') => {
@@ -401,20 +408,22 @@ fn value(cell: &str, separator: u8, interner: &mut Interner) -> Option<Value> {
     }
 }
 
-/// A number with commas or spaces between its thousands, as dashboards save them: `1,790,000`.
+/// Parses a number with commas or spaces as thousands separators, as dashboards export it:
+/// `1,790,000`.
 fn grouped(cell: &str, separator: u8) -> Option<Value> {
-    let is_between = |it: char| it == ',' && separator != b';' || it.is_whitespace();
+    let is_between =
+        |character: char| character == ',' && separator != b';' || character.is_whitespace();
     let mut groups = cell.split(is_between);
     let first = groups.next()?;
     let is_group = |group: &str| {
         let whole = group.split('.').next().unwrap_or(group);
-        whole.len() == 3 && group.bytes().all(|it| it.is_ascii_digit() || it == b'.')
+        whole.len() == 3 && group.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.')
     };
-    let is_it = cell.contains(is_between)
+    let is_match = cell.contains(is_between)
         && (1..=3).contains(&first.len())
-        && first.bytes().all(|it| it.is_ascii_digit())
+        && first.bytes().all(|byte| byte.is_ascii_digit())
         && groups.all(is_group);
-    let digits = is_it.then(|| cell.replace(is_between, ""))?;
+    let digits = is_match.then(|| cell.replace(is_between, ""))?;
     let whole = digits.parse().map(Value::Int);
     whole.or_else(|_| digits.parse().map(Value::Double)).ok()
 }

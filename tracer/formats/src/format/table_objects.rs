@@ -1,4 +1,4 @@
-//! The rows of a table as objects, whatever its columns are called.
+//! Converts table rows to objects, for any column names.
 
 use super::builder::Builder;
 use super::flat::ColumnFormats;
@@ -7,16 +7,17 @@ use super::table::{SEPARATORS, fields};
 use crate::delimited::row;
 use raftlens_model::Value;
 
-/// A table whose first line names its columns.
+/// A table whose first line is the header.
 #[derive(Default)]
 pub(super) struct AnyTable {
-    /// What stands between cells, and those names.
+    /// The separator and the column names.
     header: Option<(u8, Vec<String>)>,
     formats: ColumnFormats,
 }
 
 impl AnyTable {
-    /// Adds the rows that are whole in `text`; how long they are, and what stands in the way.
+    /// Adds the complete rows in `text`. Returns the bytes consumed and the fault that stopped
+    /// parsing.
     pub(super) fn objects(
         &mut self,
         text: &[u8],
@@ -25,8 +26,12 @@ impl AnyTable {
     ) -> (usize, Parsed<()>) {
         let mut at = 0;
         if self.header.is_none() {
-            let headers = SEPARATORS.into_iter().filter_map(|it| Some((it, row(text, it)?)));
-            if let Some((separator, (columns, length))) = headers.max_by_key(|it| it.1.0.len()) {
+            let headers = SEPARATORS
+                .into_iter()
+                .filter_map(|separator| Some((separator, row(text, separator)?)));
+            if let Some((separator, (columns, length))) =
+                headers.max_by_key(|header| header.1.0.len())
+            {
                 self.formats = ColumnFormats::for_table(separator, &columns);
                 (self.header, at) = (Some((separator, columns)), length);
             }

@@ -1,12 +1,12 @@
-//! Reads what TiDB answers to `TRACE format='json'`: a tree of spans, each with its ids, its annotations,
-//! whose values are packed as base64, and the spans that it called.
+//! Reads the result of TiDB's `TRACE format='json'`: a tree of spans, each with ids, base64-encoded
+//! annotations and children.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::builder::Builder;
 use super::builder::span_parts::{new_event, new_span};
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::next_object;
 use super::flat::times::moment;
 use super::parse::fault::Parsed;
@@ -15,15 +15,15 @@ use super::reader::{Piece, Reader};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value, find};
 
-/// What the program is called that answers so.
+/// Service name of the spans.
 pub(super) const SERVICE: &str = "TiDB";
 
 /// Whether an input begins with such a tree.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    it.has("Annotations") && it.has_inside("ID", &["Span", "Trace"])
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    input.has("Annotations") && input.has_inside("ID", &["Span", "Trace"])
 }
 
-/// Reads one tree after another.
+/// Reader for a sequence of span trees.
 #[derive(Default)]
 pub(super) struct TidbTrace;
 
@@ -55,10 +55,10 @@ impl Reader for TidbTrace {
     }
 }
 
-/// Takes a span and those below it.
+/// Adds a span and its descendants.
 fn take(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
     if let Some(Value::Array(below)) = find(tree, "Sub") {
-        // A span stands before those that it called.
+        // A parent precedes its children.
         let place = builder.traces.spans.len();
         take_span(tree, builder);
         for inner in below.iter() {
@@ -66,8 +66,8 @@ fn take(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
                 take(inner, builder);
             }
         }
-        // Some spans are never ended; they lasted as long as what they called.
-        let last_ns = builder.traces.spans.get(place + 1..)?.iter().map(|it| it.end_ns).max();
+        // Some spans are never finished; extend them to the end of their children.
+        let last_ns = builder.traces.spans.get(place + 1..)?.iter().map(|span| span.end_ns).max();
         let span = builder.traces.spans.get_mut(place)?;
         if span.end_ns <= span.start_ns {
             span.end_ns = last_ns.unwrap_or(span.start_ns).max(span.start_ns);
@@ -129,13 +129,13 @@ fn take_span(tree: &[Attribute], builder: &mut Builder) -> Option<()> {
     Some(())
 }
 
-/// A value as it was before it was packed.
+/// Decodes a base64 annotation value.
 fn unpacked(text: &str) -> String {
     let plain = STANDARD.decode(text).ok().and_then(|bytes| String::from_utf8(bytes).ok());
     plain.unwrap_or_else(|| text.to_owned())
 }
 
-/// The name of a request without what it was about: `rpcClient.SendRequest, region ID: 21, type: Cop`.
+/// Splits a request's name from its parameters: `rpcClient.SendRequest, region ID: 21, type: Cop`.
 pub(super) fn name_of(text: &str) -> (&str, Vec<(&str, Value)>) {
     let mut parts = text.split(", ");
     let name = parts.next().unwrap_or(text);
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_parted_from_what_it_is_about() {
+    fn name_is_split_from_its_parameters() {
         let (name, attributes) = name_of("rpcClient.SendRequest, region ID: 21, type: Cop");
         assert_eq!(name, "rpcClient.SendRequest");
         let expected = vec![("raft.region_id", Value::Int(21)), ("type", Value::Str("Cop".into()))];

@@ -1,5 +1,5 @@
-//! Reads what TiDB answers to `TRACE format='row'`: a table with a row for each span, which says by lines
-//! before its name which span called it.
+//! Reads the result of TiDB's `TRACE format='row'`: one row per span, with tree-drawing characters
+//! before the name that show its parent.
 //!
 //! ```text
 //! | operation               | startTS         | duration  |
@@ -7,13 +7,13 @@
 //! |   ├─session.ExecuteStmt | 17:03:31.938247 | 507.812µs |
 //! ```
 //!
-//! A row has the time of a day and no date: it is taken to be of today.
+//! Rows have a time of day but no date, so they are dated today.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use super::builder::Builder;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::flat::times::{duration_ns, moment};
 use super::parse::fault::Parsed;
 use super::parse::ids::{fnv1a_128, foreign_span_id};
@@ -23,35 +23,35 @@ use super::tidb_trace::{SERVICE, name_of};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, SpanId, SpanKind, TraceId, Value};
 
-/// The names of the columns, in small letters.
+/// The lowercase column names.
 const COLUMNS: [&str; 3] = ["operation", "startts", "duration"];
 const DAY_NS: u64 = 86_400_000_000_000;
 
-/// Whether an input has the names of the columns, and rows.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let has = |text: &str| memchr::memmem::find(it.text, text.as_bytes()).is_some();
-    !it.is_json() && has("operation") && has("startTS") && has("duration")
+/// Returns whether the input has this header and some rows.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let has = |text: &str| memchr::memmem::find(input.text, text.as_bytes()).is_some();
+    !input.is_json() && has("operation") && has("startTS") && has("duration")
 }
 
-/// A span that may have called others.
+/// A potential parent span.
 struct Caller {
     indent: usize,
     id: SpanId,
 }
 
-/// Reads one row after another.
+/// Row-by-row reader for the trace table.
 pub(super) struct TidbTraceRows {
     /// When the day began, in nanoseconds since the Unix epoch.
     day_ns: u64,
     trace_id: TraceId,
     callers: Vec<Caller>,
-    /// What the lines of a row said so far that stand below each other.
+    /// The cells collected so far of a row in vertical format.
     row: [String; 3],
     rows: usize,
 }
 
 impl TidbTraceRows {
-    /// A reader of what was answered on the day of `now`.
+    /// Creates a reader that dates rows on the day of `now`.
     pub(super) fn new(now: SystemTime) -> Self {
         let now = now.duration_since(UNIX_EPOCH).unwrap_or_default();
         let days = now.as_secs() / 86_400;
@@ -65,7 +65,7 @@ impl TidbTraceRows {
     }
 
     fn take_line(&mut self, line: &str, builder: &mut Builder) {
-        let inner = line.trim_end().strip_prefix("| ").and_then(|it| it.strip_suffix('|'));
+        let inner = line.trim_end().strip_prefix("| ").and_then(|text| text.strip_suffix('|'));
         let separator = if inner.is_some() { '|' } else { '\t' };
         let cells: Vec<&str> = inner.unwrap_or(line).split(separator).collect();
         if let [operation, start, duration] = cells[..] {
@@ -74,7 +74,7 @@ impl TidbTraceRows {
         // With `\G`, each column has a line of its own.
         let Some((name, value)) = line.split_once(": ") else { return };
         let name = name.trim().to_ascii_lowercase();
-        let Some(column) = COLUMNS.iter().position(|it| *it == name) else { return };
+        let Some(column) = COLUMNS.iter().position(|alias| *alias == name) else { return };
         value.clone_into(&mut self.row[column]);
         if column + 1 == COLUMNS.len() {
             let row = std::mem::take(&mut self.row);
@@ -83,9 +83,9 @@ impl TidbTraceRows {
     }
 
     fn take(&mut self, [operation, start, duration]: [&str; 3], builder: &mut Builder) {
-        let is_line = |it: char| matches!(it, ' ' | '│' | '├' | '└' | '─');
+        let is_line = |character: char| matches!(character, ' ' | '│' | '├' | '└' | '─');
         let name = operation.trim_start_matches(is_line).trim_end();
-        let indent = operation.chars().take_while(|it| is_line(*it)).count();
+        let indent = operation.chars().take_while(|character| is_line(*character)).count();
         let of_day = moment(&Value::Str(format!("1970-01-01T{start}Z").into()));
         let (Some((of_day, _)), Some(took_ns)) = (of_day, duration_ns(duration)) else { return };
         self.rows += 1;

@@ -1,5 +1,6 @@
-//! Logs as they are after a terminal, an editor or a web page had them: with other line ends, with colours, and
-//! with spaces that do not break. Their readers get them as the store wrote them.
+//! Normalizes logs that passed through a terminal, an editor or a web page. Line endings, ANSI
+//! colour codes and non-breaking spaces are cleaned up, so readers see the text that the store
+//! wrote.
 
 use std::borrow::Cow;
 
@@ -11,7 +12,7 @@ use super::reader::{Piece, Reader};
 use crate::logs::{count_truncated, truncation_width};
 use raftlens_model::TraceSet;
 
-/// Gives another reader the tidied text.
+/// Wraps a reader and passes it normalized text.
 pub(super) struct Tidied {
     inner: Box<dyn Reader>,
     returns_end_lines: bool,
@@ -20,7 +21,7 @@ pub(super) struct Tidied {
 }
 
 impl Tidied {
-    /// Around the reader that `inner` makes for an input that begins with `prefix`.
+    /// Wraps the reader that `inner` creates for the input that starts with `prefix`.
     pub(super) fn around(prefix: &[u8], inner: fn(&[u8]) -> Box<dyn Reader>) -> Box<dyn Reader> {
         let returns_end_lines = returns_end_lines(prefix);
         let prefix = tidied(prefix);
@@ -44,7 +45,7 @@ impl Reader for Tidied {
     ) -> (usize, Parsed<()>) {
         // The last byte may be one half of `\r\n`.
         let bytes = piece.bytes.strip_suffix(b"\r").unwrap_or(piece.bytes);
-        let text = Text::of(bytes, self.returns_end_lines);
+        let text = Text::new(bytes, self.returns_end_lines);
         let (taken, outcome) =
             self.inner.advance(Piece { bytes: &text.bytes, ..piece }, builder, max_spans);
         self.count_truncated(text.bytes.get(..taken).unwrap_or_default(), builder);
@@ -52,7 +53,7 @@ impl Reader for Tidied {
     }
 
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
-        let text = Text::of(rest.bytes, self.returns_end_lines);
+        let text = Text::new(rest.bytes, self.returns_end_lines);
         self.count_truncated(&text.bytes, builder);
         let (taken, _) =
             self.inner.advance(Piece { bytes: &text.bytes, ..rest }, builder, usize::MAX);
@@ -65,12 +66,13 @@ impl Reader for Tidied {
     }
 }
 
-/// The beginning of an input, tidied.
+/// Returns the normalized prefix of an input.
 pub(super) fn tidied(prefix: &[u8]) -> Cow<'_, [u8]> {
-    Text::of(prefix, returns_end_lines(prefix)).bytes
+    Text::new(prefix, returns_end_lines(prefix)).bytes
 }
 
-/// Whether `\r` alone ends the lines. Elsewhere it may stand inside of one, in a statement.
+/// Returns whether a bare `\r` is the line ending. Otherwise it may occur inside a line, in a
+/// statement.
 fn returns_end_lines(prefix: &[u8]) -> bool {
     let alone = memchr_iter(b'\r', prefix).filter(|at| prefix.get(at + 1) != Some(&b'\n'));
     alone.count() > memchr_iter(b'\n', prefix).count()
@@ -78,12 +80,12 @@ fn returns_end_lines(prefix: &[u8]) -> bool {
 
 struct Text<'a> {
     bytes: Cow<'a, [u8]>,
-    /// Behind each change: the place here, and that in the input.
+    /// For each replacement, the offset after it in this text and in the input.
     places: Vec<(usize, usize)>,
 }
 
 impl<'a> Text<'a> {
-    fn of(input: &'a [u8], returns_end_lines: bool) -> Self {
+    fn new(input: &'a [u8], returns_end_lines: bool) -> Self {
         let (mut bytes, mut places, mut copied) = (Vec::new(), Vec::new(), 0);
         // `memchr` takes three bytes at most, and the fourth is rare.
         let mut starts: Vec<usize> = memchr3_iter(b'\r', 0xc2, 0x1b, input).collect();
@@ -97,7 +99,7 @@ impl<'a> Text<'a> {
                 // The figure space and the narrow no-break space.
                 [0xe2, 0x80, 0x87 | 0xaf, ..] => (3, b" "),
                 [0x1b, b'[', code @ ..] => {
-                    let digits = code.iter().take_while(|it| matches!(it, b'0'..=b'9' | b';'));
+                    let digits = code.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b';'));
                     let digits = digits.count();
                     if !matches!(code.get(digits), Some(b'm' | b'K')) {
                         continue;
@@ -118,9 +120,10 @@ impl<'a> Text<'a> {
         Text { bytes: Cow::Owned(bytes), places }
     }
 
-    /// Where a place of this text was in the input.
+    /// Maps an offset in this text to the offset in the input.
     fn place_before(&self, place: usize) -> usize {
-        let changes = &self.places[..self.places.partition_point(|it| it.0 <= place)];
+        let changes =
+            &self.places[..self.places.partition_point(|place_pair| place_pair.0 <= place)];
         changes.last().map_or(place, |(here, before)| before + (place - here))
     }
 }

@@ -1,5 +1,5 @@
-//! What a span does not say of itself, and the spans around it do: who called it, where both halves of a
-//! call have one id or its caller stands among its links, and when it began.
+//! Completes spans from related spans: resolves the parent when client and server share a span id
+//! or the parent is given as a link, and infers missing start times.
 
 use std::collections::HashMap;
 
@@ -9,17 +9,17 @@ use super::parse::ids::foreign_span_id;
 use raftlens_model::shared_ids::{Call, calls};
 use raftlens_model::{Attribute, Link, Span, SpanId, Status, TraceId, TraceSet, find};
 
-/// What a link says that leads to a caller: `opentracing.ref_type` does so where it was a reference of
-/// Jaeger's, and others have names of their own for that.
+/// Value that marks a link to the parent: in `opentracing.ref_type` for Jaeger references, and
+/// under other keys for other producers.
 const CHILD_OF: &str = "child_of";
-/// The beginning of 1973. Whoever counts from a beginning of his own has smaller times.
+/// The start of 1973, in nanoseconds. Smaller timestamps are relative to some other origin.
 const SINCE_1970_NS: u64 = 100_000_000_000_000_000;
 
-/// No span has more attributes, unless it was made to take time without end.
+/// Limit on the attributes compared, which bounds CPU time on crafted input.
 const MAX_COMPARED: usize = 256;
 
-/// Gives each span what it lacks, as far as the others have it; how many said no start. `zero_is_none`
-/// says that no span of the input can begin at zero.
+/// Fills in missing span data from related spans, and returns the number of spans without a start
+/// time. `zero_is_none` means that zero is not a valid start time in this input.
 pub(super) fn complete(traces: &mut TraceSet, zero_is_none: bool) -> usize {
     let spans = &mut traces.spans;
     let (mut lacks_start, mut has_real_time) = (false, zero_is_none);
@@ -36,12 +36,12 @@ pub(super) fn complete(traces: &mut TraceSet, zero_is_none: bool) -> usize {
     join_fragments(spans);
     let count = find_starts(spans);
     spans.retain(|span| span.start_ns != 0);
-    // Where zero is no start, the reader has counted them.
+    // If zero is not a valid start, the reader has already counted them.
     if zero_is_none { 0 } else { count }
 }
 
-/// What a service says of a span after it has sent it comes with the same ids and without times: it is a part of
-/// that span, and none of its own.
+/// Merges late updates into their spans. An update has the ids of a span that was already sent, and
+/// no times.
 fn join_fragments(spans: &mut Vec<Span>) {
     let key = |span: &Span| (span.trace_id, span.span_id, span.resource);
     let mut timed: HashMap<_, usize, RandomState> = HashMap::default();
@@ -71,11 +71,11 @@ fn join_fragments(spans: &mut Vec<Span>) {
     spans.retain(|span| whole_of(span).is_none());
 }
 
-/// A link that says that it leads to the caller, is the caller.
+/// Turns a link that is marked as a parent reference into the parent.
 fn take_parent_of_links(span: &mut Span) {
     let is_caller = |link: &Link| {
-        let says_so = |it: &Attribute| {
-            it.value.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case(CHILD_OF))
+        let says_so = |entry: &Attribute| {
+            entry.value.as_str().is_some_and(|kind| kind.eq_ignore_ascii_case(CHILD_OF))
         };
         link.attributes.iter().any(says_so)
             && link.trace_id == span.trace_id
@@ -86,23 +86,23 @@ fn take_parent_of_links(span: &mut Span) {
     }
 }
 
-/// The time in which what a span called ran.
+/// The time range of a span's children.
 #[derive(Clone, Copy)]
 struct Inside {
     start_ns: u64,
     end_ns: u64,
 }
 
-/// Lets spans without a start begin with their caller, or with the first that they called; how many there
-/// were. Those that have neither begin when they end, or with the first of all.
+/// Starts each span without a start time with its parent or its first child, and returns their
+/// number. A span with neither starts at its end time, or with the earliest span.
 fn find_starts(spans: &mut [Span]) -> usize {
-    /// So deep may they call each other.
+    /// Maximum depth to which start times are propagated.
     const MAX_STEPS: usize = 16;
     let lacking: Vec<usize> = (0..spans.len()).filter(|at| spans[*at].start_ns == 0).collect();
     for _ in 0..MAX_STEPS {
         let mut starts: HashMap<(TraceId, SpanId), u64> = HashMap::new();
         let mut inside: HashMap<(TraceId, SpanId), Inside> = HashMap::new();
-        for span in spans.iter().filter(|it| it.start_ns != 0) {
+        for span in spans.iter().filter(|span| span.start_ns != 0) {
             starts.entry((span.trace_id, span.span_id)).or_insert(span.start_ns);
             let Some(parent) = span.parent_span_id else { continue };
             let this = Inside { start_ns: span.start_ns, end_ns: span.end_ns };
@@ -124,12 +124,12 @@ fn find_starts(spans: &mut [Span]) -> usize {
             break;
         }
     }
-    let first_ns = spans.iter().map(|it| it.start_ns).filter(|it| *it != 0).min();
+    let first_ns = spans.iter().map(|span| span.start_ns).filter(|start_ns| *start_ns != 0).min();
     for at in &lacking {
         let span = &mut spans[*at];
         match (span.start_ns, span.end_ns) {
             (0, SINCE_1970_NS..) => span.start_ns = span.end_ns,
-            // How long it took is worth something by itself.
+            // The duration is useful even without a start.
             (0, 1..) => {
                 span.start_ns = first_ns.unwrap_or(0);
                 span.end_ns = span.end_ns.saturating_add(span.start_ns);
@@ -140,9 +140,9 @@ fn find_starts(spans: &mut [Span]) -> usize {
     lacking.len()
 }
 
-/// Gives a span its start; whether there was one.
+/// Sets a span's start time; returns whether one was found.
 fn begin(span: &mut Span, of_caller: Option<u64>, called: Option<Inside>) -> bool {
-    // The end of a span with a duration and no start is that duration.
+    // A span with a duration but no start stores the duration as its end.
     let has_end = span.end_ns >= SINCE_1970_NS;
     let (lasted_ns, end_ns) = if has_end { (0, Some(span.end_ns)) } else { (span.end_ns, None) };
     let Some(start_ns) = (match (called, of_caller) {
@@ -154,18 +154,18 @@ fn begin(span: &mut Span, of_caller: Option<u64>, called: Option<Inside>) -> boo
     }) else {
         return false;
     };
-    let of_called = called.filter(|_| lasted_ns == 0).map(|it| it.end_ns);
+    let of_called = called.filter(|_| lasted_ns == 0).map(|children| children.end_ns);
     span.start_ns = end_ns.map_or(start_ns, |end_ns| start_ns.min(end_ns));
     let end_ns = end_ns.or(of_called).unwrap_or(start_ns.saturating_add(lasted_ns));
     span.end_ns = end_ns.max(span.start_ns);
     true
 }
 
-/// Gives servers that share the id of their client one of their own, always the same, and says how many
-/// there were. Spans of several files are to be parted when they are in one set.
+/// Assigns a deterministic new id to each server span that shares its client's id, and returns
+/// their number. Call it after merging several files into one set.
 ///
-/// Readers do so for each file; [`Assembly`](raftlens_model::assemble::Assembly) sees the halves apart even
-/// without it.
+/// Readers do this for each file. [`Assembly`](raftlens_model::assemble::Assembly) distinguishes
+/// the two sides even without it.
 pub fn part_shared_ids(traces: &mut TraceSet) -> usize {
     let mut first: HashMap<(TraceId, SpanId), u32, RandomState> =
         HashMap::with_capacity_and_hasher(traces.spans.len(), RandomState::default());
@@ -181,7 +181,7 @@ pub fn part_shared_ids(traces: &mut TraceSet) -> usize {
         return 0;
     }
     let calls = calls(traces, &again);
-    // The new ids first, for those that the servers call.
+    // Assign the new ids first, because the servers' children need them.
     let (mut own, mut counts) = (HashMap::new(), HashMap::new());
     for Call { caller, span } in &calls {
         let [of_caller, ids] =

@@ -1,8 +1,8 @@
-//! Files that appear only when they are complete.
+//! Atomic file writes.
 //!
-//! On Linux a file has no name until then, so that nothing is left of it whatever ends the program.
-//! Where the system or the file system has no such files, or there is no `/proc`, it is written beside its
-//! place.
+//! On Linux the temporary file is unnamed until it is complete, so nothing is left behind however
+//! the process exits. If the OS or file system lacks unnamed files, or `/proc` is not mounted, a
+//! named temporary file in the destination directory is used.
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -10,46 +10,46 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Removes what has a name and is not in its place.
-struct Beside {
+/// Guard that removes a named temporary file unless it was renamed.
+struct TempFileGuard {
     path: PathBuf,
-    /// Whether there is such a file.
+    /// Whether the temporary file exists.
     is_there: bool,
 }
 
-impl Drop for Beside {
+impl Drop for TempFileGuard {
     fn drop(&mut self) {
         if self.is_there {
-            // Nothing more can be done about a file that cannot even be removed.
+            // Cleanup is best effort.
             let _ = fs::remove_file(&self.path);
         }
     }
 }
 
-/// Whether `path` is a device or a pipe: such a thing is written to, and never replaced. `/dev/null`
-/// would else become a file, for every program.
-fn is_no_file(path: &Path) -> bool {
-    fs::metadata(path).is_ok_and(|it| !it.is_file() && !it.is_dir())
+/// Returns whether `path` is a device or a pipe, which must be written in place. Otherwise
+/// `/dev/null` would be replaced by a regular file for every process.
+fn is_special_file(path: &Path) -> bool {
+    fs::metadata(path).is_ok_and(|metadata| !metadata.is_file() && !metadata.is_dir())
 }
 
-/// Fills a file with `fill` and gives it the name `path`, replacing what was there.
+/// Writes a file with `fill` and atomically moves it to `path`, replacing any existing file.
 ///
-/// Until it is whole, nobody sees it; an interrupted program leaves the old file. Its rights are those that
-/// the umask gives. A device or a pipe is written to and not replaced.
+/// The file is invisible until it is complete, and an interrupted process leaves the old file
+/// intact. Permissions follow the umask. A device or pipe is written to directly, not replaced.
 ///
 /// # Errors
-/// What `fill` or the file system says.
+/// Returns the errors of `fill` and of the file system.
 pub fn write_whole(
     path: &Path,
     fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> io::Result<()> {
-    if is_no_file(path) {
+    if is_special_file(path) {
         let mut output =
             BufWriter::with_capacity(1 << 16, OpenOptions::new().write(true).open(path)?);
         fill(&mut output)?;
         return output.flush();
     }
-    let mut beside = Beside { path: name_beside(path)?, is_there: false };
+    let mut beside = TempFileGuard { path: temp_path(path)?, is_there: false };
     let nameless = nameless(path);
     let file = match nameless {
         Some(file) => file,
@@ -74,7 +74,8 @@ pub fn write_whole(
     Ok(())
 }
 
-/// A file without a name in the folder of `path`, where there is such a thing and it can get one later.
+/// Creates an unnamed file in the directory of `path`, if the OS supports that and can link it
+/// later.
 #[cfg(target_os = "linux")]
 fn nameless(path: &Path) -> Option<File> {
     use rustix::fs::{Mode, OFlags, open};
@@ -90,14 +91,14 @@ fn nameless(_: &Path) -> Option<File> {
     None
 }
 
-/// Gives a file without a name one.
+/// Links an unnamed file at `path`.
 #[cfg(target_os = "linux")]
 fn name(file: &File, path: &Path) -> io::Result<()> {
     use rustix::fs::{AtFlags, CWD, linkat};
     Ok(linkat(CWD, descriptor(file), CWD, path, AtFlags::SYMLINK_FOLLOW)?)
 }
 
-/// Where an open file can be found; a bare root folder has no `/proc`.
+/// Returns the path of an open file in `/proc`, which a minimal root file system may lack.
 #[cfg(target_os = "linux")]
 fn descriptor(file: &File) -> PathBuf {
     use std::os::fd::AsRawFd as _;
@@ -109,8 +110,8 @@ fn name(_: &File, _: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// A name in the same folder (a rename does not cross file systems) that nobody else uses.
-fn name_beside(path: &Path) -> io::Result<PathBuf> {
+/// Returns a unique temporary name in the same directory, since a rename cannot cross file systems.
+fn temp_path(path: &Path) -> io::Result<PathBuf> {
     static COUNTER: AtomicU64 = AtomicU64::new(0);
     let name = path
         .file_name()
@@ -123,7 +124,7 @@ fn name_beside(path: &Path) -> io::Result<PathBuf> {
 }
 
 #[cfg(all(test, unix))]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
@@ -131,7 +132,7 @@ mod tests {
     #[test]
     fn a_device_is_written_to_and_not_replaced() {
         let folder = tempfile::tempdir().unwrap();
-        // By a link, so that a fault would cost the link and not the device.
+        // Write through a link, so that a bug destroys the link and not the device.
         let link = folder.path().join("nowhere");
         std::os::unix::fs::symlink("/dev/zero", &link).unwrap();
         write_whole(&link, |output| output.write_all(b"gone")).unwrap();

@@ -1,30 +1,30 @@
-//! Reads spans in YAML, as tests keep them: what collectors were given or sent, and recorded requests whose
-//! bodies have spans.
+//! Reads spans from YAML test fixtures: collector inputs and outputs, and recorded requests with
+//! spans in their bodies.
 //!
-//! The documents become JSON, which is then read by the reader of its kind.
+//! Each document is converted to JSON and passed to the reader for its kind.
 
 use saphyr_parser::{Event, Parser, ScalarStyle};
 
 use super::builder::Builder;
-use super::detect::{Beginning, known_kind};
+use super::detect::{InputPrefix, known_kind};
 use super::parse::fault::{Fault, Parsed};
 use super::reader::{Piece, Reader};
 
-/// Whether an input is YAML in which spans can be.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let line = it.text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
+/// Returns whether the input is YAML that may contain spans.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let line = input.text.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii_end);
     let first = line.clone().find(|line| !line.is_empty() && line[0] != b'#' && *line != b"---");
     let has_key =
-        first.is_some_and(|line| line.ends_with(b":") || line.windows(2).any(|it| it == b": "));
-    // The lines of a frame, as a terminal draws it, would be taken for letters of keys and values.
+        first.is_some_and(|line| line.ends_with(b":") || line.windows(2).any(|pair| pair == b": "));
+    // Box-drawing characters from a terminal would be parsed as part of keys and values.
     let is_framed = first.is_some_and(|line| matches!(line, [0xe2, 0x94 | 0x95, ..]));
-    !it.is_json()
+    !input.is_json()
         && has_key
         && !is_framed
-        && known_kind(json_of(&letters(it.text)).text.as_bytes()).is_ok()
+        && known_kind(json_of(&letters(input.text)).text.as_bytes()).is_ok()
 }
 
-/// Reads all documents at the end of the input: the parser needs to see them whole.
+/// Reads all documents at the end of the input, because the parser is not incremental.
 pub(super) struct Yaml;
 
 impl Reader for Yaml {
@@ -46,7 +46,8 @@ impl Reader for Yaml {
             outcome => outcome,
         };
         reader.finish(builder);
-        // Where the YAML is broken, its JSON is cut off. A place in that says nothing to whoever has the YAML.
+        // Invalid YAML yields truncated JSON. An offset into that JSON would be meaningless to the
+        // user.
         json.fault.map_or_else(|| outcome.map_err(|fault| Box::new(Fault { at: 0, ..*fault })), Err)
     }
 }
@@ -55,16 +56,16 @@ fn letters(text: &[u8]) -> std::borrow::Cow<'_, str> {
     String::from_utf8_lossy(text)
 }
 
-/// YAML as JSON, up to where it is none.
+/// The JSON translation of YAML, up to the first syntax error.
 struct Json {
     text: String,
     fault: Option<Box<Fault>>,
 }
 
-/// A list or an object that has not ended.
+/// An unclosed sequence or mapping.
 enum Open {
     List,
-    /// With the key whose value comes next.
+    /// A mapping, with the key whose value comes next.
     Object {
         key: Option<String>,
     },
@@ -79,7 +80,7 @@ fn json_of(yaml: &str) -> Json {
             Err(error) => (Err(error.info().to_owned()), error.marker().index()),
         };
         if let Err(reason) = event.and_then(|event| add(event, &mut json.text, &mut open)) {
-            // The parser counts letters.
+            // The parser counts characters, not bytes.
             let at = yaml.char_indices().nth(place).map_or(yaml.len(), |(at, _)| at);
             json.fault = Some(Fault::syntax(at, reason));
             break;
@@ -126,7 +127,7 @@ fn add(event: Event<'_>, text: &mut String, open: &mut Vec<Open>) -> Result<(), 
             let is_list = matches!(open.pop(), Some(Open::List));
             text.push(if is_list { ']' } else { '}' });
         }
-        // What stands elsewhere is not repeated: a few lines could stand for more than any memory.
+        // Aliases are not expanded: a few lines could exhaust memory (the billion laughs attack).
         Event::Alias(_) => text.push_str("null"),
         Event::Scalar(scalar, style, ..) => {
             let is_plain = matches!(style, ScalarStyle::Plain);
@@ -143,7 +144,7 @@ fn separate(text: &mut String) {
     }
 }
 
-/// A scalar as JSON has it. An id may look like a number, and stays a text.
+/// Converts a scalar to JSON. An id stays a string even if it looks like a number.
 fn value(scalar: &str, key: &str, is_plain: bool) -> String {
     let is_id = key.to_ascii_lowercase().ends_with("id");
     let is_number = || serde_json::from_str::<serde_json::Number>(scalar).is_ok();
@@ -174,9 +175,9 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_says_where_it_is() {
+    fn a_fault_has_its_position() {
         let json = json_of("a: 1\nb: [1, 2\nc: }\n");
         assert!(json.text.starts_with("{\"a\":1,\"b\":[1"), "{}", json.text);
-        assert!(json.fault.is_some_and(|it| it.at > 4));
+        assert!(json.fault.is_some_and(|fault| fault.at > 4));
     }
 }

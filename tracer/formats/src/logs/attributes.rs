@@ -1,4 +1,4 @@
-//! The attributes by which spans that were read from a log are known, and the name of its file.
+//! Attributes of spans that were read from a log, including the file and node names.
 
 use std::cell::RefCell;
 use std::collections::BTreeSet;
@@ -9,28 +9,29 @@ use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
 use raftlens_model::static_texts::lasting;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};
 
-/// What the file is called in the resource; the name is that of OpenTelemetry.
+/// Resource attribute for the file name, as defined by OpenTelemetry.
 pub(super) const FILE: &str = "log.file.name";
-/// Stands before the path of a member of an archive until [`name_file`] supplies the archive's name.
+/// Placeholder prefix for the path of an archive member, until [`name_file`] supplies the archive's
+/// name.
 #[doc(hidden)]
 pub const IN_ARCHIVE: &str = "(archive)/";
-/// What a node is called in the resource.
+/// Resource attribute for the node name.
 pub(super) const INSTANCE: &str = "service.instance.id";
-/// What happened to a node, in the span that stands for it.
+/// Span attribute for the type of a node event.
 pub(super) const EVENT: &str = "log.event";
-/// How long that took, if the log says so.
+/// Span attribute for the event's duration in nanoseconds, if it was logged.
 pub(super) const TOOK: &str = "log.took_ns";
 /// The version of the store that a node runs.
 pub(super) const VERSION: &str = "service.version";
-/// The releases of the store that log as a node does, if it does not say its version.
+/// The releases that match a node's log format, if it does not log its version.
 pub(super) const RELEASES: &str = "log.releases";
 /// The id of a member of the store.
 pub(super) const MEMBER: &str = "raft.member_id";
 
-/// A text of the program itself, shared by all that have it: spans of a log have much the same keys, and who
-/// explains them knows a text again by where it stands.
+/// Interns a static string. Log spans mostly have the same keys, and the analysis recognizes a
+/// string by its address.
 pub(super) fn shared(text: &'static str) -> ArcStr {
-    /// As a power of two; more than there are such texts.
+    /// Log2 of the table size, which exceeds the number of such strings.
     const PLACES_LOG2: u32 = 10;
     type Known = Option<(&'static str, ArcStr)>;
     thread_local! {
@@ -54,11 +55,11 @@ pub(super) fn number(key: &'static str, value: u64) -> Attribute {
     Attribute { key: shared(key), value: Value::Int(value) }
 }
 
-/// Says in which file the log was that `traces` were read from, so that evidence can name it. A node
-/// whose log does not say its name is called as its file and, since many call that `etcd.log`, as the
-/// folder that it is in. Traces that were no log stay as they are.
+/// Records the log file that `traces` were read from, so that evidence can cite it. A node that
+/// does not log its name is named after the file and, since many files are called `etcd.log`, after
+/// its directory. Traces that are not from a log are unchanged.
 pub fn name_file(traces: &mut TraceSet, name: &str) {
-    for resource in traces.resources.iter_mut().filter(|it| is_of_log(it)) {
+    for resource in traces.resources.iter_mut().filter(|resource| is_of_log(resource)) {
         if find(&resource.attributes, FILE).is_some() {
             name_archive(resource, name);
             continue;
@@ -84,7 +85,7 @@ fn name_archive(resource: &mut Resource, path: &str) {
     }
 }
 
-/// Whose log a file has, by its path.
+/// Derives the node name from a file path.
 pub(super) fn node_of(path: &str) -> String {
     let (folders, file) = path.rsplit_once('/').unwrap_or(("", path));
     // `pods/POD/CONTAINER/...` of a must-gather, and `pods/NAMESPACE_POD_ID/CONTAINER/0.log` of a node.
@@ -93,11 +94,11 @@ pub(super) fn node_of(path: &str) -> String {
         return pod.split('_').nth(1).unwrap_or(pod).to_owned();
     }
     let stem = stem_of(file);
-    let folder = folders.rsplit('/').next().filter(|it| !matches!(*it, "" | "." | ".."));
+    let folder = folders.rsplit('/').next().filter(|name| !matches!(*name, "" | "." | ".."));
     folder.map_or(stem.to_owned(), |folder| format!("{folder}/{stem}"))
 }
 
-/// The name of a file without its endings, nor the number or the time by which logs are put aside.
+/// Strips the extensions and the rotation number or timestamp from a file name.
 fn stem_of(file: &str) -> &str {
     let mut stem = file;
     loop {
@@ -106,10 +107,10 @@ fn stem_of(file: &str) -> &str {
             .find_map(|ending| stem.strip_suffix(ending))
             .or_else(|| {
                 let (before, ending) = stem.rsplit_once('.')?;
-                let is_number = ending.bytes().all(|it| it.is_ascii_digit() || it == b'-');
+                let is_number = ending.bytes().all(|byte| byte.is_ascii_digit() || byte == b'-');
                 (is_number && before.contains(".log")).then_some(before)
             });
-        match shorter.filter(|it| !it.is_empty()) {
+        match shorter.filter(|stem| !stem.is_empty()) {
             Some(shorter) => stem = shorter,
             None => return without_rotation_time(stem),
         }
@@ -128,25 +129,29 @@ fn without_rotation_time(stem: &str) -> &str {
     }
 }
 
-/// Makes traces ready for a picture, which tells services apart and not nodes: each node whose log was read
-/// becomes a service of its own name, if there are several. Of what happened to a node only that stays which
-/// took time.
+/// Prepares traces for a chart, which distinguishes services but not nodes. If there are logs of
+/// several nodes, each node becomes a service. Node events without a duration are dropped.
 pub fn tell_nodes_apart(traces: &mut TraceSet) {
     let is_short = |span: &Span| span.attribute(EVENT).is_some() && span.attribute(TOOK).is_none();
     traces.spans.retain(|span| !is_short(span));
-    let logs = traces.resources.iter().filter(|it| is_of_log(it));
+    let logs = traces.resources.iter().filter(|resource| is_of_log(resource));
     let nodes: BTreeSet<Option<&str>> =
-        logs.map(|it| find(&it.attributes, INSTANCE).and_then(Value::as_str)).collect();
+        logs.map(|resource| find(&resource.attributes, INSTANCE).and_then(Value::as_str)).collect();
     if nodes.len() > 1 {
-        traces.resources.iter_mut().filter(|it| is_of_log(it)).for_each(name_after_node);
+        traces
+            .resources
+            .iter_mut()
+            .filter(|resource| is_of_log(resource))
+            .for_each(name_after_node);
     }
 }
 
-/// Makes a node whose log was read a service of its own name; the store becomes its namespace.
+/// Renames the service of a log's resource after its node. The store's name becomes the service
+/// namespace.
 #[doc(hidden)]
 pub fn name_after_node(resource: &mut Resource) {
     let Some(node) = find(&resource.attributes, INSTANCE).cloned() else { return };
-    let service = resource.attributes.iter_mut().find(|it| &*it.key == SERVICE_NAME);
+    let service = resource.attributes.iter_mut().find(|attribute| &*attribute.key == SERVICE_NAME);
     let Some(service) = service else { return };
     let store = mem::replace(&mut service.value, node);
     resource.attributes.push(Attribute { key: "service.namespace".into(), value: store });

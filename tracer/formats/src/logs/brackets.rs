@@ -1,4 +1,4 @@
-//! Lines that have everything in brackets, as TiDB, TiKV, PD and TiFlash write them:
+//! Parses the bracketed log format of TiDB, TiKV, PD and TiFlash:
 //! `[2022/01/27 14:20:50.487 +08:00] [WARN] [store.rs:645] ["a message"] [takes=7669]`.
 //!
 //! Rows of `information_schema.cluster_log` begin with the third bracket.
@@ -7,10 +7,10 @@ use std::borrow::Cow;
 
 use super::fields::quoted;
 
-/// A field, with what stands in it.
+/// A field name and its value.
 pub(super) type Pair<'a> = (Cow<'a, str>, Cow<'a, str>);
 
-/// The text in the brackets that `text` begins with, as it is written, and what stands behind them.
+/// Splits `text` into the raw content of its leading brackets and the remainder.
 fn bracket(text: &str) -> Option<(&str, &str)> {
     let inner = text.strip_prefix('[')?;
     let mut at = 0;
@@ -30,18 +30,18 @@ fn bracket(text: &str) -> Option<(&str, &str)> {
     }
 }
 
-/// A text without its quotes, if it has some.
+/// Removes the quotes around `text`, if any.
 fn plain(text: &str) -> Cow<'_, str> {
     quoted(text).map_or(Cow::Borrowed(text), |(text, _)| text)
 }
 
-/// Whether a bracket says where in the source a line was written: `store.rs:645`, `<unknown>`.
+/// Returns whether a bracket holds a source location: `store.rs:645`, `<unknown>`.
 fn is_place(text: &str) -> bool {
     let of_file = text.rsplit_once(':').is_some_and(|(file, line)| {
-        // A time with its zone has a full stop and a colon as well.
+        // A timestamp with a zone also has a dot and a colon.
         let ending = file.rsplit_once('.').map_or("", |(_, ending)| ending);
-        let is_source = !ending.is_empty() && ending.bytes().all(|it| it.is_ascii_alphabetic());
-        is_source && !line.is_empty() && line.bytes().all(|it| it.is_ascii_digit())
+        let is_source = !ending.is_empty() && ending.bytes().all(|byte| byte.is_ascii_alphabetic());
+        is_source && !line.is_empty() && line.bytes().all(|byte| byte.is_ascii_digit())
     });
     of_file || text == "<unknown>"
 }
@@ -51,10 +51,10 @@ pub(super) fn is_cut(text: &str) -> bool {
     text.rfind(['[', ']']).is_some_and(|last| text.as_bytes()[last] == b'[')
 }
 
-/// The fields of a line with its message as `msg`, if it is such a line.
+/// Parses the fields of a bracketed line, with its message as `msg`.
 pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
     let mut rest = text.get(memchr::memchr(b'[', text.as_bytes())?..)?;
-    // What stands before the place: the time, the level, and what others have put there.
+    // Skip to the source location, past the time, the level and any added prefixes.
     loop {
         let (inner, behind) = bracket(rest)?;
         rest = behind.get(memchr::memchr(b'[', behind.as_bytes())?..)?;
@@ -70,7 +70,7 @@ pub(super) fn fields(text: &str) -> Option<Vec<Pair<'_>>> {
             Some((name, value)) => value.map(|value| (name, plain(value))),
             None => inner.split_once('=').map(|(name, value)| (Cow::Borrowed(name), plain(value))),
         };
-        // A number that was cut off would be another number.
+        // A truncated number would have the wrong value.
         let is_open = behind.is_empty() && !rest.ends_with(']');
         let is_number = |value: &str| value.starts_with(|first: char| first.is_ascii_digit());
         fields.extend(pair.filter(|(_, value)| !(is_open && is_number(value))));

@@ -1,16 +1,16 @@
-//! What CockroachDB logs, from 2.0 to 25.
+//! Message table for CockroachDB 2.0 to 25.
 //!
-//! The names are those of `pkg/kv/kvserver/` (liveness, raft, leases; `pkg/storage/` up to 19.2) and of the engines:
-//! `pkg/storage/rocksdb.go` and Pebble's `vfs/disk_health.go`.
+//! The messages come from `pkg/kv/kvserver/` (liveness, Raft, leases; `pkg/storage/` up to 19.2)
+//! and from the storage engines: `pkg/storage/rocksdb.go` and Pebble's `vfs/disk_health.go`.
 
-use super::table::{Kind, Message, Store, Tells};
+use super::table::{Kind, Message, MessageKind, Store};
 use raftlens_model::Happening;
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    Message { text, tells: Tells::Happened(happening), marker: None }
+    Message { text, tells: MessageKind::Happened(happening), marker: None }
 }
 
-/// CockroachDB.
+/// Message table for CockroachDB.
 pub(super) const COCKROACH: Store = Store {
     looks: &[
         " kv/kvserver/",
@@ -22,16 +22,16 @@ pub(super) const COCKROACH: Store = Store {
     name: "CockroachDB",
     requests: "/cockroach.roachpb.Internal/",
     messages: &[
-        // It writes to its own disk before it says that it lives.
+        // A node writes to its own disk before it sends a liveness heartbeat.
         Message {
             text: "slow heartbeat took {took}; err=disk write failed",
-            tells: Tells::Happened(Happening::SlowSync),
+            tells: MessageKind::Happened(Happening::SlowSync),
             marker: Some("err=disk write failed while updating node liveness"),
         },
-        // Each node writes a record of its own every few seconds, as any client would.
+        // Each node writes its own record every few seconds, like any client.
         Message {
             text: "{request} heartbeat took {took}",
-            tells: Tells::Request(Kind::Write),
+            tells: MessageKind::Request(Kind::Write),
             marker: Some("slow heartbeat took "),
         },
         // The disk.
@@ -41,17 +41,17 @@ pub(super) const COCKROACH: Store = Store {
         happened("slow non-blocking raft commit: commit-wait {took} ", Happening::SlowSync),
         Message {
             text: "batch {_} commit took {took} (>",
-            tells: Tells::Happened(Happening::SlowSync),
+            tells: MessageKind::Happened(Happening::SlowSync),
             marker: Some("] commit took "),
         },
         happened("handle raft ready: {took} [", Happening::SlowRaftThread),
         happened("raft ready handling: {took} [", Happening::SlowRaftThread),
-        // Writes are held up from a score of 1 on.
+        // Writes are throttled at a score of 1 or more.
         happened("IO overload: compaction score 1", Happening::WriteStall),
         happened("IO overload: compaction score 2", Happening::WriteStall),
         happened("IO overload: compaction score 3", Happening::WriteStall),
         happened("write stall beginning", Happening::WriteStall),
-        // Ranges that get no answer from a majority of their replicas.
+        // Ranges that cannot reach a quorum.
         happened("have been waiting {took} for proposing command", Happening::UnavailableRegion),
         happened("have been waiting {took} for slow proposal", Happening::UnavailableRegion),
         happened(

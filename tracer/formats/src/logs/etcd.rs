@@ -1,18 +1,18 @@
-//! What etcd logs, from 3.2 to 3.7: text by capnslog up to 3.4, JSON by zap from 3.4 on.
+//! Message table for etcd 3.2 to 3.7: capnslog text up to 3.4, zap JSON from 3.4 on.
 //!
-//! The names are those of etcd's source: `pkg/traceutil/trace.go` (traces and their steps),
-//! `server/etcdserver/` (requests, read indexes, heartbeats), `server/storage/` (the disk), `rafthttp`
-//! (peers), and raft itself (elections).
+//! The messages come from etcd's `pkg/traceutil/trace.go` (traces and steps), `server/etcdserver/`
+//! (requests, ReadIndex, heartbeats), `server/storage/` (disk), `rafthttp` (peers) and the raft
+//! library (elections).
 
-use super::table::{Field, Kind, Message, Number, Operation, Step, Store, Tells};
+use super::table::{Field, Kind, Message, MessageKind, Number, Operation, Step, Store};
 use raftlens_model::{Happening, WaitState};
 
-const fn message(text: &'static str, tells: Tells) -> Message {
+const fn message(text: &'static str, tells: MessageKind) -> Message {
     Message { text, tells, marker: None }
 }
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    message(text, Tells::Happened(happening))
+    message(text, MessageKind::Happened(happening))
 }
 
 const fn operation(text: &'static str, kind: Kind) -> Operation {
@@ -27,7 +27,7 @@ const fn number(before: &'static str, attribute: &'static str) -> Number {
     Number { before, attribute }
 }
 
-/// etcd.
+/// Message table for etcd.
 pub(super) const ETCD: Store = Store {
     looks: &[
         "etcdserver",
@@ -72,32 +72,35 @@ pub(super) const ETCD: Store = Store {
         ("response size", Field::Response),
     ],
     messages: &[
-        // Requests. Reads are timed as a whole, of writes only that they are applied, on each member.
-        message("apply request took too long", Tells::Request(Kind::Apply)),
+        // Requests. Reads are timed end to end; for writes, each member times only the apply.
+        message("apply request took too long", MessageKind::Request(Kind::Apply)),
         message(
             "read-only range request {request} with result {response} took too long ({took}) to execute",
-            Tells::Request(Kind::Read),
+            MessageKind::Request(Kind::Read),
         ),
         message(
             "read-only range request {request} took too long ({took}) to execute",
-            Tells::Request(Kind::Read),
+            MessageKind::Request(Kind::Read),
         ),
         message(
             "read-only txn request {request} with result {response} took too long ({took}) to execute",
-            Tells::Request(Kind::Read),
+            MessageKind::Request(Kind::Read),
         ),
         message(
             "request {request} with result {response} took too long ({took}) to execute",
-            Tells::Request(Kind::Apply),
+            MessageKind::Request(Kind::Apply),
         ),
-        message("request {request} took too long ({took}) to execute", Tells::Request(Kind::Apply)),
+        message(
+            "request {request} took too long ({took}) to execute",
+            MessageKind::Request(Kind::Apply),
+        ),
         message(
             "apply entries took too long [{took} for {_} entries]",
-            Tells::Request(Kind::Apply),
+            MessageKind::Request(Kind::Apply),
         ),
-        Message { text: "request stats", tells: Tells::Stats, marker: Some("time spent") },
-        message("trace[{_}] {operation}", Tells::Steps),
-        // Read indexes.
+        Message { text: "request stats", tells: MessageKind::Stats, marker: Some("time spent") },
+        message("trace[{_}] {operation}", MessageKind::Steps),
+        // ReadIndex.
         happened(
             "waiting for ReadIndex response took too long, retrying",
             Happening::ReadIndexRetried,
@@ -175,7 +178,7 @@ pub(super) const ETCD: Store = Store {
             "the clock difference against peer {peer} is too high [{took} >",
             Happening::ClockDrift,
         ),
-        // Whoever was started with other data than its peers.
+        // A member that was started with different data than its peers.
         happened(
             "request sent was ignored (cluster ID mismatch: peer[{peer}]=",
             Happening::ForeignMember,
@@ -188,17 +191,17 @@ pub(super) const ETCD: Store = Store {
             "request sent was ignored by remote peer due to cluster ID mismatch",
             Happening::ForeignMember,
         ),
-        // Work on the data.
+        // Storage maintenance.
         happened("message exceeded backend quota; raising alarm", Happening::OutOfSpace),
         happened("applying raft message exceeded backend quota", Happening::OutOfSpace),
         happened("alarm raised memberID:{_} alarm:NOSPACE", Happening::OutOfSpace),
         Message {
             text: "alarm raised",
-            tells: Tells::Happened(Happening::OutOfSpace),
+            tells: MessageKind::Happened(Happening::OutOfSpace),
             marker: Some("NOSPACE"),
         },
         happened("alarm NOSPACE raised by peer", Happening::OutOfSpace),
-        // Data that is damaged or gone: it does not start.
+        // Corrupt or missing data, which prevents startup.
         happened("read wal error (", Happening::DamagedData),
         happened("failed to read WAL, cannot be repaired", Happening::DamagedData),
         happened("failed to repair WAL", Happening::DamagedData),
@@ -219,21 +222,21 @@ pub(super) const ETCD: Store = Store {
         happened("finished applying incoming snapshot", Happening::SnapshotApplied),
         happened("received signal; shutting down", Happening::Stopped),
         happened("received terminated signal, shutting down", Happening::Stopped),
-        // Whose log it is.
-        message("starting an etcd server", Tells::Member),
-        message("etcd Version: {version}", Tells::Member),
-        message("starting server... [version: {version}, cluster", Tells::Member),
-        message("starting member {member} in cluster", Tells::Member),
-        message("restarting member {member} in cluster", Tells::Member),
-        message("starting etcd server", Tells::Member),
-        message("embed: name = {name}", Tells::Member),
-        message("etcdserver: name = {name}", Tells::Member),
-        message("published {Name:{name} ClientURLs", Tells::Member),
-        message("{member} became follower at term", Tells::Member),
-        message("{member} became leader at term", Tells::Member),
-        message("published local member to cluster through raft", Tells::Member),
+        // Node identity.
+        message("starting an etcd server", MessageKind::Member),
+        message("etcd Version: {version}", MessageKind::Member),
+        message("starting server... [version: {version}, cluster", MessageKind::Member),
+        message("starting member {member} in cluster", MessageKind::Member),
+        message("restarting member {member} in cluster", MessageKind::Member),
+        message("starting etcd server", MessageKind::Member),
+        message("embed: name = {name}", MessageKind::Member),
+        message("etcdserver: name = {name}", MessageKind::Member),
+        message("published {Name:{name} ClientURLs", MessageKind::Member),
+        message("{member} became follower at term", MessageKind::Member),
+        message("{member} became leader at term", MessageKind::Member),
+        message("published local member to cluster through raft", MessageKind::Member),
         // 3.7 has the operation in a field.
-        Message { text: "trace", tells: Tells::Steps, marker: Some("step_count") },
+        Message { text: "trace", tells: MessageKind::Steps, marker: Some("step_count") },
     ],
     operations: &[
         operation("range", Kind::Read),
@@ -275,7 +278,7 @@ pub(super) const ETCD: Store = Store {
         number("appliedIndex:", "raft.applied_index"),
     ],
     heavy: &["compaction:<", "delete_range", "lease_revoke", "authenticate:<"],
-    telling: &[("authenticate:<", Happening::PasswordCheck)],
+    implied_events: &[("authenticate:<", Happening::PasswordCheck)],
     releases: &[("txn/util.go", "3.6 to 3.7"), ("etcdserver/util.go", "3.4 to 3.5")],
     read_only: "read_only:true",
     read_prefix: "read-only",

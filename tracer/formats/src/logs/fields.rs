@@ -1,10 +1,9 @@
-//! Reads the fields of a JSON object in a line of a log, also if the line was cut off: what is whole
-//! before that counts.
+//! Parses the fields of a JSON log record. From a truncated line, the complete fields are kept.
 
 use std::borrow::Cow;
 
-/// The fields of the outermost object that `text` begins with, in order. A text value is given without
-/// its quotes and escapes, any other one as it stands.
+/// Iterates over the top-level fields of the object at the start of `text`. Strings are unquoted
+/// and unescaped; other values are returned verbatim.
 pub(super) struct JsonFields<'a> {
     text: &'a str,
     at: usize,
@@ -14,7 +13,7 @@ pub(super) struct JsonFields<'a> {
 }
 
 impl<'a> JsonFields<'a> {
-    /// `text` begins with a bracket.
+    /// Creates the iterator; `text` must start with a brace.
     pub(super) fn new(text: &'a str) -> Self {
         JsonFields { text, at: 1, is_closed: false, is_last_value_cut: false }
     }
@@ -32,14 +31,14 @@ impl<'a> JsonFields<'a> {
         (fields, !self.is_closed && self.text.trim_end().len() <= self.at + MARK_BYTES)
     }
 
-    /// How many bytes were read: those of the object, once there are no more fields.
+    /// Returns the number of bytes consumed, which is the object's length after the last field.
     pub(super) fn read_bytes(&self) -> usize {
         self.at.min(self.text.len())
     }
 
     fn pass(&mut self, signs: &[u8]) {
         let bytes = self.text.as_bytes();
-        while bytes.get(self.at).is_some_and(|it| signs.contains(it)) {
+        while bytes.get(self.at).is_some_and(|byte| signs.contains(byte)) {
             self.at += 1;
         }
     }
@@ -70,8 +69,9 @@ impl<'a> JsonFields<'a> {
             }
             _ => {
                 let from = self.at;
-                let is_end = |it: &u8| matches!(it, b',' | b'}' | b']') || it.is_ascii_whitespace();
-                while bytes.get(self.at).is_some_and(|it| !is_end(it)) {
+                let is_end =
+                    |byte: &u8| matches!(byte, b',' | b'}' | b']') || byte.is_ascii_whitespace();
+                while bytes.get(self.at).is_some_and(|byte| !is_end(byte)) {
                     self.at += 1;
                 }
                 self.text.get(from..self.at).map(Cow::Borrowed)
@@ -79,7 +79,7 @@ impl<'a> JsonFields<'a> {
         }
     }
 
-    /// The text in quotes that begins here, without its escapes; up to the end if it was cut off.
+    /// Parses and unescapes the next string, up to the end of the text if it is truncated.
     fn string(&mut self) -> Option<Cow<'a, str>> {
         let (value, length) = quoted(self.text.get(self.at..)?)?;
         self.at += length;
@@ -105,21 +105,21 @@ impl<'a> Iterator for JsonFields<'a> {
     }
 }
 
-/// The elements of a list, each with where it begins. A text is given without its quotes and escapes.
+/// Iterates over the elements of an array, with their offsets. Strings are unquoted and unescaped.
 pub(super) struct JsonItems<'a>(JsonFields<'a>);
 
 impl<'a> JsonItems<'a> {
-    /// `text` begins with a bracket.
+    /// Creates the iterator; `text` must start with a bracket.
     pub(super) fn new(text: &'a str) -> Self {
         JsonItems(JsonFields::new(text))
     }
 
-    /// Values that follow one another without a list around them.
+    /// Iterates over concatenated values without an enclosing array.
     pub(super) fn following(text: &'a str) -> Self {
         JsonItems(JsonFields { at: 0, ..JsonFields::new(text) })
     }
 
-    /// How many bytes were read.
+    /// Returns the number of bytes consumed.
     pub(super) fn read_bytes(&self) -> usize {
         self.0.read_bytes()
     }
@@ -136,7 +136,7 @@ impl<'a> Iterator for JsonItems<'a> {
     }
 }
 
-/// The texts of a list of texts, such as `["a","b"]`.
+/// Iterates over an array of strings, such as `["a","b"]`.
 pub(super) fn texts(list: &str) -> impl Iterator<Item = Cow<'_, str>> {
     let mut rest = list.strip_prefix('[').unwrap_or(list);
     std::iter::from_fn(move || {
@@ -147,7 +147,7 @@ pub(super) fn texts(list: &str) -> impl Iterator<Item = Cow<'_, str>> {
     })
 }
 
-/// The text in quotes that `text` begins with, without its escapes, and how long it is with them.
+/// Returns the unescaped string at the start of `text`, and its raw length.
 pub(super) fn quoted(text: &str) -> Option<(Cow<'_, str>, usize)> {
     let inner = text.strip_prefix('"')?;
     let mut has_escapes = false;
@@ -168,13 +168,13 @@ pub(super) fn quoted(text: &str) -> Option<(Cow<'_, str>, usize)> {
             }
         }
     }
-    // A cut can stand inside a letter that was escaped.
+    // The line may be cut inside an escaped character.
     let raw = inner.get(..end)?;
     let value = if has_escapes { Cow::Owned(unescaped(raw)) } else { Cow::Borrowed(raw) };
     Some((value, (end + 2).min(text.len())))
 }
 
-/// `text` without the escapes of JSON and Go.
+/// Decodes the JSON and Go escapes in `text`.
 fn unescaped(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
     let mut letters = text.chars();
@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn an_object_that_is_cut_off_gives_what_is_there() {
+    fn a_truncated_object_yields_its_fields() {
         let text = r#"{"a":"x","b":"it is \u00e9 cut"}"#;
         for length in 0..text.len() {
             let Some(part) = text.get(..length) else { continue };

@@ -1,11 +1,11 @@
-//! The waits that a log tells as functions of the documented read path, for charts of that.
+//! Maps logged waits to functions of the documented read path, for its charts.
 
 use super::attributes::{is_of_log, text};
 use raftlens_model::conventions::FUNCTION;
 use raftlens_model::{Span, StoreStep, TraceSet};
 
-/// Of what logs tell, the steps that are functions of the documented read path, each as a span of that
-/// function alone; empty if nothing is told of them.
+/// Returns one span for each logged step that corresponds to a function of the documented read
+/// path. The set is empty if there are no such steps.
 pub fn as_functions(traces: &TraceSet) -> TraceSet {
     let is_logged = |span: &&Span| {
         traces.resources.get(span.resource as usize).is_some_and(is_of_log)

@@ -1,20 +1,20 @@
-//! What servers log that stand on `github.com/hashicorp/raft`, such as Consul, Nomad and Vault.
+//! Message table for servers built on `github.com/hashicorp/raft`, such as Consul, Nomad and Vault.
 //!
-//! The names are those of its `raft.go` and `replication.go`, and those of the HTTP servers of Consul and
-//! Nomad, which log every request at the level `debug`. It says nothing of a slow disk.
+//! The messages come from its `raft.go` and `replication.go`, and from the HTTP servers of Consul
+//! and Nomad, which log every request at `debug` level. The library does not log slow disks.
 
-use super::table::{Field, Kind, Message, Store, Tells};
+use super::table::{Field, Kind, Message, MessageKind, Store};
 use raftlens_model::Happening;
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    Message { text, tells: Tells::Happened(happening), marker: None }
+    Message { text, tells: MessageKind::Happened(happening), marker: None }
 }
 
 const fn request(text: &'static str) -> Message {
-    Message { text, tells: Tells::Request(Kind::Write), marker: None }
+    Message { text, tells: MessageKind::Request(Kind::Write), marker: None }
 }
 
-/// Anything on hashicorp/raft.
+/// Message table for any server built on hashicorp/raft.
 pub(super) const HASHICORP: Store = Store {
     looks: &[
         "raft: entering follower state",
@@ -25,16 +25,16 @@ pub(super) const HASHICORP: Store = Store {
         "] consul: ",
     ],
     name: "hashicorp/raft",
-    // All are logged; those that take longer are worth a word.
+    // All requests are logged; only those above this threshold are reported.
     slow_from_ns: 100_000_000,
     fields: &[("latency", Field::Took), ("duration", Field::Took)],
     messages: &[
-        // The leader takes no writes while it waits for its disk.
+        // The leader accepts no writes while it waits for its disk.
         happened("timed out enqueuing operation", Happening::WritesRefused),
         happened("error: No cluster leader", Happening::NoLeader),
         happened("error=\"No cluster leader\"", Happening::NoLeader),
-        // No request of its own: `Request finished` follows, with the latency.
-        Message { text: "http: Request error: ", tells: Tells::Member, marker: None },
+        // Not a request itself: `Request finished` follows, with the latency.
+        Message { text: "http: Request error: ", tells: MessageKind::Member, marker: None },
         request("Request finished: method={prefix} url={request} from={_} latency={took}"),
         request("request complete: method={prefix} path={request} duration={took}"),
         request("http: Request {prefix} {request} ({took}) from="),
@@ -48,7 +48,7 @@ pub(super) const HASHICORP: Store = Store {
             "heartbeat timeout reached, starting election: last-leader-addr={peer} last-leader-id=",
             Happening::LostLeader,
         ),
-        // Whoever names no leader had none: a cluster that begins.
+        // A node that names no leader had none: the cluster is bootstrapping.
         happened(
             "heartbeat timeout reached, starting election: last-leader={peer}",
             Happening::LostLeader,

@@ -1,4 +1,5 @@
-//! Whose log it is: one file may hold those of several nodes, one after the other or line by line.
+//! Identifies the node that logged a line. One file may hold the logs of several nodes,
+//! concatenated or interleaved.
 
 use super::attributes::{RELEASES, resource, text};
 use super::kube::NAME as KUBERNETES;
@@ -7,32 +8,34 @@ use super::service;
 use super::table::Store;
 use raftlens_model::TraceSet;
 
-/// More nodes than this in one input are taken for one: ids in it change for another reason.
+/// Maximum number of nodes per input. Further ones are merged, since their ids must change for
+/// another reason.
 const NODES_MAX: usize = 64;
 
-/// What is known of a node's name.
+/// The known identifiers of a node.
 #[derive(Debug, Default)]
 pub(super) struct Identity {
     service: &'static str,
-    /// What stands around its lines: a pod or a machine.
+    /// The pod or host in the envelope of its lines.
     source: Option<String>,
-    /// What it calls itself.
+    /// The name that the node logs.
     name: Option<String>,
-    /// Its id as a member.
+    /// Its member id.
     member: Option<String>,
-    /// The version that it runs, as long as it said that before anything else.
+    /// Its version, if it logged that before anything else.
     version: Option<String>,
-    /// The releases whose log looks like its own.
+    /// The releases that match its log format.
     releases: Option<&'static str>,
-    /// What its spans say, since the first one was made.
-    told: Option<Told>,
-    /// The resource in the batch that is being made.
+    /// The identity used in its spans, fixed when the first one is built.
+    told: Option<FrozenIdentity>,
+    /// Its resource index in the current batch.
     resource: Option<u32>,
 }
 
-/// How the node is called in all spans: what is learnt afterwards would make it another node.
+/// A node's identity in all its spans. It is frozen, because later changes would make it another
+/// node.
 #[derive(Clone, Debug)]
-struct Told {
+struct FrozenIdentity {
     instance: Option<String>,
     member: Option<String>,
     version: Option<String>,
@@ -40,18 +43,18 @@ struct Told {
 }
 
 impl Identity {
-    /// The node says which version it runs.
+    /// Records the version that the node logged.
     pub(super) fn runs(&mut self, version: &str) {
         self.version = Some(version.to_owned());
     }
 
-    /// A line names the file of the source that logged it.
+    /// Infers the release from the source file named in a line.
     pub(super) fn is_logged_by(&mut self, caller: &str, store: &Store) {
         let known = store.releases.iter().find(|(file, _)| caller.starts_with(file));
         self.releases = self.releases.or(known.map(|(_, releases)| *releases));
     }
 
-    /// A node whose log says what it is called, or leaves that to the name of its file.
+    /// Creates a node with the logged name or, without one, to be named after its file.
     pub(super) fn new(service: &'static str, name: Option<&str>) -> Identity {
         Identity { service, name: name.map(str::to_owned), ..Identity::default() }
     }
@@ -61,7 +64,7 @@ impl Identity {
         if let Some(resource) = self.resource {
             return resource;
         }
-        let told = self.told.get_or_insert_with(|| Told {
+        let told = self.told.get_or_insert_with(|| FrozenIdentity {
             instance: self.name.clone().or_else(|| self.source.clone()),
             member: self.member.clone(),
             version: self.version.clone(),
@@ -74,40 +77,40 @@ impl Identity {
             told.member.as_deref(),
             told.version.as_deref(),
         );
-        resource.attributes.extend(told.releases.map(|it| text(RELEASES, it)));
+        resource.attributes.extend(told.releases.map(|releases| text(RELEASES, releases)));
         traces.resources.push(resource);
         self.resource = Some(place);
         place
     }
 
-    /// The next batch has resources of its own.
+    /// Resets the resource index for the next batch.
     pub(super) fn forget_resource(&mut self) {
         self.resource = None;
     }
 
-    /// What tells its spans from those of other nodes.
+    /// Returns the seed that distinguishes its span ids from those of other nodes.
     pub(super) fn seed(&self) -> &str {
         let names = [&self.member, &self.name, &self.source];
         names.into_iter().flatten().next().map_or("", |name| name)
     }
 }
 
-/// The nodes whose lines an input has.
+/// The nodes that appear in an input.
 #[derive(Default)]
 pub(super) struct Nodes {
     nodes: Vec<Node>,
-    /// Whose line came last.
+    /// The node of the most recent line.
     current: usize,
 }
 
-/// Whether a node may be what is known of one that logged a line.
+/// Returns whether a line's identifier is compatible with a node's known one.
 fn fits(known: Option<&str>, said: Option<&str>) -> bool {
     known.is_none() || said.is_none() || known == said
 }
 
 impl Nodes {
-    /// The node that logged a line, by what stands around the line and what it says of the node.
-    pub(super) fn of(
+    /// Returns the node that logged a line, from the line's envelope and fields.
+    pub(super) fn identify(
         &mut self,
         store: &Store,
         source: Option<&str>,
@@ -121,14 +124,14 @@ impl Nodes {
                 && fits(known.member.as_deref(), member)
                 && fits(known.name.as_deref(), name)
         };
-        // Some lines of a file that was put together may say where they came from, and others not.
+        // In a concatenated file, only some lines may name their source.
         let nearest = [true, false].into_iter().find_map(|has_same_source| {
             let is_current =
-                self.nodes.get(self.current).is_some_and(|it| may_be(it, has_same_source));
+                self.nodes.get(self.current).is_some_and(|node| may_be(node, has_same_source));
             let mut nodes = self.nodes.iter();
             is_current
                 .then_some(self.current)
-                .or_else(|| nodes.position(|it| may_be(it, has_same_source)))
+                .or_else(|| nodes.position(|node| may_be(node, has_same_source)))
         });
         self.current = match nearest {
             Some(at) => at,
@@ -140,7 +143,7 @@ impl Nodes {
         };
         let node = &mut self.nodes[self.current];
         let known = &mut node.identity;
-        // Programs of Kubernetes log into the same file as what holds their data.
+        // Kubernetes components may log to the same file as their data store.
         if store.name != KUBERNETES || known.service.is_empty() {
             if known.service == KUBERNETES {
                 (known.told, known.resource) = (None, None);
@@ -157,12 +160,12 @@ impl Nodes {
         node
     }
 
-    /// Gives what was held back.
+    /// Flushes all buffered spans.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         self.nodes.iter_mut().for_each(|node| node.finish(traces));
     }
 
-    /// The next batch has resources of its own.
+    /// Resets the resource indices for the next batch.
     pub(super) fn forget_resources(&mut self) {
         self.nodes.iter_mut().for_each(|node| node.identity.forget_resource());
     }

@@ -1,5 +1,5 @@
-//! Requests that left both a line in a log and a span by OpenTelemetry: what the log says of them is hung
-//! below the span, so that the trace of whoever asked says what the store waited for.
+//! Joins log records with the OpenTelemetry spans of the same requests. The logged request becomes
+//! a child of the span, so the client's trace shows what the store waited for.
 
 use std::collections::{HashMap, HashSet};
 
@@ -10,11 +10,12 @@ use super::tables::is_request_of_store;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
 
-/// A log tells the moment of a request to the millisecond, and a server's span begins shortly before it.
+/// Matching tolerance in nanoseconds. Logs have millisecond timestamps, and the server span starts
+/// shortly before.
 const NEAR_NS: u64 = 5_000_000;
 
-/// The span of a request at the store's door.
-struct Door<'a> {
+/// The server span of a request to the store.
+struct ServerSpan<'a> {
     node: Option<&'a str>,
     start_ns: u64,
     end_ns: u64,
@@ -25,29 +26,29 @@ fn node(resource: &Resource) -> Option<&str> {
     find(&resource.attributes, INSTANCE).and_then(Value::as_str)
 }
 
-/// Hangs requests of logs below the spans of the same requests; gives for each trace that a log made the
-/// one that it has become a part of.
+/// Attaches logged requests to the server spans of the same requests. Returns a map from each
+/// joined log trace to the trace that it is now part of.
 pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
     let resource = |span: &Span| traces.resources.get(span.resource as usize);
     let is_logged = |span: &Span| resource(span).is_some_and(is_of_log);
-    let is_door = |span: &&Span| {
+    let is_server_span = |span: &&Span| {
         span.kind == SpanKind::Server && is_request_of_store(&span.name) && !is_logged(span)
     };
     let nodes: HashSet<&str, RandomState> =
-        traces.resources.iter().filter(|it| is_of_log(it)).filter_map(node).collect();
-    let mut doors: Vec<Door<'_>> = traces
+        traces.resources.iter().filter(|resource| is_of_log(resource)).filter_map(node).collect();
+    let mut servers: Vec<ServerSpan<'_>> = traces
         .spans
         .iter()
-        .filter(is_door)
-        .map(|span| Door {
-            // Who gave its spans another name than its log is found by time alone.
+        .filter(is_server_span)
+        .map(|span| ServerSpan {
+            // A node whose spans and log use different names is matched by time alone.
             node: resource(span).and_then(node).filter(|node| nodes.contains(node)),
             start_ns: span.start_ns,
             end_ns: span.end_ns,
             id: (span.trace_id, span.span_id),
         })
         .collect();
-    doors.order_by_key(|door| door.start_ns);
+    servers.order_by_key(|server| server.start_ns);
     let mut below: HashMap<TraceId, (TraceId, SpanId), RandomState> = HashMap::default();
     let mut taken: HashSet<(TraceId, SpanId), RandomState> = HashSet::default();
     let is_request =
@@ -55,24 +56,24 @@ pub fn join(traces: &mut TraceSet) -> HashMap<TraceId, TraceId> {
     for request in traces.spans.iter().filter(is_request).filter(|span| is_logged(span)) {
         let of = resource(request).and_then(node);
         let from_ns = request.start_ns.saturating_sub(NEAR_NS);
-        let first = doors.partition_point(|door| door.start_ns < from_ns);
-        let near = doors.iter().skip(first);
+        let first = servers.partition_point(|server| server.start_ns < from_ns);
+        let near = servers.iter().skip(first);
         let near =
-            near.take_while(|door| door.start_ns <= request.start_ns.saturating_add(NEAR_NS));
+            near.take_while(|server| server.start_ns <= request.start_ns.saturating_add(NEAR_NS));
         let found = near
-            .filter(|door| door.node.is_none() || door.node == of)
-            .filter(|door| door.end_ns.saturating_add(NEAR_NS) >= request.end_ns)
-            .filter(|door| !taken.contains(&door.id))
-            .min_by_key(|door| door.end_ns.abs_diff(request.end_ns));
-        if let Some(door) = found {
-            taken.insert(door.id);
-            below.insert(request.trace_id, door.id);
+            .filter(|server| server.node.is_none() || server.node == of)
+            .filter(|server| server.end_ns.saturating_add(NEAR_NS) >= request.end_ns)
+            .filter(|server| !taken.contains(&server.id))
+            .min_by_key(|server| server.end_ns.abs_diff(request.end_ns));
+        if let Some(server) = found {
+            taken.insert(server.id);
+            below.insert(request.trace_id, server.id);
         }
     }
     for span in &mut traces.spans {
-        if let Some((trace_id, door)) = below.get(&span.trace_id) {
+        if let Some((trace_id, server)) = below.get(&span.trace_id) {
             span.trace_id = *trace_id;
-            span.parent_span_id = span.parent_span_id.or(Some(*door));
+            span.parent_span_id = span.parent_span_id.or(Some(*server));
         }
     }
     below.into_iter().map(|(logged, (trace_id, _))| (logged, trace_id)).collect()
@@ -88,11 +89,11 @@ mod tests {
 "#;
 
     #[test]
-    fn a_logged_read_hangs_below_the_span_of_the_same_read() {
+    fn a_logged_read_becomes_a_child_of_its_server_span() {
         let mut traces = format::read(LOG.as_bytes()).unwrap().traces;
         let read = traces.spans.iter().find(|span| span.attribute("log.request").is_some());
         let read = read.unwrap().clone();
-        let door = |number: u64, later_ns: u64| Span {
+        let server = |number: u64, later_ns: u64| Span {
             trace_id: TraceId(number.into()),
             span_id: SpanId(number),
             name: "etcdserverpb.KV/Range".into(),
@@ -102,9 +103,9 @@ mod tests {
             resource: traces.resources.len() as u32,
             ..Span::default()
         };
-        let doors = [door(1, 900_000_000), door(2, 400_000), door(3, 2_000_000)];
+        let servers = [server(1, 900_000_000), server(2, 400_000), server(3, 2_000_000)];
         traces.resources.push(Resource::default());
-        traces.spans.extend(doors);
+        traces.spans.extend(servers);
         let joined = join(&mut traces);
         assert_eq!(joined, HashMap::from([(read.trace_id, TraceId(2))]));
         let root = traces.spans.iter().find(|span| span.span_id == read.span_id).unwrap();

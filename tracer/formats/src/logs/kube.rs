@@ -1,39 +1,40 @@
-//! What the API server of Kubernetes logs beside the steps of requests (`kube_traces.rs`), and what its clients log:
-//! `kubectl`, controllers and schedulers, which all stand on the same library.
+//! Message table for the Kubernetes API server and its clients (`kubectl`, controllers and
+//! schedulers), which share one library. `kube_traces.rs` reads request traces.
 //!
-//! The names are those of `k8s.io/apiserver` (`httplog`, `admission/plugin/webhook`, `storage/etcd3`), of
-//! `k8s.io/kube-aggregator`, and of `k8s.io/client-go` (`rest/request.go`, `tools/leaderelection`).
+//! The messages come from `k8s.io/apiserver` (`httplog`, `admission/plugin/webhook`,
+//! `storage/etcd3`), `k8s.io/kube-aggregator` and `k8s.io/client-go` (`rest/request.go`,
+//! `tools/leaderelection`).
 
-use super::table::{Kind, Message, Store, Tells};
+use super::table::{Kind, Message, MessageKind, Store};
 use raftlens_model::Happening;
 
-/// How the API server is called in traces.
+/// Service name of the API server.
 pub(super) const NAME: &str = "kube-apiserver";
 
 const fn http(text: &'static str, kind: Kind) -> Message {
-    Message { text, tells: Tells::Request(kind), marker: None }
+    Message { text, tells: MessageKind::Request(kind), marker: None }
 }
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    Message { text, tells: Tells::Happened(happening), marker: None }
+    Message { text, tells: MessageKind::Happened(happening), marker: None }
 }
 
-/// An answer that stands behind all else in a line.
+/// A rejection message whose response status comes last in the line.
 const fn turned_away(text: &'static str, marker: &'static str) -> Message {
-    Message { text, tells: Tells::Happened(Happening::Busy), marker: Some(marker) }
+    Message { text, tells: MessageKind::Happened(Happening::Busy), marker: Some(marker) }
 }
 
-/// The API server and its clients.
+/// Message table for the API server and its clients.
 pub(super) const KUBE: Store = Store {
     looks: &["trace.go:", "httplog.go:", "wrap.go:", "dispatcher.go:", "leaderelection.go:"],
     name: NAME,
     requests: "k8s.io/",
     fields: &[],
-    // Requests without steps are logged, too, quick ones among them.
+    // Requests without steps are logged too, including fast ones.
     slow_from_ns: 1_000_000_000,
     messages: &[
-        Message { text: "Trace[{_}]: ", tells: Tells::Traced, marker: Some("Trace[") },
-        // Requests that were turned away at once: it had too many.
+        Message { text: "Trace[{_}]: ", tells: MessageKind::Traced, marker: Some("Trace[") },
+        // Requests that were rejected immediately because of overload.
         turned_away(" resp=429", "\"HTTP\" verb="),
         turned_away(") 429 [", "wrap.go:"),
         turned_away(") 429 [", "httplog.go:"),
@@ -41,7 +42,7 @@ pub(super) const KUBE: Store = Store {
         http("\"HTTP\" verb=\"GET\" URI={request} latency={took} {_}resp={error}", Kind::Read),
         http("\"HTTP\" verb=\"LIST\" URI={request} latency={took} {_}resp={error}", Kind::Read),
         http("\"HTTP\" verb={_} URI={request} latency={took} {_}resp={error}", Kind::Write),
-        // The file from which it is logged has changed from version to version.
+        // The source file of this message differs between versions.
         http("wrap.go:{_}] GET {request}: ({took}) {error}", Kind::Read),
         http("wrap.go:{_}] {_} {request}: ({took}) {error}", Kind::Write),
         http("panics.go:{_}] GET {request}: ({took}) {error}", Kind::Read),
@@ -50,15 +51,15 @@ pub(super) const KUBE: Store = Store {
         http("httplog.go:{_}] {_} {request}: ({took}) {error}", Kind::Write),
         http("handlers.go:{_}] GET {request}: ({took}) {error}", Kind::Read),
         http("handlers.go:{_}] {_} {request}: ({took}) {error}", Kind::Write),
-        // Whom it asks.
+        // Outgoing calls.
         happened("failed calling webhook {peer}: ", Happening::WebhookFailed),
         happened("failed calling admission webhook {peer}: ", Happening::WebhookFailed),
         Message {
             text: "] {peer} failed with: ",
-            tells: Tells::Happened(Happening::ExtensionFailed),
+            tells: MessageKind::Happened(Happening::ExtensionFailed),
             marker: Some("available_controller.go:"),
         },
-        // It does not reach etcd, which listens at this port, or is not trusted there.
+        // etcd, which listens on this port, is unreachable or does not trust the client.
         happened("Error while dialing dial tcp {peer}:2379: ", Happening::StoreUnreachable),
         happened("Error while dialing: dial tcp {peer}:2379: ", Happening::StoreUnreachable),
         happened(", err (dial tcp {peer}:2379: ", Happening::StoreUnreachable),
@@ -66,7 +67,7 @@ pub(super) const KUBE: Store = Store {
             "transport: authentication handshake failed: {error}\n",
             Happening::BadCertificate,
         ),
-        // What whoever asks etcd is told.
+        // Errors that etcd returns to its clients.
         happened(
             "etcdserver: request timed out, possibly due to previous leader failure",
             Happening::LostLeader,
@@ -77,9 +78,9 @@ pub(super) const KUBE: Store = Store {
         happened("etcdserver: too many requests", Happening::PeerBusy),
         happened("mvcc: database space exceeded", Happening::OutOfSpace),
         happened("client: endpoint {peer} exceeded header timeout", Happening::QueryTimedOut),
-        // Patroni, which keeps in etcd who leads.
+        // Patroni, which uses etcd for leader election.
         happened("Request to server {peer} failed: MaxRetryError", Happening::QueryTimedOut),
-        // What its clients say of themselves.
+        // Client-side messages.
         happened("Waited for {took} due to client-side throttling", Happening::HeldBack),
         happened("Throttling request took {took}, request:", Happening::HeldBack),
         happened("failed to renew lease {request}: ", Happening::LeaseLost),

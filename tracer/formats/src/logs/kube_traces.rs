@@ -1,4 +1,4 @@
-//! Requests that the API server of Kubernetes tells step by step in its log, each on several lines:
+//! Parses the multi-line request traces in the log of the Kubernetes API server:
 //!
 //! ```text
 //! I0312 09:14:04.690746  1 trace.go:205] Trace[7]: "List" url:/api/v1/pods (12-Mar-2021 09:13:57.882) (total time: 6911ms):
@@ -16,14 +16,14 @@ use super::spans::id_of;
 use super::time::{parse_duration, parse_moment, year_of};
 use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitState};
 
-/// What ends within this time ended together.
+/// End times within this many nanoseconds count as simultaneous.
 const SAME_NS: u64 = 5_000_000;
-/// More requests than this are not open at once.
+/// Maximum number of concurrently open requests.
 const OPEN_MAX: usize = 1_024;
-/// What the API server waited for in a step, by words of it; the first that fits counts. Most steps are named after
-/// what had been done when they ended.
+/// Maps words in a step's name to its wait state; the first match wins. Most steps are named after
+/// the work that they completed.
 const STEPS: [(&str, WaitState); 16] = [
-    // It asks whoever has to admit a change before it writes that.
+    // Admission webhooks are called before the write.
     ("webhook", WaitState::Admission),
     ("About to store object in database", WaitState::Admission),
     ("About to Encode", WaitState::Admission),
@@ -43,7 +43,7 @@ const STEPS: [(&str, WaitState); 16] = [
     ("", WaitState::Unattributed),
 ];
 
-/// A request whose lines have not all come.
+/// A request with lines still to come.
 #[derive(Debug, Default)]
 struct Open {
     name: String,
@@ -53,35 +53,35 @@ struct Open {
     took_ns: u64,
     line: u64,
     steps: Vec<(String, u64)>,
-    /// What the steps that come next are inside of, and how much of its time they leave.
+    /// The enclosing step of the next steps, and its remaining self time.
     around: Option<(String, u64)>,
-    /// The last of these that has ended: its place among the steps, and its end in the time of the day.
+    /// The last enclosing step that ended: its index, and its end as a time of day.
     ended: Option<(usize, u64)>,
     keys: Option<u64>,
     bytes: Option<u64>,
 }
 
-/// Requests on their way through the log.
+/// The request traces that are being parsed.
 #[derive(Debug, Default)]
 pub(super) struct Traces {
     open: BTreeMap<String, Open>,
-    /// The year of the last request: other lines do not state theirs.
+    /// The year of the last request; other lines omit theirs.
     pub(super) year: Option<u64>,
-    /// When the request ended whose first line was read, in UTC if that line states a zone.
+    /// End time of the request whose header was read, in UTC if the header has a zone.
     pub(super) ended_ns: Option<u64>,
-    /// When the last answer of which a size is told had left, and that size.
+    /// Send time and size of the last response whose size was logged.
     answer: (u64, u64),
-    /// The place of the resource of each API server in the batch that is being made.
+    /// Resource index of each API server in the current batch.
     resources: BTreeMap<Option<String>, u32>,
 }
 
 impl Open {
-    /// Takes a step. From 1.26 on steps stand inside of others, whose brackets go over several lines.
+    /// Adds a step. From 1.26 on steps are nested, in brackets that span several lines.
     fn step(&mut self, text: &str, name: &str) {
         if text.starts_with("[\"") {
             self.leave();
             let (took_ns, start_ns) = (took(text), began(text));
-            // What it lies in was told before, and has only the rest.
+            // The enclosing step was logged earlier, and keeps only the remainder.
             if let Some((at, end_ns)) = self.ended
                 && start_ns < end_ns
                 && let Some((_, left_ns)) = self.steps.get_mut(at)
@@ -108,7 +108,7 @@ impl Open {
         }
     }
 
-    /// What the last steps were inside of has ended, with the time that they left of it.
+    /// Closes the enclosing step with its self time.
     fn leave(&mut self) {
         if let Some(around) = self.around.take() {
             self.ended = self.ended.map(|(_, end_ns)| (self.steps.len(), end_ns));
@@ -117,7 +117,7 @@ impl Open {
     }
 }
 
-/// `[5.73s] [2.1s] Listing from storage done`: when a step had ended, how long it took, and its name.
+/// Parses `[5.73s] [2.1s] Listing from storage done`: a step's end offset, duration and name.
 fn old_step(text: &str) -> Option<(u64, &str)> {
     let (_, behind) = text.strip_prefix('[')?.split_once("] [")?;
     let (took, name) = behind.split_once("] ")?;
@@ -135,34 +135,37 @@ pub(super) fn is_header(line: &str) -> bool {
     line.contains(" trace.go:") && line.contains("]: \"")
 }
 
-/// What a step waited for.
+/// Returns the wait state of a step.
 fn state_of(step: &str) -> WaitState {
-    STEPS.iter().find(|(words, _)| step.contains(words)).map_or(WaitState::Unattributed, |it| it.1)
+    STEPS
+        .iter()
+        .find(|(words, _)| step.contains(words))
+        .map_or(WaitState::Unattributed, |step| step.1)
 }
 
-/// How long a step took: `---"Listing from storage done" count:3 5412ms (09:14:03.190)`.
+/// Parses a step's duration: `---"Listing from storage done" count:3 5412ms (09:14:03.190)`.
 fn took(step: &str) -> u64 {
     let before = step.rsplit_once(" (").map_or(step, |(before, _)| before);
     before.rsplit(' ').next().and_then(parse_duration).unwrap_or(0)
 }
 
-/// When a step that has others inside began, in the time of the day: `(09:41:35.165)`.
+/// Parses the start of an enclosing step, as a time of day: `(09:41:35.165)`.
 fn began(step: &str) -> u64 {
     let time = step.rsplit_once(" (").map_or("", |(_, time)| time);
     let parts = time.trim_end_matches([')', ']']).split([':', '.']);
-    let numbers = parts.filter_map(|it| it.parse::<u64>().ok());
-    // Hours, minutes, seconds, and three digits behind the point.
+    let numbers = parts.filter_map(|part| part.parse::<u64>().ok());
+    // Hours, minutes, seconds and milliseconds.
     numbers.zip([3_600_000, 60_000, 1_000, 1]).map(|(it, ms)| it.saturating_mul(ms)).sum::<u64>()
         * 1_000_000
 }
 
-/// The number behind a name.
+/// Returns the number after `name`.
 fn counted(step: &str, name: &str) -> Option<u64> {
     let behind = step.split_once(name)?.1;
-    behind.split(|it: char| !it.is_ascii_digit()).next()?.parse().ok()
+    behind.split(|character: char| !character.is_ascii_digit()).next()?.parse().ok()
 }
 
-/// What stands between two texts.
+/// Returns the text between `from` and `to`.
 fn between<'a>(text: &'a str, from: &str, to: &str) -> Option<&'a str> {
     text.split_once(from)?.1.split(to).next()
 }
@@ -170,18 +173,19 @@ fn between<'a>(text: &'a str, from: &str, to: &str) -> Option<&'a str> {
 /// `12-Mar-2021 09:13:57.883`, or `started: 2018-02-09 15:09:29.078 +0000 UTC`.
 fn start_of(text: &str, year: u64) -> Option<u64> {
     if let Some(moment) = between(text, "(started: ", ")") {
-        return parse_moment(moment.as_bytes(), year).map(|it| it.ns);
+        return parse_moment(moment.as_bytes(), year).map(|moment| moment.ns);
     }
     let (_, behind) =
         text.rsplit_once(") (total time: ").map(|(before, _)| before.rsplit_once('('))??;
     let (date, time) = behind.split_once(' ')?;
     let mut parts = date.split('-');
     let (day, month, year_of) = (parts.next()?, parts.next()?, parts.next()?);
-    parse_moment(format!("{month} {day} {time}").as_bytes(), year_of.parse().ok()?).map(|it| it.ns)
+    parse_moment(format!("{month} {day} {time}").as_bytes(), year_of.parse().ok()?)
+        .map(|moment| moment.ns)
 }
 
 impl Traces {
-    /// Takes a line; the request is told with its last one.
+    /// Parses a line. A request is emitted at its last line.
     pub(super) fn line(
         &mut self,
         line: &Line<'_>,
@@ -235,15 +239,17 @@ impl Traces {
         });
         let mut open = open;
         open.leave();
-        // The size of an answer is told where it was written down as text, which ends in the same moment.
+        // The response size is logged by the serialization trace, which ends at the same time.
         let end_ns = open.start_ns.saturating_add(open.took_ns);
         match open.bytes {
             Some(bytes) => self.answer = (end_ns, bytes),
             None if self.answer.0.abs_diff(end_ns) <= SAME_NS => open.bytes = Some(self.answer.1),
             None => {}
         }
-        let is_read = ["List", "Get", "Watch"].iter().any(|it| open.name.starts_with(it))
-            || ["method:GET", "verb:GET", "verb:LIST"].iter().any(|it| open.detail.contains(it));
+        let is_read = ["List", "Get", "Watch"].iter().any(|word| open.name.starts_with(word))
+            || ["method:GET", "verb:GET", "verb:LIST"]
+                .iter()
+                .any(|word| open.detail.contains(word));
         let line = open.line.to_le_bytes();
         let id = id_of(&[open.detail.as_bytes(), &open.start_ns.to_le_bytes(), &line]);
         let root = Span {
@@ -293,14 +299,14 @@ impl Traces {
         traces.spans.append(&mut spans);
     }
 
-    /// Tells what has no end in this log.
+    /// Emits the requests that are unfinished at the end of the log.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         for (_, open) in std::mem::take(&mut self.open) {
             self.tell(open, traces);
         }
     }
 
-    /// The next batch has resources of its own.
+    /// Resets the resource indices for the next batch.
     pub(super) fn forget_resources(&mut self) {
         self.resources.clear();
     }

@@ -1,20 +1,20 @@
-//! What Apache Kudu logs, and YugabyteDB, which took its Raft and its log from there.
+//! Message table for Apache Kudu and YugabyteDB, whose Raft and WAL code derives from Kudu's.
 //!
-//! The names are those of `consensus/log.cc`, `consensus/raft_consensus.cc`, `rpc/` and `util/stopwatch.h` of both,
-//! and of YugabyteDB's `util/long_operation_tracker.cc`.
+//! The messages come from `consensus/log.cc`, `consensus/raft_consensus.cc`, `rpc/` and
+//! `util/stopwatch.h` of both, and from YugabyteDB's `util/long_operation_tracker.cc`.
 
-use super::table::{Kind, Message, Store, Tells};
+use super::table::{Kind, Message, MessageKind, Store};
 use raftlens_model::Happening;
 
-const fn message(text: &'static str, tells: Tells) -> Message {
+const fn message(text: &'static str, tells: MessageKind) -> Message {
     Message { text, tells, marker: None }
 }
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    message(text, Tells::Happened(happening))
+    message(text, MessageKind::Happened(happening))
 }
 
-/// Kudu and YugabyteDB.
+/// Message table for Kudu and YugabyteDB.
 pub(super) const KUDU: Store = Store {
     looks: &[
         " raft_consensus.cc:",
@@ -27,15 +27,15 @@ pub(super) const KUDU: Store = Store {
     messages: &[
         happened("Fsync log took a long time: real {took}", Happening::SlowSync),
         happened("Append to log took a long time: real {took}", Happening::SlowSync),
-        // Where a thread stood that took long.
+        // Stack frames of a stalled thread.
         happened("DBImpl::WaitForFlushMemTable", Happening::WriteStall),
         happened("DBImpl::DelayWrite", Happening::WriteStall),
-        message("Read took a long time: {took}", Tells::Request(Kind::Read)),
-        message("Write took a long time: {took}", Tells::Request(Kind::Write)),
+        message("Read took a long time: {took}", MessageKind::Request(Kind::Read)),
+        message("Write took a long time: {took}", MessageKind::Request(Kind::Write)),
         happened("UpdateReplica took a long time: {took}", Happening::SlowApply),
         Message {
             text: "Call {request} {_} took {took} (",
-            tells: Tells::Request(Kind::Write),
+            tells: MessageKind::Request(Kind::Write),
             marker: Some("(request call id "),
         },
         happened("detected failure of leader {peer}", Happening::LostLeader),

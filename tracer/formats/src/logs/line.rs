@@ -1,6 +1,6 @@
-//! Takes what a store has logged out of what was put around it: the prefixes of journald, containerd,
-//! `kubectl` and others, the JSON that Docker and journald pack lines in, and rows of a table. What lies
-//! deeper in JSON is found by `packed.rs`.
+//! Strips the envelope from a log line: prefixes added by journald, containerd, `kubectl` and
+//! others, the JSON wrappers of Docker and journald, and table rows. `packed.rs` handles lines
+//! nested deeper in JSON.
 
 use std::borrow::Cow;
 
@@ -9,32 +9,32 @@ use super::packed::{Found, Packed, is_source, is_time, source_rank};
 use super::rows::{self, Columns};
 use super::time::{Moment, parse_moment};
 
-/// So deep may lines be packed in one another.
+/// Maximum nesting depth of envelopes.
 const DEPTH_MAX: usize = 4;
-/// What the text of a line is called by those who pack it in JSON.
+/// Keys under which JSON envelopes store the line.
 const PACKED_AS: [&str; 7] = ["log", "MESSAGE", "message", "line", "_raw", "body", "textPayload"];
 
-/// A line without what was put around it.
+/// A log line without its envelope.
 #[derive(Debug, Default)]
 pub(super) struct Line<'a> {
-    /// The moment nearest to the message.
+    /// The timestamp closest to the message.
     pub(super) moment: Option<Moment>,
-    /// Where it came from, as what was put around it says: a pod, a container or a machine.
+    /// The pod, container or host named in the envelope.
     pub(super) source: Option<Cow<'a, str>>,
-    /// What was logged.
+    /// The logged content.
     pub(super) body: Body<'a>,
     /// Whether it ends inside a JSON object.
     pub(super) is_cut: bool,
 }
 
-/// What was logged.
+/// The content of a log line.
 #[derive(Debug)]
 pub(super) enum Body<'a> {
     /// The fields of a JSON record.
     Fields(Vec<(Cow<'a, str>, Cow<'a, str>)>),
-    /// Text, with what may stand before the message.
+    /// Plain text, including any prefix before the message.
     Text(Cow<'a, str>),
-    /// JSON with lines somewhere inside.
+    /// JSON with log lines nested inside.
     Nested(Cow<'a, str>),
 }
 
@@ -45,7 +45,7 @@ impl Default for Body<'_> {
 }
 
 impl Line<'_> {
-    /// The same, without what it borrows.
+    /// Converts to an owned line.
     pub(super) fn into_owned(self) -> Line<'static> {
         let body = match self.body {
             Body::Fields(fields) => Body::Fields(
@@ -58,21 +58,21 @@ impl Line<'_> {
     }
 }
 
-/// Whether a field of a record is its message: shippers that take records apart call it their way.
+/// Returns whether a field is the record's message. Log shippers use different names for it.
 pub(super) fn is_message(name: &str) -> bool {
     matches!(name, "msg" | "message")
 }
 
-/// The lines in a line of text: several only where JSON has them. `columns` are those of the table that
-/// the text is a row of, if it is one.
+/// Returns the log lines in one line of input; only JSON can hold several. `columns` is the header,
+/// if the input is a table.
 pub(super) fn lines<'a>(
     text: Cow<'a, str>,
     columns: Option<&Columns>,
     packed: &Packed<'_>,
 ) -> Vec<Line<'a>> {
     let cells = columns.map(|columns| columns.cells(&text)).or_else(|| rows::unnamed(&text));
-    let is_told = |(_, cell): &(String, String)| (packed.is_told)(cell);
-    let Some(at) = cells.as_ref().and_then(|cells| cells.iter().position(is_told)) else {
+    let has_known_message = |(_, cell): &(String, String)| (packed.has_known_message)(cell);
+    let Some(at) = cells.as_ref().and_then(|cells| cells.iter().position(has_known_message)) else {
         return within(unwrap(text, packed), packed);
     };
     let mut cells = cells.unwrap_or_default();
@@ -89,7 +89,7 @@ pub(super) fn lines<'a>(
     found
 }
 
-/// The line, or those that lie deeper in it.
+/// Returns the line itself, or the lines nested in it.
 fn within<'a>(line: Line<'a>, packed: &Packed<'_>) -> Vec<Line<'a>> {
     let Body::Nested(text) = &line.body else { return vec![line] };
     let mut found: Vec<Found> = Vec::new();
@@ -103,7 +103,7 @@ fn within<'a>(line: Line<'a>, packed: &Packed<'_>) -> Vec<Line<'a>> {
     inner.collect()
 }
 
-/// Takes a line apart.
+/// Strips the envelope from a line.
 pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
     let year = packed.year;
     let mut line = Line::default();
@@ -115,7 +115,7 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         let Some(at) = text.find("{\"") else { break };
         let before = text.get(..at).unwrap_or_default();
         line.moment = last_moment(before, year).or(line.moment);
-        let source = source_of(before).map(|it| Cow::Owned(it.to_owned()));
+        let source = source_of(before).map(|source| Cow::Owned(source.to_owned()));
         line.source = line.source.or(source);
         let console = console_message(before).map(str::to_owned);
         let (mut inner, is_cut) = match &text {
@@ -151,7 +151,7 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         }
         let is_record = inner.iter().any(|(key, _)| matches!(&**key, "msg" | "caller"));
         let is_packed = |(key, value): &(Cow<'_, str>, Cow<'_, str>)| {
-            PACKED_AS.contains(&&**key) && (packed.is_told)(value)
+            PACKED_AS.contains(&&**key) && (packed.has_known_message)(value)
         };
         let place = inner.iter().position(is_packed);
         let mut others = inner.iter().enumerate().filter(|(at, _)| Some(*at) != place);
@@ -176,16 +176,17 @@ pub(super) fn unwrap<'a>(text: Cow<'a, str>, packed: &Packed<'_>) -> Line<'a> {
         }
     }
     if line.source.is_none() {
-        line.source = source_of(&text).map(|it| Cow::Owned(it.to_owned()));
+        line.source = source_of(&text).map(|source| Cow::Owned(source.to_owned()));
     }
     line.body = Body::Text(text);
     line
 }
 
-/// The message of a line whose fields follow it as JSON: `TIME  warn  wal/wal.go:805  slow fdatasync  {…}`.
+/// Returns the message of a line whose fields follow as JSON:
+/// `TIME  warn  wal/wal.go:805  slow fdatasync  {…}`.
 fn console_message(before: &str) -> Option<&str> {
     let (_, behind) = before.rsplit_once(".go:")?;
-    let message = behind.trim_start_matches(|it: char| it.is_ascii_digit());
+    let message = behind.trim_start_matches(|character: char| character.is_ascii_digit());
     let is_apart = message.len() < behind.len() && message.starts_with([' ', '\t']);
     Some(message.trim()).filter(|message| is_apart && !message.is_empty())
 }
@@ -194,7 +195,7 @@ fn owned<'b>(text: Cow<'_, str>) -> Cow<'b, str> {
     Cow::Owned(text.into_owned())
 }
 
-/// `text` with quotes for what pages of the web write instead of them, if it has any of that.
+/// Restores the quotes that a web page replaced in `text`, if there are any.
 fn plain_quotes(text: &str) -> Option<String> {
     const WRITTEN: [(&str, &str); 7] = [
         ("&quot;", "\""),
@@ -212,20 +213,21 @@ fn plain_quotes(text: &str) -> Option<String> {
     Some(WRITTEN.iter().fold(text.to_owned(), |text, (written, sign)| text.replace(written, sign)))
 }
 
-/// The last moment that is written in `text`: that of whoever wrote first, and so the nearest to the
+/// Returns the last timestamp in `text`. It comes from the innermost logger and is closest to the
 /// message.
 pub(super) fn last_moment(text: &str, year: u64) -> Option<Moment> {
     let bytes = text.as_bytes();
     let is_start = |at: &usize| {
         let before = at.checked_sub(1).and_then(|before| bytes.get(before));
         bytes.get(*at).is_some_and(u8::is_ascii_alphanumeric)
-            && before
-                .is_none_or(|it| !it.is_ascii_digit() && !matches!(it, b'-' | b'/' | b':' | b'.'))
+            && before.is_none_or(|byte| {
+                !byte.is_ascii_digit() && !matches!(byte, b'-' | b'/' | b':' | b'.')
+            })
     };
     let moment = |at: usize| parse_moment(bytes.get(at..)?, year);
-    // Seconds since 1970 look like any number, such as that of a thread.
+    // Seconds since 1970 look like any number, such as a thread id.
     let is_number = |at: &usize| {
-        let digits = bytes.iter().skip(*at).take_while(|it| it.is_ascii_digit());
+        let digits = bytes.iter().skip(*at).take_while(|byte| byte.is_ascii_digit());
         digits.count() > 4
     };
     let starts = || (0..bytes.len()).rev().filter(is_start);
@@ -233,29 +235,29 @@ pub(super) fn last_moment(text: &str, year: u64) -> Option<Moment> {
     dates.next().or_else(|| starts().filter(is_number).find_map(moment))
 }
 
-/// Lines begin with their time, if they have one.
+/// Number of leading bytes searched for a line's timestamp.
 const TIME_BYTES_MAX: usize = 200;
 
-/// Whether a line says at its beginning when it was written.
+/// Returns whether a line starts with a timestamp.
 pub(super) fn has_moment(line: &[u8], year: u64) -> bool {
     let begin = line.get(..line.len().min(TIME_BYTES_MAX)).unwrap_or_default();
     last_moment(&String::from_utf8_lossy(begin), year).is_some()
 }
 
-/// The moment in the line above, which some consoles give to what they show below it.
+/// Returns the timestamp of the previous line, which some consoles print above the message.
 pub(super) fn moment_above(before: &[u8], year: u64) -> Option<Moment> {
     last_moment(&String::from_utf8_lossy(start_of_last(before)), year)
 }
 
-/// Returns the part of the last line of `lines` in which its time may stand.
+/// Returns the part of the last line of `lines` that may hold its timestamp.
 pub(super) fn start_of_last(lines: &[u8]) -> &[u8] {
     let lines = lines.strip_suffix(b"\n").unwrap_or(lines);
     let line = &lines[memchr::memrchr(b'\n', lines).map_or(0, |end| end + 1)..];
     &line[..line.len().min(TIME_BYTES_MAX)]
 }
 
-/// What a prefix says of where a line came from: `[pod/NAME/CONTAINER]` of `kubectl --prefix`, `NAME |`
-/// of Compose, and the machine in a line of the system's log.
+/// Extracts the source from a prefix: `[pod/NAME/CONTAINER]` of `kubectl --prefix`, `NAME |` of
+/// Compose, or the syslog host.
 fn source_of(prefix: &str) -> Option<&str> {
     let prefix = prefix.trim_start();
     if let Some(pod) = prefix.strip_prefix("[pod/") {
@@ -263,13 +265,16 @@ fn source_of(prefix: &str) -> Option<&str> {
     }
     let is_name = |word: &str| {
         let mut letters = word.bytes();
-        letters.any(|it| it.is_ascii_alphabetic())
-            && word.bytes().all(|it| it.is_ascii_alphanumeric() || matches!(it, b'-' | b'_' | b'.'))
+        letters.any(|byte| byte.is_ascii_alphabetic())
+            && word
+                .bytes()
+                .all(|byte| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.'))
     };
     // `etcd1  | ` of Compose, and `10:53:19 etcd1 | ` of Foreman.
     if let Some((before, _)) = prefix.split_once('|') {
         let name = before.trim_end();
-        let name = name.split_once(' ').filter(|(time, _)| is_clock(time)).map_or(name, |it| it.1);
+        let name =
+            name.split_once(' ').filter(|(time, _)| is_clock(time)).map_or(name, |split| split.1);
         if is_name(name) && name.len() > 1 {
             return Some(name);
         }
@@ -277,7 +282,7 @@ fn source_of(prefix: &str) -> Option<&str> {
     // `POD CONTAINER ` of stern, before a time or before JSON, which is no part of the prefix.
     if let Some((pod, behind)) = prefix.split_once(' ')
         && let Some((container, line)) = behind.split_once(' ')
-        && line.trim_start_matches('[').bytes().next().is_none_or(|it| it.is_ascii_digit())
+        && line.trim_start_matches('[').bytes().next().is_none_or(|byte| byte.is_ascii_digit())
         && [pod, container].into_iter().all(is_name)
         && pod.contains('-')
     {
@@ -300,9 +305,9 @@ pub(super) fn has_source(line: &str) -> bool {
         && (line.contains(" | ") || line.contains(" {\"") || has_moment(line.as_bytes(), 2000))
 }
 
-/// `10:53:19`.
+/// Returns whether `word` is a time of day, such as `10:53:19`.
 fn is_clock(word: &str) -> bool {
-    word.len() == 8 && word.bytes().all(|it| it.is_ascii_digit() || it == b':')
+    word.len() == 8 && word.bytes().all(|byte| byte.is_ascii_digit() || byte == b':')
 }
 
 #[cfg(test)]
@@ -313,7 +318,8 @@ mod tests {
     const AT_NS: u64 = 1_700_852_802_888_140_000;
 
     fn look(text: &str) -> (Option<u64>, Option<String>, String) {
-        let packed = Packed { is_told: &|text| text.contains("slow fdatasync"), year: 2023 };
+        let packed =
+            Packed { has_known_message: &|text| text.contains("slow fdatasync"), year: 2023 };
         let [line] = &lines(Cow::Borrowed(text), None, &packed)[..] else { panic!("{text}") };
         let message = match &line.body {
             Body::Fields(fields) => {
@@ -322,11 +328,11 @@ mod tests {
             }
             Body::Text(text) | Body::Nested(text) => text.to_string(),
         };
-        (line.moment.map(|it| it.ns), line.source.as_deref().map(str::to_owned), message)
+        (line.moment.map(|moment| moment.ns), line.source.as_deref().map(str::to_owned), message)
     }
 
     #[test]
-    fn what_is_around_a_record_is_taken_off() {
+    fn envelopes_are_stripped() {
         let escaped = RECORD.replace('"', "\\\"");
         let wrapped = [
             (RECORD.to_owned(), None),
@@ -370,15 +376,15 @@ mod tests {
     }
 
     #[test]
-    fn text_keeps_its_own_moment() {
+    fn text_keeps_its_own_timestamp() {
         let own = "2023-11-24 19:06:42.888140 W | wal: sync duration of 1.2s";
         assert_eq!(look(own), (None, None, own.to_owned()));
-        assert_eq!(last_moment(&own[..30], 2023).map(|it| it.ns), Some(AT_NS));
+        assert_eq!(last_moment(&own[..30], 2023).map(|moment| moment.ns), Some(AT_NS));
         let journal = format!("Nov 24 19:06:43 node01 docker[22970]: {own}");
         assert_eq!(look(&journal).1.as_deref(), Some("node01"));
-        assert_eq!(last_moment(&journal[..70], 2023).map(|it| it.ns), Some(AT_NS));
-        // The number of a thread is no time.
+        assert_eq!(last_moment(&journal[..70], 2023).map(|moment| moment.ns), Some(AT_NS));
+        // A thread id is not a timestamp.
         let cockroach = "W231124 19:06:42.888140 6899601491 kv/liveness.go:7";
-        assert_eq!(last_moment(cockroach, 2023).map(|it| it.ns), Some(AT_NS));
+        assert_eq!(last_moment(cockroach, 2023).map(|moment| moment.ns), Some(AT_NS));
     }
 }

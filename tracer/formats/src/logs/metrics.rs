@@ -1,8 +1,8 @@
-//! What a node has counted, as `curl …/metrics` gives it: how long its disk took, and the way to its peers.
-//! No log says that.
+//! Reads a node's Prometheus metrics, as returned by `curl …/metrics`, for the disk latency and
+//! peer RTT that logs lack.
 //!
-//! A dump becomes one span of the node, with the numbers in one attribute; what they mean is for
-//! `explain` to say.
+//! A dump becomes one span of the node, with the values in one attribute; `explain` interprets
+//! them.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -11,13 +11,13 @@ use super::attributes::{EVENT, MEMBER, text};
 use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
 use raftlens_model::{Happening, Resource, Span, SpanId, SpanKind, TraceId, TraceSet};
 
-/// Histograms that are kept, each with the word for it.
+/// The histograms that are kept, each with its short name.
 const HISTOGRAMS: [(&str, &str); 3] = [
     ("etcd_disk_wal_fsync_duration_seconds_bucket", "fsync"),
     ("etcd_disk_backend_commit_duration_seconds_bucket", "commit"),
     ("etcd_network_peer_round_trip_time_seconds_bucket", "way"),
 ];
-/// Numbers that are kept.
+/// The scalar metrics that are kept.
 const NUMBERS: [(&str, &str); 6] = [
     ("etcd_server_leader_changes_seen_total", "leader_changes"),
     ("etcd_server_has_leader", "has_leader"),
@@ -26,7 +26,7 @@ const NUMBERS: [(&str, &str); 6] = [
     ("container_cpu_cfs_periods_total", "periods"),
     ("container_cpu_cfs_throttled_periods_total", "throttled"),
 ];
-/// What tells such a dump.
+/// Markers that identify a metrics dump.
 const LOOKS: [&str; 4] = [
     "etcd_disk_wal_fsync_duration_seconds",
     "etcd_disk_backend_commit_duration_seconds",
@@ -34,8 +34,8 @@ const LOOKS: [&str; 4] = [
     "etcd_server_has_leader",
 ];
 
-/// Whether an input that begins with `prefix` is such a dump: its lines begin with names of metrics.
-pub(super) fn is_it(prefix: &[u8]) -> bool {
+/// Returns whether the input is a metrics dump: the lines of `prefix` start with metric names.
+pub(super) fn is_dump(prefix: &[u8]) -> bool {
     let mut lines = prefix.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
     let first = lines.find(|line| !line.is_empty()).unwrap_or_default();
     let is_comment = first.starts_with(b"# HELP ") || first.starts_with(b"# TYPE ");
@@ -48,7 +48,7 @@ pub(super) fn is_it(prefix: &[u8]) -> bool {
 pub(super) struct Metrics {
     member: Option<String>,
     pod: Option<String>,
-    /// Counts by word and peer, each with the upper limits of its buckets.
+    /// Bucket upper bounds and counts, by short name and peer.
     counts: BTreeMap<(&'static str, String), Vec<(String, u64)>>,
     numbers: BTreeMap<&'static str, u64>,
 }
@@ -60,7 +60,7 @@ fn label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
 }
 
 impl Metrics {
-    /// Takes a line such as `name{label="value"} 12`.
+    /// Parses a line such as `name{label="value"} 12`.
     pub(super) fn line(&mut self, line: &str) {
         let line = line.trim();
         let (name, rest) = line.split_at(line.find(['{', ' ']).unwrap_or(line.len()));
@@ -68,8 +68,10 @@ impl Metrics {
             Some(rest) => rest.rsplit_once('}').unwrap_or_default(),
             None => ("", rest),
         };
-        let number = value.split_whitespace().next().and_then(|it| it.parse::<f64>().ok());
-        let Some(number) = number.filter(|it| it.is_finite() && *it >= 0.0) else { return };
+        let number = value.split_whitespace().next().and_then(|text| text.parse::<f64>().ok());
+        let Some(number) = number.filter(|number| number.is_finite() && *number >= 0.0) else {
+            return;
+        };
         if name == "etcd_server_id" {
             self.member = label(labels, "server_id").map(str::to_owned);
         }
@@ -81,7 +83,7 @@ impl Metrics {
             counts.push((limit.to_owned(), number as u64));
         }
         if let Some((_, word)) = NUMBERS.iter().find(|(known, _)| *known == name) {
-            // Those of a container are told for all of a machine.
+            // Container metrics are reported for all containers of a host.
             let pod = label(labels, "pod");
             if pod.is_some_and(|pod| !pod.starts_with("etcd"))
                 || label(labels, "container") == Some("")
@@ -93,7 +95,7 @@ impl Metrics {
         }
     }
 
-    /// The span of the dump, if there was anything in it.
+    /// Adds the dump's span, unless the dump was empty.
     pub(super) fn finish(self, traces: &mut TraceSet) {
         if self.counts.is_empty() && self.numbers.is_empty() {
             return;
@@ -143,8 +145,8 @@ etcd_server_has_leader 1
 
     #[test]
     fn a_dump_is_a_span_of_its_member() {
-        assert!(is_it(DUMP.as_bytes()));
-        assert!(!is_it(b"{\"msg\":\"see etcd_server_has_leader\"}"));
+        assert!(is_dump(DUMP.as_bytes()));
+        assert!(!is_dump(b"{\"msg\":\"see etcd_server_has_leader\"}"));
         let mut metrics = Metrics::default();
         DUMP.lines().for_each(|line| metrics.line(line));
         let mut traces = TraceSet::default();

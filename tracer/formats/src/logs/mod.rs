@@ -1,23 +1,27 @@
-//! The log of a store as a trace: every request that it calls slow becomes a trace with its waits as
-//! spans, and what may have held requests up becomes a span, too.
+//! Converts a store's log to traces. Each request logged as slow becomes a trace with its waits as
+//! child spans, and each event that may have blocked requests becomes a span.
 //!
-//! The way of a line: found by what only lines that matter have (`tables.rs`), taken out of what was put
-//! around it (`line.rs`, `packed.rs` for JSON and `rows.rs` for tables), recognised as a message (`template.rs`) of a store's table (`etcd.rs`, in the
-//! terms of `table.rs`), given to the node that logged it (`node.rs`), and put together with what else
-//! is said of the same request (`request.rs`). What comes out are spans (`spans.rs`) with the attributes
-//! of `attributes`.
+//! A line passes through these stages:
 //!
-//! `tidb/` reads statements of TiDB, which tells each in many lines; `tikv.rs` is a table as that of etcd,
-//! for lines that `brackets.rs` takes apart.
+//! 1. `tables.rs` selects relevant lines by marker substrings.
+//! 2. `line.rs` strips the envelope, with `packed.rs` for JSON and `rows.rs` for tables.
+//! 3. `template.rs` matches a message from a store's table, such as `etcd.rs`; `table.rs` defines
+//!    the schema.
+//! 4. `node.rs` assigns the message to the node that logged it.
+//! 5. `request.rs` merges the lines about one request.
+//! 6. `spans.rs` builds the spans, with the attributes defined in `attributes`.
 //!
-//! | span | stands for | attributes |
+//! `tidb/` reads TiDB's multi-line statement records. `tikv.rs` is a message table like etcd's, for
+//! lines parsed by `brackets.rs`.
+//!
+//! | span | represents | attributes |
 //! |---|---|---|
 //! | `range`, `put`, `transaction`, ... | a request, at the root of a trace | `log.request`, `log.line`, `request` |
-//! | `quorum`, `apply`, `range keys`, ... | what it waited for, inside it | `wait.state` |
-//! | `measured` | what a node has counted of itself (`metrics.rs`) | `log.metrics` |
-//! | `slow sync`, `late heartbeat`, ... | something that happened to a node | `log.event`, `log.line`, `log.peer` |
+//! | `quorum`, `apply`, `range keys`, ... | a wait within the request | `wait.state` |
+//! | `measured` | a node's own metrics (`metrics.rs`) | `log.metrics` |
+//! | `slow sync`, `late heartbeat`, ... | a node event | `log.event`, `log.line`, `log.peer` |
 //!
-//! Nothing is made up: a wait that the log does not tell is no span.
+//! A wait that is not in the log never becomes a span.
 
 mod attributes;
 mod before_3;
@@ -70,30 +74,30 @@ use node::Event;
 use packed::Packed;
 use raftlens_model::TraceSet;
 use rows::Columns;
-use table::{Field, Store, Tells};
+use table::{Field, MessageKind, Store};
 use tables::{Known, Tables};
 use template::Values;
 use tidb::Statements;
 use time::{YEAR_DAYS, parse_moment};
 use wrapped::Wrapping;
 
-/// A longer line is passed over: no message of a store is so long.
+/// Maximum line length in bytes. Longer lines are skipped; no store logs such messages.
 const LINE_BYTES_MAX: usize = 4 << 20;
-/// What a request to a store is called that belongs to a statement of its own.
+/// Span name of a single store request, which TiDB logs separately from its statement.
 #[doc(hidden)]
 pub const STORE_REQUEST: &str = "request to a store";
-/// Lines in brackets begin with their time.
+/// Number of leading bytes searched for the timestamp of a bracketed line.
 const MOMENT_BYTES_MAX: usize = 200;
 
-/// A moment as logs write it, in nanoseconds since the Unix epoch: a date with a time, or seconds since
-/// 1970. Without a zone it is in UTC.
+/// Parses a log timestamp (a date and time, or seconds since 1970) to nanoseconds since the Unix
+/// epoch. A timestamp without a zone is read as UTC.
 pub fn moment_ns(text: &str) -> Option<u64> {
-    parse_moment(text.as_bytes(), 1970).map(|it| it.ns)
+    parse_moment(text.as_bytes(), 1970).map(|moment| moment.ns)
 }
 
-/// Whether lines that a known store has logged are among those that `prefix` has.
+/// Returns whether `prefix` has log lines of a known store.
 pub(crate) fn is_log(prefix: &[u8]) -> bool {
-    metrics::is_it(prefix)
+    metrics::is_dump(prefix)
         || Tables::get()
             .is_some_and(|tables| tables.find(prefix).is_some() || tables.looks_known(prefix))
 }
@@ -109,23 +113,23 @@ pub(crate) struct Unread {
     pub(crate) rejoined: usize,
 }
 
-/// Reads the log of a store piece by piece.
+/// Incremental reader for a store's log.
 pub(crate) struct LogReader {
     tables: Option<&'static Tables>,
     nodes: Nodes,
-    /// Lines before what comes next.
+    /// Number of lines consumed.
     lines: u64,
-    /// The year of moments that state none.
+    /// The year for timestamps without one.
     year: u64,
-    /// How far east of UTC those are that state no zone.
-    east_ns: i64,
-    /// In a line that is passed over.
+    /// UTC offset for timestamps without a zone, in nanoseconds.
+    utc_offset_ns: i64,
+    /// Whether an overlong line is being skipped.
     is_in_long_line: bool,
     /// The columns, if the log is in a table.
     columns: Option<Columns>,
-    /// One JSON document has all lines, and is read as a whole.
+    /// Whether one JSON document holds all lines and is read whole.
     is_document: bool,
-    /// How its records are wrapped over several lines, if they are.
+    /// The line wrapping of its records, if any.
     wrapping: Option<Wrapping>,
     /// Rejoined text that was not read yet.
     unwrapped: Vec<u8>,
@@ -134,19 +138,19 @@ pub(crate) struct LogReader {
     unread: Unread,
     /// The number of lines that were understood.
     used_lines: usize,
-    /// When the day began, for lines of which nothing says when they were written.
+    /// Start of the day used for lines without any timestamp.
     day_ns: u64,
-    /// Requests that the API server of Kubernetes tells.
+    /// Request traces of the Kubernetes API server.
     traces: kube_traces::Traces,
-    /// What a node has counted, if that is the input, and no log.
+    /// The metrics reader, if the input is a metrics dump instead of a log.
     metrics: Option<Metrics>,
-    /// Statements that TiDB tells in its log.
+    /// Statements in TiDB's server log.
     statements: Statements,
 }
 
 impl LogReader {
-    /// A reader at the first line of an input that begins with `prefix`. The year of moments that state
-    /// none is taken from the clock.
+    /// Creates a reader for the input that starts with `prefix`. `now` supplies the year for
+    /// timestamps without one.
     pub(crate) fn new(prefix: &[u8], now: SystemTime) -> LogReader {
         let mut reader = LogReader::without_wrapping(prefix, now);
         let score = |wrapping, sample: &[u8]| {
@@ -170,7 +174,7 @@ impl LogReader {
             nodes: Nodes::default(),
             lines: 0,
             year: 1970 + (days as f64 / YEAR_DAYS) as u64,
-            east_ns: 0,
+            utc_offset_ns: 0,
             is_in_long_line: false,
             columns: Columns::near_beginning(prefix),
             is_document: is_document(&first_line, prefix),
@@ -181,13 +185,13 @@ impl LogReader {
             used_lines: 0,
             day_ns: days.saturating_mul(86_400_000_000_000),
             traces: kube_traces::Traces::default(),
-            metrics: metrics::is_it(prefix).then(Metrics::default),
+            metrics: metrics::is_dump(prefix).then(Metrics::default),
             statements: Statements::default(),
         }
     }
 
-    /// Reads the whole lines of `bytes`, until there are `spans_max` spans; gives how many bytes were
-    /// read, and whether more are needed.
+    /// Reads complete lines of `bytes` until there are `spans_max` spans. Returns the bytes
+    /// consumed and whether more input is needed.
     pub(crate) fn advance(
         &mut self,
         bytes: &[u8],
@@ -261,7 +265,7 @@ impl LogReader {
         while traces.spans.len() < spans_max {
             let rest = bytes.get(at..).unwrap_or_default();
             let Some((found, known)) = tables.find(rest) else {
-                // The last line may go on, and have a marker then.
+                // The last line may be incomplete, with a marker still to come.
                 let whole = memchr::memrchr(b'\n', rest).map_or(0, |end| end + 1);
                 self.pass(rest.get(..whole).unwrap_or_default());
                 at += whole;
@@ -293,7 +297,7 @@ impl LogReader {
         (at, false)
     }
 
-    /// Reads the last line, which nothing ends, and gives what was held back.
+    /// Reads the unterminated last line and flushes all buffered spans.
     pub(crate) fn finish(&mut self, rest: &[u8], traces: &mut TraceSet) {
         if let Some(mut metrics) = self.metrics.take() {
             metrics.line(&String::from_utf8_lossy(rest));
@@ -314,7 +318,7 @@ impl LogReader {
         self.statements.finish(traces);
     }
 
-    /// What was read is handed out: the resources go with it.
+    /// Resets the resource indices after a batch was emitted.
     pub(crate) fn batch_is_taken(&mut self) {
         self.nodes.forget_resources();
         self.traces.forget_resources();
@@ -325,9 +329,9 @@ impl LogReader {
         self.lines += memchr::memchr_iter(b'\n', lines).count() as u64;
     }
 
-    /// Reads a line with those before it.
+    /// Reads a line, with the preceding lines as context.
     fn read_line(&mut self, known: &Known, bytes: &[u8], before: &[u8], traces: &mut TraceSet) {
-        let packed = Packed { is_told: &is_told, year: self.year };
+        let packed = Packed { has_known_message: &has_known_message, year: self.year };
         let text = String::from_utf8_lossy(bytes);
         for mut line in line::lines(text, self.columns.as_ref(), &packed) {
             if line.moment.is_none() && !line::has_moment(bytes, self.year) {
@@ -345,11 +349,11 @@ impl LogReader {
         }
     }
 
-    /// Reads JSON that has many lines of a log, the earliest first, and then what follows it.
+    /// Reads a JSON document with many log lines, in time order, and then the rest of the input.
     fn read_document(&mut self, bytes: &[u8], traces: &mut TraceSet) {
         self.is_document = false;
         let text = String::from_utf8_lossy(bytes);
-        let packed = Packed { is_told: &is_told, year: self.year };
+        let packed = Packed { has_known_message: &has_known_message, year: self.year };
         let mut found = Vec::new();
         let end = packed.lines(&text, &mut found);
         found.sort_by_key(|(at, _)| *at);
@@ -362,7 +366,7 @@ impl LogReader {
             counted = at;
             lines.push((number + 1, line));
         }
-        // Searches give the latest line first.
+        // Search results list the newest line first.
         lines.sort_by_key(|(_, line)| line.moment.map_or(0, |moment| moment.ns));
         for (number, line) in &lines {
             let told = match &line.body {
@@ -387,8 +391,8 @@ impl LogReader {
         }
     }
 
-    /// Takes what a line says, the one with this number. Returns whether it has the duration that its
-    /// message needs, or `None` if it is no known message.
+    /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
+    /// an unknown message.
     fn take(
         &mut self,
         known: &Known,
@@ -399,7 +403,7 @@ impl LogReader {
         let store = known.store;
         let in_brackets = match &line.body {
             Body::Text(text) if store.is_in_brackets => brackets::fields(text),
-            // PD has an etcd inside, and logs what that says in its own way.
+            // PD embeds etcd and logs its messages in PD's own format.
             Body::Text(text) if text.starts_with('[') && !store.fields.is_empty() => {
                 brackets::fields(text)
             }
@@ -430,7 +434,7 @@ impl LogReader {
                 }
                 let mut message = known.message(text, &mut values);
                 if message.is_none() {
-                    // Some messages stand in an error.
+                    // Some messages are in the error field.
                     let error = fields.iter().find(|(key, _)| matches!(&**key, "error" | "err"));
                     message = error.and_then(|(_, error)| known.message(error, &mut values));
                 }
@@ -445,10 +449,10 @@ impl LogReader {
             (None, Body::Text(text)) if store.is_in_brackets => {
                 let fields = in_brackets.as_ref()?;
                 values.take_fields(store, fields);
-                // Where numbers are found that have no field of their own.
+                // Numbers without a field of their own are extracted from the response.
                 values.set(Field::Response, Cow::Borrowed(text));
                 let message = fields.first().and_then(|(_, it)| known.message(it, &mut values));
-                // Some messages stand in an error.
+                // Some messages are in the error field.
                 let message = message.or_else(|| known.message(text, &mut values));
                 let (message, _) = message?;
                 (message, beginning(text))
@@ -457,20 +461,20 @@ impl LogReader {
                 let (message, begins) = known.message(text, &mut values)?;
                 let before = text.get(..begins).unwrap_or_default();
                 match message.tells {
-                    Tells::Waits(_) => values.take_steps_in(store, text),
-                    Tells::Statement => in_pairs = pairs::fields(text),
+                    MessageKind::Waits(_) => values.take_steps_in(store, text),
+                    MessageKind::Statement => in_pairs = pairs::fields(text),
                     _ => {}
                 }
                 (message, line::last_moment(before, self.year).or(line.moment))
             }
         };
-        if message.tells == Tells::Statement {
+        if message.tells == MessageKind::Statement {
             let fields = in_brackets.as_deref().unwrap_or(&in_pairs);
             let at_ns = moment.map_or(0, |moment| moment.ns);
             self.statements.add_fields(fields, at_ns, number, traces);
             return Some(true);
         }
-        if message.tells == Tells::Traced {
+        if message.tells == MessageKind::Traced {
             if let Body::Text(text) | Body::Nested(text) = &line.body {
                 self.traces.line(line, text, (number, self.year), traces);
                 self.year = self.traces.year.unwrap_or(self.year);
@@ -482,17 +486,17 @@ impl LogReader {
                 if let Some(ended_ns) = self.traces.ended_ns.take()
                     && let Some(said) = line::last_moment(before, self.year)
                 {
-                    self.east_ns = said.east_ns(ended_ns).unwrap_or(self.east_ns);
+                    self.utc_offset_ns = said.utc_offset_ns(ended_ns).unwrap_or(self.utc_offset_ns);
                 }
             }
             return Some(true);
         }
         let source = line.source.as_deref();
-        let node = self.nodes.of(store, source, values.get(Field::Member), name_in(&values));
-        // A line without a time is of the time of the last one.
-        let (at_ns, exact_to_ns) = moment.map_or(
+        let node = self.nodes.identify(store, source, values.get(Field::Member), name_in(&values));
+        // A line without a timestamp inherits the previous one.
+        let (at_ns, resolution_ns) = moment.map_or(
             (if node.last_ns() > 0 { node.last_ns() } else { self.day_ns }, u64::MAX),
-            |moment| (moment.in_utc(self.east_ns).ns, moment.exact_to_ns),
+            |moment| (moment.in_utc(self.utc_offset_ns).ns, moment.resolution_ns),
         );
         node.saw(at_ns, number);
         if let Some(version) = values.get(Field::Version) {
@@ -503,10 +507,10 @@ impl LogReader {
         {
             node.identity.is_logged_by(caller, store);
         }
-        if message.tells == Tells::Member {
+        if message.tells == MessageKind::Member {
             return Some(true);
         }
-        let event = Event { at_ns, exact_to_ns, line: number, tells: message.tells, store };
+        let event = Event { at_ns, resolution_ns, line: number, tells: message.tells, store };
         Some(node.take(&event, &values, traces))
     }
 }
@@ -518,13 +522,13 @@ fn is_truncated(store: &Store, line: &Line<'_>) -> bool {
             if store.is_in_brackets && brackets::is_cut(text) || kube_traces::is_cut_header(text))
 }
 
-/// Whether a text has a message that matters.
-fn is_told(text: &str) -> bool {
+/// Returns whether `text` contains a known message.
+fn has_known_message(text: &str) -> bool {
     Tables::get().is_some_and(|tables| tables.find(text.as_bytes()).is_some())
 }
 
-/// Whether an input is one JSON document with many lines of a log, and not a line for each: by its first
-/// line, which then ends before the document does.
+/// Returns whether the input is one multi-line JSON document rather than JSON lines: its first line
+/// ends before the document does.
 fn is_document(first_line: &str, prefix: &[u8]) -> bool {
     // A record that was cut or wrapped does not end in its line either, but others like it follow.
     let first_key = first_line.split_inclusive(':').next().unwrap_or_default();
@@ -545,17 +549,17 @@ fn is_document(first_line: &str, prefix: &[u8]) -> bool {
     }
 }
 
-/// The name that a node has given itself.
+/// Returns the node name in a message.
 fn name_in<'a>(values: &'a Values<'_>) -> Option<&'a str> {
     values.get(Field::Name).filter(|name| !name.is_empty())
 }
 
-/// When a field says that something was.
+/// Parses the timestamp in a field.
 fn moment_of(values: &Values<'_>, field: Field) -> Option<u64> {
     parse_moment(values.get(field)?.as_bytes(), 1970).map(|moment| moment.ns)
 }
 
-/// How a store is called in a trace.
+/// Returns a store's service name.
 fn service(store: &Store) -> &'static str {
     store.name
 }

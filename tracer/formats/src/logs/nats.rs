@@ -1,16 +1,16 @@
-//! What NATS logs of JetStream, whose streams are Raft groups.
+//! Message table for NATS JetStream, whose streams are Raft groups.
 //!
-//! The names are those of `server/client.go`, `server/jetstream_cluster.go` and `server/raft.go`. A server
-//! tells of a request only where it took seconds, and never how long a publisher waited.
+//! The messages come from `server/client.go`, `server/jetstream_cluster.go` and `server/raft.go`. A
+//! server logs only requests that took seconds, and never a publisher's wait time.
 
-use super::table::{Kind, Message, Store, Tells};
+use super::table::{Kind, Message, MessageKind, Store};
 use raftlens_model::Happening;
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    Message { text, tells: Tells::Happened(happening), marker: None }
+    Message { text, tells: MessageKind::Happened(happening), marker: None }
 }
 
-/// NATS with JetStream.
+/// Message table for NATS with JetStream.
 pub(super) const NATS: Store = Store {
     looks: &["Starting nats-server", "JetStream cluster", "RAFT ["],
     name: "NATS",
@@ -18,12 +18,12 @@ pub(super) const NATS: Store = Store {
     messages: &[
         Message {
             text: "Readloop processing time: {took}",
-            tells: Tells::Request(Kind::Write),
+            tells: MessageKind::Request(Kind::Write),
             marker: None,
         },
         Message {
             text: "Internal subscription on {request} took too long: {took}",
-            tells: Tells::Request(Kind::Read),
+            tells: MessageKind::Request(Kind::Read),
             marker: None,
         },
         happened("Self is new JetStream cluster metadata leader", Happening::RoleChange),
@@ -43,7 +43,7 @@ pub(super) const NATS: Store = Store {
         happened("Router connection closed: Stale Connection", Happening::LostPeer),
         happened("Error trying to connect to route", Happening::LostPeer),
         happened("Slow Consumer Detected", Happening::FullBuffer),
-        Message { text: "  Name:     {name}", tells: Tells::Member, marker: None },
+        Message { text: "  Name:     {name}", tells: MessageKind::Member, marker: None },
     ],
     ..Store::EMPTY
 };

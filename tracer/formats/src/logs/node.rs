@@ -1,4 +1,4 @@
-//! What one node has logged: requests wait here until all is read that belongs to them.
+//! Per-node state, which buffers each request until all of its log lines have been read.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -6,48 +6,48 @@ use std::mem;
 use super::identity::Identity;
 use super::request::{Request, Round};
 use super::spans;
-use super::table::{Field, Kind, Store, Tells};
+use super::table::{Field, Kind, MessageKind, Store};
 use super::template::Values;
 use super::time::parse_duration;
 use raftlens_model::Happening;
 use raftlens_model::TraceSet;
 
-/// So long after its end everything is read that belongs to a request.
+/// Time in nanoseconds after a request's end by which all of its lines have been read.
 const SETTLED_NS: u64 = 1_000_000_000;
-/// More requests and rounds than this do not wait.
+/// Maximum number of buffered requests and ReadIndex rounds.
 const KEPT_MAX: usize = 4_096;
 /// Limit for the events that wait for a repetition. Each line scans them, and TiKV may log one for
 /// each of 100,000 regions within a second.
 const PENDING_EVENTS_MAX: usize = 128;
-/// Things that happen again within this time are told as one.
-const AGAIN_NS: u64 = 2_000_000_000;
+/// Events that repeat within this many nanoseconds are merged.
+const REPEAT_WINDOW_NS: u64 = 2_000_000_000;
 
-/// So long a round may matter to reads that ended after it.
+/// Time in nanoseconds for which a ReadIndex round is kept for reads that end after it.
 const KEPT_NS: u64 = 20_000_000_000;
 
-/// A message with its moment.
+/// A message with its timestamp.
 #[derive(Clone, Copy)]
 pub(super) struct Event {
     /// When it was logged, in nanoseconds since the Unix epoch.
     pub(super) at_ns: u64,
-    /// The smallest part of that moment that was written, in nanoseconds.
-    pub(super) exact_to_ns: u64,
-    /// The number of its line; the first one is 1.
+    /// Resolution of the timestamp, in nanoseconds.
+    pub(super) resolution_ns: u64,
+    /// The 1-based line number.
     pub(super) line: u64,
-    pub(super) tells: Tells,
+    pub(super) tells: MessageKind,
     pub(super) store: &'static Store,
 }
 
-/// Something that happened to the node.
+/// A node event.
 #[derive(Clone, Debug)]
 pub(super) struct Happened {
     pub(super) what: Happening,
     pub(super) start_ns: u64,
     pub(super) end_ns: u64,
     pub(super) line: u64,
-    /// How often, told as one.
+    /// Number of merged repetitions.
     pub(super) count: u64,
-    /// The longest that it took, if that was said.
+    /// The longest logged duration, if any.
     pub(super) took_ns: Option<u64>,
     pub(super) peer: Option<String>,
     pub(super) term: Option<String>,
@@ -55,13 +55,13 @@ pub(super) struct Happened {
 }
 
 impl Happened {
-    /// Whether the same happened again.
+    /// Returns whether `other` repeats this event.
     fn is_like(&self, other: &Happened) -> bool {
         self.what == other.what && self.region == other.region && self.peer == other.peer
     }
 }
 
-/// The region that a message is about, also if only the error in it says so.
+/// Returns the region id of a message, from its fields or its error text.
 fn region_of(values: &Values<'_>) -> Option<u64> {
     if let Some(region) = values.get(Field::Region) {
         return region.parse().ok();
@@ -69,19 +69,19 @@ fn region_of(values: &Values<'_>) -> Option<u64> {
     let error = values.get(Field::Error)?;
     let (_, behind) =
         error.split_once("for region ").or_else(|| error.split_once("region_id: "))?;
-    let end = behind.find(|it: char| !it.is_ascii_digit()).unwrap_or(behind.len());
+    let end = behind.find(|character: char| !character.is_ascii_digit()).unwrap_or(behind.len());
     behind.get(..end)?.parse().ok()
 }
 
-/// A node.
+/// The buffered state of one node.
 #[derive(Default)]
 pub(super) struct Node {
     pub(super) identity: Identity,
     /// Requests, in the order of their lines.
     requests: VecDeque<Request>,
-    /// Rounds that found read indexes, likewise.
+    /// ReadIndex rounds, in the order of their lines.
     rounds: VecDeque<Round>,
-    /// The last things that happened, one of each kind and peer.
+    /// The most recent event of each kind and peer.
     happened: Vec<Happened>,
     /// The time and the number of the first line that was read, and the time of the last one.
     first: Option<(u64, u64)>,
@@ -98,7 +98,7 @@ impl Node {
         self.last_ns = self.last_ns.max(at_ns);
     }
 
-    /// When it logged last.
+    /// Returns the timestamp of the node's last line.
     pub(super) fn last_ns(&self) -> u64 {
         self.last_ns
     }
@@ -111,8 +111,11 @@ impl Node {
         traces: &mut TraceSet,
     ) -> bool {
         let needs_duration = match event.tells {
-            Tells::Request(_) | Tells::Step(..) | Tells::Stats | Tells::Steps => true,
-            Tells::Waits(_) => values.waits.is_empty(),
+            MessageKind::Request(_)
+            | MessageKind::Step(..)
+            | MessageKind::Stats
+            | MessageKind::Steps => true,
+            MessageKind::Waits(_) => values.waits.is_empty(),
             _ => false,
         };
         self.take_message(event, values, traces);
@@ -121,12 +124,13 @@ impl Node {
 
     fn take_message(&mut self, event: &Event, values: &Values<'_>, traces: &mut TraceSet) {
         match event.tells {
-            Tells::Member | Tells::Traced => {}
-            Tells::Happened(what) => {
-                // Who lost a peer may have refused it, and who refuses others may have many reasons.
+            MessageKind::Member | MessageKind::Traced => {}
+            MessageKind::Happened(what) => {
+                // A lost peer may in fact have been rejected, and a rejection can have many
+                // reasons.
                 let error = values.get(Field::Error).unwrap_or_default();
                 let signs = ["x509: ", "bad certificate", "certificate authority", "DNSNames ["];
-                let is_refused = signs.iter().any(|it| error.contains(it));
+                let is_refused = signs.iter().any(|word| error.contains(word));
                 match what {
                     Happening::LostPeer if is_refused => {
                         self.happened(Happening::BadCertificate, event, values, traces);
@@ -135,21 +139,26 @@ impl Node {
                     _ => self.happened(what, event, values, traces),
                 }
             }
-            // Those are no matter of one node.
-            Tells::Statement => {}
-            Tells::Waits(kind) => {
-                self.requests.extend(Request::of_waits(kind, values.waits.clone(), event, values));
+            // Statements are not tracked per node.
+            MessageKind::Statement => {}
+            MessageKind::Waits(kind) => {
+                self.requests.extend(Request::from_waits(
+                    kind,
+                    values.waits.clone(),
+                    event,
+                    values,
+                ));
             }
-            Tells::Step(kind, step) => {
-                self.requests.extend(Request::of_step(kind, step, event, values));
+            MessageKind::Step(kind, step) => {
+                self.requests.extend(Request::from_step(kind, step, event, values));
             }
-            Tells::Request(kind) => {
-                let request = Request::of_whole(kind, event, values);
+            MessageKind::Request(kind) => {
+                let request = Request::from_single_line(kind, event, values);
                 let slow_from_ns = event.store.slow_from_ns;
                 let is_slow = |it: &Request| it.end_ns - it.start_ns >= slow_from_ns;
                 let is_told = request.is_some();
                 if let Some(request) =
-                    request.filter(is_slow).filter(|it| !it.is_endless(event.store))
+                    request.filter(is_slow).filter(|request| !request.is_long_running(event.store))
                 {
                     if let Some(what) = request.tells(event.store) {
                         self.happened(what, event, values, traces);
@@ -158,17 +167,18 @@ impl Node {
                     }
                     self.request(request);
                 } else if !is_told && slow_from_ns == 0 {
-                    // The line was cut off before it says how long. That it was slow is certain.
+                    // The line was truncated before the duration, but the request was certainly
+                    // slow.
                     self.happened(Happening::SlowApply, event, values, traces);
                 }
             }
-            Tells::Stats => {
-                if let Some(request) = Request::of_door(event, values) {
+            MessageKind::Stats => {
+                if let Some(request) = Request::from_rpc_stats(event, values) {
                     self.request(request);
                 }
             }
-            Tells::Steps => {
-                let Some(request) = Request::of_steps(event, values) else { return };
+            MessageKind::Steps => {
+                let Some(request) = Request::from_steps(event, values) else { return };
                 match request.kind {
                     Kind::ReadRound => {
                         self.rounds.push_back(request.into_round());
@@ -183,7 +193,7 @@ impl Node {
         self.settle(event.at_ns.saturating_sub(SETTLED_NS), traces);
     }
 
-    /// A request that a line tells; two lines may tell of the same one.
+    /// Adds a request, merging it if another line describes the same one.
     fn request(&mut self, request: Request) {
         let mut earlier = self.requests.iter_mut().rev();
         match earlier.find(|earlier| earlier.is_same(&request)) {
@@ -199,16 +209,16 @@ impl Node {
         values: &Values<'_>,
         traces: &mut TraceSet,
     ) {
-        // Who waits for an election has no leader yet.
+        // A node that is waiting for an election has no leader yet.
         if what == Happening::NewLeader && values.get(Field::Peer).is_none() {
             return;
         }
-        // Who only learns is not needed for a majority.
+        // A learner does not count towards the quorum.
         if what == Happening::MemberAdded && values.get(Field::Learner) == Some("true") {
             return;
         }
         let took_ns = values.get(Field::Took).and_then(parse_duration);
-        // How far clocks are apart is no time that passed.
+        // Clock skew is not elapsed time.
         let lasted_ns = took_ns.filter(|_| what != Happening::ClockDrift).unwrap_or(0);
         let new = Happened {
             what,
@@ -222,16 +232,16 @@ impl Node {
             region: region_of(values),
         };
         let mut earlier = self.happened.iter_mut();
-        let Some(earlier) = earlier.find(|it| it.is_like(&new)) else {
+        let Some(earlier) = earlier.find(|event| event.is_like(&new)) else {
             if self.happened.len() >= PENDING_EVENTS_MAX {
                 spans::happened(&mut self.identity, &self.happened.remove(0), traces);
             }
             self.happened.push(new);
             return;
         };
-        // Some logs have the latest line first.
-        let is_again = new.start_ns <= earlier.end_ns.saturating_add(AGAIN_NS)
-            && earlier.start_ns <= new.end_ns.saturating_add(AGAIN_NS);
+        // Some logs list the newest line first.
+        let is_again = new.start_ns <= earlier.end_ns.saturating_add(REPEAT_WINDOW_NS)
+            && earlier.start_ns <= new.end_ns.saturating_add(REPEAT_WINDOW_NS);
         if what.comes_often() && is_again {
             earlier.start_ns = earlier.start_ns.min(new.start_ns);
             earlier.end_ns = earlier.end_ns.max(new.end_ns);
@@ -243,7 +253,7 @@ impl Node {
         spans::happened(&mut self.identity, &earlier, traces);
     }
 
-    /// Makes spans of the requests that had ended by then.
+    /// Emits the requests that ended by `until_ns`.
     fn settle(&mut self, until_ns: u64, traces: &mut TraceSet) {
         while let Some(first) = self.requests.front()
             && (first.end_ns <= until_ns || self.requests.len() > KEPT_MAX)
@@ -253,19 +263,23 @@ impl Node {
         }
         let mut at = 0;
         while let Some(it) = self.happened.get(at) {
-            if it.end_ns.saturating_add(AGAIN_NS) > until_ns {
+            if it.end_ns.saturating_add(REPEAT_WINDOW_NS) > until_ns {
                 at += 1;
                 continue;
             }
             let happened = self.happened.remove(at);
             spans::happened(&mut self.identity, &happened, traces);
         }
-        while self.rounds.front().is_some_and(|it| it.end_ns.saturating_add(KEPT_NS) <= until_ns) {
+        while self
+            .rounds
+            .front()
+            .is_some_and(|round| round.end_ns.saturating_add(KEPT_NS) <= until_ns)
+        {
             self.rounds.pop_front();
         }
     }
 
-    /// Makes spans of all that is left.
+    /// Emits all remaining requests and events.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         self.settle(u64::MAX, traces);
         let Some((start_ns, line)) = self.first.take() else { return };

@@ -134,7 +134,7 @@ struct Version {
     shape: u64,
     /// Whether it stands for a run of equal events.
     is_run: bool,
-    /// How often each source has it. The first source is the one whose record was kept first.
+    /// Occurrences per source. The first source is the one whose record was kept first.
     counts: Vec<(usize, u32)>,
 }
 
@@ -156,7 +156,7 @@ impl Version {
     }
 }
 
-/// What a root span is compared by.
+/// The comparison key of a root span.
 struct Record {
     /// Hash of the kind of request, or of the event with its subject.
     class: u64,

@@ -1,8 +1,9 @@
-//! Lines of a log that lie somewhere inside JSON: what a log store answers to a query (Elasticsearch,
-//! Loki, Grafana, the log of a cloud), and what a collector writes.
+//! Finds log lines nested in JSON: query responses of log stores (Elasticsearch, Loki, Grafana,
+//! cloud logging) and collector output.
 //!
-//! No layout is known by name. A text with a message that matters is a line; an object that has such a
-//! message beside the fields of a record is one, too; and what stands around them says when and where.
+//! The search is schema-independent. A string with a known message is a line, and so is an object
+//! with such a message and record fields. The enclosing objects supply the timestamp and the
+//! source.
 
 use std::borrow::Cow;
 
@@ -10,32 +11,32 @@ use super::fields::{JsonFields, JsonItems};
 use super::line::{Body, Line, is_message, unwrap};
 use super::time::{Moment, parse_moment};
 
-/// So deep may lines lie.
+/// Maximum nesting depth searched for lines.
 const DEPTH_MAX: usize = 24;
-/// What says where a line came from, the best first. The signs between the words do not matter.
+/// Keys that name a line's source, best first. Separators are ignored.
 const SOURCES: [&[&str]; 3] = [
     &["podname", "pod"],
     &["hostname", "host", "nodename", "node", "computer"],
     &["instance", "source"],
 ];
 
-/// How well a field says where a line came from, by its name and that of the object around it: the less
-/// the better.
+/// Ranks a field as the source of a line, by its key and its parent's key. Lower is better.
 pub(super) fn source_rank(around: &str, name: &str) -> Option<usize> {
     let mut word = String::with_capacity(around.len() + name.len());
     let letters = around.chars().chain(name.chars()).filter(char::is_ascii_alphanumeric);
-    word.extend(letters.map(|it| it.to_ascii_lowercase()));
+    word.extend(letters.map(|byte| byte.to_ascii_lowercase()));
     let known = |names: &&[&str]| names.iter().any(|known| word.ends_with(known));
     SOURCES.iter().position(known)
 }
 
-/// Whether a value can be the name of a pod or a machine.
+/// Returns whether a value can be a pod or host name.
 pub(super) fn is_source(value: &str) -> bool {
-    let is_letter = |it: u8| it.is_ascii_alphanumeric() || matches!(it, b'-' | b'_' | b'.' | b':');
+    let is_letter =
+        |byte: u8| byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'_' | b'.' | b':');
     !matches!(value, "" | "stdout" | "stderr" | "journal" | "etcd") && value.bytes().all(is_letter)
 }
 
-/// Whether a field says when a line was written.
+/// Returns whether a field is the line's timestamp.
 pub(super) fn is_time(name: &str) -> bool {
     const NAMES: [&str; 9] = [
         "ts",
@@ -51,25 +52,25 @@ pub(super) fn is_time(name: &str) -> bool {
     NAMES.contains(&name)
 }
 
-/// What is known of the lines in an object.
+/// Context that an object supplies to the lines in it.
 #[derive(Clone, Default)]
 struct Around {
     moment: Option<Moment>,
     source: Option<(usize, String)>,
 }
 
-/// Looks for lines.
+/// Searches JSON for nested log lines.
 pub(super) struct Packed<'a> {
-    /// Whether a text has a message that matters.
-    pub(super) is_told: &'a dyn Fn(&str) -> bool,
-    /// For moments that state no year.
+    /// Returns whether a string contains a known message.
+    pub(super) has_known_message: &'a dyn Fn(&str) -> bool,
+    /// The year for timestamps without one.
     pub(super) year: u64,
 }
 
-/// A line, and where in the text it, or what it lies in, begins.
+/// A line, with the offset of itself or of its container.
 pub(super) type Found = (usize, Line<'static>);
 
-/// Where a value begins in the text, and how many values within values may still come.
+/// A value's offset in the text, and the remaining nesting depth.
 #[derive(Clone, Copy)]
 struct Spot {
     at: usize,
@@ -77,14 +78,15 @@ struct Spot {
 }
 
 impl Spot {
-    /// A value so many bytes further on, within this one.
+    /// Returns the position of a nested value, `bytes` further on.
     fn inside(self, bytes: usize) -> Spot {
         Spot { at: self.at + bytes, depth: self.depth - 1 }
     }
 }
 
 impl Packed<'_> {
-    /// The lines in JSON values that follow one another, up to what is none; gives where that begins.
+    /// Collects the lines in concatenated JSON values, and returns the offset at which the JSON
+    /// ends.
     pub(super) fn lines(&self, text: &str, found: &mut Vec<Found>) -> usize {
         let mut items = JsonItems::following(text);
         loop {
@@ -100,7 +102,7 @@ impl Packed<'_> {
     }
 
     fn value(&self, text: &str, around: &Around, spot: Spot, found: &mut Vec<Found>) {
-        if spot.depth == 0 || !(self.is_told)(text) {
+        if spot.depth == 0 || !(self.has_known_message)(text) {
             return;
         }
         match text.as_bytes().first() {
@@ -138,7 +140,7 @@ impl Packed<'_> {
             found.push((spot.at, Line { moment: around.moment, source, body, is_cut: false }));
             return;
         }
-        // The same line may stand there twice: as it was, taken apart, or with marks where it was found.
+        // An object may hold the same line twice: raw, parsed, or with search highlights.
         let mut is_found = false;
         for (key, value) in &fields {
             let is_list = value.starts_with('[');
@@ -158,8 +160,8 @@ impl Packed<'_> {
     fn list(&self, text: &str, around: &Around, spot: Spot, found: &mut Vec<Found>) {
         let mut around = around.clone();
         for (inside, value) in JsonItems::new(text) {
-            // Loki has the moment before the line.
-            let is_moment = value.len() >= 13 && value.bytes().all(|it| it.is_ascii_digit());
+            // Loki puts the timestamp before the line.
+            let is_moment = value.len() >= 13 && value.bytes().all(|byte| byte.is_ascii_digit());
             if is_moment {
                 around.moment = parse_moment(value.as_bytes(), self.year).or(around.moment);
                 continue;
@@ -168,7 +170,7 @@ impl Packed<'_> {
         }
     }
 
-    /// Takes from the fields of an object when and where its lines were written.
+    /// Extracts the timestamp and the source from an object's fields.
     fn look_around(
         &self,
         name: &str,
@@ -187,12 +189,14 @@ impl Packed<'_> {
             if name.is_empty() && is_time(key) {
                 around.moment = parse_moment(value.as_bytes(), self.year).or(around.moment);
             }
-            let value =
-                value.strip_prefix("[\"").and_then(|it| it.strip_suffix("\"]")).unwrap_or(value);
-            if value.starts_with('{') && depth > 0 && !(self.is_told)(value) {
+            let value = value
+                .strip_prefix("[\"")
+                .and_then(|text| text.strip_suffix("\"]"))
+                .unwrap_or(value);
+            if value.starts_with('{') && depth > 0 && !(self.has_known_message)(value) {
                 let inner: Vec<_> = JsonFields::new(value).collect();
                 self.look_around(key, &inner, around, depth - 1);
-            } else if value.starts_with('[') && depth > 0 && !(self.is_told)(value) {
+            } else if value.starts_with('[') && depth > 0 && !(self.has_known_message)(value) {
                 for (_, item) in JsonItems::new(value).filter(|(_, item)| item.starts_with('{')) {
                     let inner: Vec<_> = JsonFields::new(&item).collect();
                     self.look_around(key, &inner, around, depth - 1);
@@ -206,7 +210,7 @@ impl Packed<'_> {
     }
 }
 
-/// Where a part of `text` begins in it.
+/// Returns the offset of `part` in `text`.
 fn offset(text: &str, part: &str) -> usize {
     (part.as_ptr() as usize).saturating_sub(text.as_ptr() as usize).min(text.len())
 }
@@ -218,9 +222,9 @@ mod tests {
     const RECORD: &str = r#"{"level":"warn","ts":"2023-11-24T19:06:42.88814Z","msg":"slow fdatasync","took":"1.2s"}"#;
     const TEXT: &str = "2023-11-24 19:06:42.888140 W | wal: slow fdatasync";
 
-    /// When, where and what, of each line.
+    /// Returns the timestamp, source and content of each line.
     fn look(text: &str) -> Vec<(u64, String, String)> {
-        let packed = Packed { is_told: &|text| text.contains("fdatasync"), year: 2023 };
+        let packed = Packed { has_known_message: &|text| text.contains("fdatasync"), year: 2023 };
         let mut found = Vec::new();
         packed.lines(text, &mut found);
         let told = found.into_iter().map(|(_, line)| {
@@ -231,13 +235,13 @@ mod tests {
                 Body::Text(text) | Body::Nested(text) => text.into_owned(),
             };
             let source = line.source.map(Cow::into_owned).unwrap_or_default();
-            (line.moment.map_or(0, |it| it.ns / 1_000_000), source, message)
+            (line.moment.map_or(0, |moment| moment.ns / 1_000_000), source, message)
         });
         told.collect()
     }
 
     #[test]
-    fn answers_of_log_stores_are_lines() {
+    fn log_store_responses_yield_lines() {
         let record = serde_json::to_string(RECORD).unwrap();
         let text = serde_json::to_string(TEXT).unwrap();
         let at = 1_700_852_802_888;
@@ -269,7 +273,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_cut_off_gives_what_is_whole() {
+    fn truncated_json_yields_its_complete_lines() {
         let text =
             format!(r#"[{{"body":{}}},{{"body":"sl"#, serde_json::to_string(RECORD).unwrap());
         assert_eq!(look(&text).len(), 1);

@@ -1,13 +1,13 @@
-//! Fields that stand one behind the other as `name:value`, as TiDB logs them in text:
+//! Parses the `name:value` fields of TiDB's text logs:
 //! `[SLOW_QUERY] cost_time:18.6s process_time:1m6.7s table_ids:[31],index_ids:[1],sql:select 1`.
 
 use std::borrow::Cow;
 
 use super::brackets::Pair;
 
-/// What the last field is called, whose value may have anything in it.
+/// Name of the last field, whose value is the rest of the line.
 const LAST: &str = "sql";
-/// How names end whose values are a number of milliseconds.
+/// Suffix of the fields that are in milliseconds.
 const MILLISECONDS: &str = "_ms";
 
 /// The fields in `text`, with their units.
@@ -24,9 +24,9 @@ pub(super) fn fields(text: &str) -> Vec<Pair<'_>> {
         let end = if is_list { behind.find(']') } else { behind.find(char::is_whitespace) };
         let end = end.map_or(behind.len(), |end| end + usize::from(is_list));
         let (value, next) = behind.split_at_checked(end).unwrap_or((behind, ""));
-        // The text may stand in quotes and brackets of its own.
+        // The whole text may be quoted and bracketed.
         let value = if is_list { value } else { value.trim_end_matches(['"', ']', ',']) };
-        let is_number = !value.is_empty() && value.bytes().all(|it| it.is_ascii_digit());
+        let is_number = !value.is_empty() && value.bytes().all(|byte| byte.is_ascii_digit());
         let value = match name.ends_with(MILLISECONDS) && is_number {
             true => Cow::Owned(format!("{value}ms")),
             false => Cow::Borrowed(value),

@@ -1,9 +1,9 @@
-//! Rows of a table that has a log in one of its columns, as searches in logs are saved: CSV, also with
-//! semicolons or tabs.
+//! Reads log search exports that have the log line in one column: CSV, also with semicolons or
+//! tabs.
 
-/// What may stand between two cells.
+/// Supported cell separators.
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
-/// What the column is called that has the log.
+/// Names of the column that holds the log line.
 const LOG: [&str; 12] = [
     "message",
     "msg",
@@ -19,7 +19,7 @@ const LOG: [&str; 12] = [
     "entry",
 ];
 
-/// How the rows of a table are made up.
+/// The layout of a table's rows.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Columns {
     separator: char,
@@ -27,20 +27,24 @@ pub(super) struct Columns {
 }
 
 impl Columns {
-    /// The columns that one of the first lines of an input names: a title may stand above them.
+    /// Finds the header in the first lines of an input; a title may precede it.
     pub(super) fn near_beginning(prefix: &[u8]) -> Option<Columns> {
         const MAX_LINES_ABOVE: usize = 6;
         let lines = prefix.trim_ascii_start().split(|byte| *byte == b'\n');
-        lines.take(MAX_LINES_ABOVE).find_map(|line| Columns::of(&String::from_utf8_lossy(line)))
+        lines
+            .take(MAX_LINES_ABOVE)
+            .find_map(|line| Columns::from_header(&String::from_utf8_lossy(line)))
     }
 
-    /// The columns that a line names, if that is what it does.
-    fn of(line: &str) -> Option<Columns> {
+    /// Parses `line` as a header.
+    fn from_header(line: &str) -> Option<Columns> {
         SEPARATORS.into_iter().find_map(|separator| {
             let names = cells(line.trim_end().trim_end_matches(separator), separator);
             let is_name = |name: &String| {
-                name.bytes().any(|it| it.is_ascii_alphabetic())
-                    && name.bytes().all(|it| it.is_ascii_alphanumeric() || b"_.@- /".contains(&it))
+                name.bytes().any(|byte| byte.is_ascii_alphabetic())
+                    && name
+                        .bytes()
+                        .all(|byte| byte.is_ascii_alphanumeric() || b"_.@- /".contains(&byte))
             };
             let is_log = |name: &String| {
                 let word = name.rsplit(['.', '_', '@']).next().unwrap_or(name);
@@ -59,9 +63,9 @@ impl Columns {
     }
 }
 
-/// The cells of a row without names, if its quotes are doubled as they are inside a cell.
+/// Parses a row without a header, if it has CSV's doubled quotes.
 pub(super) fn unnamed(line: &str) -> Option<Vec<(String, String)>> {
-    // In JSON, an empty text is never followed by a letter.
+    // In JSON, an empty string is never followed by a letter.
     let mut doubled = memchr::memmem::find_iter(line.as_bytes(), b"\"\"");
     let is_row = doubled.any(|at| {
         let behind = line.as_bytes().get(at + 2);
@@ -95,8 +99,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn columns_are_told_by_their_names() {
-        let columns = Columns::of("\"time\";\"kubernetes.pod_name\";\"message\"\n").unwrap();
+    fn columns_are_detected_by_name() {
+        let columns =
+            Columns::from_header("\"time\";\"kubernetes.pod_name\";\"message\"\n").unwrap();
         let row = columns.cells("1;etcd-a;\"{\"\"msg\"\":\"\"slow; fdatasync\"\"}");
         let expected = [
             ("time", "1"),
@@ -104,12 +109,12 @@ mod tests {
             ("message", r#"{"msg":"slow; fdatasync"}"#),
         ];
         assert_eq!(row, expected.map(|(name, cell)| (name.to_owned(), cell.to_owned())));
-        assert_eq!(Columns::of("2018-12-11 04:10:12 I | mvcc: a, message"), None);
-        assert_eq!(Columns::of("message"), None);
+        assert_eq!(Columns::from_header("2018-12-11 04:10:12 I | mvcc: a, message"), None);
+        assert_eq!(Columns::from_header("message"), None);
     }
 
     #[test]
-    fn rows_are_told_by_doubled_quotes() {
+    fn rows_are_detected_by_doubled_quotes() {
         assert!(unnamed(r#""a","{""msg"":""x""}""#).is_some());
         assert_eq!(unnamed(r#"{"msg":"x","prefix":"","request":"key:\"\" "}"#), None);
     }

@@ -1,4 +1,4 @@
-//! Requests and what happened to a node, as spans.
+//! Builds spans from logged requests and node events.
 
 use std::collections::VecDeque;
 
@@ -12,10 +12,10 @@ use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, TraceSet};
 
-/// A read goes on as soon as its round has ended.
-const AT_ONCE_NS: u64 = 20_000_000;
+/// Tolerance in nanoseconds: a read resumes as soon as its ReadIndex round ends.
+const RESUME_TOLERANCE_NS: u64 = 20_000_000;
 
-/// An id that is the same whenever the same log is read: FNV-1a.
+/// Returns a deterministic id, the FNV-1a hash of `parts`.
 pub(super) fn id_of(parts: &[&[u8]]) -> u128 {
     const PRIME: u128 = 0x0000_0000_0100_0000_0000_0000_0000_013b;
     let mut hash = 0x6c62_272e_07bb_0142_62b8_2175_6295_c58d_u128;
@@ -25,7 +25,7 @@ pub(super) fn id_of(parts: &[&[u8]]) -> u128 {
     hash.max(1)
 }
 
-/// The first span of a trace of its own.
+/// Creates the root span of a new trace.
 pub(super) fn root(
     identity: &mut Identity,
     times: (u64, u64),
@@ -34,7 +34,7 @@ pub(super) fn root(
 ) -> Span {
     let (start_ns, end_ns) = times;
     let bytes = [start_ns.to_le_bytes(), end_ns.to_le_bytes(), line.to_le_bytes()];
-    // A line may tell a request and what happened to its node.
+    // One line may yield both a request and a node event.
     let id = id_of(&[identity.seed().as_bytes(), &bytes.concat(), what.as_bytes()]);
     Span {
         trace_id: TraceId(id),
@@ -47,19 +47,20 @@ pub(super) fn root(
     }
 }
 
-/// Adds the span of something that happened.
-pub(super) fn happened(identity: &mut Identity, it: &Happened, traces: &mut TraceSet) {
-    let mut span = root(identity, (it.start_ns, it.end_ns), (it.line, it.what.as_str()), traces);
-    span.name = it.what.as_str().into();
+/// Adds the span of a node event.
+pub(super) fn happened(identity: &mut Identity, event: &Happened, traces: &mut TraceSet) {
+    let mut span =
+        root(identity, (event.start_ns, event.end_ns), (event.line, event.what.as_str()), traces);
+    span.name = event.what.as_str().into();
     span.kind = SpanKind::Internal;
-    span.attributes.push(text(EVENT, it.what.as_str()));
-    span.attributes.push(number("log.line", it.line));
-    span.attributes.extend(it.peer.as_deref().map(|peer| text("log.peer", peer)));
-    span.attributes.extend(it.term.as_deref().map(|term| text("log.term", term)));
-    span.attributes.extend(it.region.map(|region| number("raft.region_id", region)));
-    span.attributes.extend(it.took_ns.map(|took| number(TOOK, took)));
-    if it.count > 1 {
-        span.attributes.push(number("log.count", it.count));
+    span.attributes.push(text(EVENT, event.what.as_str()));
+    span.attributes.push(number("log.line", event.line));
+    span.attributes.extend(event.peer.as_deref().map(|peer| text("log.peer", peer)));
+    span.attributes.extend(event.term.as_deref().map(|term| text("log.term", term)));
+    span.attributes.extend(event.region.map(|region| number("raft.region_id", region)));
+    span.attributes.extend(event.took_ns.map(|took| number(TOOK, took)));
+    if event.count > 1 {
+        span.attributes.push(number("log.count", event.count));
     }
     traces.spans.push(span);
 }
@@ -67,12 +68,12 @@ pub(super) fn happened(identity: &mut Identity, it: &Happened, traces: &mut Trac
 /// A wait inside a request.
 struct Wait {
     step: &'static str,
-    /// What the log calls it.
+    /// The log's name for the wait.
     field: &'static str,
     state: WaitState,
     from_ns: u64,
     to_ns: u64,
-    /// The line that tells it, if that is another one.
+    /// The line that logged the wait, if it is not the request's own.
     line: Option<u64>,
 }
 
@@ -94,13 +95,13 @@ pub(super) fn request(
     root.kind = SpanKind::Server;
     root.attributes = vec![text("log.request", kind), number("log.line", line)];
     let took_ns = request.end_ns.saturating_sub(request.start_ns);
-    root.attributes.extend(request.request.as_deref().map(|it| text("request", it)));
+    root.attributes.extend(request.request.as_deref().map(|request| text("request", request)));
     root.attributes.extend(request.numbers.iter().cloned());
     if let Some(error) = &request.error {
         root.attributes.push(text("error", &**error));
         root.status = Status::Error(error.into());
     }
-    if request.tells_steps {
+    if request.logs_steps {
         root.attributes.push(text("log.says", format!("it took {}", write_duration(took_ns))));
     }
     let (waits, round) = waits(request, rounds);
@@ -114,7 +115,7 @@ pub(super) fn request(
         let id = id_of(&[&trace_id.0.to_le_bytes(), &at.to_le_bytes()]);
         let mut attributes: Vec<Attribute> = vec![text("wait.state", wait.state.as_str())];
         attributes.extend(wait.line.map(|line| number("log.line", line)));
-        if request.tells_steps && !wait.field.is_empty() {
+        if request.logs_steps && !wait.field.is_empty() {
             let took = write_duration(wait.to_ns - wait.from_ns);
             let field = wait.field.trim_matches(['[', ':', ' ']);
             attributes.push(text("log.says", format!("{field}={took}")));
@@ -135,8 +136,8 @@ pub(super) fn request(
     }
 }
 
-/// What a request waited for, in order, and the round that found its read index. Its steps follow one
-/// another from its start on; short ones are not logged, so the last ones may begin too early.
+/// Returns a request's waits in order, and its ReadIndex round. Steps are laid out sequentially
+/// from the start. Short ones are not logged, so later ones may start too early.
 fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Option<&'a Round>) {
     let (mut waits, mut own) = (Vec::new(), None);
     let mut now = request.start_ns;
@@ -156,7 +157,7 @@ fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Opti
         }
         now = to_ns;
     }
-    // What is known of a write without steps: when it was applied.
+    // For a write without steps, only the apply interval is known.
     let applied = request.applied.filter(|_| request.steps.is_none());
     let applied =
         applied.or((request.kind == Kind::Apply).then_some((request.start_ns, request.end_ns)));
@@ -177,17 +178,18 @@ fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Opti
     (waits, own)
 }
 
-/// Cuts the agreement of the nodes, as a read sees it, by the rounds that were logged meanwhile: the one
-/// that found its index, and the one before, which it had to wait for.
+/// Splits a read's consensus wait by the ReadIndex rounds logged during it: its own round, and the
+/// previous one that it had to wait for.
 fn agreed<'a>(
     waits: &mut Vec<Wait>,
     step: &'static Step,
     (from_ns, to_ns): (u64, u64),
     rounds: &'a VecDeque<Round>,
 ) -> Option<&'a Round> {
-    let overlapping = rounds.iter().filter(|it| it.start_ns < to_ns && it.end_ns > from_ns);
+    let overlapping =
+        rounds.iter().filter(|round| round.start_ns < to_ns && round.end_ns > from_ns);
     let mut overlapping: Vec<&Round> = overlapping.collect();
-    overlapping.order_by_key(|it| it.start_ns);
+    overlapping.order_by_key(|round| round.start_ns);
     let mut now = from_ns;
     for round in &overlapping {
         push(waits, step, (now, round.start_ns.min(to_ns)), None);
@@ -200,7 +202,7 @@ fn agreed<'a>(
         }
     }
     push(waits, step, (now, to_ns), None);
-    overlapping.into_iter().rev().find(|it| it.end_ns.abs_diff(to_ns) <= AT_ONCE_NS)
+    overlapping.into_iter().rev().find(|round| round.end_ns.abs_diff(to_ns) <= RESUME_TOLERANCE_NS)
 }
 
 fn push(waits: &mut Vec<Wait>, step: &Step, (from_ns, to_ns): (u64, u64), line: Option<u64>) {

@@ -1,169 +1,169 @@
-//! What the log of a store looks like, as a table: its messages, their fields, and the steps of its
-//! requests. Another store is another [`Store`]; nothing else here knows one by name.
+//! The schema of a store's message table: messages, fields and request steps. To support another
+//! store, add a [`Store`]; no other code here is store-specific.
 
 use raftlens_model::{Happening, StoreStep, WaitState};
 
-/// What a field of a message tells, whatever the store calls it.
+/// The store-independent meaning of a message field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
 pub(super) enum Field {
-    /// How long it took.
+    /// The duration.
     Took,
-    /// When it began.
+    /// The start time.
     Start,
-    /// When it ended.
+    /// The end time.
     End,
-    /// The kind of a request whose steps are told.
+    /// The operation of a traced request.
     Operation,
-    /// What stands before the kind of a request.
+    /// The prefix before the kind of a request.
     Prefix,
-    /// What was asked for.
+    /// The request text.
     Request,
-    /// What came back.
+    /// The response text.
     Response,
     /// Details of the operation, as text.
     Detail,
     /// The steps, each with its duration.
     Steps,
-    /// What went wrong.
+    /// The error message.
     Error,
-    /// The member whose log it is.
+    /// The id of the member that wrote the log.
     Member,
     /// The name of that member.
     Name,
-    /// Another member that it is about.
+    /// Another member that the message refers to.
     Peer,
-    /// The term; of a compaction, the revision up to which old ones are removed.
+    /// The Raft term or, for a compaction, the compacted revision.
     Term,
     /// The version of the store.
     Version,
-    /// Whether another member only learns: `true`.
+    /// `true` if the other member is a learner.
     Learner,
-    /// The region that it is about.
+    /// The region id.
     Region,
-    /// How long it took, as a number of milliseconds.
+    /// The duration, as a number of milliseconds.
     TookMilliseconds,
-    /// The member whose log it is, which leads.
+    /// The member that wrote the log, as the leader.
     Leader,
 }
 
 impl Field {
-    /// How many there are.
+    /// Number of variants.
     pub(super) const COUNT: usize = Field::Leader as usize + 1;
 }
 
-/// What a message tells.
+/// The meaning of a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Tells {
-    /// That a request took long.
+pub(super) enum MessageKind {
+    /// A slow request.
     Request(Kind),
-    /// How long a request took at the door, and what came back.
+    /// The RPC handler's statistics for a request: duration and response.
     Stats,
-    /// That a request took long, and in fields of their own what it waited for.
+    /// A slow request, with its waits in separate fields.
     Waits(Kind),
-    /// That one step of a request took long.
+    /// One slow step of a request.
     Step(Kind, StoreStep),
-    /// All of a statement, in fields with the names of TiDB's slow log.
+    /// A whole statement, with the field names of TiDB's slow log.
     Statement,
     /// The steps of an operation.
     Steps,
-    /// Something that may have held up requests.
+    /// A node event that may have blocked requests.
     Happened(Happening),
-    /// A part of a request that is told on several lines.
+    /// One line of a multi-line request trace.
     Traced,
-    /// Only whose log it is.
+    /// Only the node's identity.
     Member,
 }
 
-/// What a request does.
+/// The kind of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Read,
     Write,
-    /// The last part of a write: every member applies what was agreed on.
+    /// The last phase of a write, in which each member applies the committed entry.
     Apply,
-    /// A round that finds the index which waiting reads must see.
+    /// A ReadIndex round, which waiting reads share.
     ReadRound,
 }
 
-/// A message.
+/// A known log message.
 pub(super) struct Message {
-    /// Its text, with the names of fields in brackets where they stand; `{_}` for what is not needed.
-    /// Both a message of text logs and the `msg` of JSON logs look so.
+    /// Its template, with field names in braces and `{_}` for ignored parts. It matches both text
+    /// logs and the `msg` of JSON logs.
     pub(super) text: &'static str,
-    /// What it tells.
-    pub(super) tells: Tells,
-    /// What only lines with it have, where its own text is too usual.
+    /// Its meaning.
+    pub(super) tells: MessageKind,
+    /// A distinctive substring of its lines, if the template is too generic.
     pub(super) marker: Option<&'static str>,
 }
 
-/// An operation whose steps are told.
+/// An operation whose steps are logged.
 pub(super) struct Operation {
-    /// What the store calls it.
+    /// The store's name for the operation.
     pub(super) text: &'static str,
-    /// What it does.
+    /// The kind of request.
     pub(super) kind: Kind,
 }
 
 /// A step of an operation.
 #[derive(Debug)]
 pub(super) struct Step {
-    /// What the store calls it: how its text begins.
+    /// The prefix of the step's text in the log.
     pub(super) text: &'static str,
-    /// What it is called in a trace.
+    /// The span name.
     pub(super) name: &'static str,
-    /// What the request waited for in it.
+    /// The wait state during the step.
     pub(super) state: WaitState,
 }
 
-/// A number inside a field of text.
+/// A number embedded in a text field.
 pub(super) struct Number {
-    /// What stands before it.
+    /// The text that precedes the number.
     pub(super) before: &'static str,
     /// The attribute that it becomes.
     pub(super) attribute: &'static str,
 }
 
-/// A store.
+/// The message table of a store.
 pub(super) struct Store {
-    /// What its lines have, also those that tell nothing here.
+    /// Substrings that identify its lines, including irrelevant ones.
     pub(super) looks: &'static [&'static str],
     /// Its name.
     pub(super) name: &'static str,
-    /// From how many nanoseconds on a request is slow, where the log has all of them.
+    /// Slow request threshold in nanoseconds, for logs that have every request.
     pub(super) slow_from_ns: u64,
-    /// Its lines have everything in brackets, see `brackets.rs`.
+    /// Whether it uses the bracketed format; see `brackets.rs`.
     pub(super) is_in_brackets: bool,
-    /// Its lines are long, and broken where people have copied them.
+    /// Whether its lines are so long that copies of them are often wrapped.
     pub(super) has_broken_lines: bool,
-    /// How the names of the spans begin that its server makes of requests.
+    /// Name prefix of its server spans.
     pub(super) requests: &'static str,
-    /// What its fields are called in JSON.
+    /// Its JSON field names.
     pub(super) fields: &'static [(&'static str, Field)],
-    /// Its messages. The first one that fits counts.
+    /// Its messages. The first match wins.
     pub(super) messages: &'static [Message],
-    /// The operations whose steps are told. One that is not here is a write.
+    /// The operations whose steps are logged. Unlisted ones are writes.
     pub(super) operations: &'static [Operation],
     /// Their steps.
     pub(super) steps: &'static [Step],
-    /// Numbers in what came back and in details.
+    /// Numbers to extract from responses and details.
     pub(super) numbers: &'static [Number],
-    /// Work that takes long by itself, by what its request has in it.
+    /// Substrings that mark a request as inherently expensive.
     pub(super) heavy: &'static [&'static str],
-    /// What a request has that goes on until somebody ends it.
+    /// Substrings that mark a request that runs until it is cancelled.
     pub(super) endless: &'static [&'static str],
-    /// Work that shows in what happened to the node, by what its request has in it.
-    pub(super) telling: &'static [(&'static str, Happening)],
-    /// Releases that are known by the file of their source that a line names.
+    /// Substrings of a request that imply a node event.
+    pub(super) implied_events: &'static [(&'static str, Happening)],
+    /// Releases that can be identified by the source file named in a line.
     pub(super) releases: &'static [(&'static str, &'static str)],
-    /// What stands in a detail of an operation that only reads, whatever its name says.
+    /// Detail text that marks an operation as read-only, whatever its name.
     pub(super) read_only: &'static str,
-    /// How a request begins that only reads, in the field before it.
+    /// Value of the prefix field that marks a request as read-only.
     pub(super) read_prefix: &'static str,
 }
 
 impl Store {
-    /// A store that logs nothing: what a table leaves out.
+    /// An empty table, which supplies the defaults for the others.
     pub(super) const EMPTY: Store = Store {
         looks: &[],
         name: "",
@@ -178,7 +178,7 @@ impl Store {
         numbers: &[],
         heavy: &[],
         endless: &[],
-        telling: &[],
+        implied_events: &[],
         releases: &[],
         read_only: "",
         read_prefix: "",

@@ -1,5 +1,4 @@
-//! The tables of all stores, made ready for looking: which lines may matter, and which message a text
-//! is.
+//! The compiled message tables of all stores, which prefilter lines and match messages.
 
 use std::sync::OnceLock;
 
@@ -17,27 +16,27 @@ use super::table::{Message, Store};
 use super::template::{Template, Values};
 use super::tikv::{PD, TIDB, TIFLASH, TIKV};
 
-/// A line that somebody copied is broken into no more lines than this.
+/// Maximum number of lines that a copied record is wrapped into.
 const BROKEN_MAX: usize = 20;
 
-/// Every store whose log is read.
+/// All supported stores.
 const STORES: [&Store; 13] = [
     &ETCD, &KUBE, &TIDB_TEXT, &TIKV, &TIFLASH, &PD, &TIDB, &TIKV_TEXT, &HASHICORP, &NATS, &KINE,
     &COCKROACH, &KUDU,
 ];
 
-/// Whether a span with this name is a request at the door of a known store.
+/// Returns whether `span_name` is that of a known store's server span.
 pub(super) fn is_request_of_store(span_name: &str) -> bool {
-    STORES.iter().any(|it| !it.requests.is_empty() && span_name.starts_with(it.requests))
+    STORES.iter().any(|store| !store.requests.is_empty() && span_name.starts_with(store.requests))
 }
 
-/// A store's messages, ready to be found.
+/// A store's compiled message templates.
 pub(super) struct Known {
     pub(super) store: &'static Store,
     messages: Vec<(Template, &'static Message)>,
 }
 
-/// What tells a line that matters from all others.
+/// The prefilter that finds relevant lines.
 pub(super) struct Tables {
     markers: AhoCorasick,
     stores: Vec<Known>,
@@ -46,7 +45,7 @@ pub(super) struct Tables {
 }
 
 impl Tables {
-    /// The tables, made once.
+    /// Returns the tables, which are built on first use.
     pub(super) fn get() -> Option<&'static Tables> {
         static TABLES: OnceLock<Option<Tables>> = OnceLock::new();
         TABLES.get_or_init(Tables::new).as_ref()
@@ -67,13 +66,13 @@ impl Tables {
         Some(Tables { markers: markers.ok()?, stores, owners })
     }
 
-    /// Whether any line may be of a store.
+    /// Returns whether any line may be from a known store.
     pub(super) fn looks_known(&self, bytes: &[u8]) -> bool {
         let mut looks = STORES.iter().flat_map(|store| store.looks);
         looks.any(|look| memchr::memmem::find(bytes, look.as_bytes()).is_some())
     }
 
-    /// Where the next piece of text is that only lines that matter have, and whose it is.
+    /// Returns the offset of the next marker, and the store that it belongs to.
     pub(super) fn find(&self, bytes: &[u8]) -> Option<(usize, &Known)> {
         let found = self.markers.find(bytes)?;
         let owner = self.owners.get(found.pattern().as_usize())?;
@@ -82,16 +81,17 @@ impl Tables {
 }
 
 impl Known {
-    /// Where the line ends that `bytes` begin with; nothing if that may lie behind them.
+    /// Returns the end of the first line of `bytes`, or `None` if it may continue beyond them.
     pub(super) fn end(&self, bytes: &[u8]) -> Option<usize> {
         if !self.store.has_broken_lines {
             return memchr::memchr(b'\n', bytes);
         }
-        // What was broken off begins with a field: `process_time:1m6.7s`.
+        // A continuation line starts with a field: `process_time:1m6.7s`.
         let goes_on = |at: usize| {
             let next = bytes.get(at + 1..).unwrap_or_default();
-            let name = next.iter().take_while(|it| it.is_ascii_lowercase() || **it == b'_').count();
-            // The name may be in what has not come yet.
+            let name =
+                next.iter().take_while(|byte| byte.is_ascii_lowercase() || **byte == b'_').count();
+            // The name may continue in the next chunk.
             next.get(name).map(|behind| name > 0 && *behind == b':')
         };
         for (count, at) in memchr::memchr_iter(b'\n', bytes).enumerate() {
@@ -102,7 +102,7 @@ impl Known {
         None
     }
 
-    /// The message that `text` is or has in it, and where it begins.
+    /// Returns the message that `text` contains, and its offset.
     pub(super) fn message<'a>(
         &self,
         text: &'a str,

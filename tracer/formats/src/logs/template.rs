@@ -1,4 +1,4 @@
-//! The text of a message with holes in it, and what stands in them.
+//! Message templates with placeholders, and the values that they capture.
 
 use std::borrow::Cow;
 
@@ -7,26 +7,26 @@ use super::fields::quoted;
 use super::table::{Field, Step, Store};
 use super::time::parse_duration;
 
-/// A text with holes.
+/// A message template with placeholders.
 #[derive(Debug)]
 pub(super) struct Template {
-    /// What stands before the first hole.
+    /// The literal before the first placeholder.
     begin: &'static str,
-    /// Each hole, with what stands behind it.
+    /// Each placeholder, with the literal that follows it.
     holes: Vec<(Option<Field>, &'static str)>,
 }
 
-/// What stands in the fields of a message.
+/// The field values of a message.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Values<'a> {
     values: [Option<Cow<'a, str>>; Field::COUNT],
-    /// Steps that have fields of their own, with their nanoseconds.
+    /// Steps that are logged as separate fields, with their durations in nanoseconds.
     pub(super) waits: Vec<(&'static Step, u64)>,
 }
 
 impl<'a> Values<'a> {
     pub(super) fn set(&mut self, field: Field, value: Cow<'a, str>) {
-        let is_number = || value.bytes().all(|it| it.is_ascii_digit());
+        let is_number = || value.bytes().all(|byte| byte.is_ascii_digit());
         if field == Field::TookMilliseconds && is_number() {
             return self.set(Field::Took, Cow::Owned(format!("{value}ms")));
         }
@@ -42,7 +42,7 @@ impl<'a> Values<'a> {
         }
     }
 
-    /// Takes what fields say that the store's table has, and the steps among them.
+    /// Collects the fields and steps that the store's table lists.
     pub(super) fn take_fields(&mut self, store: &'static Store, fields: &'a [Pair<'a>]) {
         for (name, value) in fields {
             let field = store.fields.iter().find(|(known, _)| *known == &**name);
@@ -53,18 +53,19 @@ impl<'a> Values<'a> {
         for step in store.steps {
             let value = fields.iter().find(|(name, _)| *name == step.text);
             let ns = value.and_then(|(_, value)| parse_duration(value));
-            // A sum of other steps stands behind them.
+            // A total follows the steps that it sums up.
             let is_sum = step.text == "wait_time" && !self.waits.is_empty();
             self.waits.extend(ns.filter(|_| !is_sum).map(|ns| (step, ns)));
         }
     }
 
-    /// Takes the steps of which `text` says how many seconds they took: `wait takes Some(0.09)`.
+    /// Collects the steps whose duration `text` gives in seconds: `wait takes Some(0.09)`.
     pub(super) fn take_steps_in(&mut self, store: &'static Store, text: &str) {
         for step in store.steps {
             let value = text.split_once(step.text).map(|(_, behind)| behind);
-            let value = value.map(|it| it.strip_prefix("Some(").unwrap_or(it));
-            let ns = value.and_then(|it| parse_duration(it.split([',', ')', ' ', ']']).next()?));
+            let value = value.map(|text| text.strip_prefix("Some(").unwrap_or(text));
+            let ns =
+                value.and_then(|text| parse_duration(text.split([',', ')', ' ', ']']).next()?));
             self.waits.extend(ns.map(|ns| (step, ns)));
         }
         self.set(Field::Response, Cow::Owned(text.to_owned()));
@@ -76,7 +77,7 @@ impl<'a> Values<'a> {
 }
 
 impl Template {
-    /// The holes of `text` are names in brackets.
+    /// Compiles `text`, whose placeholders are names in braces.
     pub(super) fn new(text: &'static str) -> Template {
         let (begin, mut rest) = text.split_once('{').unwrap_or((text, ""));
         let mut holes = Vec::new();
@@ -88,14 +89,14 @@ impl Template {
         Template { begin, holes }
     }
 
-    /// The longest part that stands in every such message.
+    /// Returns the longest literal, which every matching message contains.
     pub(super) fn marker(&self) -> &'static str {
         let literals = self.holes.iter().map(|(_, literal)| *literal).chain([self.begin]);
         literals.max_by_key(|literal| literal.len()).unwrap_or_default()
     }
 
-    /// What stands in the holes, if `text` is such a message. What comes before and behind it does not
-    /// matter, and neither does it if the end was cut off. Gives where the message begins.
+    /// Matches `text`, captures the placeholders into `values`, and returns the offset of the
+    /// match. The match is unanchored and tolerates a truncated end.
     pub(super) fn fill<'a>(&self, text: &'a str, values: &mut Values<'a>) -> Option<usize> {
         let mut begins = if self.begin.is_empty() { 0 } else { text.find(self.begin)? };
         let mut rest = text.get(begins + self.begin.len()..)?;
@@ -106,11 +107,11 @@ impl Template {
                 None => {
                     let end = match literal.is_empty() {
                         true => rest.find([' ', ',', ';', '\t']).or(Some(rest.len())),
-                        // All that is left of the line.
+                        // The rest of the line.
                         false if *literal == "\n" => rest.find(literal).or(Some(rest.len())),
                         false => rest.find(literal),
                     };
-                    // A cut leaves the first fields.
+                    // A truncated line still has its first fields.
                     let Some((mut value, behind)) = end.and_then(|end| rest.split_at_checked(end))
                     else {
                         if at > 0 {
@@ -118,7 +119,7 @@ impl Template {
                         }
                         return None;
                     };
-                    // Before a message that begins with a field may stand anything.
+                    // Any text may precede a message that starts with a placeholder.
                     if at == 0 && self.begin.is_empty() {
                         begins = value.rfind([' ', '\t']).map_or(0, |space| space + 1);
                         value = value.get(begins..)?;
@@ -139,7 +140,7 @@ impl Template {
             }
             match behind.strip_prefix(literal) {
                 Some(behind) => rest = behind,
-                // Cut off within the text behind the hole.
+                // Truncated inside the literal after the placeholder.
                 None if literal.starts_with(behind) => break,
                 None => return None,
             }
@@ -180,7 +181,7 @@ mod tests {
     const SLOW: &str = "request {request} with result {response} took too long ({took}) to execute";
 
     #[test]
-    fn fields_stand_in_the_holes() {
+    fn placeholders_capture_fields() {
         let text =
             r#"x: request "key:\"a b\" " with result "size:6" took too long (1.2s) to execute"#;
         let mut values = Values::default();
@@ -200,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn another_message_is_none() {
+    fn other_messages_do_not_match() {
         let mut values = Values::default();
         let mut fill = |template, text| Template::new(template).fill(text, &mut values);
         assert_eq!(fill(SLOW, "request \"key\" was refused"), None);

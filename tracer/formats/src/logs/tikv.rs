@@ -1,21 +1,21 @@
-//! What TiKV, TiFlash, PD and TiDB log, from 3.0 to 8.5.
+//! Message tables for TiKV, TiFlash, PD and TiDB 3.0 to 8.5.
 //!
-//! The names are those of TiKV's source: `src/coprocessor/tracker.rs` (slow queries and their waits),
-//! `components/raftstore` (raft threads, leaders), and RocksDB's own log; of TiFlash's
-//! `LearnerReadWorker`, and of `oracle/oracles/pd.go` of the client.
+//! The messages come from TiKV's `src/coprocessor/tracker.rs` (slow queries and their waits) and
+//! `components/raftstore` (Raft threads, leaders), RocksDB's own log, TiFlash's
+//! `LearnerReadWorker`, and the client's `oracle/oracles/pd.go`.
 
-use super::table::{Field, Kind, Message, Number, Step, Store, Tells};
+use super::table::{Field, Kind, Message, MessageKind, Number, Step, Store};
 use raftlens_model::{Happening, StoreStep};
 
-const fn message(text: &'static str, tells: Tells) -> Message {
+const fn message(text: &'static str, tells: MessageKind) -> Message {
     Message { text, tells, marker: None }
 }
 
 const fn happened(text: &'static str, happening: Happening) -> Message {
-    message(text, Tells::Happened(happening))
+    message(text, MessageKind::Happened(happening))
 }
 
-/// A field that says how long a step took.
+/// Defines a field that holds the duration of a step.
 const fn step(field: &'static str, step: StoreStep) -> Step {
     Step { text: field, name: step.as_str(), state: step.state() }
 }
@@ -39,20 +39,20 @@ const FIELDS: &[(&str, Field)] = &[
     ("term", Field::Term),
 ];
 
-/// What only lines of these programs have.
+/// Substrings that identify the lines of these programs.
 const LOOKS: &[&str] = &["] [INFO] [", "] [WARN] [", "] [ERROR] [", "] [DEBUG] [", "] [FATAL] ["];
 
-/// What their tables have in common.
+/// The defaults that their tables share.
 const IN_BRACKETS: Store =
     Store { looks: LOOKS, is_in_brackets: true, fields: FIELDS, ..Store::EMPTY };
 
-/// TiKV.
+/// Message table for TiKV.
 pub(super) const TIKV: Store = Store {
     name: "TiKV",
     requests: "tikvpb.Tikv/",
     messages: &[
-        message("slow-query", Tells::Waits(Kind::Read)),
-        // Threads that were busy for long.
+        message("slow-query", MessageKind::Waits(Kind::Read)),
+        // Threads that were busy for a long time.
         happened("pending peers include", Happening::SlowRaftThread),
         happened("handle {_} peer messages", Happening::SlowRaftThread),
         happened("handle {_} store messages", Happening::SlowRaftThread),
@@ -70,7 +70,7 @@ pub(super) const TIKV: Store = Store {
         // A replica that was too far behind, or is new.
         happened("begin to apply snapshot", Happening::SnapshotBegan),
         happened("apply new data", Happening::SnapshotApplied),
-        // Too much to do.
+        // Overload.
         happened("scheduler is busy", Happening::Busy),
         happened("raftstore is busy", Happening::Busy),
         happened("Stalling writes because", Happening::WriteStall),
@@ -84,7 +84,7 @@ pub(super) const TIKV: Store = Store {
         step("snapshot_wait_time", StoreStep::Snapshot),
         step("wait_time.suspend", StoreStep::Suspended),
         step("total_suspend_time", StoreStep::Suspended),
-        // Up to 3.1 it is not divided.
+        // Up to 3.1 the wait is not broken down.
         step("wait_time", StoreStep::CoprocessorQueue),
         step("total_process_time", StoreStep::Process),
     ],
@@ -101,22 +101,22 @@ pub(super) const TIKV: Store = Store {
     ..IN_BRACKETS
 };
 
-/// TiFlash.
+/// Message table for TiFlash.
 pub(super) const TIFLASH: Store = Store {
     name: "TiFlash",
     requests: "tiflash",
     messages: &[
         message(
             "[Learner Read] Batch read index, {_}cost={took},",
-            Tells::Step(Kind::Read, StoreStep::ReadIndex),
+            MessageKind::Step(Kind::Read, StoreStep::ReadIndex),
         ),
         message(
             "[Learner Read] batch read index | wait index cost {ms} ms",
-            Tells::Step(Kind::Read, StoreStep::WaitIndex),
+            MessageKind::Step(Kind::Read, StoreStep::WaitIndex),
         ),
         message(
             "[Learner Read] wait index cost {ms} ms",
-            Tells::Step(Kind::Read, StoreStep::WaitIndex),
+            MessageKind::Step(Kind::Read, StoreStep::WaitIndex),
         ),
         happened("wait learner index {_} timeout", Happening::FellBehind),
         happened(
@@ -128,7 +128,7 @@ pub(super) const TIFLASH: Store = Store {
     ..IN_BRACKETS
 };
 
-/// PD.
+/// Message table for PD.
 pub(super) const PD: Store = Store {
     name: "PD",
     requests: "pdpb.PD/",
@@ -142,7 +142,7 @@ pub(super) const PD: Store = Store {
     ..IN_BRACKETS
 };
 
-/// The log of TiDB that is not its slow log.
+/// Message table for TiDB's server log, as opposed to its slow log.
 pub(super) const TIDB: Store = Store {
     name: "TiDB",
     requests: "tidb",
@@ -150,7 +150,7 @@ pub(super) const TIDB: Store = Store {
         happened("get timestamp too slow", Happening::SlowTimestamp),
         happened("tikv reports `ServerIsBusy`", Happening::PeerBusy),
         happened("switch region peer to next due to send request fail", Happening::LostPeer),
-        // It gave up asking again, for the reason that comes first.
+        // Retries were exhausted; the first word is the backoff reason.
         happened("regionMiss backoffer.maxSleep ", Happening::UnavailableRegion),
         happened("regionScheduling backoffer.maxSleep ", Happening::UnavailableRegion),
         happened("tikvServerBusy backoffer.maxSleep ", Happening::PeerBusy),
@@ -158,7 +158,7 @@ pub(super) const TIDB: Store = Store {
         happened("tikvRPC backoffer.maxSleep ", Happening::StoreUnreachable),
         happened("tiflashRPC backoffer.maxSleep ", Happening::StoreUnreachable),
         happened("pdRPC backoffer.maxSleep ", Happening::SlowTimestamp),
-        message("expensive_query", Tells::Statement),
+        message("expensive_query", MessageKind::Statement),
     ],
     ..IN_BRACKETS
 };

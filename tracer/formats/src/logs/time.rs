@@ -1,8 +1,8 @@
-//! Moments and durations as logs write them.
+//! Parses the timestamps and durations in logs.
 //!
-//! A moment comes in the forms of RFC 3339 (also without the colon in its zone, or without a zone), as
-//! `2006/01/02 15:04:05`, as `W060102 15:04:05`, as `Jan _2 15:04:05` and `W0102 15:04:05` without a year, and as
-//! seconds since 1970. A duration is Go's: `1m2.5s`, `112.9ms`, `5.991µs`.
+//! Supported timestamps are RFC 3339 (also without a zone, or without the colon in it),
+//! `2006/01/02 15:04:05`, `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
+//! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
 const SECOND_NS: u64 = 1_000_000_000;
 /// The days of a mean year.
@@ -11,42 +11,43 @@ const MONTHS: [&[u8; 3]; 12] = [
     b"jan", b"feb", b"mar", b"apr", b"may", b"jun", b"jul", b"aug", b"sep", b"oct", b"nov", b"dec",
 ];
 
-/// A moment that a log states, and how exactly.
+/// A log timestamp and its resolution.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Moment {
     /// Nanoseconds since the Unix epoch.
     pub(super) ns: u64,
-    /// The smallest part that was written, in nanoseconds.
-    pub(super) exact_to_ns: u64,
-    /// No zone was written: it is that of the machine, and is taken for UTC.
+    /// Resolution in nanoseconds.
+    pub(super) resolution_ns: u64,
+    /// Whether it has no zone. It is then local time, and is read as UTC.
     pub(super) is_local: bool,
 }
 
 impl Moment {
-    /// The same in UTC, if the machine is so far east of it.
-    pub(super) fn in_utc(self, east_ns: i64) -> Moment {
-        let east_ns = if self.is_local { east_ns } else { 0 };
-        Moment { ns: self.ns.saturating_add_signed(-east_ns), ..self }
+    /// Converts a local timestamp to UTC, given the machine's UTC offset.
+    pub(super) fn in_utc(self, utc_offset_ns: i64) -> Moment {
+        let utc_offset_ns = if self.is_local { utc_offset_ns } else { 0 };
+        Moment { ns: self.ns.saturating_add_signed(-utc_offset_ns), ..self }
     }
 
-    /// How far east of UTC a machine is that wrote this without a zone when it was `utc_ns`: whole quarters of
-    /// an hour.
-    pub(super) fn east_ns(self, utc_ns: u64) -> Option<i64> {
+    /// Infers the UTC offset, in whole quarter hours, of a machine that wrote this local timestamp
+    /// at `utc_ns`.
+    pub(super) fn utc_offset_ns(self, utc_ns: u64) -> Option<i64> {
         const QUARTER_NS: i64 = 900 * SECOND_NS as i64;
         let apart_ns = i64::try_from(self.ns).ok()?.checked_sub(i64::try_from(utc_ns).ok()?)?;
-        let east_ns = (apart_ns + QUARTER_NS / 2).div_euclid(QUARTER_NS) * QUARTER_NS;
-        (self.is_local && apart_ns.abs_diff(east_ns) < 60 * SECOND_NS).then_some(east_ns)
+        let utc_offset_ns = (apart_ns + QUARTER_NS / 2).div_euclid(QUARTER_NS) * QUARTER_NS;
+        (self.is_local && apart_ns.abs_diff(utc_offset_ns) < 60 * SECOND_NS)
+            .then_some(utc_offset_ns)
     }
 }
 
-/// Reads digits and signs from the beginning of bytes.
+/// A cursor that parses digits and separators.
 struct Reader<'a> {
     bytes: &'a [u8],
 }
 
 impl Reader<'_> {
     fn number(&mut self, digits: std::ops::RangeInclusive<usize>) -> Option<u64> {
-        let count = self.bytes.iter().take(*digits.end()).take_while(|it| it.is_ascii_digit());
+        let count = self.bytes.iter().take(*digits.end()).take_while(|byte| byte.is_ascii_digit());
         let count = count.count();
         let (number, rest) = self.bytes.split_at_checked(count)?;
         self.bytes = rest;
@@ -63,7 +64,7 @@ impl Reader<'_> {
         Some(*first)
     }
 
-    /// `15:04:05.999`, in nanoseconds of the day and of its smallest part.
+    /// Parses `15:04:05.999` to the time of day and its resolution, in nanoseconds.
     fn time_of_day(&mut self) -> Option<(u64, u64)> {
         let hour = self.number(1..=2)?;
         self.sign(b":")?;
@@ -88,7 +89,7 @@ impl Reader<'_> {
         Some((whole * SECOND_NS + part, unit))
     }
 
-    /// `Z`, `+0100` or `+01:00`, in seconds east.
+    /// Parses `Z`, `+0100` or `+01:00` to a UTC offset in seconds.
     fn zone(&mut self) -> Option<i64> {
         // `2022/01/27 14:20:50.487 +08:00`
         if let [b' ', b'+' | b'-', hours, _, ..] = self.bytes
@@ -110,12 +111,12 @@ impl Reader<'_> {
     }
 }
 
-/// The days from 1970 until a date; none if there is no such month or day.
+/// Returns the days from 1970 to a date, or `None` if the month or day is invalid.
 fn days(year: u64, month: u64, day: u64) -> Option<u64> {
     if !(1970..=2500).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
         return None;
     }
-    // Years begin in March here, so that the day that some have more is their last one.
+    // Years start in March here, so that the leap day comes last.
     let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
     let before = year * 365 + year / 4 - year / 100 + year / 400;
     let from_march = (month * 153 + 2) / 5 + day - 1;
@@ -123,24 +124,24 @@ fn days(year: u64, month: u64, day: u64) -> Option<u64> {
     (before + from_march).checked_sub(719_468)
 }
 
-fn moment(days: u64, (of_day, exact_to_ns): (u64, u64), east: Option<i64>) -> Option<Moment> {
+fn moment(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> Option<Moment> {
     let ns = days.checked_mul(86_400 * SECOND_NS)?.checked_add(of_day)?;
-    let east_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
-    let ns = ns.checked_add_signed(-east_ns)?;
-    Some(Moment { ns, exact_to_ns, is_local: east.is_none() })
+    let utc_offset_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
+    let ns = ns.checked_add_signed(-utc_offset_ns)?;
+    Some(Moment { ns, resolution_ns, is_local: east.is_none() })
 }
 
-/// The year of a moment in nanoseconds since the Unix epoch.
+/// Returns the year of a timestamp in nanoseconds since the Unix epoch.
 pub(super) fn year_of(ns: u64) -> Option<u64> {
     let day = ns / (86_400 * SECOND_NS);
     let year = 1970 + (day as f64 / YEAR_DAYS) as u64;
     // The mean may be a day off at the turn of a year.
     (year.saturating_sub(1)..=year + 1)
         .rev()
-        .find(|it| days(*it, 1, 1).is_some_and(|first| first <= day))
+        .find(|candidate| days(*candidate, 1, 1).is_some_and(|first| first <= day))
 }
 
-/// The moment that `bytes` begin with. `year` is for those that state none.
+/// Parses the timestamp at the start of `bytes`. `year` is the default year.
 pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
     let mut reader = Reader { bytes };
     // `W0612 09:14:03.190482`, as Kubernetes writes.
@@ -150,7 +151,7 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
         reader.bytes = date;
         let (mut month, mut day) = (reader.number(2..=2)?, reader.number(2..=2)?);
         let mut year = year;
-        // CockroachDB has the year before that: `W240612 09:14:03.190482`.
+        // CockroachDB adds the year in front: `W240612 09:14:03.190482`.
         if reader.bytes.first()?.is_ascii_digit() {
             (year, month, day) = (2000 + month, day, reader.number(2..=2)?);
         }
@@ -183,7 +184,8 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
     moment(days(first, month, day)?, of_day, reader.zone())
 }
 
-/// Seconds, milliseconds, microseconds or nanoseconds since 1970: which of them, the length says.
+/// Parses seconds, milliseconds, microseconds or nanoseconds since 1970. The number of digits
+/// determines the unit.
 fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<Moment> {
     let unit = match digits {
         9..=10 => SECOND_NS,
@@ -194,16 +196,15 @@ fn since_epoch(number: u64, digits: usize, mut reader: Reader<'_>) -> Option<Mom
     };
     let whole = number.checked_mul(unit)?;
     if unit < SECOND_NS || reader.sign(b".").is_none() {
-        return Some(Moment { ns: whole, exact_to_ns: unit, is_local: false });
+        return Some(Moment { ns: whole, resolution_ns: unit, is_local: false });
     }
     let before = reader.bytes.len();
     let part = reader.number(1..=9)?;
     let unit = 10_u64.pow(9 - u32::try_from(before - reader.bytes.len()).ok()?);
-    Some(Moment { ns: whole.checked_add(part * unit)?, exact_to_ns: unit, is_local: false })
+    Some(Moment { ns: whole.checked_add(part * unit)?, resolution_ns: unit, is_local: false })
 }
 
-/// A duration as Go writes it, in nanoseconds. A number alone is seconds, as some encoders of logs have
-/// it.
+/// Parses a Go duration to nanoseconds. A bare number is seconds, as some log encoders write it.
 pub(super) fn parse_duration(text: &str) -> Option<u64> {
     let mut rest = text.trim();
     let mut sum = 0.0;
@@ -216,7 +217,8 @@ pub(super) fn parse_duration(text: &str) -> Option<u64> {
         return (seconds >= 0.0).then_some((seconds * SECOND_NS as f64) as u64);
     }
     while !rest.is_empty() {
-        let digits = rest.find(|it: char| !it.is_ascii_digit() && it != '.')?;
+        let digits =
+            rest.find(|character: char| !character.is_ascii_digit() && character != '.')?;
         let (number, unit_on) = rest.split_at(digits);
         // Some write `2010 ms`.
         let unit_on = unit_on.trim_start();
@@ -242,11 +244,11 @@ mod tests {
     use super::*;
 
     fn ns(text: &str) -> Option<u64> {
-        parse_moment(text.as_bytes(), 2023).map(|it| it.ns)
+        parse_moment(text.as_bytes(), 2023).map(|moment| moment.ns)
     }
 
     #[test]
-    fn moments_of_all_forms_are_the_same() {
+    fn all_timestamp_formats_agree() {
         let expected = Some(1_700_852_802_888_140_000);
         for text in [
             "2023-11-24T19:06:42.88814Z",
@@ -270,7 +272,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_moment_is_none() {
+    fn invalid_timestamps_are_rejected() {
         for text in ["", "x", "2023", "2023-13-01T00:00:00Z", "2023-11-24", "Now 24 19:06:42", "99"]
         {
             assert_eq!(ns(text), None, "{text}");
@@ -278,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_are_those_of_go() {
+    fn go_durations_are_parsed() {
         for (text, ns) in [
             ("112.966862ms", 112_966_862),
             ("1.159745005s", 1_159_745_005),

@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use super::wrapped::{MIN_WIDTH, begins_record, has_open_object, sample_lines, width};
 
-/// What `less -S`, `journalctl`, editors and web consoles put at the cut.
+/// Truncation marks of `less -S`, `journalctl`, editors and web consoles.
 const MARKS: [&str; 4] = [">", "\u{2026}", "...", "$"];
 
 /// Returns the width in characters at which the lines of a log were cut, if they were.

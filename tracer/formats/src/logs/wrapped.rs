@@ -10,7 +10,7 @@ use std::borrow::Cow;
 use super::line::has_source;
 use super::time::parse_moment;
 
-/// How much of a file is sampled: what format detection always has.
+/// Sample size in bytes: the prefix that format detection always has.
 const SAMPLE_BYTES: usize = 64 << 10;
 /// The range of widths of terminals, in characters.
 pub(super) const MIN_WIDTH: usize = 40;
@@ -18,7 +18,7 @@ const MAX_WIDTH: usize = 400;
 /// Limit for the continuation lines of one record: 20 KB at 80 columns.
 const MAX_LINES: usize = 256;
 
-/// How the lines of a file were wrapped.
+/// The line wrapping of a file.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wrapping {
     /// In characters.
@@ -33,11 +33,11 @@ pub(super) struct Wrapping {
 enum Style {
     /// At a column, like `fold`; a trailing space may have been trimmed.
     Column,
-    /// Behind a space, which was kept, like `fold -s`.
+    /// After a space, which was kept, like `fold -s`.
     BehindSpaces,
-    /// At a space, which was dropped, or behind a hyphen, like `fmt`.
+    /// At a space, which was dropped, or after a hyphen, like `fmt`.
     Words,
-    /// The same, and inside words that are longer than a line.
+    /// Like `Words`, and also inside words that are longer than a line.
     WordsAndLongWords,
 }
 
@@ -275,7 +275,7 @@ mod tests {
 
     const WHOLE: &str = r#"Jan 06 09:11:48 cp2 k3s[3]: {"level":"warn","msg":"apply request took too long","took":"562ms"}"#;
 
-    fn is_it(text: &[u8]) -> bool {
+    fn is_wrapped(text: &[u8]) -> bool {
         Wrapping::detect(text, |_, _| 0).is_some()
     }
 
@@ -291,12 +291,12 @@ mod tests {
             let pieces = |text: &str| -> Vec<String> {
                 let pieces = text.as_bytes().chunks(width);
                 let pieces =
-                    pieces.map(|it| std::str::from_utf8(it).unwrap().trim_end().to_owned());
+                    pieces.map(|piece| std::str::from_utf8(piece).unwrap().trim_end().to_owned());
                 pieces.collect()
             };
             let (first, second) = (pieces(WHOLE), pieces(&long));
             let broken = format!("{}\n{}\nnext\n", first.join("\n"), second.join("\n"));
-            assert!(is_it(broken.as_bytes()), "{broken}");
+            assert!(is_wrapped(broken.as_bytes()), "{broken}");
             let whole = unwrapped(&broken);
             assert_eq!(whole.lines().next(), Some(WHOLE), "{broken}");
             assert_eq!(whole.lines().nth(first.len()), Some(&*long), "{broken}");
@@ -305,10 +305,10 @@ mod tests {
     }
 
     #[test]
-    fn what_was_cut_off_stays_so() {
+    fn truncated_records_are_not_rejoined() {
         let cut = WHOLE.get(..70).unwrap();
         let text = format!("{cut}\n{cut}\n{WHOLE}\n");
-        assert!(!is_it(text.as_bytes()));
+        assert!(!is_wrapped(text.as_bytes()));
         assert_eq!(unwrapped(&text), text);
     }
 }

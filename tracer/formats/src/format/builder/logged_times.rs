@@ -1,5 +1,7 @@
-//! Spans with a duration and one time that is not called a start. It is one in most formats, but a logger stamps
-//! a line when it is written, which is at the end. The spans around settle it.
+//! Decides whether a span's only timestamp is its start or its end.
+//!
+//! Most formats mean the start, but a logger stamps a line when it writes it, at the end. Related
+//! spans decide between the two.
 
 use std::collections::HashMap;
 
@@ -9,20 +11,20 @@ use super::plain_durations::PlainDurations;
 use raftlens_model::Span;
 use raftlens_model::sorting::Order as _;
 
-/// While no more than so many spans are there, more are waited for.
+/// Maximum number of spans buffered while waiting for more evidence.
 const MAX_HELD: usize = 4_096;
 
-/// The spans of an input whose time may be their end.
+/// The spans whose timestamp may be their end time.
 #[derive(Default)]
 pub(crate) struct LoggedTimes {
-    /// Their indices, rising.
+    /// Span indices, ascending.
     held: Vec<usize>,
-    /// What the time of the first one is called.
+    /// Name of the first span's time field.
     field: Option<String>,
     are_ends: Option<bool>,
 }
 
-/// How many pairs of spans speak for each reading, and how many were looked at.
+/// Number of span pairs that support each interpretation, and the number examined.
 #[derive(Default)]
 struct Votes {
     for_starts: usize,
@@ -37,14 +39,14 @@ impl Votes {
         self.pairs += 1;
     }
 
-    /// A few pairs among many fit by chance.
+    /// Returns whether the votes favour end times. A few matches among many pairs are noise.
     fn are_for_ends(&self, least: usize) -> bool {
         self.for_ends >= least.max(4 * self.for_starts).max(self.pairs / 4)
     }
 }
 
 impl LoggedTimes {
-    /// Takes notice that the span that will stand at `span` begins at a time that may be its end.
+    /// Records that the start time of the span at index `span` may be its end time.
     pub(crate) fn take(&mut self, span: usize, field: impl FnOnce() -> Option<String>) {
         if self.are_ends != Some(false) {
             self.held.push(span);
@@ -52,13 +54,13 @@ impl LoggedTimes {
         }
     }
 
-    /// Whether more spans may settle it.
+    /// Returns whether more spans may decide the question.
     pub(crate) fn wants_more(&self, spans: usize) -> bool {
         self.are_ends.is_none() && !self.held.is_empty() && spans < MAX_HELD
     }
 
-    /// Moves the spans whose time is their end, and has the units of their durations settled: callers tell which
-    /// time it is without a unit, and the unit follows from that.
+    /// Shifts the spans whose timestamp is their end, and resolves their duration units. Parents
+    /// show the meaning of the timestamp regardless of the unit, and the unit then follows.
     pub(crate) fn settle(
         &mut self,
         spans: &mut [Span],
@@ -93,15 +95,17 @@ fn end_at_starts(held: &[usize], spans: &mut [Span]) {
     }
 }
 
-/// Whether callers say that the times are ends: nothing begins before its caller, and most ends before it. Other
-/// services have other clocks, so only calls within one can speak for ends.
+/// Returns whether parent-child pairs indicate end times: no child starts before its parent, and
+/// most end before it. Because of clock skew, only pairs within one service count as evidence for
+/// end times.
 fn by_callers(held: &[usize], spans: &[Span]) -> Option<bool> {
     let held = || held.iter().map(|at| &spans[*at]);
-    let known: HashMap<Ids, &Span> = held().map(|it| ((it.trace_id, it.span_id), it)).collect();
+    let known: HashMap<Ids, &Span> =
+        held().map(|span| ((span.trace_id, span.span_id), span)).collect();
     let mut votes = Votes::default();
     for span in held() {
-        let caller = span.parent_span_id.and_then(|it| known.get(&(span.trace_id, it)));
-        if let Some(caller) = caller.filter(|it| it.start_ns != span.start_ns) {
+        let caller = span.parent_span_id.and_then(|id| known.get(&(span.trace_id, id)));
+        if let Some(caller) = caller.filter(|caller| caller.start_ns != span.start_ns) {
             let is_earlier = span.start_ns < caller.start_ns;
             votes.add(!is_earlier, is_earlier && span.resource == caller.resource);
         }
@@ -109,18 +113,19 @@ fn by_callers(held: &[usize], spans: &[Span]) -> Option<bool> {
     (votes.pairs > 0).then(|| votes.are_for_ends(1))
 }
 
-/// Whether the steps of a trace follow one another as ends do: from one time to the next is as long as the later
-/// step took, and not the earlier one.
+/// Returns whether sequential steps indicate end times: the gap between two timestamps equals the
+/// duration of the later step, not of the earlier one.
 fn follow_as_ends(held: &[usize], spans: &[Span]) -> bool {
-    /// Times are rounded to this, and less is no evidence.
-    const GRAIN_NS: u64 = 1_000_000;
+    /// Assumed timestamp resolution in nanoseconds; smaller differences are no evidence.
+    const RESOLUTION_NS: u64 = 1_000_000;
     let mut steps: Vec<_> = held.iter().map(|at| &spans[*at]).collect();
-    steps.order_by_key(|it| (it.trace_id, it.start_ns));
+    steps.order_by_key(|span| (span.trace_id, span.start_ns));
     let mut votes = Votes::default();
     for (earlier, later) in steps.iter().zip(steps.iter().skip(1)) {
         let gap_ns = later.start_ns.saturating_sub(earlier.start_ns);
-        if earlier.trace_id == later.trace_id && gap_ns > 4 * GRAIN_NS {
-            let fills = |it: &Span| it.duration_ns().abs_diff(gap_ns) <= GRAIN_NS + gap_ns / 20;
+        if earlier.trace_id == later.trace_id && gap_ns > 4 * RESOLUTION_NS {
+            let fills =
+                |span: &Span| span.duration_ns().abs_diff(gap_ns) <= RESOLUTION_NS + gap_ns / 20;
             votes.add(fills(earlier), fills(later));
         }
     }

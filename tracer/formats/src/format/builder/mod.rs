@@ -1,7 +1,7 @@
-//! What readers fill: a trace set under construction, its texts and resources kept only once.
+//! The trace set that readers build, with interned strings and deduplicated resources.
 //!
-//! Keys, names and most values repeat in every span; sharing them is what keeps a large trace in
-//! memory at all.
+//! Keys, names and most values repeat in every span, so a large trace only fits in memory if they
+//! are shared.
 
 mod logged_times;
 pub(crate) mod named_callers;
@@ -34,118 +34,123 @@ use relative_starts::RelativeStarts;
 use report::Warning;
 use starts_in_turn::StartsInTurn;
 
-/// Longer texts rarely repeat and are not looked up.
+/// Maximum length of an interned string in bytes. Longer ones rarely repeat.
 const MAX_SHARED_BYTES: usize = 128;
-/// How many places there are for known names and known values, as powers of two: for names so few
-/// that they stay in the first cache, for values so few that they stay in the second one, beside the
-/// text that is read.
-const NAME_PLACES_LOG2: u32 = 9;
-const VALUE_PLACES_LOG2: u32 = 11;
-/// How many places there are at first: most inputs are small, and room must be made for each.
-const FIRST_PLACES_LOG2: u32 = 6;
-/// A text may stand in any of so many places beside one another.
-const PLACES_OF_ONE: usize = 2;
+/// Log2 of the cache capacities. Names fit into the L1 cache, and values fit into the L2 cache
+/// together with the input chunk.
+const NAME_SLOTS_LOG2: u32 = 9;
+const VALUE_SLOTS_LOG2: u32 = 11;
+/// Log2 of the initial capacity, which is low because most inputs are small and each needs its own
+/// cache.
+const INITIAL_SLOTS_LOG2: u32 = 6;
+/// Associativity of the cache: the number of slots per set.
+const SLOTS_PER_SET: usize = 2;
 
-/// Texts that were seen before. Those that were seen twice [stay](lasting).
+/// A string interner. Strings that occur twice are made [permanent](lasting).
 pub struct Interner {
-    names: Known,
-    values: Known,
+    names: StringCache,
+    values: StringCache,
 }
 
 impl Default for Interner {
     fn default() -> Self {
-        Interner { names: Known::new(NAME_PLACES_LOG2), values: Known::new(VALUE_PLACES_LOG2) }
+        Interner {
+            names: StringCache::new(NAME_SLOTS_LOG2),
+            values: StringCache::new(VALUE_SLOTS_LOG2),
+        }
     }
 }
 
 impl Interner {
-    /// `text`, shared with earlier equal ones where that pays.
+    /// Interns `text`, sharing it with earlier equal strings where that pays off.
     pub fn text(&mut self, text: &str) -> ArcStr {
         // A `str` is UTF-8.
         self.value(text.as_bytes()).unwrap_or_default()
     }
 
-    /// The text that `bytes` are, of which there are few: a key, the name of a span. None if they are
-    /// not UTF-8.
+    /// Interns a low-cardinality string, such as a key or a span name. Returns `None` for invalid
+    /// UTF-8.
     #[inline]
     pub(crate) fn name(&mut self, bytes: &[u8]) -> Option<ArcStr> {
         self.names.text(bytes)
     }
 
-    /// The text that `bytes` are, of which there may be many. None if they are not UTF-8.
+    /// Interns a string that may have high cardinality. Returns `None` for invalid UTF-8.
     #[inline]
     pub(crate) fn value(&mut self, bytes: &[u8]) -> Option<ArcStr> {
         self.values.text(bytes)
     }
 }
 
-/// A cache of texts, not a set. A text that comes for the second time takes the place of an older
-/// one. Texts that occur once, like ids in values, leave only a part of their hash behind: they cost
-/// neither memory nor a growing table, and drive nothing out.
-struct Known {
-    sets: Box<[Places]>,
-    /// Fixed: who makes texts meet in one place only makes them be shared less.
+/// A set-associative string cache.
+///
+/// A string is admitted on its second occurrence and evicts an older one. Strings that occur once,
+/// such as ids in values, leave only a hash fingerprint, so they use no memory, do not grow the
+/// table and evict nothing.
+struct StringCache {
+    sets: Box<[CacheSet]>,
+    /// A fixed seed is safe: crafted collisions only reduce sharing.
     hasher: FixedState,
     shift: u32,
-    /// How many texts were not known, and how many places there are at most.
+    /// Number of cache misses, and the maximum capacity.
     added: usize,
     most_places_log2: u32,
 }
 
-/// Where a text may stand: half a line of the processor's cache.
+/// One set of the cache, half a CPU cache line in size.
 #[derive(Default)]
 #[repr(align(32))]
-struct Places {
-    /// A part of the hash of each text.
-    hashes: [u32; PLACES_OF_ONE],
-    /// The same of the text that came last without being known.
+struct CacheSet {
+    /// Hash fingerprint of each string.
+    hashes: [u32; SLOTS_PER_SET],
+    /// Fingerprint of the most recent miss.
     seen_once: u32,
-    /// Empty ones at first.
-    texts: [ArcStr; PLACES_OF_ONE],
+    /// The cached strings, initially empty.
+    texts: [ArcStr; SLOTS_PER_SET],
 }
 
-impl Known {
+impl StringCache {
     fn new(most_places_log2: u32) -> Self {
-        let mut known = Known {
+        let mut known = StringCache {
             sets: Box::default(),
             hasher: FixedState::default(),
             shift: 0,
             added: 0,
             most_places_log2,
         };
-        known.make_places(FIRST_PLACES_LOG2.min(most_places_log2));
+        known.resize_cache(INITIAL_SLOTS_LOG2.min(most_places_log2));
         known
     }
 
-    /// Makes new places. What was known is forgotten, which costs little for how rarely it happens.
-    fn make_places(&mut self, places_log2: u32) {
-        let sets_log2 = places_log2 - PLACES_OF_ONE.ilog2();
-        self.sets = (0..1 << sets_log2).map(|_| Places::default()).collect();
+    /// Resizes and clears the cache. This is rare, so losing the entries costs little.
+    fn resize_cache(&mut self, slots_log2: u32) {
+        let sets_log2 = slots_log2 - SLOTS_PER_SET.ilog2();
+        self.sets = (0..1 << sets_log2).map(|_| CacheSet::default()).collect();
         self.shift = u64::BITS - sets_log2;
         self.added = 0;
     }
 
-    /// Known texts need not be checked for being UTF-8 again.
+    /// Interns `bytes`. A cache hit skips UTF-8 validation.
     fn text(&mut self, bytes: &[u8]) -> Option<ArcStr> {
         match bytes.len() {
-            8..=16 => self.of_words(bytes, short_texts::of_8_to_16),
-            17..=32 => self.of_words(bytes, short_texts::of_16_to_32),
-            4..8 => self.of_words(bytes, short_texts::of_4_to_8),
-            0..4 => self.of_words(bytes, short_texts::of_0_to_4),
+            8..=16 => self.intern_words(bytes, short_texts::load_8_to_16),
+            17..=32 => self.intern_words(bytes, short_texts::load_16_to_32),
+            4..8 => self.intern_words(bytes, short_texts::load_4_to_8),
+            0..4 => self.intern_words(bytes, short_texts::load_0_to_4),
             _ => self.long_text(bytes),
         }
     }
 
-    /// A text so short that it is compared as the few numbers that `words` makes of it.
+    /// Interns a short string, comparing it as the machine words that `words` loads.
     #[inline(always)]
-    fn of_words<const N: usize>(
+    fn intern_words<const N: usize>(
         &mut self,
         bytes: &[u8],
         words: impl Fn(&[u8]) -> [u64; N],
     ) -> Option<ArcStr> {
         let found = words(bytes);
         let hash = short_texts::hash(found, bytes.len());
-        // The highest bits choose the place, the lowest ones tell the texts there apart.
+        // The high bits select the set; the low bits are the fingerprint.
         let Some(places) = self.sets.get((hash >> self.shift) as usize) else {
             return self.add(bytes, hash);
         };
@@ -180,23 +185,23 @@ impl Known {
 
     #[inline(never)]
     fn add(&mut self, bytes: &[u8], hash: u64) -> Option<ArcStr> {
-        let places = self.sets.len() * PLACES_OF_ONE;
+        let places = self.sets.len() * SLOTS_PER_SET;
         if self.added >= places && places < 1 << self.most_places_log2 {
-            self.make_places((places.ilog2() + 2).min(self.most_places_log2));
+            self.resize_cache((places.ilog2() + 2).min(self.most_places_log2));
         }
         self.added += 1;
         self.sets[(hash >> self.shift) as usize].add(bytes, hash as u32)
     }
 }
 
-impl Places {
+impl CacheSet {
     fn add(&mut self, bytes: &[u8], hash: u32) -> Option<ArcStr> {
         let text = ArcStr::from(str::from_utf8(bytes).ok()?);
         if std::mem::replace(&mut self.seen_once, hash) != hash {
             return Some(text);
         }
         let text = lasting(text);
-        // The newest comes first, and what was there moves on.
+        // Insert at the front and shift the older entries back.
         self.hashes.rotate_right(1);
         self.texts.rotate_right(1);
         self.hashes[0] = hash;
@@ -205,11 +210,11 @@ impl Places {
     }
 }
 
-/// What readers of values need.
+/// Shared state for parsing attribute values.
 pub(crate) struct Values<'a> {
     pub(crate) interner: &'a mut Interner,
-    /// Holds the attributes of a list until its length is known: lists then take one allocation of
-    /// just their size. Lists in lists stand behind one another.
+    /// Collects a list's attributes until its length is known, so that each list takes one
+    /// exact-size allocation. Nested lists use it as a stack.
     pub(crate) scratch: &'a mut Vec<Attribute>,
 }
 
@@ -218,52 +223,53 @@ pub(crate) struct Values<'a> {
 pub struct Builder {
     pub traces: TraceSet,
     pub interner: Interner,
-    /// Attributes of lists whose length is not known yet.
+    /// Scratch stack for attribute lists of unknown length.
     scratch: Vec<Attribute>,
-    /// Resources by what they say: files repeat them for every batch, trace or span.
+    /// Resource indices by content hash; files repeat resources for every batch, trace or span.
     resources: HashMap<u64, u32, RandomState>,
     numbers: ResourceNumbers,
-    /// Scope attributes, for which the model has no place.
+    /// Number of dropped scope attributes, which the model cannot hold.
     pub(crate) lost_scope_attributes: usize,
-    /// Servers that shared the id of their client.
+    /// Number of server spans that shared their client's id.
     pub(super) shared_ids: usize,
-    /// Spans that were handed out before, by a reader that works in batches.
+    /// Number of spans emitted in earlier batches.
     pub(super) handed_out: usize,
-    /// What a reader found odd itself.
+    /// Warnings raised by the reader.
     pub(crate) noticed: Vec<Warning>,
-    /// What it left out.
+    /// Skipped data and assumptions.
     pub(crate) notices: Notices,
-    /// Durations that do not say what they count.
+    /// Durations without a unit.
     pub(crate) plain_durations: PlainDurations,
-    /// Times that may be ends.
+    /// Timestamps that may be end times.
     pub(crate) logged_times: LoggedTimes,
-    /// Starts that count from another span.
+    /// Start times relative to another span.
     pub(crate) relative_starts: RelativeStarts,
-    /// Times that count from somewhere and do not say in what.
+    /// Timestamps with an unknown origin and unit.
     pub(crate) own_clocks: OwnClocks,
-    /// The last span whose id usually stands for none, by its trace and id: people count from zero.
+    /// Trace id and span id of the last span whose id normally means "none", since some producers
+    /// count from zero.
     pub(crate) odd_root: Option<(String, String)>,
     /// Spans without a start.
     pub(crate) starts_in_turn: StartsInTurn,
-    /// Fields that may name callers.
+    /// Fields that may reference parents.
     pub(crate) named_callers: NamedCallers,
     /// Spans without an end.
     pub(crate) open_spans: OpenSpans,
-    /// How many spans were given ids, since they had none.
+    /// Number of spans that were given generated ids.
     pub(crate) made_ids: u64,
-    /// How many bytes a reader may hold back while it looks for the format of a column.
+    /// Number of bytes that a reader may buffer while it infers the format of a column.
     pub(crate) lookahead_bytes: usize,
 }
 
 impl Builder {
-    /// For the next thing that is read.
+    /// Returns the state for parsing the next item.
     #[inline]
     pub(crate) fn values(&mut self) -> Values<'_> {
         self.tidy();
         Values { interner: &mut self.interner, scratch: &mut self.scratch }
     }
 
-    /// The set, and what is needed for the next thing that is read into it.
+    /// Returns the set, and the state for parsing the next item into it.
     #[inline]
     pub(crate) fn traces_and_values(&mut self) -> (&mut TraceSet, Values<'_>) {
         self.tidy();
@@ -271,7 +277,7 @@ impl Builder {
         (&mut self.traces, values)
     }
 
-    /// Lets go of what a fault left behind.
+    /// Discards the scratch data left by a fault.
     #[inline]
     fn tidy(&mut self) {
         if !self.scratch.is_empty() {
@@ -279,7 +285,7 @@ impl Builder {
         }
     }
 
-    /// How many complete spans were read so far.
+    /// Returns the number of complete spans read so far.
     pub(crate) fn whole_spans(&self) -> usize {
         self.handed_out + self.traces.spans.len()
     }
@@ -289,7 +295,7 @@ impl Builder {
         self.noticed.extend(warnings.into_iter().filter(|warning| warning.count() > 0));
     }
 
-    /// The index of a resource with these attributes.
+    /// Returns the index of the resource with these attributes, adding it if necessary.
     pub fn resource(&mut self, attributes: Vec<Attribute>) -> u32 {
         let resources = &self.traces.resources;
         if resources.last().is_some_and(|last| last.attributes == attributes) {
@@ -303,16 +309,17 @@ impl Builder {
         index
     }
 
-    /// Takes spans that another builder has read.
+    /// Appends the spans of another builder.
     pub(super) fn append(&mut self, TraceSet { resources, mut spans }: TraceSet) {
-        let here: Vec<u32> = resources.into_iter().map(|it| self.resource(it.attributes)).collect();
+        let here: Vec<u32> =
+            resources.into_iter().map(|resource| self.resource(resource.attributes)).collect();
         for span in &mut spans {
             span.resource = here.get(span.resource as usize).copied().unwrap_or_default();
         }
         self.traces.spans.append(&mut spans);
     }
 
-    /// What was left out or taken for granted.
+    /// Returns the notices about skipped data and assumptions.
     pub(crate) fn told(&self) -> Vec<Notice> {
         self.notices.list().into_iter().chain(self.settled_units()).collect()
     }
@@ -329,7 +336,7 @@ impl Builder {
             .own_clocks
             .settled()
             .map(|Settled { unit, count }| Notice::UnitSettled { spans: count, unit: unit.name() });
-        // Where both are settled, the clock was the last word.
+        // If both inferred a unit, the one inferred from the clock wins.
         let has_own = own.is_some();
         let durations = self.plain_durations.settled().filter(move |_| !has_own);
         let settled = durations.map(|Settled { unit, count }| match unit {
@@ -339,7 +346,7 @@ impl Builder {
         settled.chain(own)
     }
 
-    /// Whether more spans may say what those that are here lack.
+    /// Returns whether more spans may supply data that the buffered ones lack.
     pub(super) fn wants_more(&self) -> bool {
         self.plain_durations.is_open()
             || self.logged_times.wants_more(self.traces.spans.len())
@@ -350,7 +357,7 @@ impl Builder {
             || self.open_spans.wants_more(self.traces.spans.len())
     }
 
-    /// Gives spans the times that only those around them tell.
+    /// Resolves the times that depend on other spans.
     pub(super) fn settle(&mut self) {
         self.relative_starts.settle(&mut self.traces.spans);
         self.named_callers.settle(&mut self.traces.spans, &mut self.notices);
@@ -366,7 +373,7 @@ impl Builder {
         self.named_callers.count_unnamed(&self.traces.spans, &mut self.notices);
     }
 
-    /// Hands out what was read and starts anew, keeping the shared texts.
+    /// Returns the current batch and starts a new one, keeping the interned strings.
     pub(crate) fn take_batch(&mut self) -> TraceSet {
         self.settle();
         self.handed_out += self.traces.spans.len();
@@ -376,13 +383,13 @@ impl Builder {
         std::mem::replace(&mut self.traces, TraceSet { resources: Vec::new(), spans })
     }
 
-    /// The same, but keeps those spans for the next batch that `stays` is true of.
+    /// Like `take_batch`, but keeps the spans that match `stays` for the next batch.
     pub(crate) fn take_batch_without(&mut self, stays: impl Fn(&Span) -> bool) -> TraceSet {
         let mut batch = self.take_batch();
         self.traces.spans.extend(batch.spans.extract_if(.., |span| stays(span)));
         self.handed_out -= self.traces.spans.len();
         self.traces.resources.clone_from(&batch.resources);
-        let numbers = self.traces.resources.iter().map(|it| self.numbers.of(it));
+        let numbers = self.traces.resources.iter().map(|resource| self.numbers.of(resource));
         self.resources.extend(numbers.zip(0..));
         batch
     }
@@ -393,7 +400,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn texts_that_come_again_are_shared() {
+    fn repeated_strings_are_shared() {
         let mut interner = Interner::default();
         let first = interner.text("store-1");
         let second = interner.text("store-1");
@@ -403,9 +410,9 @@ mod tests {
     }
 
     #[test]
-    fn texts_that_come_once_drive_nothing_out() {
+    fn unique_strings_evict_nothing() {
         let mut interner = Interner::default();
-        // So many that no more room is made afterwards.
+        // Enough strings to grow the cache to its maximum size.
         for number in 0..100_000 {
             interner.text(&format!("/api/orders/{number}"));
         }
@@ -418,7 +425,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_refused_each_time() {
+    fn invalid_utf8_is_always_rejected() {
         let mut interner = Interner::default();
         for _ in 0..3 {
             assert!(interner.value(b"\xff").is_none());
@@ -428,7 +435,7 @@ mod tests {
     }
 
     #[test]
-    fn texts_of_any_length_are_told_apart() {
+    fn strings_of_any_length_are_distinguished() {
         let mut interner = Interner::default();
         for length in 0..140 {
             let text = vec![b'a'; length];

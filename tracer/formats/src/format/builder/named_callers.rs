@@ -1,5 +1,5 @@
-//! Fields that may name a caller, under a name that no table lists or by something else than its id. One does if
-//! a span of the same trace answers to what it says.
+//! Resolves parent references that use an unknown field name, or something other than the span id.
+//! A field counts as a reference if its value matches a span of the same trace.
 
 use std::collections::HashMap;
 
@@ -10,77 +10,79 @@ use crate::format::parse::ids::foreign_span_id;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, SpanId, Value};
 
-/// While no more than so many spans are there, more are waited for.
+/// Maximum number of spans buffered while waiting for the referenced ones.
 const MAX_HELD: usize = 4_096;
 
-/// What a field may be to the span that has it.
+/// The possible relation between a field and its span.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Naming {
-    /// It was taken for the id of the caller, and may be another name of that.
+    /// Read as the parent id, but may be an alias of the parent.
     Taken,
-    /// It may name the caller.
+    /// May reference the parent.
     Caller,
-    /// It names a span that this one called.
+    /// References a child.
     Callee,
-    /// Nothing in its name says what it is; it has the looks of an id.
+    /// Looks like an id, but its key does not indicate the relation.
     Mention,
 }
 
-/// A field that may name another span.
+/// A field that may reference another span.
 pub(crate) struct Named {
-    /// The index of the span that has it.
+    /// Index of the span that has the field.
     pub(crate) span: usize,
     pub(crate) field: String,
     pub(crate) text: String,
     pub(crate) naming: Naming,
 }
 
-/// The fields of an input that may name other spans.
+/// The candidate span references of an input.
 #[derive(Default)]
 pub(crate) struct NamedCallers {
     fields: Vec<Named>,
-    /// Whether the input is of no format that says where callers stand, and has named none so far.
+    /// Whether the input's format has no known parent field, and no parent has been found so far.
     lacks_callers: Option<bool>,
 }
 
 impl NamedCallers {
-    /// Takes notice of a field.
+    /// Records a candidate reference.
     pub(crate) fn take(&mut self, named: Named) {
         self.fields.push(named);
     }
 
-    /// Takes notice that callers may stand in a field that nobody knows.
+    /// Records that parents may be in an unknown field.
     pub(crate) fn expect_callers(&mut self) {
         self.lacks_callers.get_or_insert(true);
     }
 
-    /// Counts the spans that look as if another one had called them, as long as none names a caller.
+    /// Counts the spans that look like children, as long as no span has a parent.
     pub(crate) fn count_unnamed(&mut self, spans: &[Span], notices: &mut Notices) {
         if self.lacks_callers != Some(true) {
             return;
         }
-        if spans.iter().any(|it| it.parent_span_id.is_some() || !it.links.is_empty()) {
+        if spans.iter().any(|span| span.parent_span_id.is_some() || !span.links.is_empty()) {
             (self.lacks_callers, notices.without_callers) = (Some(false), 0);
             return;
         }
-        let mut times: Vec<_> =
-            spans.iter().map(|it| (it.trace_id, it.start_ns, u64::MAX - it.end_ns)).collect();
-        times.order_by_key(|it| *it);
+        let mut times: Vec<_> = spans
+            .iter()
+            .map(|span| (span.trace_id, span.start_ns, u64::MAX - span.end_ns))
+            .collect();
+        times.order_by_key(|times| *times);
         for trace in times.chunk_by(|one, next| one.0 == next.0) {
             let mut last_end_ns = None;
-            for end_ns in trace.iter().map(|it| Some(u64::MAX - it.2)) {
+            for end_ns in trace.iter().map(|times| Some(u64::MAX - times.2)) {
                 notices.without_callers += usize::from(end_ns < last_end_ns);
                 last_end_ns = last_end_ns.max(end_ns);
             }
         }
     }
 
-    /// Whether the spans that are named may be still to come.
+    /// Returns whether referenced spans may still arrive.
     pub(crate) fn wants_more(&self, spans: usize) -> bool {
         !self.fields.is_empty() && spans < MAX_HELD
     }
 
-    /// Gives spans the callers that are there, and says by which fields.
+    /// Assigns the parents that were found, and reports the fields used.
     pub(crate) fn settle(&mut self, spans: &mut [Span], notices: &mut Notices) {
         if self.fields.is_empty() {
             return;
@@ -122,9 +124,11 @@ impl NamedCallers {
                 notices.passed_over(&field, Meaning::Caller);
             }
         }
-        // Where callers are known, such a field is about something else.
-        if spans.len() > 1 && spans.iter().all(|it| it.parent_span_id.is_none()) {
-            for field in in_vain.iter().filter(|it| it.to_ascii_lowercase().contains("parent")) {
+        // If parents are already known, such a field means something else.
+        if spans.len() > 1 && spans.iter().all(|span| span.parent_span_id.is_none()) {
+            for field in
+                in_vain.iter().filter(|field| field.to_ascii_lowercase().contains("parent"))
+            {
                 notices.passed_over(field, Meaning::Caller);
             }
         }
@@ -135,12 +139,12 @@ fn id_of(text: &str) -> SpanId {
     foreign_span_id(&bare_id(text))
 }
 
-/// The spans by their names, and by ids that they have besides; those of one name by their starts.
+/// Indexes spans by name and by secondary ids. Spans with the same name are sorted by start time.
 fn by_other_names(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
     let mut all: HashMap<Ids, Vec<usize>> = HashMap::new();
     for (at, span) in spans.iter().enumerate() {
-        let others = span.attributes.iter().filter(|it| is_other_id(&it.key));
-        let others = others.filter_map(|it| match &it.value {
+        let others = span.attributes.iter().filter(|attribute| is_other_id(&attribute.key));
+        let others = others.filter_map(|attribute| match &attribute.value {
             Value::Int(number) => Some(id_of(&number.to_string())),
             value => value.as_str().map(id_of),
         });
@@ -152,7 +156,7 @@ fn by_other_names(spans: &[Span]) -> HashMap<Ids, Vec<usize>> {
     all
 }
 
-/// Of spans with one name, the last that began before the one at `callee`.
+/// Returns the last of the same-named spans that started before the span at `callee`.
 fn begun_last(alike: &[usize], callee: usize, spans: &[Span]) -> Option<usize> {
     let before = alike.partition_point(|at| spans[*at].start_ns <= spans[callee].start_ns);
     alike[..before].iter().rev().chain(alike).copied().find(|at| *at != callee)

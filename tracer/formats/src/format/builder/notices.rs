@@ -1,88 +1,89 @@
-//! What a reader left out or took for granted, for people who wonder where something went.
+//! Notices about data that a reader skipped and assumptions that it made.
 
 use std::fmt;
 
 use super::plain_durations::Unit;
 use crate::logs::{Overlap, Unread};
 
-/// Something that a reader left out or took for granted. [`Warning`](crate::format::Warning) says what
-/// is odd about the spans that it gave.
+/// Data that a reader skipped, or an assumption that it made. Anomalies in the returned spans are a
+/// [`Warning`](crate::format::Warning) instead.
 #[non_exhaustive]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Notice {
-    /// Spans without an id, to which nothing can refer; left out.
+    /// Spans without an id, which nothing can reference; skipped.
     WithoutId(usize),
-    /// Spans that were sent again, as exporters do when an answer is lost; taken once.
+    /// Duplicate spans, as exporters send when they retry after a lost response; deduplicated.
     SentAgain(usize),
-    /// Log records and metrics beside the spans.
+    /// Log records and metrics found among the spans.
     OtherSignals(usize),
     /// Lines or documents that hold no span.
     NoSpans(usize),
-    /// Durations that have no unit; taken as nanoseconds.
+    /// Durations without a unit; read as nanoseconds.
     WithoutUnit(usize),
-    /// Durations that have no unit; taken in the one in which spans fit into their callers, or that such
-    /// numbers usually count.
+    /// Durations without a unit; read in the unit that makes spans fit into their parents, or else
+    /// in the conventional unit for such values.
     UnitSettled {
-        /// How many.
+        /// Number of affected spans.
         spans: usize,
-        /// The unit: `milliseconds`.
+        /// The inferred unit, such as `milliseconds`.
         unit: &'static str,
     },
-    /// Spans whose program left out when they began and ended; taken as zero long.
+    /// Spans without start and end times; given zero duration.
     WithoutTimes(usize),
-    /// Spans that say no start: they begin with their caller, or with the first that they called. Those
-    /// that have neither nor an end are left out.
+    /// Spans without a start time; they start with their parent or their first child. Spans with
+    /// neither, and without an end time, are skipped.
     WithoutStart(usize),
-    /// Spans that name their callers and no trace; taken as one trace.
+    /// Spans with parent ids but no trace id; treated as one trace.
     WithoutTrace(usize),
-    /// Spans or lines with letters in an encoding that is not UTF-8; those letters are lost.
+    /// Spans or lines with characters that are not valid UTF-8; those characters are lost.
     NotUtf8(usize),
-    /// Spans that say how long they took and not when; each begins when the one before it ends, or with its
-    /// caller where they do not fit into that so.
+    /// Spans with a duration but no timestamp. They are laid out sequentially, or start with their
+    /// parent if they would not fit into it that way.
     StartsInTurn(usize),
-    /// Objects with a name and times that were not read as spans, beside or around those that were.
+    /// Objects with a name and times that were not read as spans, next to or enclosing objects that
+    /// were.
     TimesLeftOut(usize),
-    /// Spans that ran while another one of their trace did, where none names a caller.
+    /// Spans that overlap another span of their trace, in an input without parent references.
     WithoutCallers(usize),
-    /// Spans that have nothing like a name; called `span`.
+    /// Spans without any name field; named `span`.
     WithoutName(usize),
-    /// Spans of no known format, whose fields were told by the words in their keys and by their values.
+    /// Spans in an unknown format, whose fields were inferred from key names and values.
     Inferred {
-        /// How many.
+        /// Number of affected spans.
         spans: usize,
-        /// Each field with what it was taken for: `duration`.
+        /// Each field with its inferred role, such as `duration`.
         fields: Vec<(String, &'static str)>,
     },
-    /// A field that no known program has, taken for what it looks like.
+    /// An unknown field whose meaning was guessed.
     FieldTaken {
-        /// How often.
+        /// Number of affected spans.
         spans: usize,
-        /// Its name.
+        /// The field name.
         field: String,
-        /// What for: `a failure`.
+        /// The guessed meaning, such as `a failure`.
         meaning: &'static str,
     },
-    /// A field that looks as if it told a caller, a call or a failure, and was not understood.
+    /// A field that seems to describe a parent, a child or a failure, but was not understood.
     FieldPassedOver {
-        /// How often.
+        /// Number of affected spans.
         spans: usize,
-        /// Its name, with its value where that is what was not understood.
+        /// The field name, with the value if it was the value that was not understood.
         field: String,
-        /// What it may tell: `a failure`.
+        /// The suspected meaning, such as `a failure`.
         meaning: &'static str,
     },
     /// A member of a ZIP archive that was skipped, or read only up to an error.
     SkippedMember {
         /// Its path in the archive.
         name: String,
-        /// What is wrong with it.
+        /// The reason why it was skipped.
         reason: String,
     },
     /// The number of skipped members beyond those that are named.
     MoreSkippedMembers(usize),
     /// Members of a ZIP archive that are neither traces nor logs; skipped.
     OtherMembers {
-        /// How many.
+        /// Number of skipped members.
         count: usize,
         /// The first few paths.
         names: Vec<String>,
@@ -102,25 +103,25 @@ pub enum Notice {
     SkippedRecords(usize),
     /// A column whose values do not show which number or date format they have.
     AmbiguousColumn {
-        /// Its name.
+        /// The column name.
         column: String,
         /// One of its values.
         example: String,
-        /// How such values were read: `with the day first`.
+        /// The interpretation that was used: `with the day first`.
         reading: &'static str,
     },
     /// Spans with a time zone that is unknown or has several meanings; read as UTC.
     UnknownZone {
-        /// How many.
+        /// Number of affected spans.
         spans: usize,
-        /// Its name.
+        /// The time zone name.
         zone: String,
     },
     /// The number of long spans of which only the start or only the end has a time zone.
     MixedZones(usize),
 }
 
-/// What a field tells.
+/// The inferred meaning of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Meaning {
     Caller,
@@ -128,13 +129,13 @@ pub(crate) enum Meaning {
     Name,
     Failure,
     Success,
-    /// What the span of a row is, among other things in it.
+    /// The field holds the span of a row that also has other data.
     Span,
-    /// That a line is the end of what an earlier one began.
+    /// The line ends a span that an earlier line started.
     End,
-    /// That the one time of a span is when it ended.
+    /// The span's only timestamp is its end time.
     TimeOfEnd,
-    /// A start that counts this.
+    /// A start time in this unit.
     Start(Unit),
 }
 
@@ -157,13 +158,13 @@ impl Meaning {
     }
 }
 
-/// Nobody reads of more fields of one kind.
+/// Maximum number of fields reported per kind of notice.
 const MAX_FIELDS: usize = 4;
 
-/// As much of the name of a field as is shown.
+/// Truncates a field name for display.
 fn shown(field: &str) -> String {
     const MAX_LETTERS: usize = 48;
-    field.chars().filter(|it| !it.is_control()).take(MAX_LETTERS).collect()
+    field.chars().filter(|character| !character.is_control()).take(MAX_LETTERS).collect()
 }
 
 /// Limit for the members of an archive that are reported one by one.
@@ -174,7 +175,7 @@ pub(crate) fn printable(path: &[u8]) -> String {
     String::from_utf8_lossy(path).chars().filter(|char| !char.is_control()).take(255).collect()
 }
 
-/// A field of which something is to be said.
+/// A field to be reported.
 #[derive(Clone, Debug)]
 struct OddField {
     name: String,
@@ -330,7 +331,7 @@ impl fmt::Display for Notice {
     }
 }
 
-/// The same under construction.
+/// Accumulates notices during a read.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Notices {
     pub(crate) without_id: usize,
@@ -357,32 +358,32 @@ pub(crate) struct Notices {
     inferred: usize,
     roles: Vec<(String, &'static str)>,
     fields: Vec<OddField>,
-    /// What the answer of an API says went wrong, which matters if it has no spans.
+    /// The error message of an API response, which is reported if the response has no spans.
     pub(crate) reply_error: Option<String>,
 }
 
 impl Notices {
-    /// Takes notice of a piece of text that is read although it may not be UTF-8.
+    /// Counts `text` if it is not valid UTF-8; it is read regardless.
     pub(crate) fn look_at(&mut self, text: &[u8]) {
         self.not_utf8 += usize::from(std::str::from_utf8(text).is_err());
     }
 
-    /// Takes notice that a field of a span was taken for what it looks like.
+    /// Records that a field's meaning was guessed.
     pub(crate) fn took(&mut self, field: &str, meaning: Meaning) {
         self.count(field, meaning, true);
     }
 
-    /// Takes notice that a field of a span may tell something, and was not understood.
+    /// Records that a field may have this meaning but was not understood.
     pub(crate) fn passed_over(&mut self, field: &str, meaning: Meaning) {
         self.count(field, meaning, false);
     }
 
-    /// Takes notice of a span of no known format, with its fields and what each was taken for.
+    /// Records a span of unknown format, with the inferred role of each field.
     pub(crate) fn inferred(&mut self, roles: impl Iterator<Item = (String, &'static str)>) {
         self.inferred += 1;
         for (field, role) in roles {
             let next = (shown(&field), role);
-            let alike = self.roles.iter().filter(|it| it.1 == role).count();
+            let alike = self.roles.iter().filter(|field| field.1 == role).count();
             if alike < MAX_FIELDS && !self.roles.contains(&next) {
                 self.roles.push(next);
             }
@@ -462,14 +463,16 @@ impl Notices {
     fn count(&mut self, field: &str, meaning: Meaning, is_taken: bool) {
         let name = shown(field);
         let is_alike = |it: &OddField| (it.meaning, it.is_taken) == (meaning, is_taken);
-        if let Some(known) = self.fields.iter_mut().find(|it| is_alike(it) && it.name == name) {
+        if let Some(known) =
+            self.fields.iter_mut().find(|field| is_alike(field) && field.name == name)
+        {
             known.count += 1;
-        } else if self.fields.iter().filter(|it| is_alike(it)).count() < MAX_FIELDS {
+        } else if self.fields.iter().filter(|field| is_alike(field)).count() < MAX_FIELDS {
             self.fields.push(OddField { name, meaning, is_taken, count: 1 });
         }
     }
 
-    /// Those that occurred.
+    /// Returns the notices that occurred.
     pub(crate) fn list(&self) -> Vec<Notice> {
         let all = [
             (self.without_id, Notice::WithoutId as fn(usize) -> Notice),

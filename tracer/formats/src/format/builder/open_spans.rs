@@ -1,29 +1,29 @@
-//! Spans that had not ended when they were written. Some programs write a span when it begins, and once
-//! more when it is over; of others the last ones are still running.
+//! Tracks spans that were unfinished when they were written. Some producers write a span at its
+//! start and again at its end; with others, the last spans are still running.
 
 use std::collections::HashMap;
 
 use raftlens_model::{Span, SpanId, TraceId};
 
-/// What tells a span.
+/// The key that identifies a span.
 pub(crate) type Ids = (TraceId, SpanId);
 
-/// While no more than so many spans are held, their ends are waited for.
+/// Maximum number of spans buffered while waiting for their ends.
 const MAX_HELD: usize = 20_000;
 
 /// The spans of an input that have not ended.
 #[derive(Default)]
 pub(crate) struct OpenSpans {
-    /// Each by its ids, as an index of the spans.
+    /// Span indices by id.
     open: HashMap<Ids, usize>,
-    /// Those that came once more, as a whole.
+    /// Spans that were superseded by a complete copy.
     replaced: Vec<usize>,
-    /// How many never ended.
+    /// Number of spans that never ended.
     pub(crate) never_ended: usize,
 }
 
 impl OpenSpans {
-    /// Takes notice that the span that will stand at `span` has no end.
+    /// Records that the span at index `span` has no end.
     pub(crate) fn take(&mut self, span: usize, ids: Ids) {
         if let Some(earlier) = self.open.insert(ids, span) {
             self.replaced.push(earlier);
@@ -35,31 +35,31 @@ impl OpenSpans {
         self.open.is_empty()
     }
 
-    /// The place of a span that has now ended.
+    /// Marks a span as ended and returns its index.
     pub(crate) fn end(&mut self, ids: Ids) -> Option<usize> {
         self.open.remove(&ids)
     }
 
-    /// Takes notice that a span that has now ended came as a whole.
+    /// Records that a complete copy supersedes the open span.
     pub(crate) fn replace(&mut self, ids: Ids) {
         self.replaced.extend(self.open.remove(&ids));
     }
 
-    /// Takes notice that the span at `span` only repeats another one.
+    /// Marks the span at index `span` as a duplicate.
     pub(crate) fn leave_out(&mut self, span: usize) {
         self.replaced.push(span);
     }
 
-    /// Whether more spans may end what is open.
+    /// Returns whether more input may end an open span.
     pub(crate) fn wants_more(&self, spans: usize) -> bool {
         !self.open.is_empty() && spans < MAX_HELD
     }
 
-    /// Lets what never ended last for as long as what it called, and removes what came twice. Indices of
-    /// other spans are not valid after that.
+    /// Extends unfinished spans to the end of their children and removes duplicates. This
+    /// invalidates span indices.
     pub(crate) fn settle(&mut self, spans: &mut Vec<Span>) {
         self.never_ended += self.open.len();
-        // Callers may be open, too.
+        // Parents may be unfinished too.
         for _ in 0..self.open.len().min(16) {
             let mut ends: HashMap<Ids, u64> = HashMap::new();
             for span in spans.iter() {

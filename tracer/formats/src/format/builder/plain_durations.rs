@@ -1,15 +1,15 @@
-//! Durations that are a number and do not say what they count. The spans around settle it: a span begins
-//! and ends while its caller runs.
+//! Infers the unit of unitless durations, from the constraint that a span starts and ends within
+//! its parent.
 //!
-//! Each is taken by what its program probably means, and held until enough spans are there. If callers
-//! would then have ended before they called, or would have lasted for a thousand times as long as
-//! anything in them, another unit is what was meant.
+//! Each duration is first read in the producer's most likely unit, and held until there are enough
+//! spans. Another unit is chosen if parents would otherwise end before their children start, or
+//! last a thousand times as long as anything in them.
 
 use std::collections::{HashMap, HashSet};
 
 use raftlens_model::{Span, SpanId, TraceId};
 
-/// What a number counts.
+/// A unit of time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Unit {
     Nanos,
@@ -19,7 +19,7 @@ pub(crate) enum Unit {
 }
 
 impl Unit {
-    /// All, the shortest first.
+    /// All units, shortest first.
     const ALL: [Unit; 4] = [Unit::Nanos, Unit::Micros, Unit::Millis, Unit::Seconds];
 
     pub(crate) fn nanoseconds(self) -> i128 {
@@ -31,7 +31,7 @@ impl Unit {
         }
     }
 
-    /// What people call it.
+    /// Returns the display name.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Unit::Seconds => "seconds",
@@ -41,62 +41,62 @@ impl Unit {
         }
     }
 
-    /// So many of it, in nanoseconds.
-    pub(crate) fn of(self, number: f64) -> u64 {
+    /// Converts `number` in this unit to nanoseconds.
+    pub(crate) fn to_ns(self, number: f64) -> u64 {
         (number * self.nanoseconds() as f64).round() as u64
     }
 }
 
-/// So many spans are held until it is settled.
+/// Maximum number of spans buffered until the unit is inferred.
 const MAX_HELD: usize = 4_096;
 
-/// A duration whose unit is not settled.
+/// A duration whose unit is not yet known.
 pub(crate) struct Plain {
     /// The index of its span.
     pub(crate) span: usize,
     pub(crate) number: f64,
-    /// The one time that is known of the span.
+    /// The span's only known timestamp.
     pub(crate) time_ns: u64,
     pub(crate) anchor: Anchor,
-    /// Whether the span tells of a call of a language model.
-    pub(crate) asks_model: bool,
+    /// Whether the span is an LLM call.
+    pub(crate) is_llm_call: bool,
 }
 
-/// What the time beside a duration is to its span.
+/// The position of a span's timestamp relative to the span.
 #[derive(Clone, Copy)]
 pub(crate) enum Anchor {
     Start,
     End,
-    /// So much before its start, in the unit of the duration.
+    /// This long before the start, in the unit of the duration.
     Earlier(f64),
 }
 
 impl Anchor {
-    /// When a span began that lasted for `number` of `unit`.
+    /// Returns the start of a span whose duration is `number` in `unit`.
     pub(crate) fn start_ns(self, time_ns: u64, number: f64, unit: Unit) -> u64 {
         match self {
             Anchor::Start => time_ns,
-            Anchor::End => time_ns.saturating_sub(unit.of(number)),
-            Anchor::Earlier(offset) => time_ns.saturating_add(unit.of(offset)),
+            Anchor::End => time_ns.saturating_sub(unit.to_ns(number)),
+            Anchor::Earlier(offset) => time_ns.saturating_add(unit.to_ns(offset)),
         }
     }
 }
 
-/// Durations beside starts of one form.
+/// Durations whose start times have the same representation.
 struct Group {
-    /// What those starts count; `None` for dates.
+    /// Unit of the start times; `None` for date strings.
     start_unit: Option<Unit>,
     held: Vec<Plain>,
     settled: Option<Unit>,
-    /// How many there were in all.
+    /// Total number of durations.
     count: usize,
 }
 
-/// The plain durations of an input.
+/// The unitless durations of an input.
 #[derive(Default)]
 pub(crate) struct PlainDurations(Vec<Group>);
 
-/// A unit that was settled, with how many durations count it.
+/// An inferred unit, with the number of durations that use it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Settled {
     pub(crate) unit: Unit,
@@ -104,9 +104,9 @@ pub(crate) struct Settled {
 }
 
 impl PlainDurations {
-    /// Takes the duration of a span that is added next; its unit, as far as that is known.
+    /// Records the duration of the next span, and returns the best current guess of its unit.
     pub(crate) fn take(&mut self, plain: Plain, start_unit: Option<Unit>) -> Unit {
-        let known = self.0.iter().position(|it| it.start_unit == start_unit);
+        let known = self.0.iter().position(|group| group.start_unit == start_unit);
         let at = known.unwrap_or_else(|| {
             self.0.push(Group { start_unit, held: Vec::new(), settled: None, count: 0 });
             self.0.len() - 1
@@ -122,69 +122,77 @@ impl PlainDurations {
         }
     }
 
-    /// Takes the times of these spans, whose indices rise, for their ends.
+    /// Treats the timestamps of these spans as end times. The indices must be ascending.
     pub(crate) fn anchor_at_ends(&mut self, spans: &[usize]) {
         let held = self.0.iter_mut().flat_map(|group| &mut group.held);
-        held.filter(|it| spans.binary_search(&it.span).is_ok())
-            .for_each(|it| it.anchor = Anchor::End);
+        held.filter(|held| spans.binary_search(&held.span).is_ok())
+            .for_each(|held| held.anchor = Anchor::End);
     }
 
-    /// Whether more spans may settle what is held.
+    /// Returns whether more spans may decide the unit.
     pub(crate) fn is_open(&self) -> bool {
-        self.0.iter().any(|it| !it.held.is_empty() && it.held.len() < MAX_HELD)
+        self.0.iter().any(|group| !group.held.is_empty() && group.held.len() < MAX_HELD)
     }
 
-    /// Gives the spans that are held their ends.
+    /// Sets the end times of the buffered spans.
     pub(crate) fn settle(&mut self, spans: &mut [Span]) {
-        // A date says nothing of a unit, so those of the same input say more that stand beside numbers.
-        let beside_numbers = self.0.iter().find(|it| it.start_unit.is_some());
-        let has_dates = self.0.iter().any(|it| it.start_unit.is_none() && it.settled.is_none());
-        let of_others = beside_numbers.filter(|_| has_dates).map(|it| it.unit(spans, None));
-        for group in self.0.iter_mut().filter(|it| !it.held.is_empty()) {
+        // A date string implies no unit, so durations with numeric starts in the same input are
+        // better evidence.
+        let beside_numbers = self.0.iter().find(|group| group.start_unit.is_some());
+        let has_dates =
+            self.0.iter().any(|group| group.start_unit.is_none() && group.settled.is_none());
+        let of_others = beside_numbers.filter(|_| has_dates).map(|group| group.unit(spans, None));
+        for group in self.0.iter_mut().filter(|group| !group.held.is_empty()) {
             let unit = group.unit(spans, of_others.filter(|_| group.start_unit.is_none()));
             group.settled = Some(unit);
             for Plain { span, number, time_ns, anchor, .. } in group.held.drain(..) {
                 if let Some(span) = spans.get_mut(span) {
-                    // A start may have been moved meanwhile.
+                    // The start may have been shifted in the meantime.
                     if !matches!(anchor, Anchor::Start) {
                         span.start_ns = anchor.start_ns(time_ns, number, unit);
                     }
-                    span.end_ns = span.start_ns.saturating_add(unit.of(number));
+                    span.end_ns = span.start_ns.saturating_add(unit.to_ns(number));
                 }
             }
         }
     }
 
-    /// What was settled.
+    /// Returns the inferred units.
     pub(crate) fn settled(&self) -> impl Iterator<Item = Settled> + '_ {
-        self.0.iter().filter_map(|it| Some(Settled { unit: it.settled?, count: it.count }))
+        self.0.iter().filter_map(|group| Some(Settled { unit: group.settled?, count: group.count }))
     }
 }
 
-/// A span with its caller, both with plain durations.
+/// A parent-child pair, both with unitless durations.
 struct Call {
-    /// From the caller's start to the span's; where ends are told, from the span's end to the caller's.
+    /// Offset from the parent's start to the child's or, for end timestamps, from the child's end
+    /// to the parent's.
     offset_ns: i128,
     caller: f64,
     span: f64,
 }
 
 impl Group {
-    /// `of_others` counts where no calls say more.
+    /// Infers the unit. `of_others` is the fallback if parent-child pairs give no evidence.
     fn unit(&self, spans: &[Span], of_others: Option<Unit>) -> Unit {
         if let Some(unit) = self.settled {
             return unit;
         }
-        let grain_ns = self.grain_ns();
-        // What begins together with its caller fits any unit.
-        let calls: Vec<Call> =
-            self.calls(spans).into_iter().filter(|it| it.offset_ns > 2 * grain_ns).collect();
+        let resolution_ns = self.resolution_ns();
+        // A child that starts together with its parent fits any unit.
+        let calls: Vec<Call> = self
+            .calls(spans)
+            .into_iter()
+            .filter(|call| call.offset_ns > 2 * resolution_ns)
+            .collect();
         let share = |is_so: &dyn Fn(&Call) -> bool| {
             calls.iter().filter(|call| is_so(call)).count() as f64 / calls.len().max(1) as f64
         };
-        let ns = |number: f64, unit: Unit| unit.of(number) as i128;
+        let ns = |number: f64, unit: Unit| unit.to_ns(number) as i128;
         let nests = |unit: Unit| {
-            share(&|it| it.offset_ns + ns(it.span, unit) <= ns(it.caller, unit) + grain_ns)
+            share(&|call| {
+                call.offset_ns + ns(call.span, unit) <= ns(call.caller, unit) + resolution_ns
+            })
         };
         let fitting = Unit::ALL.into_iter().find(|unit| nests(*unit) >= 0.8);
         let probable = self.probable_unit();
@@ -194,23 +202,24 @@ impl Group {
         if !self.is_sure() {
             return fitting;
         }
-        // Work may go on when its caller has ended, so a few calls say nothing against a number beside a
-        // number.
+        // Async work may outlive its parent, so a few pairs do not override the unit of a numeric
+        // start.
         const FEW: usize = 3;
-        let begins = share(&|it| it.offset_ns <= ns(it.caller, probable) + grain_ns);
-        let is_idle = share(&|it| it.offset_ns * 500 <= ns(it.caller, probable)) == 1.0;
+        let begins = share(&|call| call.offset_ns <= ns(call.caller, probable) + resolution_ns);
+        let is_idle = share(&|call| call.offset_ns * 500 <= ns(call.caller, probable)) == 1.0;
         match calls.len() >= FEW && (begins < 0.2 || is_idle) {
             true => fitting,
             false => probable,
         }
     }
 
-    /// `probable`, or a finer unit if spans would else last many times as long as callers whose ends are known.
+    /// Returns `probable`, or a finer unit if children would otherwise last many times as long as
+    /// parents with known ends.
     fn within_known_callers(&self, spans: &[Span], probable: Unit) -> Unit {
-        /// Work may go on when its caller has ended, but not all of it for so many times as long.
+        /// Async work may outlive its parent, but not all of it by this factor.
         const TIMES: u64 = 10;
-        // Those that are held have no ends yet.
-        let held: HashSet<usize> = self.held.iter().map(|it| it.span).collect();
+        // Buffered spans have no end times yet.
+        let held: HashSet<usize> = self.held.iter().map(|held| held.span).collect();
         let others =
             spans.iter().enumerate().filter(|(at, it)| it.duration_ns() > 0 && !held.contains(at));
         let known: HashMap<_, _> =
@@ -218,11 +227,11 @@ impl Group {
         let mut calls: HashMap<_, f64> = HashMap::new();
         for plain in &self.held {
             let Some(span) = spans.get(plain.span) else { continue };
-            let caller = span.parent_span_id.map(|it| (span.trace_id, it));
-            if let Some((caller, lasted_ns)) = caller.and_then(|it| known.get_key_value(&it)) {
+            let caller = span.parent_span_id.map(|id| (span.trace_id, id));
+            if let Some((caller, lasted_ns)) = caller.and_then(|id| known.get_key_value(&id)) {
                 let number = calls.entry((caller, *lasted_ns)).or_default();
-                // Calls may run side by side. But seconds since 1970 say so little of the unit of a duration that
-                // their sum speaks against it.
+                // Children may run concurrently. But starts in seconds since 1970 are such weak
+                // evidence for the unit that the sum of the durations may override them.
                 *number = match self.start_unit {
                     Some(Unit::Seconds) => *number + plain.number,
                     _ => number.max(plain.number),
@@ -232,40 +241,40 @@ impl Group {
         let is_too_long = |unit: &Unit| {
             let longer = calls
                 .iter()
-                .filter(|((_, caller_ns), number)| unit.of(**number) / TIMES > *caller_ns);
+                .filter(|((_, caller_ns), number)| unit.to_ns(**number) / TIMES > *caller_ns);
             2 * longer.count() > calls.len()
         };
         Unit::ALL
             .into_iter()
             .rev()
-            .find(|it| *it <= probable && !is_too_long(it))
+            .find(|unit| *unit <= probable && !is_too_long(unit))
             .unwrap_or(probable)
     }
 
     fn numbers(&self) -> impl Iterator<Item = f64> + '_ {
-        self.held.iter().map(|it| it.number)
+        self.held.iter().map(|held| held.number)
     }
 
     fn has_fractions(&self) -> bool {
-        self.numbers().any(|it| it.fract() != 0.0)
+        self.numbers().any(|number| number.fract() != 0.0)
     }
 
-    /// Whether numbers stand beside numbers of the same form.
+    /// Returns whether starts and durations are numbers of the same form.
     fn is_sure(&self) -> bool {
         self.start_unit == Some(self.probable_unit()) && !self.has_fractions()
     }
 
-    /// What such numbers mean where no span says more.
+    /// Returns the default unit, for when spans give no evidence.
     fn probable_unit(&self) -> Unit {
-        /// Below, integers beside a date are no nanoseconds: nothing that is recorded is so short.
+        /// Smaller integers next to a date are not nanoseconds: nothing that is traced is so short.
         const LEAST_NANOS: f64 = 100_000.0;
-        /// In fewer milliseconds no language model has its longest answer.
-        const LEAST_OF_MODEL: f64 = 200.0;
-        let asks_model = self.held.iter().any(|it| it.asks_model);
+        /// The longest LLM call of an input takes at least this many milliseconds.
+        const MIN_LLM_MILLIS: f64 = 200.0;
+        let is_llm_call = self.held.iter().any(|held| held.is_llm_call);
         let longest = self.numbers().fold(0.0, f64::max);
         match (self.start_unit, self.has_fractions()) {
-            // Who knows the fractions of a start would not round them off a duration.
-            (Some(Unit::Seconds), false) if self.grain_ns() < Unit::Seconds.nanoseconds() => {
+            // A producer with fractional start times would not round durations to whole seconds.
+            (Some(Unit::Seconds), false) if self.resolution_ns() < Unit::Seconds.nanoseconds() => {
                 Unit::Millis
             }
             (Some(Unit::Seconds), _) => Unit::Seconds,
@@ -273,17 +282,17 @@ impl Group {
             (Some(_), true) if longest < 1.0 => Unit::Seconds,
             (Some(unit), _) => unit,
             (None, true) if longest < 10.0 => Unit::Seconds,
-            (None, true) if asks_model && longest < LEAST_OF_MODEL => Unit::Seconds,
+            (None, true) if is_llm_call && longest < MIN_LLM_MILLIS => Unit::Seconds,
             (None, false) if longest >= LEAST_NANOS || longest == 0.0 => Unit::Nanos,
             (None, _) => Unit::Millis,
         }
     }
 
-    /// How finely the starts are told: they may be rounded by as much.
-    fn grain_ns(&self) -> i128 {
-        let starts = || self.held.iter().map(|it| it.time_ns);
+    /// Returns the resolution of the start times, which bounds their rounding error.
+    fn resolution_ns(&self) -> i128 {
+        let starts = || self.held.iter().map(|held| held.time_ns);
         let grains = [1_000_000_000, 1_000_000, 1_000];
-        let grain = grains.into_iter().find(|grain| starts().all(|it| it % grain == 0));
+        let grain = grains.into_iter().find(|grain| starts().all(|start_ns| start_ns % grain == 0));
         i128::from(grain.unwrap_or(1))
     }
 
@@ -292,7 +301,7 @@ impl Group {
         let known: HashMap<(TraceId, SpanId), &Plain> = self
             .held
             .iter()
-            .filter_map(|it| span_of(it).map(|span| ((span.trace_id, span.span_id), it)))
+            .filter_map(|held| span_of(held).map(|span| ((span.trace_id, span.span_id), held)))
             .collect();
         let call = |plain: &Plain| {
             let span = span_of(plain)?;
@@ -317,7 +326,8 @@ mod tests {
     use super::*;
     use crate::format::builder::span_parts::new_span;
 
-    /// A caller of 250 and a span of 200 in it, 10 ms after its start, both in this unit.
+    /// Infers the unit for a parent of 250 and a child of 200 that starts 10 ms later, both in this
+    /// unit.
     fn settled(in_a_unit: f64, start_unit: Option<Unit>) -> Unit {
         let mut durations = PlainDurations::default();
         let mut spans = Vec::new();
@@ -328,19 +338,19 @@ mod tests {
             span.start_ns = 1_790_000_000_000_000_000 + at as u64 * 10_000_000;
             let (number, time_ns) = (number * in_a_unit, span.start_ns);
             durations.take(
-                Plain { span: at, number, time_ns, anchor: Anchor::Start, asks_model: false },
+                Plain { span: at, number, time_ns, anchor: Anchor::Start, is_llm_call: false },
                 start_unit,
             );
             spans.push(span);
         }
         durations.settle(&mut spans);
         let unit = durations.0[0].settled.expect("it was settled");
-        assert_eq!(spans[0].duration_ns(), unit.of(250.0 * in_a_unit));
+        assert_eq!(spans[0].duration_ns(), unit.to_ns(250.0 * in_a_unit));
         unit
     }
 
     #[test]
-    fn a_span_begins_while_its_caller_runs() {
+    fn inferred_unit_fits_children_into_parents() {
         assert_eq!(settled(1e6, None), Unit::Nanos);
         assert_eq!(settled(1e3, None), Unit::Micros);
         assert_eq!(settled(1.0, None), Unit::Millis);

@@ -1,13 +1,13 @@
-//! Starts that count from that of another span, which may stand anywhere in the input.
+//! Resolves start times that are offsets from another span, which may be anywhere in the input.
 
 use std::collections::HashMap;
 
 use raftlens_model::{Span, SpanId, TraceId};
 
-/// So many spans are held until the others are there.
+/// Maximum number of spans buffered while waiting for their reference spans.
 const MAX_HELD: usize = 4_096;
 
-/// The start of a span, which has the distance as long as it is not settled.
+/// A relative start. Until it is resolved, the span's start holds the offset.
 struct Relative {
     /// The index of the span.
     span: usize,
@@ -19,26 +19,26 @@ struct Relative {
 pub(crate) struct RelativeStarts(Vec<Relative>);
 
 impl RelativeStarts {
-    /// Takes notice that the span that will stand at `span` counts from the start of `since`.
+    /// Records that the start of the span at index `span` is relative to the start of `since`.
     pub(crate) fn take(&mut self, span: usize, since: SpanId) {
         self.0.push(Relative { span, since });
     }
 
-    /// Whether more spans may settle what is held.
+    /// Returns whether more spans may resolve the buffered ones.
     pub(crate) fn is_open(&self) -> bool {
         !self.0.is_empty() && self.0.len() < MAX_HELD
     }
 
-    /// Moves the spans to where they belong. Those whose other span is not there count from the first one of
-    /// their trace, or else of all.
+    /// Makes the starts absolute. If the reference span is missing, the first span of the trace is
+    /// used, or else the first of the input.
     pub(crate) fn settle(&mut self, spans: &mut [Span]) {
         if self.0.is_empty() {
             return;
         }
         let mut starts: HashMap<(TraceId, SpanId), u64> =
-            spans.iter().map(|it| ((it.trace_id, it.span_id), it.start_ns)).collect();
+            spans.iter().map(|span| ((span.trace_id, span.span_id), span.start_ns)).collect();
         for Relative { span, .. } in &self.0 {
-            spans.get(*span).map(|it| starts.remove(&(it.trace_id, it.span_id)));
+            spans.get(*span).map(|span| starts.remove(&(span.trace_id, span.span_id)));
         }
         let mut first: HashMap<TraceId, u64> = HashMap::new();
         for ((trace, _), start_ns) in starts.iter().filter(|(_, start_ns)| **start_ns != 0) {

@@ -1,4 +1,4 @@
-//! What a reader found: the spans, and what is odd about them.
+//! The result of a read: the spans, and warnings about them.
 
 use std::collections::{HashMap, HashSet};
 use std::fmt;
@@ -16,18 +16,18 @@ use raftlens_model::conventions::is_of_log;
 /// The outcome of reading a trace file.
 #[derive(Debug)]
 pub struct ReadReport {
-    /// Every span that was whole.
+    /// All complete spans.
     pub traces: TraceSet,
-    /// The format that was found; `None` if there was none.
+    /// The detected format, or `None` if detection failed.
     pub format: Option<Format>,
-    /// What is odd about the spans, each kind at most once.
+    /// Anomalies in the spans, at most one entry per kind.
     pub warnings: Vec<Warning>,
-    /// What stopped the reading; `None` after a whole file.
+    /// The error that stopped reading, or `None` if the whole input was read.
     pub error: Option<FormatError>,
 }
 
 impl ReadReport {
-    /// Nothing could be read at all.
+    /// Creates the report for an input from which nothing could be read.
     pub(crate) fn failed(error: FormatError) -> Self {
         ReadReport {
             traces: TraceSet::default(),
@@ -38,43 +38,45 @@ impl ReadReport {
     }
 }
 
-/// Something odd about a trace that was read, with how often it occurs. All are survivable.
+/// A non-fatal anomaly in a trace file, with its number of occurrences.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Warning {
     /// The file is well-formed and has no spans.
     NoSpans,
-    /// Spans whose parent is not in the file.
+    /// Orphan spans, whose parent is not in the file.
     WithoutParent(usize),
     /// Spans with the ids of an earlier span.
     Duplicates(usize),
     /// Spans that end before they start.
     EndBeforeStart(usize),
-    /// Spans of which the producer left out attributes, events or links.
+    /// Spans from which the producer dropped attributes, events or links.
     Incomplete(usize),
-    /// Ids that were replaced. No reader of this version gives it: ids that are not OpenTelemetry's are
-    /// kept as attributes.
+    /// Ids that were replaced. No current reader emits this: non-OpenTelemetry ids are kept as
+    /// attributes.
     MappedIds(usize),
     /// Attributes of instrumentation scopes, which are not kept.
     LostScopeAttributes(usize),
-    /// Trace events that are no part of a span: counters, samples, objects, old asynchronous ones.
+    /// Trace events that belong to no span: counters, samples, object events and legacy async
+    /// events.
     NotCarriedOver(usize),
-    /// Beginnings without an end, taken to the last time in the file or to the end of their caller.
+    /// Begin events without an end; extended to the last timestamp in the file or to the end of
+    /// their parent.
     NeverEnded(usize),
-    /// Ends without a beginning, left out.
+    /// End events without a begin event; skipped.
     NeverBegun(usize),
-    /// Trace events that stand behind a later one; put in order.
+    /// Trace events that were out of order; sorted.
     OutOfOrder(usize),
-    /// Slices of one thread that overlap without one being inside the other.
+    /// Slices of one thread that overlap without nesting.
     Overlapping(usize),
-    /// Things that happened outside every span, left out.
+    /// Instant events outside any span; skipped.
     LooseEvents(usize),
-    /// Ends of flows that lead to no span, left out.
+    /// Flow endpoints that bind to no span; skipped.
     LooseFlows(usize),
-    /// Spans or events without a start (left out, or taken from what is known) or a duration.
+    /// Spans or events without a start time (skipped or inferred) or without a duration.
     WithoutTime(usize),
-    /// Times before 1970 or after 2554, moved to there.
+    /// Timestamps before 1970 or after 2554; clamped to that range.
     OutOfRange(usize),
-    /// Server halves of Zipkin spans that shared their id with the client's, given their own.
+    /// Zipkin server spans that shared the client's span id; given a new id.
     SharedIds(usize),
 }
 
@@ -138,7 +140,7 @@ impl fmt::Display for Warning {
     }
 }
 
-/// Looks over what was read.
+/// Post-processes the spans and builds the report.
 pub(crate) fn finish(
     mut builder: Builder,
     format: Format,
@@ -147,7 +149,7 @@ pub(crate) fn finish(
     builder.settle();
     builder.notices.without_start += complete(&mut builder.traces, format == Format::ZipkinJson);
     let mut warnings = oddities(&builder.traces);
-    if warnings.iter().any(|it| matches!(it, Warning::Duplicates(_))) {
+    if warnings.iter().any(|warning| matches!(warning, Warning::Duplicates(_))) {
         builder.notices.sent_again += take_once(&mut builder.traces);
         builder.shared_ids += part_shared_ids(&mut builder.traces);
         warnings = oddities(&builder.traces);
@@ -158,8 +160,8 @@ pub(crate) fn finish(
     (ReadReport { traces: builder.traces, format: Some(format), warnings, error }, notices)
 }
 
-/// Different spans with the same id, name and times that an equal one is looked for among: more are
-/// made up, and would take time without end.
+/// Maximum number of distinct spans with equal id, name and times that are searched for a
+/// duplicate. It bounds CPU time on crafted input.
 const MAX_ALIKE: usize = 16;
 
 /// Removes the spans of a set, merged from several inputs, that an earlier input already had. Returns
@@ -191,14 +193,14 @@ pub fn remove_copies(traces: &mut TraceSet) -> usize {
     before - spans.len()
 }
 
-/// Leaves out spans that are equal to an earlier one in everything; how many.
+/// Removes exact duplicates of earlier spans and returns their number.
 fn take_once(traces: &mut TraceSet) -> usize {
     let mut alike: HashMap<_, Vec<usize>, RandomState> = HashMap::default();
     let mut is_again = vec![false; traces.spans.len()];
     for (index, span) in traces.spans.iter().enumerate() {
         let key = (span.trace_id, span.span_id, span.start_ns, span.end_ns, &span.name);
         let earlier = alike.entry(key).or_default();
-        is_again[index] = earlier.iter().any(|it| traces.spans[*it] == *span);
+        is_again[index] = earlier.iter().any(|index| traces.spans[*index] == *span);
         if !is_again[index] && earlier.len() < MAX_ALIKE {
             earlier.push(index);
         }
@@ -209,7 +211,7 @@ fn take_once(traces: &mut TraceSet) -> usize {
     before - traces.spans.len()
 }
 
-/// What a reader noticed that its spans do not show.
+/// Returns the reader's warnings that cannot be derived from the spans.
 pub(crate) fn noticed(builder: &Builder) -> Vec<Warning> {
     let counted = [
         Warning::LostScopeAttributes(builder.lost_scope_attributes),
@@ -220,19 +222,19 @@ pub(crate) fn noticed(builder: &Builder) -> Vec<Warning> {
     counted.chain(builder.noticed.iter().copied()).collect()
 }
 
-/// What is odd about the spans of a set, each kind at most once, as [`read_partial`](crate::format::read_partial)
-/// says it of a whole input.
+/// Returns the anomalies in a set, at most one entry per kind, as
+/// [`read_partial`](crate::format::read_partial) reports them for a whole input.
 pub fn oddities(traces: &TraceSet) -> Vec<Warning> {
     if traces.spans.is_empty() {
         return vec![Warning::NoSpans];
     }
-    // 64 bits of a random hash stand for both ids of a span: a quarter of the memory, and two
-    // different ones are as good as never equal, whoever has chosen them.
+    // A randomly seeded 64-bit hash replaces both ids of a span. It takes a quarter of the memory,
+    // and collisions are negligible even for crafted ids.
     let hasher = RandomState::default();
     let mut seen = HashSet::with_capacity_and_hasher(traces.spans.len(), hasher.clone());
     let mut parents_ahead = Vec::new();
     let (mut duplicates, mut backwards, mut incomplete) = (0, 0, 0);
-    // In one pass, since a large set does not fit into any cache.
+    // Use a single pass, since a large set does not fit into any CPU cache.
     for span in &traces.spans {
         duplicates += usize::from(!seen.insert(hasher.hash_one((span.trace_id, span.span_id))));
         backwards += usize::from(span.end_ns < span.start_ns);
@@ -256,7 +258,7 @@ pub fn oddities(traces: &TraceSet) -> Vec<Warning> {
 }
 
 impl Warning {
-    /// How often it occurs.
+    /// Returns the number of occurrences.
     pub fn count(&self) -> usize {
         match self {
             Warning::NoSpans => 1,

@@ -1,8 +1,8 @@
-//! Spans, links and events of which nothing is known yet.
+//! Constructors for empty spans, links and events.
 
 use raftlens_model::{ArcStr, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId};
 
-/// A span before anything is known of it.
+/// Returns an empty span.
 pub(crate) fn new_span() -> Span {
     Span {
         trace_id: TraceId(0),
@@ -27,12 +27,12 @@ pub(crate) fn new_span() -> Span {
     }
 }
 
-/// An event before anything is known of it.
+/// Returns an empty event.
 pub(crate) fn new_event() -> SpanEvent {
     SpanEvent { time_ns: 0, name: ArcStr::default(), attributes: Vec::new(), dropped_attributes: 0 }
 }
 
-/// A link before anything is known of it.
+/// Returns an empty link.
 pub(crate) fn new_link() -> Link {
     Link {
         trace_id: TraceId(0),

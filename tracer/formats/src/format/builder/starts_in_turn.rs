@@ -1,36 +1,35 @@
-//! Spans that say how long they took and not when: the steps that a program lists in the order in which it did
-//! them.
+//! Assigns start times to spans that have only a duration, such as steps listed in execution order.
 
 use std::collections::HashMap;
 
 use super::open_spans::{Ids, OpenSpans};
 use raftlens_model::{Span, Status, TraceId};
 
-/// While no more than so many spans are there, more are waited for.
+/// Maximum number of spans buffered while waiting for their parents.
 const MAX_HELD: usize = 4_096;
 
 /// The spans of an input that have no start.
 #[derive(Default)]
 pub(crate) struct StartsInTurn {
-    /// Their indices, rising.
+    /// Span indices, ascending.
     held: Vec<usize>,
-    /// When the next trace begins of which nothing says it.
+    /// Start time for the next trace that has no timestamp.
     next_ns: u64,
 }
 
 impl StartsInTurn {
-    /// Takes notice that the span that will stand at `span` has none, or only that of its trace.
+    /// Records that the span at index `span` has no start, or only that of its trace.
     pub(crate) fn take(&mut self, span: usize) {
         self.held.push(span);
     }
 
-    /// Whether more spans may be callers of those that are held.
+    /// Returns whether parents of the buffered spans may still arrive.
     pub(crate) fn wants_more(&self, spans: usize) -> bool {
         !self.held.is_empty() && spans < MAX_HELD
     }
 
-    /// Lets each begin when the one before it ends. Those that would not fit into their caller so ran side by
-    /// side, and begin with it. How many there were.
+    /// Lays the spans out sequentially and returns their number. Siblings that would not fit into
+    /// their parent are taken as concurrent and start with it.
     pub(crate) fn settle(&mut self, spans: &mut [Span], open: &mut OpenSpans) -> usize {
         let mut held = std::mem::take(&mut self.held);
         held.retain(|at| *at < spans.len());
@@ -42,7 +41,7 @@ impl StartsInTurn {
             (0..spans.len()).filter(|at| held.binary_search(at).is_err()).collect();
         let mut known: HashMap<Ids, usize> =
             placed.iter().map(|at| (ids(&spans[*at]), *at)).collect();
-        // Summaries name spans once more, and so do lines that tell how one ended.
+        // Summaries and end records repeat spans.
         held.retain(|at| {
             let Some(whole) = known.get(&ids(&spans[*at])).copied() else { return true };
             if open.end(ids(&spans[whole])).is_some() {
@@ -63,7 +62,7 @@ impl StartsInTurn {
         let mut ends: HashMap<TraceId, u64> = HashMap::new();
         for at in held {
             let span = &mut spans[at];
-            if let Some(caller) = span.parent_span_id.and_then(|it| known.get(&(span.trace_id, it)))
+            if let Some(caller) = span.parent_span_id.and_then(|id| known.get(&(span.trace_id, id)))
             {
                 callees.entry(*caller).or_default().push(at);
                 continue;
@@ -79,7 +78,7 @@ impl StartsInTurn {
             let (mut start_ns, room_ns) = (spans[caller].start_ns, spans[caller].duration_ns());
             let sum_ns = callees.iter().map(|at| spans[*at].duration_ns());
             let sum_ns = sum_ns.fold(0, u64::saturating_add);
-            // Each may have been rounded up.
+            // Allow for each duration having been rounded up.
             let are_in_turn = room_ns == 0 || sum_ns - sum_ns / 20 <= room_ns;
             for at in callees {
                 let end_ns = begin(&mut spans[at], start_ns);
@@ -91,7 +90,7 @@ impl StartsInTurn {
     }
 }
 
-/// Moves a span; when it ends then.
+/// Moves a span to `start_ns` and returns its new end.
 fn begin(span: &mut Span, start_ns: u64) -> u64 {
     (span.start_ns, span.end_ns) = (start_ns, start_ns.saturating_add(span.duration_ns()));
     span.end_ns

@@ -1,20 +1,20 @@
-//! Reads the page that `cargo build --timings` writes, which has what it draws as JSON.
+//! Reads the HTML report of `cargo build --timings`, which embeds its data as JSON.
 
 use super::{Step, add_build};
 use crate::format::builder::Builder;
 use crate::format::builder::plain_durations::Unit;
-use crate::format::detect::Beginning;
+use crate::format::detect::InputPrefix;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::loose::Loose;
 use crate::format::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Value, find};
 
-/// What stands before the list of what was compiled.
+/// The text before the list of compilation units.
 const UNITS: &[u8] = b"const UNIT_DATA = ";
 
-/// Whether an input is that page.
-pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
-    it.text.first() == Some(&b'<') && memchr::memmem::find(it.text, UNITS).is_some()
+/// Returns whether the input is a Cargo timings report.
+pub(in crate::format) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    input.text.first() == Some(&b'<') && memchr::memmem::find(input.text, UNITS).is_some()
 }
 
 /// Reads the page as a whole.
@@ -39,14 +39,14 @@ fn step(unit: &Value) -> Option<Step> {
     let Value::Map(unit) = unit else { return None };
     let text = |key| find(unit, key).and_then(Value::as_str).unwrap_or_default();
     let time_ns = |key| match find(unit, key)? {
-        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|it| it * 1_000_000_000),
-        Value::Double(seconds) => Some(Unit::Seconds.of(*seconds)),
+        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|seconds| seconds * 1_000_000_000),
+        Value::Double(seconds) => Some(Unit::Seconds.to_ns(*seconds)),
         _ => None,
     };
     let start_ns = time_ns("start")?;
     // The target begins with a space, and is empty for a library.
     let name = format!("{} {}{}", text("name"), text("version"), text("target"));
-    let is_said = |it: &&Attribute| matches!(&*it.key, "mode" | "features" | "rmeta_time");
+    let is_said = |entry: &&Attribute| matches!(&*entry.key, "mode" | "features" | "rmeta_time");
     Some(Step {
         name: name.trim().to_owned(),
         start_ns,

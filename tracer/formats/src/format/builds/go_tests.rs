@@ -1,12 +1,12 @@
-//! Reads what `go test -json` prints: a line for each thing that happened to a test. A package is a trace, and its
-//! tests are what it called.
+//! Reads the output of `go test -json`, one test event per line. Each package is a trace, with its
+//! tests as child spans.
 
 use std::collections::HashMap;
 
 use crate::format::builder::Builder;
 use crate::format::builder::plain_durations::Unit;
 use crate::format::builder::span_parts::new_span;
-use crate::format::detect::Beginning;
+use crate::format::detect::InputPrefix;
 use crate::format::flat::times::moment;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
@@ -15,12 +15,12 @@ use crate::format::reader::{Piece, Reader};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{ArcStr, Attribute, Span, SpanId, Status, TraceId, Value, find};
 
-/// Whether an input is that.
-pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
-    it.lists == 0 && it.has("Action") && it.has_any(&["Package", "ImportPath"])
+/// Returns whether the input is `go test -json` output.
+pub(in crate::format) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    input.lists == 0 && input.has("Action") && input.has_any(&["Package", "ImportPath"])
 }
 
-/// Something that runs: a test, or a package.
+/// A running test or package.
 #[derive(Clone, Copy)]
 struct Running {
     start_ns: u64,
@@ -28,7 +28,7 @@ struct Running {
     span_id: SpanId,
 }
 
-/// Reads one line after another.
+/// Line-by-line reader for test events.
 #[derive(Default)]
 pub(in crate::format) struct GoTests {
     /// By package and test; a package has no test.
@@ -60,7 +60,7 @@ impl Reader for GoTests {
 }
 
 impl GoTests {
-    /// Takes a line; what the compiler prints in between is none of them.
+    /// Parses a line, ignoring interleaved compiler output.
     fn line(&mut self, line: &[u8], builder: &mut Builder) {
         let line = line.trim_ascii();
         if line.first() != Some(&b'{') {
@@ -75,7 +75,7 @@ impl GoTests {
         let text = |key| find(event, key).and_then(Value::as_str).unwrap_or_default();
         let (time_ns, _) = moment(find(event, "Time")?)?;
         let (package, test, action) = (text("Package"), text("Test"), text("Action"));
-        // Before Go 1.20, nothing said that a package began.
+        // Before Go 1.20, there was no start event for a package.
         let around = *self
             .running
             .entry((package.to_owned(), String::new()))
@@ -89,7 +89,7 @@ impl GoTests {
             return Some(());
         }
         let ended = self.running.remove(&key);
-        // What was skipped did nothing.
+        // A skipped test did no work.
         let ended = ended.filter(|_| action != "skip" || test.is_empty())?;
         let mut span = new_span();
         span.trace_id = ended.trace_id;
@@ -101,7 +101,7 @@ impl GoTests {
         if action == "fail" {
             span.status = Status::Error(ArcStr::default());
         }
-        // A test that waits for others is not counted while it does.
+        // A test's elapsed time excludes its wait for other tests.
         if let Some(worked_ns) = find(event, "Elapsed").and_then(seconds) {
             let key = builder.interner.text("go.test.elapsed_ms");
             let worked_ms = i64::try_from(worked_ns / 1_000_000).unwrap_or(i64::MAX);
@@ -114,15 +114,15 @@ impl GoTests {
         Some(())
     }
 
-    /// What a test runs in: the test that it is a part of, or its package.
+    /// Returns a test's parent: the enclosing test, or its package.
     fn caller(&self, package: &str, test: &str) -> Option<SpanId> {
-        let mut outer = Some(test).filter(|it| !it.is_empty())?;
+        let mut outer = Some(test).filter(|name| !name.is_empty())?;
         loop {
-            // The name of a part may have slashes of its own.
+            // A subtest's name may contain slashes.
             outer = outer.rsplit_once('/').map_or("", |(outer, _)| outer);
             let found = self.running.get(&(package.to_owned(), outer.to_owned()));
             if found.is_some() || outer.is_empty() {
-                return found.map(|it| it.span_id);
+                return found.map(|running| running.span_id);
             }
         }
     }
@@ -139,8 +139,8 @@ fn begin(package: &str, test: &str, start_ns: u64, trace_id: Option<TraceId>) ->
 
 fn seconds(value: &Value) -> Option<u64> {
     match value {
-        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|it| it * 1_000_000_000),
-        Value::Double(seconds) if *seconds >= 0.0 => Some(Unit::Seconds.of(*seconds)),
+        Value::Int(seconds) => u64::try_from(*seconds).ok().map(|seconds| seconds * 1_000_000_000),
+        Value::Double(seconds) if *seconds >= 0.0 => Some(Unit::Seconds.to_ns(*seconds)),
         _ => None,
     }
 }

@@ -1,4 +1,4 @@
-//! What build tools write down of a build: one span for the build, and one for each of its steps.
+//! Reads the timing output of build tools: a root span per build and a child span per step.
 
 pub(super) mod cargo_timings;
 pub(super) mod go_tests;
@@ -13,7 +13,7 @@ use raftlens_model::{Attribute, Span, Value};
 /// A step of a build.
 struct Step {
     name: String,
-    /// Since the build began.
+    /// Nanoseconds since the start of the build.
     start_ns: u64,
     end_ns: u64,
     attributes: Vec<Attribute>,
@@ -22,7 +22,7 @@ struct Step {
 /// Adds a build of `tool` that began at `start_ns`, and its steps.
 fn add_build(tool: &str, start_ns: u64, steps: Vec<Step>, builder: &mut Builder) {
     let (Some(begin), Some(end)) =
-        (steps.iter().map(|it| it.start_ns).min(), steps.iter().map(|it| it.end_ns).max())
+        (steps.iter().map(|span| span.start_ns).min(), steps.iter().map(|span| span.end_ns).max())
     else {
         return;
     };

@@ -1,26 +1,26 @@
-//! Reads `.ninja_log`, in which Ninja has a line for each file that it made: when the command began and ended, in
-//! milliseconds since the build did, and when the file was written. Each build appends to it.
+//! Reads `.ninja_log`, to which each build appends one line per output file: the command's start
+//! and end in milliseconds since the start of the build, and the file's mtime.
 
 use super::{Step, add_build};
 use crate::format::builder::Builder;
-use crate::format::detect::Beginning;
+use crate::format::detect::InputPrefix;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::reader::{Piece, Reader};
 
 const MILLI_NS: u64 = 1_000_000;
 
-/// Whether an input begins as that file does.
-pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
-    it.text.starts_with(b"# ninja log v")
+/// Returns whether the input has the header of a Ninja log.
+pub(in crate::format) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    input.text.starts_with(b"# ninja log v")
 }
 
-/// Reads one build after another.
+/// Reader for the builds in a Ninja log.
 #[derive(Default)]
 pub(in crate::format) struct NinjaLog {
     steps: Vec<Step>,
-    /// The command of the last step: one that makes several files has a line for each.
+    /// The last step's command. A command with several outputs has a line for each.
     command: String,
-    /// When the build began, since 1970.
+    /// Start of the build, in nanoseconds since 1970.
     begun_ns: Option<u64>,
 }
 
@@ -48,7 +48,7 @@ impl Reader for NinjaLog {
     }
 
     fn finish(&mut self, builder: &mut Builder) {
-        // Beside builds with dates, zero would stand for a start that is missing.
+        // Next to dated builds, zero would mean a missing start.
         add_build(
             "ninja",
             self.begun_ns.take().unwrap_or(1),
@@ -83,7 +83,7 @@ impl NinjaLog {
         {
             return;
         }
-        // Old versions count seconds there, or nothing.
+        // Old versions store seconds there, or nothing.
         const FIRST_NS: u64 = 1_000_000_000_000_000_000;
         if self.begun_ns.is_none() && written > FIRST_NS {
             self.begun_ns = Some(written.saturating_sub(step.end_ns));

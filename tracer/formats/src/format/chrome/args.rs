@@ -1,4 +1,4 @@
-//! The JSON of single trace events, with everything about a span in their `args`.
+//! Serializes individual trace events, with the span's details in `args`.
 
 use serde::Serialize;
 use serde::ser::{SerializeMap, Serializer};
@@ -8,7 +8,7 @@ use super::write::Times;
 use super::*;
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status};
 
-/// A trace event of any phase.
+/// A serializable trace event of any phase.
 #[derive(Serialize)]
 pub(super) struct EventJson<'a, A> {
     pub(super) ph: char,
@@ -16,7 +16,7 @@ pub(super) struct EventJson<'a, A> {
     pub(super) id: String,
     pub(super) pid: usize,
     pub(super) tid: usize,
-    /// Microseconds.
+    /// Timestamp in microseconds.
     pub(super) ts: f64,
     pub(super) name: &'a str,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,7 +52,7 @@ impl Serialize for ProcessJson<'_> {
     }
 }
 
-/// What the beginning of a span says of it.
+/// The `args` of a span's begin event.
 pub(super) struct SpanArgs<'a> {
     pub(super) times: Times,
     pub(super) position: usize,
@@ -116,7 +116,7 @@ impl Serialize for LinkJson<'_> {
     }
 }
 
-/// What an event inside a span says.
+/// The `args` of a span event.
 pub(super) struct EventArgs<'a> {
     pub(super) times: Times,
     /// The span's position in the set.
@@ -124,7 +124,7 @@ pub(super) struct EventArgs<'a> {
     /// The event's position in the span.
     pub(super) number: usize,
     pub(super) event: &'a SpanEvent,
-    /// The time in the file.
+    /// The timestamp as written to the file, in nanoseconds.
     pub(super) seen_ns: u64,
 }
 
@@ -143,7 +143,7 @@ impl Serialize for EventArgs<'_> {
     }
 }
 
-/// What one end of an arrow says: only which span it stands in.
+/// The `args` of a flow endpoint: only the index of its span.
 pub(super) struct ArrowArgs(pub(super) usize);
 
 impl Serialize for ArrowArgs {
@@ -155,7 +155,7 @@ impl Serialize for ArrowArgs {
     }
 }
 
-/// One number under one name.
+/// An object with a single numeric field.
 pub(super) struct Only(pub(super) &'static str, pub(super) usize);
 
 impl Serialize for Only {
@@ -166,7 +166,7 @@ impl Serialize for Only {
     }
 }
 
-/// A span's kind in `args`; empty when it is not stated.
+/// Returns a span kind's name in `args`; empty if unspecified.
 pub(super) fn kind_name(kind: SpanKind) -> &'static str {
     match kind {
         SpanKind::Unspecified => "",

@@ -1,8 +1,8 @@
-//! Which events need each other to become spans: those of one stretch of a track in which something is open
-//! all the time, and those of stretches that a flow connects.
+//! Groups the events that must be converted to spans together: those in an interval of a track
+//! during which some slice is always open, and those in intervals connected by a flow.
 //!
-//! It may take more for belonging together than does, which only holds them in memory for longer: so tracks
-//! and flows are known by a hash, and times are cut to 64 bits.
+//! The grouping is conservative: a false positive only keeps events in memory longer. Tracks and
+//! flows are therefore identified by a hash, and timestamps are truncated to 64 bits.
 
 use std::collections::HashMap;
 use std::hash::BuildHasher as _;
@@ -12,10 +12,10 @@ use foldhash::quality::FixedState;
 use super::event::Event;
 use raftlens_model::joined_sets::JoinedSets;
 
-/// Stretches are put together when their room is used up, which then takes so many more at least.
-const STRETCHES_MIN: usize = 4_096;
+/// Intervals are merged when their buffer is full, which then has room for at least this many more.
+const INTERVALS_MIN: usize = 4_096;
 
-/// A time in a track.
+/// A point in time on a track.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Place {
     track: u64,
@@ -23,16 +23,16 @@ struct Place {
 }
 
 #[derive(Clone, Copy)]
-struct Stretch {
+struct Interval {
     from: Place,
     to_ns: i64,
-    /// The number of its last event.
+    /// Sequence number of its last event.
     last: usize,
 }
 
-impl Stretch {
-    /// Grows by another one, if they touch; whether they do.
-    fn take_in(&mut self, other: &Stretch) -> bool {
+impl Interval {
+    /// Merges `other` into this interval if they touch, and returns whether they do.
+    fn merge_if_touching(&mut self, other: &Interval) -> bool {
         let touches = self.from.track == other.from.track
             && self.from.ns <= other.to_ns
             && other.from.ns <= self.to_ns;
@@ -44,9 +44,9 @@ impl Stretch {
     }
 }
 
-/// The beginnings and ends of a thread so far.
+/// Nesting state of a thread's begin and end events.
 struct Nesting {
-    /// How many slices are open, and since when one is.
+    /// Number of open slices, and the time since which any has been open.
     depth: usize,
     since_ns: i64,
     latest_ns: i64,
@@ -56,25 +56,25 @@ struct Nesting {
 struct InFlow {
     flow: u64,
     place: Place,
-    /// Whether it may belong to the next slice, and not to the one around it.
+    /// Whether it may bind to the next slice instead of the enclosing one.
     may_wait: bool,
 }
 
-/// What is known while events come.
+/// Grouping state while events arrive.
 #[derive(Default)]
-pub(super) struct Belonging {
-    stretches: Vec<Stretch>,
+pub(super) struct Grouping {
+    intervals: Vec<Interval>,
     threads: HashMap<u64, Nesting, FixedState>,
     flows: Vec<InFlow>,
 }
 
-/// What is known when all have come.
-pub(super) struct Belonged {
-    /// In order, and apart from each other; each with the last event of all that belongs to it.
-    stretches: Vec<Stretch>,
+/// The final grouping, after all events have arrived.
+pub(super) struct EventGroups {
+    /// Sorted, disjoint intervals, each with the last event of its group.
+    intervals: Vec<Interval>,
 }
 
-impl Belonging {
+impl Grouping {
     pub(super) fn add(&mut self, event: &Event) {
         let place = place_of(event);
         let end_ns =
@@ -85,7 +85,7 @@ impl Belonging {
             _ if event.is_async() => (i64::MIN, i64::MAX),
             _ => (place.ns, place.ns),
         };
-        self.push(Stretch { from: Place { ns: from_ns, ..place }, to_ns, last: event.order });
+        self.push(Interval { from: Place { ns: from_ns, ..place }, to_ns, last: event.order });
         let id = event.id.as_deref().unwrap_or_default();
         let of_events = matches!(event.phase, 's' | 't' | 'f').then_some((&*event.name, id));
         let of_slices = event.flow.as_deref().map(|id| ("", id));
@@ -95,12 +95,12 @@ impl Belonging {
         }
     }
 
-    /// The stretch that a beginning or an end is in, as far as it is known.
+    /// Returns the interval known so far that contains a begin or end event.
     fn nest(&mut self, Place { track, ns }: Place, is_begin: bool) -> (i64, i64) {
         let first = Nesting { depth: 0, since_ns: ns, latest_ns: ns };
         let nesting = self.threads.entry(track).or_insert(first);
         if ns < nesting.latest_ns {
-            // What is open when is known only once all are sorted.
+            // Nesting is only known once all events are sorted.
             return (i64::MIN, i64::MAX);
         }
         nesting.latest_ns = ns;
@@ -111,66 +111,67 @@ impl Belonging {
         (nesting.since_ns, ns)
     }
 
-    fn push(&mut self, mut stretch: Stretch) {
-        // Events that follow one another are mostly of one stretch.
-        while self.stretches.pop_if(|last| stretch.take_in(last)).is_some() {}
-        if self.stretches.len() == self.stretches.capacity() {
+    fn push(&mut self, mut stretch: Interval) {
+        // Consecutive events are usually in the same interval.
+        while self.intervals.pop_if(|last| stretch.merge_if_touching(last)).is_some() {}
+        if self.intervals.len() == self.intervals.capacity() {
             self.merge();
-            self.stretches.reserve_exact(STRETCHES_MIN.max(self.stretches.len() / 2));
+            self.intervals.reserve_exact(INTERVALS_MIN.max(self.intervals.len() / 2));
         }
-        self.stretches.push(stretch);
+        self.intervals.push(stretch);
     }
 
-    /// Sorts the stretches, and makes one of those that touch.
+    /// Sorts the intervals and merges those that touch.
     fn merge(&mut self) {
-        self.stretches.sort_unstable_by_key(|it| it.from);
-        self.stretches.dedup_by(|next, sum| sum.take_in(next));
+        self.intervals.sort_unstable_by_key(|interval| interval.from);
+        self.intervals.dedup_by(|next, sum| sum.merge_if_touching(next));
     }
 
-    /// No more events come.
-    pub(super) fn finish(mut self) -> Belonged {
+    /// Computes the final grouping.
+    pub(super) fn finish(mut self) -> EventGroups {
         for (track, open) in self.threads.iter().filter(|(_, it)| it.depth > 0) {
             let from = Place { track: *track, ns: open.since_ns };
-            self.stretches.push(Stretch { from, to_ns: i64::MAX, last: 0 });
+            self.intervals.push(Interval { from, to_ns: i64::MAX, last: 0 });
         }
         self.merge();
-        let mut belonged = Belonged { stretches: self.stretches };
-        let mut sets = JoinedSets::new(belonged.stretches.len());
+        let mut belonged = EventGroups { intervals: self.intervals };
+        let mut sets = JoinedSets::new(belonged.intervals.len());
         let mut first_of_flow: HashMap<u64, u32, FixedState> = HashMap::default();
-        // A stretch may have no slice, so what waits for one takes those behind it along.
-        let mut waits = vec![false; belonged.stretches.len()];
+        // An interval may have no slice, so a flow that binds to the next slice also pulls in the
+        // following intervals.
+        let mut waits = vec![false; belonged.intervals.len()];
         for InFlow { flow, place, may_wait } in self.flows {
             let at = belonged.find(place);
             sets.join(at as u32, *first_of_flow.entry(flow).or_insert(at as u32));
             waits[at] |= may_wait;
         }
-        for (at, pair) in belonged.stretches.windows(2).enumerate() {
+        for (at, pair) in belonged.intervals.windows(2).enumerate() {
             if waits[at] && pair[0].from.track == pair[1].from.track {
                 sets.join(at as u32, at as u32 + 1);
                 waits[at + 1] |= pair[1].from.ns == pair[1].to_ns;
             }
         }
-        let stretches = &mut belonged.stretches;
-        for at in 0..stretches.len() {
+        let intervals = &mut belonged.intervals;
+        for at in 0..intervals.len() {
             let first = sets.find(at as u32) as usize;
-            stretches[first].last = stretches[first].last.max(stretches[at].last);
+            intervals[first].last = intervals[first].last.max(intervals[at].last);
         }
-        for at in 0..stretches.len() {
-            stretches[at].last = stretches[sets.find(at as u32) as usize].last;
+        for at in 0..intervals.len() {
+            intervals[at].last = intervals[sets.find(at as u32) as usize].last;
         }
         belonged
     }
 }
 
-impl Belonged {
-    /// The number of the last event that an event needs.
+impl EventGroups {
+    /// Returns the sequence number of the last event that `event` depends on.
     pub(super) fn last_needed(&self, event: &Event) -> usize {
-        self.stretches.get(self.find(place_of(event))).map_or(0, |it| it.last)
+        self.intervals.get(self.find(place_of(event))).map_or(0, |interval| interval.last)
     }
 
-    /// The stretch of a place at which an event was.
+    /// Returns the interval that contains an event's position.
     fn find(&self, place: Place) -> usize {
-        self.stretches.partition_point(|it| it.from <= place).saturating_sub(1)
+        self.intervals.partition_point(|interval| interval.from <= place).saturating_sub(1)
     }
 }
 

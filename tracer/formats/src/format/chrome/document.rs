@@ -1,4 +1,5 @@
-//! The events of one document, which become slices and spans when all of them are there, or all of some.
+//! Buffers the events of one document, and converts them to slices and spans once the document, or
+//! an independent part of it, is complete.
 
 use std::collections::HashMap;
 
@@ -15,23 +16,23 @@ use super::value::{label, value};
 use super::{ANCHOR, RESOURCE};
 use crate::format::Warning;
 use crate::format::builder::{Builder, Values};
-use crate::format::giving_back::give_back;
-use crate::format::input::free_memory::lacks_room;
+use crate::format::giving_back::shrink_drained;
+use crate::format::input::free_memory::low_memory_mb;
 use crate::format::parse::fault::{Fault, FaultKind, Parsed};
 use crate::format::parse::json::Cursor;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Value, find};
 
-/// After so many of our own events, what is complete is handed out.
+/// Number of our own events after which complete tracks are emitted.
 pub(super) const PART_EVENTS: usize = 1024;
-/// That is every track without an event among the last part of so many.
+/// A track counts as complete if it has no event in the last 1/N of the events.
 const LAST_PART: usize = 4;
-/// After so many events it is looked whether there is room for their spans.
-pub(super) const EVENTS_BETWEEN_LOOKS: usize = 1 << 16;
-/// More events of others are packed.
+/// Number of events between checks for available memory.
+pub(super) const EVENTS_PER_MEMORY_CHECK: usize = 1 << 16;
+/// Number of third-party events above which they are stored in the compact encoding.
 const UNPACKED_MAX: usize = 1 << 16;
 
-/// What is known of a process besides its events.
+/// Process metadata.
 #[derive(Default)]
 pub(super) struct Process {
     pub(super) name: Option<ArcStr>,
@@ -43,35 +44,35 @@ pub(super) struct Process {
 #[derive(Default)]
 pub(super) struct Document {
     pub(super) events: usize,
-    /// Whether it ended as it should.
+    /// Whether the document ended properly.
     pub(super) is_whole: bool,
-    /// Whether it said when its time zero was before its events, as we write it.
+    /// Whether the time origin preceded the events, as in our own files.
     pub(super) is_own: bool,
-    /// When its time zero was, in nanoseconds since the Unix epoch.
+    /// The time origin, in nanoseconds since the Unix epoch.
     anchor_ns: u64,
     first_ns: i128,
     last_ns: i128,
     pub(super) processes: HashMap<ArcStr, Process, RandomState>,
-    /// The index of each one's resource in the set, once it is needed.
+    /// Resource index of each process, assigned on first use.
     pub(super) resources: HashMap<ArcStr, u32, RandomState>,
     pub(super) thread_names: HashMap<(ArcStr, ArcStr), ArcStr, RandomState>,
     threads: ByTrack,
     operations: ByTrack,
-    /// In their place, once there are many.
+    /// The compactly encoded events, used instead once there are many.
     pub(super) packed: Option<Packed>,
-    /// How many of their events were not complete when others were handed out.
+    /// Number of events that were incomplete at the last flush.
     left: usize,
-    /// Whether threads have complete slices, and ends of others.
+    /// Whether threads have complete slices, and whether they have end events.
     has_complete: bool,
     has_ends: bool,
     not_carried: usize,
     without_time: usize,
     pub(super) out_of_range: usize,
-    /// How often each of [`Found::WARNINGS`] occurred.
+    /// Count for each of [`Found::WARNINGS`].
     odd: [usize; Found::WARNINGS.len()],
 }
 
-/// Makes spans of a document.
+/// Converts a document to spans.
 pub(super) struct Reading<'a> {
     pub(super) builder: &'a mut Builder,
     pub(super) document: &'a mut Document,
@@ -97,7 +98,7 @@ impl Document {
         Ok(())
     }
 
-    /// Takes the moment from which PyTorch counts.
+    /// Parses PyTorch's base timestamp.
     pub(super) fn take_base(&mut self, cursor: &mut Cursor<'_>) -> Parsed<()> {
         cursor.peek()?;
         let start = cursor.at;
@@ -107,7 +108,7 @@ impl Document {
         Ok(())
     }
 
-    /// Takes the next event, which ends `at` a byte.
+    /// Adds the next event, which ends at byte offset `at`.
     pub(super) fn add(&mut self, mut event: Box<Event>, at: usize, may_pack: bool) -> Parsed<()> {
         event.order = self.events;
         self.events += 1;
@@ -115,37 +116,37 @@ impl Document {
         if may_pack && !self.is_own && self.held_events() > UNPACKED_MAX {
             self.pack();
         }
-        if self.events.is_multiple_of(EVENTS_BETWEEN_LOOKS) {
-            // Packed ones need room as well, though less, for those that come.
+        if self.events.is_multiple_of(EVENTS_PER_MEMORY_CHECK) {
+            // Encoded events need less memory, but incoming ones still need some.
             let events = if self.packed.is_some() { 2 * UNPACKED_MAX } else { self.held_events() };
-            // Making spans of what is held would need that room as well.
-            need_room(events, at).inspect_err(|_| *self = Document::default())?;
+            // Drop the buffered events, since converting them would need the same memory.
+            check_memory(events, at).inspect_err(|_| *self = Document::default())?;
         }
         Ok(())
     }
 
-    /// From now on events are held packed.
+    /// Switches to the compact encoding.
     fn pack(&mut self) {
         let all = [&mut self.threads, &mut self.operations].map(std::mem::take);
         let mut events: Vec<Box<Event>> = all.into_iter().flat_map(ByTrack::into_events).collect();
-        events.order_by_key(|it| it.order);
+        events.order_by_key(|event| event.order);
         let packed = self.packed.insert(Packed::default());
-        events.into_iter().for_each(|it| packed.push(it));
+        events.into_iter().for_each(|event| packed.push(event));
     }
 
     fn take(&mut self, mut event: Box<Event>) {
-        // Chrome's older names for asynchronous work, of which a step has no name of its own.
+        // Chrome's legacy async phases, in which a step has no name of its own.
         event.phase = match event.phase {
             'S' => 'b',
             'T' | 'p' => 'n',
             'F' => 'e',
             phase => phase,
         };
-        // Operations that are named by their own number are of one kind, which their category names.
+        // Operations that are named after their own id are of one kind, given by their category.
         if !self.is_own
             && event.id.as_ref() == Some(&event.name)
             && !event.category.is_empty()
-            && event.name.bytes().all(|it| it.is_ascii_digit())
+            && event.name.bytes().all(|byte| byte.is_ascii_digit())
         {
             event.name = event.category.clone();
         }
@@ -200,15 +201,15 @@ impl Document {
         }
     }
 
-    /// How many events wait for the end.
+    /// Returns the number of buffered events.
     fn held_events(&self) -> usize {
         self.operations.events() + self.threads.events()
     }
 
-    /// Makes spans of the operations of which nothing came for a while, if all in them has ended.
+    /// Converts the operations that have no recent events and no open slices.
     pub(super) fn finish_complete(&mut self, builder: &mut Builder) {
         let part = self.operations.events();
-        // What is not complete is looked at again only when as much has come.
+        // Rescan incomplete events only after as many new ones have arrived, to amortize the cost.
         if part < PART_EVENTS.max(2 * self.left) {
             return;
         }
@@ -217,7 +218,7 @@ impl Document {
         self.make_spans(&mut complete, &mut ByTrack::default(), true, builder);
     }
 
-    /// Puts the slices together and makes spans of them, of all that ended.
+    /// Assembles the slices and converts all finished ones to spans.
     pub(super) fn finish(mut self, builder: &mut Builder) {
         let mut operations = std::mem::take(&mut self.operations);
         let mut threads = std::mem::take(&mut self.threads);
@@ -231,7 +232,7 @@ impl Document {
         ]);
     }
 
-    /// Makes spans of events that need no others.
+    /// Converts a self-contained group of events to spans.
     pub(super) fn make_spans(
         &mut self,
         operations: &mut ByTrack,
@@ -251,15 +252,15 @@ impl Document {
         let mut spans = Spans::default();
         let mut ids = Ids::default();
         let mut reading = Reading { builder, document: self };
-        // What is around each slice that is left out; callers stand before what they called.
+        // The enclosing slice of each skipped slice. Parents precede their children.
         let mut around: HashMap<usize, Option<usize>> = HashMap::new();
         for index in 0.. {
             let Some(mut slice) = slices.pop() else { break };
-            give_back(&mut slices);
+            shrink_drained(&mut slices);
             if let Some(outer) = slice.parent.and_then(|parent| around.get(&parent)) {
                 slice.parent = *outer;
             }
-            if slice.begin.own.is_none() && not_work::is_it(&slice.begin) {
+            if slice.begin.own.is_none() && not_work::is_ignored(&slice.begin) {
                 around.insert(index, slice.parent);
                 slice.end_ns = None;
             }
@@ -279,9 +280,9 @@ impl Document {
         document.resources.clear();
     }
 
-    /// A time of the document in nanoseconds since the Unix epoch, and whether it had to be moved
-    /// to fit. Where the document has times before zero, as Bazel's have, all move by as much:
-    /// durations and distances stay.
+    /// Converts a document time to nanoseconds since the Unix epoch, and returns whether it was
+    /// clamped. If the document has negative times, as Bazel's do, all times are shifted equally,
+    /// which preserves durations and offsets.
     pub(super) fn absolute(&self, relative_ns: i128) -> (u64, bool) {
         let anchor_ns = i128::from(self.anchor_ns);
         let time_ns = relative_ns + anchor_ns.max(-self.first_ns);
@@ -290,9 +291,9 @@ impl Document {
     }
 }
 
-/// Refuses `at` a byte to go on where there is no room for the spans of so many events.
-pub(super) fn need_room(events: usize, at: usize) -> Parsed<()> {
-    let Some(free_mb) = lacks_room(events) else { return Ok(()) };
+/// Fails at byte offset `at` if there is not enough memory for the spans of `events` events.
+pub(super) fn check_memory(events: usize, at: usize) -> Parsed<()> {
+    let Some(free_mb) = low_memory_mb(events) else { return Ok(()) };
     let reason = format!(
         "its trace events may come in any order, so they are in memory, and the {free_mb} MB that are free \
          do not suffice for their spans; free some, or record for a shorter time"

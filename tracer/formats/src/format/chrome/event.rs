@@ -1,4 +1,4 @@
-//! One trace event as the file has it. Numbers may be in quotes and ids may be numbers.
+//! Parses one trace event. Numbers may be quoted, and ids may be numbers.
 
 use super::value::{label, more_entries, value};
 use crate::format::builder::Values;
@@ -11,7 +11,7 @@ use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value};
 /// A trace event.
 #[derive(Debug, PartialEq)]
 pub(super) struct Event {
-    /// The phase, which says what kind of event it is; a space when there is none.
+    /// The phase, which is the event type; a space if it is missing.
     pub(super) phase: char,
     /// Its position in the file.
     pub(super) order: usize,
@@ -19,26 +19,26 @@ pub(super) struct Event {
     pub(super) category: ArcStr,
     pub(super) process: ArcStr,
     pub(super) thread: ArcStr,
-    /// Nanoseconds since the file's zero.
+    /// Nanoseconds since the file's time origin.
     pub(super) time_ns: Option<i128>,
     pub(super) duration_ns: Option<i128>,
-    /// What events of one operation or flow have in common.
+    /// The id shared by the events of one async operation or flow.
     pub(super) id: Option<ArcStr>,
-    /// Whether `id` means something within the process only.
+    /// Whether `id` is local to the process.
     pub(super) is_local: bool,
     pub(super) scope: ArcStr,
-    /// Whether the end of a flow is in the slice around it, and not in the next one.
+    /// Whether a flow end binds to the enclosing slice instead of the next one.
     pub(super) binds_around: bool,
     /// The flow that the event itself takes part in.
     pub(super) flow: Option<ArcStr>,
     pub(super) flow_in: bool,
     pub(super) flow_out: bool,
     pub(super) args: Vec<Attribute>,
-    /// The first of them, if it is a span of ours.
+    /// The leading arguments, if this is one of our own spans.
     pub(super) own: Option<Box<OwnIds>>,
 }
 
-/// What the event before said, and the next one often does.
+/// Field values of the previous event, which the next one often repeats.
 #[derive(Default)]
 pub(super) struct Last {
     category: ArcStr,
@@ -47,7 +47,7 @@ pub(super) struct Last {
     id: ArcStr,
 }
 
-/// How the arguments of our own spans begin.
+/// The ids at the start of the `args` of our own spans.
 #[derive(Debug, PartialEq)]
 pub(super) struct OwnIds {
     /// The span's position in the set from which it was written.
@@ -80,12 +80,12 @@ impl Event {
         })
     }
 
-    /// Whether it is of an asynchronous operation, and not of a thread.
+    /// Returns whether the event belongs to an async operation rather than a thread.
     pub(super) fn is_async(&self) -> bool {
         matches!(self.phase, 'b' | 'n' | 'e')
     }
 
-    /// Reads the event that comes next.
+    /// Parses the next event.
     pub(super) fn read(
         cursor: &mut Cursor<'_>,
         values: &mut Values<'_>,
@@ -132,7 +132,7 @@ impl Event {
     }
 }
 
-/// A scalar as text; the same for a number and for that number in quotes.
+/// Parses a scalar as a string, so that quoted and unquoted numbers are equal.
 fn text(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<ArcStr>> {
     if let b'0'..=b'9' = cursor.peek()? {
         let start = cursor.at;
@@ -145,7 +145,8 @@ fn text(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<ArcSt
     Ok(label(&value(cursor, values, 0)?))
 }
 
-/// The same for what is mostly as in the event before: comparing takes less than looking it up.
+/// Like `text`, for a value that usually equals that of the previous event. A comparison is cheaper
+/// than a lookup.
 #[inline]
 fn again(
     cursor: &mut Cursor<'_>,
@@ -154,7 +155,7 @@ fn again(
 ) -> Parsed<Option<ArcStr>> {
     let start = cursor.at;
     let found = match cursor.peek()? {
-        b'0'..=b'9' => Some(cursor.number()?).filter(|it| digits(it).is_some()),
+        b'0'..=b'9' => Some(cursor.number()?).filter(|text| digits(text).is_some()),
         _ => cursor.take(b"\"").and_then(|()| cursor.plain()),
     };
     if found == Some(last.as_bytes()) {
@@ -174,8 +175,8 @@ fn phase(cursor: &mut Cursor<'_>) -> Parsed<char> {
     Ok(cursor.label()?.0.chars().next().unwrap_or(' '))
 }
 
-/// Takes the ids with which the arguments of our own spans begin, letter for letter as we write them:
-/// that is faster than to look each up as an attribute. Anything else is left where it is.
+/// Fast path for the ids at the start of our own `args`, matched byte for byte instead of parsed as
+/// attributes. Consumes nothing on a mismatch.
 fn own_ids(cursor: &mut Cursor<'_>) -> Option<OwnIds> {
     let start = cursor.at;
     let ids = take_own_ids(cursor);
@@ -191,7 +192,8 @@ fn take_own_ids(cursor: &mut Cursor<'_>) -> Option<OwnIds> {
         hexadecimal(text, length)
     };
     cursor.take(b"{\"span\":")?;
-    let position = digits(cursor.number().ok()?).and_then(|it| i64::try_from(it).ok())?;
+    let position =
+        digits(cursor.number().ok()?).and_then(|position| i64::try_from(position).ok())?;
     cursor.take(b",\"trace_id\":\"")?;
     let trace_id = TraceId(id(cursor, 32)?);
     cursor.take(b",\"span_id\":\"")?;
@@ -211,7 +213,7 @@ fn args(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Vec<Attribut
     })
 }
 
-/// An id that says itself where it is known: `{"local":"0x1"}` or `{"global":"0x1"}`.
+/// Applies an id with an explicit scope: `{"local":"0x1"}` or `{"global":"0x1"}`.
 fn take_id2(event: &mut Event, value: &Value) {
     let Value::Map(entries) = value else { return };
     for entry in entries.iter() {
@@ -232,7 +234,7 @@ fn is_true(value: &Value) -> bool {
     }
 }
 
-/// Microseconds, which may have a fraction, as nanoseconds.
+/// Parses fractional microseconds to nanoseconds.
 fn time(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<i128>> {
     if let b'0'..=b'9' = cursor.peek()? {
         let start = cursor.at;
@@ -244,9 +246,10 @@ fn time(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Option<i128>
     Ok(nanoseconds(&value(cursor, values, 0)?))
 }
 
-/// Plain digits with at most three behind the point, which is what a double of so few digits gives, too.
+/// Fast path for plain digits with at most three decimals. With so few digits, parsing a double
+/// gives the same result.
 fn exact(number: &[u8]) -> Option<i128> {
-    /// Whole microseconds below it have their nanoseconds in a double.
+    /// Below this many microseconds, a double has nanosecond precision.
     const MAX_US: u64 = 1_000_000_000_000;
     let point = number.iter().position(|byte| *byte == b'.').unwrap_or(number.len());
     let us = digits(&number[..point]).filter(|us| *us < MAX_US)?;
@@ -260,9 +263,9 @@ fn exact(number: &[u8]) -> Option<i128> {
     Some(i128::from(us * 1000 + ns))
 }
 
-/// The same of a number that was read, or of one in quotes.
+/// Converts a parsed or quoted number of microseconds to nanoseconds.
 fn nanoseconds(value: &Value) -> Option<i128> {
-    /// Far beyond every time, and far from where sums of times would overflow.
+    /// Far above any timestamp, and far below the point where sums would overflow.
     const MAX: i128 = 1 << 100;
     let from_float = |us: f64| us.is_finite().then_some((us * 1000.0).round() as i128);
     let time_ns = match value {

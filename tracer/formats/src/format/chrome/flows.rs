@@ -1,4 +1,5 @@
-//! Flows, the arrows between slices, become links: from where the arrow ends to where it began.
+//! Converts flows (the arrows between slices) to span links, which point from the flow's target to
+//! its source.
 
 use std::collections::{HashMap, HashSet};
 
@@ -9,7 +10,7 @@ use crate::format::builder::span_parts::new_link;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Link, Span};
 
-/// What a slice is to a flow.
+/// The role of a slice in a flow.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Bind {
     Out,
@@ -17,7 +18,7 @@ pub(super) enum Bind {
     In,
 }
 
-/// What makes events one flow.
+/// The key that identifies a flow.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 enum FlowId {
     /// `s`, `t` and `f` events.
@@ -57,7 +58,7 @@ impl Flows {
         self.push(id, event, kind, slice);
     }
 
-    /// Adds a slice, or an instant inside it, that says itself that it is part of a flow.
+    /// Adds a slice, or an instant inside it, that carries its own flow id.
     pub(super) fn bind_self(&mut self, event: &Event, slice: usize) {
         let kind = match (event.flow_in, event.flow_out) {
             (true, true) => Bind::Step,
@@ -80,14 +81,14 @@ impl Flows {
         self.flows[index].push(Bound { time_ns, order: event.order, kind, slice });
     }
 
-    /// How many ends of flows lead nowhere.
+    /// Returns the number of unbound flow endpoints.
     pub(super) fn loose(&self) -> usize {
         let alone = self.flows.iter().filter(|flow| flow.len() == 1).count();
         alone + self.outside
     }
 
-    /// Gives every span the links of the flows that lead to it. `span_of` says which span a slice
-    /// became, if it became one.
+    /// Adds a link to each span for each incoming flow. `span_of` maps slices to their spans, if
+    /// any.
     pub(super) fn link(self, spans: &mut [Span], span_of: &[Option<usize>]) {
         if self.flows.is_empty() {
             return;

@@ -1,7 +1,6 @@
-//! Ids for slices that have none: a hash of where and when they began, so that the same file
-//! always gives the same ids.
+//! Generates deterministic ids for slices without any, by hashing their track and start time.
 //!
-//! An asynchronous operation is one trace; on a thread, each outermost slice is one.
+//! Each async operation is one trace, and so is each top-level slice of a thread.
 
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -13,12 +12,13 @@ use super::tracks::Track;
 use crate::format::parse::ids::{fnv1a_128, fnv1a_128_after};
 use raftlens_model::{SpanId, TraceId};
 
-/// Makes ids, and never the same one twice.
+/// Generator of unique, deterministic ids.
 #[derive(Default)]
 pub(super) struct Ids {
-    /// How often each id was made already.
+    /// Number of times that each id was generated.
     made: HashMap<u64, u64, RandomState>,
-    /// The track of the last slice, with the hash of its place: the next one is mostly of the same.
+    /// The last slice's track and its hash, cached because the next slice is usually on the same
+    /// track.
     of_track: Option<(usize, u128)>,
     text: String,
 }
@@ -29,9 +29,9 @@ impl Ids {
         let (_, of_track) =
             *self.of_track.insert(known.unwrap_or_else(|| (slice.track, fnv1a_128(&place(track)))));
         self.text.clear();
-        // Writing to a text does not fail.
+        // Writing to a `String` cannot fail.
         let _ = write!(self.text, "\0{}\0{}", slice.start_ns, slice.begin.name);
-        // Runs of one program begin alike: Clang's all at zero, on thread 0 of process 1.
+        // Runs of one program start alike: Clang's all start at zero, on thread 0 of process 1.
         if let Some(lasted_ns) = slice.begin.duration_ns.filter(|_| slice.parent.is_none()) {
             let _ = write!(self.text, "\0{lasted_ns}");
         }
@@ -48,7 +48,7 @@ impl Ids {
     }
 }
 
-/// The trace of a slice that nothing is around.
+/// Returns the trace id of a top-level slice.
 pub(super) fn trace(span_id: SpanId, track: &Track) -> TraceId {
     TraceId(fnv1a_128(&match track {
         Track::Async { .. } => place(track),
@@ -66,7 +66,7 @@ fn place(track: &Track) -> String {
     }
 }
 
-/// Both halves of the hash take part; zero would mean "no span".
+/// Folds both halves of the hash into an id, avoiding zero, which means "no span".
 fn folded(hash: u128) -> u64 {
     ((hash >> 64) as u64 ^ hash as u64).max(1)
 }

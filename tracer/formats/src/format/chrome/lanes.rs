@@ -1,19 +1,19 @@
-//! Spreads the spans of one trace on one node over tracks, so that each track nests.
+//! Assigns the spans of one trace on one node to tracks, so that each track is properly nested.
 //!
-//! A viewer nests what is on one track by time alone. So a span may stand inside another one on
-//! the same track only if that one called it, directly or not, and encloses it; siblings that
-//! overlap go to different tracks.
+//! Viewers nest the slices of a track by time alone. A span may therefore lie inside another one on
+//! the same track only if that is an ancestor and encloses it. Overlapping siblings go to different
+//! tracks.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 use raftlens_model::{Span, SpanId, TraceId};
 
-/// Who called whom in a set of spans, answering in constant time.
+/// The span tree of a set, with constant-time ancestor queries.
 pub(super) struct Callers {
     /// The span's parent, if it is in the set.
     parents: Vec<Option<usize>>,
-    /// When a walk from the roots enters and leaves the span.
+    /// Entry and exit times of each span in a depth-first traversal from the roots.
     visits: Vec<(usize, usize)>,
 }
 
@@ -32,7 +32,7 @@ impl Callers {
                 None => open.push((position, 0)),
             }
         }
-        // Spans that call each other in a circle are not reached: they have no callers here.
+        // Spans in a parent cycle are never reached, so they have no ancestors here.
         let mut visits = vec![(usize::MAX, 0); spans.len()];
         let mut clock = 0;
         while let Some((position, next_child)) = open.last_mut() {
@@ -55,12 +55,12 @@ impl Callers {
         Callers { parents, visits }
     }
 
-    /// The direct caller.
+    /// Returns the span's parent.
     pub(super) fn parent(&self, span: usize) -> Option<usize> {
         self.parents[span]
     }
 
-    /// Whether the walk from the roots found the span.
+    /// Returns whether the span is reachable from a root.
     pub(super) fn is_rooted(&self, span: usize) -> bool {
         self.visits[span].0 != usize::MAX
     }
@@ -71,7 +71,7 @@ impl Callers {
     }
 }
 
-/// A span with the times at which a viewer will see it.
+/// A span with the times that a viewer will display.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Seen {
     /// Its position in the set.
@@ -95,7 +95,8 @@ struct Lane {
 }
 
 impl Lane {
-    /// Closes what has ended when `next` starts. What has no length may stand at a span's end.
+    /// Closes the spans that have ended when `next` starts. A zero-length span may lie at another
+    /// span's end.
     fn close_before(&mut self, next: &Seen) {
         let is_point = next.start_ns == next.end_ns;
         while let Some(top) = self.open.last() {
@@ -115,7 +116,7 @@ impl Lane {
     }
 }
 
-/// The tracks of `spans`, each as steps in order of time.
+/// Assigns `spans` to tracks and returns the steps of each in time order.
 pub(super) fn lanes(mut spans: Vec<Seen>, callers: &Callers) -> Vec<Vec<Step>> {
     spans.sort_by_key(|seen| {
         (seen.start_ns, Reverse(seen.end_ns), callers.visits[seen.span].0, seen.span)
@@ -160,9 +161,10 @@ pub(super) fn lanes(mut spans: Vec<Seen>, callers: &Callers) -> Vec<Vec<Step>> {
         .collect()
 }
 
-/// The track of the nearest caller that has one here.
+/// Returns the track of the nearest ancestor that has one on this node.
 fn caller_lane(seen: &Seen, callers: &Callers, lane_of: &HashMap<usize, usize>) -> Option<usize> {
-    /// Callers on other nodes are few; a file that says otherwise is not worth a long walk.
+    /// Limit on the ancestors visited. Few are on other nodes, and a file with more is not worth a
+    /// long search.
     const MAX_STEPS: usize = 32;
     let mut span = seen.span;
     for _ in 0..MAX_STEPS {
@@ -206,7 +208,7 @@ mod tests {
     }
 
     #[test]
-    fn children_stand_in_their_callers_and_overlapping_siblings_do_not_share() {
+    fn children_nest_and_overlapping_siblings_get_separate_tracks() {
         use Step::{Begin, End};
         let tracks = spread(&[(1, 0, 0, 100), (2, 1, 10, 50), (3, 1, 20, 40), (4, 1, 60, 70)]);
         assert_eq!(
@@ -230,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn circles_and_strangers_do_no_harm() {
+    fn cycles_and_orphans_are_tolerated() {
         assert_eq!(spread(&[(1, 2, 0, 10), (2, 1, 2, 5), (3, 3, 0, 1)]).len(), 2);
     }
 }

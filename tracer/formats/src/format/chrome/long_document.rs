@@ -1,27 +1,28 @@
-//! Makes the spans of a long document of another program some at a time, when it has ended.
+//! Converts a large third-party document to spans incrementally, after it has been read.
 //!
-//! Events come in any order, so before the end nobody knows that a slice has all that is inside it. They wait
-//! [packed](super::packed) and are then gone through once more, in their order; each is held only until the
-//! last has come that [belongs](super::belonging) to it. The spans are those of the document as a whole.
+//! Events may come in any order, so no slice is known to be complete before the end of the
+//! document. Events are buffered in a [compact encoding](super::packed) and then replayed in order.
+//! Each is held only until the last event of its [group](super::belonging) arrives. The spans are
+//! the same as if the document were converted at once.
 
 use std::mem;
 
-use super::belonging::Belonged;
-use super::document::{Document, EVENTS_BETWEEN_LOOKS, PART_EVENTS, need_room};
+use super::belonging::EventGroups;
+use super::document::{Document, EVENTS_PER_MEMORY_CHECK, PART_EVENTS, check_memory};
 use super::event::Event;
 use super::packed::Packed;
 use super::tracks::ByTrack;
 use crate::format::builder::Builder;
 use crate::format::parse::fault::Parsed;
 
-/// A document that has ended.
+/// A fully read document whose spans are still to be built.
 pub(super) struct LongDocument {
     document: Document,
     packed: Packed,
-    belonged: Belonged,
-    /// Those that were unpacked and not looked at.
+    belonged: EventGroups,
+    /// Decoded events that have not been processed.
     unpacked: std::vec::IntoIter<Box<Event>>,
-    /// Each with the number of the last event that it needs.
+    /// Buffered events, each with the sequence number of the last event that it depends on.
     held: Vec<(usize, Box<Event>)>,
 }
 
@@ -31,16 +32,16 @@ impl LongDocument {
         LongDocument { document, packed, belonged, unpacked: Default::default(), held: Vec::new() }
     }
 
-    /// Makes the next spans; what is left, if anything is.
+    /// Builds the next spans and returns the remainder, if any.
     pub(super) fn make_some(mut self, builder: &mut Builder) -> Parsed<Option<Self>> {
-        // What is not complete is looked at again only when as much has come.
+        // Rescan incomplete events only after as many new ones have arrived, to amortize the cost.
         let enough = self.held.len() + PART_EVENTS.max(self.held.len());
         let mut reached = usize::MAX;
         while let Some(event) = self.next_event() {
             let order = event.order;
             self.held.push((self.belonged.last_needed(&event), event));
-            if self.held.len().is_multiple_of(EVENTS_BETWEEN_LOOKS) {
-                need_room(self.held.len(), 0)?;
+            if self.held.len().is_multiple_of(EVENTS_PER_MEMORY_CHECK) {
+                check_memory(self.held.len(), 0)?;
             }
             if self.held.len() >= enough {
                 reached = order;

@@ -1,16 +1,16 @@
-//! Chrome's trace events, which Perfetto and `chrome://tracing` open.
+//! The Chrome Trace Event Format, which Perfetto and `chrome://tracing` open.
 //!
-//! What we write: a process is a node (a resource, split by the attributes of [`NODE_KEYS`]); the
-//! spans of one trace on one node are nestable async events (`b`/`e`) whose id is the trace's,
-//! several such tracks where they would not nest; what happens inside a span is an `n`. A link is
-//! a flow between two `n` events, since the older `s`/`f` bind to slices of threads only and both
-//! viewers drop them here. Times begin near zero, because a double cannot hold nanoseconds since
-//! 1970; [`ANCHOR`] says when zero was.
+//! The writer emits one process per node (a resource, split by the attributes in [`NODE_KEYS`]).
+//! The spans of one trace on one node are nestable async events (`b`/`e`) with the trace's id, on
+//! several tracks if they do not nest. A span event is an async instant (`n`). A link is a flow
+//! between two `n` events, because the older `s`/`f` events bind only to thread slices and both
+//! viewers would drop them. Timestamps start near zero, because a double cannot hold nanoseconds
+//! since 1970; [`ANCHOR`] stores the origin.
 //!
-//! Everything that a viewer does not need stands in `args`, under the names of this file, so our
-//! own files come back whole. Files of others have no ids: [`ids`] makes them.
+//! Everything that viewers do not need is stored in `args` under the keys defined here, so our own
+//! files round-trip. Third-party files have no ids; [`ids`] generates them.
 
-// An event is moved from list to list many times, and has 200 bytes.
+// An event has 200 bytes and is moved between lists many times.
 #![allow(clippy::vec_box, clippy::boxed_local)]
 
 mod args;
@@ -37,20 +37,20 @@ mod write;
 pub(super) use read::ChromeJson;
 pub(super) use write::document as write;
 
-/// Attributes that tell the nodes of one service apart, looked for in the resource and in the span
-/// or else what called it; and what to put before their value.
+/// Attributes that distinguish the nodes of one service, each with a prefix for its value. They are
+/// looked up in the resource and in the span, or else in its ancestors.
 const NODE_KEYS: [(&str, &str); 2] = [("service.instance.id", ""), ("raft.store_id", "store ")];
 
-/// Of the file: when its time zero was, in nanoseconds since the Unix epoch, as text.
+/// File-level key: the time origin in nanoseconds since the Unix epoch, as a string.
 const ANCHOR: &str = "anchor_ns";
-/// Of a `process_name`: the attributes of the resource.
+/// Key in a `process_name` event: the resource attributes.
 const RESOURCE: &str = "resource";
 
-/// The span's position in the set; on every event, so that it finds its span.
+/// The span's index in the set. Every event has it, to identify its span.
 const SPAN: &str = "span";
 /// The event's position in the span.
 const EVENT: &str = "event";
-/// Marks an `n` that only carries an arrow.
+/// Marks an `n` event that only carries a flow.
 const FLOW: &str = "flow";
 const TRACE_ID: &str = "trace_id";
 const SPAN_ID: &str = "span_id";
@@ -67,7 +67,7 @@ const LINKS: &str = "links";
 const DROPPED_ATTRIBUTES: &str = "dropped_attributes";
 const DROPPED_EVENTS: &str = "dropped_events";
 const DROPPED_LINKS: &str = "dropped_links";
-/// Exact times as text, where the microseconds of the event do not say them.
+/// Exact times as strings, used when the event's microseconds are not precise enough.
 const START_NS: &str = "start_ns";
 const END_NS: &str = "end_ns";
 const TIME_NS: &str = "time_ns";

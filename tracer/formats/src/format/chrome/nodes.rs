@@ -1,4 +1,4 @@
-//! The processes of a file that we write: one for each node that the spans name.
+//! Maps the nodes that spans refer to onto the processes of an output file.
 
 use std::collections::HashMap;
 
@@ -7,11 +7,11 @@ use super::lanes::Callers;
 use super::value::label;
 use raftlens_model::{Attribute, TraceSet, find};
 
-/// A node: a resource, or the part of it that its spans tell apart.
+/// A node: a resource, or a part of one that span attributes distinguish.
 pub(super) struct Node {
     /// Index of the resource.
     pub(super) resource: u32,
-    /// What a viewer calls it; no two nodes of a file have the same name.
+    /// The display name, unique within a file.
     pub(super) name: String,
 }
 
@@ -34,7 +34,8 @@ pub(super) fn nodes(traces: &TraceSet, callers: &Callers) -> (Vec<Node>, Vec<usi
     (nodes, node_of)
 }
 
-/// What each span, or else the nearest of its callers in the same resource, says of its node.
+/// Returns each span's node label, inherited if necessary from the nearest ancestor in the same
+/// resource.
 fn labels(traces: &TraceSet, callers: &Callers) -> Vec<Option<String>> {
     let spans = &traces.spans;
     let mut labels: Vec<Option<Option<String>>> = vec![None; spans.len()];
@@ -73,20 +74,21 @@ fn node_label(attributes: &[Attribute]) -> Option<String> {
 
 fn name_of(traces: &TraceSet, resource: u32, of_span: Option<&str>) -> String {
     let resource = traces.resources.get(resource as usize);
-    let service = resource.and_then(|it| it.service_name()).unwrap_or("unknown-service");
-    let of_resource = resource.and_then(|it| node_label(&it.attributes));
+    let service =
+        resource.and_then(|resource| resource.service_name()).unwrap_or("unknown-service");
+    let of_resource = resource.and_then(|resource| node_label(&resource.attributes));
     let parts = [Some(service), of_resource.as_deref(), of_span];
     parts.into_iter().flatten().collect::<Vec<_>>().join(" ")
 }
 
-/// `name`, with a number behind it if it is taken.
+/// Returns `name`, with a numeric suffix if it is taken.
 fn unused(name: String, taken: &mut HashMap<String, usize>) -> String {
     let mut number = taken.get(&name).copied().unwrap_or(0);
     loop {
         number += 1;
         let candidate = if number == 1 { name.clone() } else { format!("{name} ({number})") };
         if number == 1 || !taken.contains_key(&candidate) {
-            // Where to go on for the next of this name; the candidate itself may be one, too.
+            // Reserve the candidate too, since a later node may have that name.
             taken.insert(candidate.clone(), 1);
             taken.insert(name, number);
             return candidate;

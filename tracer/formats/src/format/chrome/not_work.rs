@@ -1,14 +1,15 @@
-//! Slices that are no work: frames that a profiler draws round its own recording, sums over other slices,
-//! and states that something was in. They last as long as the recording, and would be blamed for it.
+//! Recognizes slices that do not represent work: a profiler's wrapper around its recording, totals
+//! of other slices, and states. They last as long as the recording and would otherwise be blamed
+//! for its latency.
 
 use super::event::Event;
 use raftlens_model::{Attribute, find};
 
-/// Names of states: a thread or a pool that has tasks.
+/// Names of state slices: a thread or a pool that has tasks.
 const STATES: [&str; 3] =
     ["ThreadController active", "WorkerThread active", "LayerTreeHostImpl::SetVisible"];
-/// Whether the slice that begins so is no work.
-pub(super) fn is_it(begin: &Event) -> bool {
+/// Returns whether the slice with this begin event does not represent work.
+pub(super) fn is_ignored(begin: &Event) -> bool {
     let category = &*begin.category;
     let is_async = matches!(begin.phase, 'b' | 'S');
     is_sum(&begin.name, &begin.args)
@@ -17,7 +18,7 @@ pub(super) fn is_it(begin: &Event) -> bool {
         // Chrome's scheduler has a slice for each state of a page: visible, loading, idle. Older ones have
         // them among the tasks of threads.
         || is_async && category.split(',').any(is_of_scheduler)
-        // Bazel repeats there what decided how long the build took.
+        // Bazel duplicates the build's critical path in this category.
         || category == "critical path component"
 }
 
@@ -26,12 +27,12 @@ fn is_of_scheduler(category: &str) -> bool {
     matches!(bare, "renderer.scheduler" | "toplevel") || bare.starts_with("renderer.scheduler.")
 }
 
-/// Clang and other programs of LLVM end with `Total Source` and so on.
+/// Recognizes the totals that Clang and other LLVM tools append, such as `Total Source`.
 fn is_sum(name: &str, args: &[Attribute]) -> bool {
     name.starts_with("Total ") && find(args, "count").is_some() && find(args, "avg ms").is_some()
 }
 
-/// PyTorch has `PyTorch Profiler (0)`, and the same for each kind of accelerator.
+/// Recognizes `PyTorch Profiler (0)` and its equivalent for each kind of accelerator.
 fn is_frame_of_profiler(begin: &Event) -> bool {
     let is_trace = begin.category.eq_ignore_ascii_case("trace");
     is_trace && (&*begin.process == "Spans" || begin.name.to_ascii_lowercase().contains("profiler"))

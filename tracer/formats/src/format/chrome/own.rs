@@ -1,4 +1,5 @@
-//! Takes back what our writer put into `args`: everything that a trace event has no field for.
+//! Restores the span data that our writer stores in `args` because trace events have no field for
+//! it.
 
 use super::args::kind_name;
 use super::event::Event;
@@ -10,7 +11,7 @@ use raftlens_model::{
     ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, Value,
 };
 
-/// A span that brought its ids, without name and place in time.
+/// A span restored from its `args`, still without name and times.
 pub(super) struct Own {
     pub(super) span: Span,
     /// Its position in the set from which it was written.
@@ -19,27 +20,27 @@ pub(super) struct Own {
     pub(super) end_ns: Option<u64>,
 }
 
-/// An event that says which span it belongs to.
+/// An event with an explicit reference to its span.
 pub(super) struct OwnEvent {
     /// The span's position in the set from which it was written.
     pub(super) span: i64,
     /// The event's position in the span.
     pub(super) number: i64,
-    /// In nanoseconds since the file's zero.
+    /// Nanoseconds since the file's time origin.
     pub(super) relative_ns: i128,
     pub(super) exact_ns: Option<u64>,
     pub(super) event: SpanEvent,
 }
 
-/// What an `n` event is.
+/// The meaning of an `n` event.
 pub(super) enum Point {
     Ours(OwnEvent),
-    /// One end of an arrow; the link itself stands in the span.
+    /// A flow endpoint; the link itself is stored in the span.
     Arrow,
     Foreign(Box<Event>),
 }
 
-/// The span that the arguments of `begin` describe, if they have the ids of one; what is not ours stays
+/// Restores the span in the `args` of `begin`, if they have span ids. Unknown arguments remain
 /// attributes.
 pub(super) fn span(begin: &mut Event) -> Option<Own> {
     let mut span = new_span();
@@ -111,7 +112,7 @@ fn link(value: Value) -> Option<Link> {
     Some(link)
 }
 
-/// What an `n` event is to the spans of its track.
+/// Classifies an `n` event.
 pub(super) fn event(event: Box<Event>, interner: &mut Interner) -> Point {
     let number = |key| raftlens_model::find(&event.args, key).and_then(Value::as_int);
     let Some(span) = number(SPAN) else { return Point::Foreign(event) };
@@ -151,7 +152,7 @@ fn kind(name: &str) -> SpanKind {
         .unwrap_or_default()
 }
 
-/// An id that is not zero, with all its digits.
+/// Parses a non-zero id of exactly `length` digits.
 fn hexadecimal(text: &str, length: usize) -> Option<u128> {
     digits(text, length).filter(|id| *id != 0)
 }

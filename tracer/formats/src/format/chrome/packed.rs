@@ -1,37 +1,38 @@
-//! Events that wait for the end of their document, as bytes: a tenth of the memory that they take otherwise.
+//! A compact binary encoding for events that are buffered until the end of their document. It takes
+//! a tenth of the memory.
 //!
-//! A number takes seven bits a byte. A text that events share is its number in a table, any other stands where
-//! it is used.
+//! Numbers are varints (seven bits per byte). Shared strings are indices into a string table;
+//! others are stored inline.
 
 use std::collections::{HashMap, VecDeque};
 
 use foldhash::fast::RandomState;
 
-use super::belonging::Belonging;
+use super::belonging::Grouping;
 use super::event::{Event, OwnIds};
 use raftlens_model::{ArcStr, Attribute, Value};
 
-/// Memory is taken, and given back, in blocks of so many bytes.
+/// Size in bytes of the blocks in which memory is allocated and freed.
 const BLOCK_BYTES: usize = 256 << 10;
-/// More texts are not put into the table.
+/// Maximum number of entries in the string table.
 const TEXTS_MAX: usize = 1 << 16;
 
-/// Events in the order in which they came.
+/// A FIFO queue of encoded events.
 #[derive(Default)]
 pub(super) struct Packed {
-    /// Each has whole events.
+    /// No event crosses a block boundary.
     blocks: VecDeque<Vec<u8>>,
     texts: Vec<ArcStr>,
     numbers: HashMap<ArcStr, usize, RandomState>,
-    /// Of the events that have them, which is rare.
+    /// The ids of our own spans, which few events have.
     own: VecDeque<Box<OwnIds>>,
-    pub(super) belonging: Belonging,
+    pub(super) belonging: Grouping,
 }
 
 impl Packed {
     pub(super) fn push(&mut self, mut event: Box<Event>) {
         self.belonging.add(&event);
-        let has_room = |it: &mut Vec<u8>| it.len() < BLOCK_BYTES;
+        let has_room = |byte: &mut Vec<u8>| byte.len() < BLOCK_BYTES;
         let last = if self.blocks.back_mut().is_some_and(has_room) {
             self.blocks.pop_back()
         } else {
@@ -44,7 +45,7 @@ impl Packed {
         self.own.extend(event.own.take());
     }
 
-    /// Takes the first events out; none if there are no more.
+    /// Decodes and removes the first events; returns `None` if the queue is empty.
     pub(super) fn pop_some(&mut self) -> Option<Vec<Box<Event>>> {
         let block = self.blocks.pop_front()?;
         let mut reader = Reader { bytes: &block, texts: &self.texts };
@@ -74,10 +75,10 @@ impl Writer<'_> {
         self.number(u32::from(event.phase).into());
         self.number(event.order as u128);
         self.signed(event.time_ns.unwrap_or_default());
-        event.duration_ns.into_iter().for_each(|it| self.signed(it));
+        event.duration_ns.into_iter().for_each(|duration_ns| self.signed(duration_ns));
         let texts = [&event.name, &event.category, &event.process, &event.thread, &event.scope];
-        texts.into_iter().for_each(|it| self.name(it));
-        event.id.iter().chain(&event.flow).for_each(|it| self.text(it));
+        texts.into_iter().for_each(|text| self.name(text));
+        event.id.iter().chain(&event.flow).for_each(|text| self.text(text));
         self.attributes(&event.args);
     }
 
@@ -89,12 +90,12 @@ impl Writer<'_> {
         self.bytes.push(number as u8);
     }
 
-    /// With its sign in the lowest bit.
+    /// Writes a signed varint, with the sign in the lowest bit.
     fn signed(&mut self, number: i128) {
         self.number((number << 1 ^ number >> 127) as u128);
     }
 
-    /// A text of which there are few: twice its number in the table, as long as that has room.
+    /// Writes a low-cardinality string as twice its table index, unless the table is full.
     fn name(&mut self, text: &ArcStr) {
         let number = match self.numbers.get(text) {
             Some(number) => *number,
@@ -108,12 +109,12 @@ impl Writer<'_> {
         self.number(2 * number as u128);
     }
 
-    /// Any text. Readers let those stay that come again and again.
+    /// Writes any string. Readers make frequently repeated strings permanent.
     fn text(&mut self, text: &ArcStr) {
         if ArcStr::is_static(text) { self.name(text) } else { self.letters(text) }
     }
 
-    /// One more than twice its length, and the text itself.
+    /// Writes a string inline: twice its length plus one, then its bytes.
     fn letters(&mut self, text: &str) {
         self.number(2 * text.len() as u128 + 1);
         self.bytes.extend_from_slice(text.as_bytes());
@@ -127,7 +128,7 @@ impl Writer<'_> {
         }
     }
 
-    /// A letter for its kind, and what it is.
+    /// Writes a type tag and the value.
     fn value(&mut self, value: &Value) {
         match value {
             Value::Str(text) => {
@@ -151,7 +152,7 @@ impl Writer<'_> {
             Value::Array(values) => {
                 self.bytes.push(b'a');
                 self.number(values.len() as u128);
-                values.iter().for_each(|it| self.value(it));
+                values.iter().for_each(|value| self.value(value));
             }
             Value::Map(attributes) => {
                 self.bytes.push(b'm');
@@ -161,7 +162,7 @@ impl Writer<'_> {
     }
 }
 
-/// Reads what a [`Writer`] wrote; none at the end.
+/// Decodes the output of a [`Writer`]; returns `None` at the end.
 struct Reader<'a> {
     bytes: &'a [u8],
     texts: &'a [ArcStr],
@@ -206,7 +207,7 @@ impl Reader<'_> {
     }
 
     fn signed(&mut self) -> Option<i128> {
-        self.number().map(|it| (it >> 1) as i128 ^ -((it & 1) as i128))
+        self.number().map(|number| (number >> 1) as i128 ^ -((number & 1) as i128))
     }
 
     fn text(&mut self) -> Option<ArcStr> {
@@ -244,7 +245,7 @@ impl Reader<'_> {
 }
 
 #[cfg(test)]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
     use super::*;
@@ -253,7 +254,7 @@ mod tests {
     use crate::format::parse::json::Cursor;
 
     #[test]
-    fn events_come_back_as_they_were() {
+    fn events_round_trip() {
         let own = format!(r#"{{"span":3,"trace_id":"{:032x}","span_id":"{:016x}"}}"#, 1, 2);
         let texts = [
             r#"{"ph":"X","name":"grün","cat":"c","pid":1,"tid":"t","ts":-1.5,"dur":1e25,"bind_id":7,"flow_in":true}"#,

@@ -1,8 +1,8 @@
-//! Which end belongs to which beginning, and which slice is inside which.
+//! Matches end events to begin events, and determines how slices nest.
 //!
-//! Slices of one track should nest, and then the innermost one ends first. Asynchronous work does
-//! not: two requests that run side by side under one id overlap. An end therefore belongs to the
-//! innermost open slice of its name, and a slice is inside another one only if it also ended inside it.
+//! Slices on one track should nest, so that the innermost ends first. Async work may not: two
+//! concurrent requests with one id overlap. An end event therefore closes the innermost open slice
+//! of the same name, and a slice is the child of another only if it also ends inside it.
 
 use std::collections::HashMap;
 
@@ -14,7 +14,7 @@ use raftlens_model::ArcStr;
 struct Pair {
     slice: usize,
     end: Option<usize>,
-    /// The one of the same name that was open when it began.
+    /// The slice of the same name that was open when this one began.
     outer: Option<usize>,
 }
 
@@ -22,14 +22,14 @@ struct Pair {
 #[derive(Default)]
 pub(super) struct Pairs {
     pairs: Vec<Pair>,
-    /// Those that were open when they were last looked at, outermost first; others may have ended.
+    /// Stack of open slices, outermost first. Ended ones are removed lazily.
     open: Vec<usize>,
-    /// The innermost one of each name, which may have ended.
+    /// The innermost slice of each name, which may have ended.
     last_of_name: HashMap<ArcStr, Option<usize>, RandomState>,
 }
 
 impl Pairs {
-    /// The slice number `slice` begins.
+    /// Opens the slice with index `slice`.
     pub(super) fn begin(&mut self, name: ArcStr, slice: usize) {
         let index = self.pairs.len();
         let outer = self.last_of_name.insert(name, Some(index)).flatten();
@@ -53,7 +53,7 @@ impl Pairs {
             true => self.last_open()?,
             false => {
                 let last = self.last_of_name.get_mut(name)?;
-                // Ends without a name have ended some of them.
+                // Unnamed end events may have closed some of them.
                 while let Some(index) = last.filter(|index| self.pairs[*index].end.is_some()) {
                     *last = self.pairs[index].outer;
                 }
@@ -66,11 +66,11 @@ impl Pairs {
         Some(self.pairs[index].slice)
     }
 
-    /// Gives `take` each slice with the one that it is inside of, and is empty then. What never ended lasts
-    /// to the end.
+    /// Drains the slices, calling `take` with each and its parent. Unfinished slices last to the
+    /// end.
     pub(super) fn each_parent(&mut self, mut take: impl FnMut(usize, Option<usize>)) {
-        // Of slices that began earlier, only those matter that end later than all that began after
-        // them, so that the list is always sorted and each slice leaves it once.
+        // A monotonic stack: an earlier slice only matters if it ends after all slices that began
+        // later. The stack stays sorted, and each slice is popped once.
         let mut around: Vec<&Pair> = Vec::new();
         let end = |pair: &Pair| pair.end.unwrap_or(usize::MAX);
         for pair in &self.pairs {

@@ -1,12 +1,12 @@
-//! Reads trace events: a list (whose closing bracket may be missing) or an object with
-//! `traceEvents`; several may follow one another. Some programs write an event a line, and no list.
+//! Reads trace events from an array (whose closing bracket may be missing), an object with
+//! `traceEvents`, a concatenation of these, or one event per line.
 //!
-//! Events are read one by one. They come in any order, so slices are put together after the last one
-//! of a document. Of a damaged file, what had ended before the damage is given.
+//! Events are parsed one at a time. They may come in any order, so slices are assembled at the end
+//! of each document. From a corrupt file, the slices that ended before the error are returned.
 //!
-//! Our own files are written trace by trace, and their spans say themselves who called them. So a stream
-//! hands out what is complete of a large one while the rest is read. Of a large file of others it keeps the
-//! events packed, and makes their spans afterwards, some at a time ([`long_document`](super::long_document)).
+//! Our own files are written trace by trace and have explicit parent ids, so a stream yields their
+//! complete traces while it is still reading. For a large third-party file, it buffers the events
+//! compactly and converts them incrementally afterwards ([`long_document`](super::long_document)).
 
 use std::collections::VecDeque;
 
@@ -21,7 +21,7 @@ use crate::format::parse::json::Cursor;
 use crate::format::reader::{Piece, Reader};
 use raftlens_model::threads::Threads;
 
-/// Where in a document the reader is.
+/// The reader's position in the document structure.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 enum Place {
     #[default]
@@ -30,35 +30,35 @@ enum Place {
     Object { is_first: bool },
     /// In the list of events.
     Events { is_first: bool, is_in_object: bool },
-    /// Among events that are in no list.
+    /// Among events that are not in an array.
     Lines,
 }
 
-/// Reads one event after another.
+/// Incremental reader for trace events.
 #[derive(Default)]
 pub(in crate::format) struct ChromeJson {
     place: Place,
     document: Document,
-    /// How many objects are open inside of the outermost, if documents are looked for there.
+    /// Nesting depth below the outermost object, when searching it for documents.
     depth: Option<usize>,
     ahead: Ahead<Box<Event>>,
     last: Last,
-    /// Of the outermost object.
+    /// Key classification of the outermost object.
     keys: Keys,
-    /// Documents that have ended, whose spans are still to be made; none if nobody asks for them later.
+    /// Finished documents whose conversion is deferred; `None` if deferring is not allowed.
     long: Option<VecDeque<LongDocument>>,
 }
 
 impl ChromeJson {
-    /// How far inside of an object documents are looked for.
+    /// Maximum depth at which nested documents are searched for.
     pub(in crate::format) const MAX_DEPTH: usize = 2;
 
-    /// Reads the documents in an object, such as one for each file of a build.
-    pub(in crate::format) fn of_inner_documents() -> Self {
+    /// Creates a reader for documents nested in an object, such as one per file of a build.
+    pub(in crate::format) fn for_nested_documents() -> Self {
         ChromeJson { depth: Some(0), ..ChromeJson::default() }
     }
 
-    /// Where the reader is behind the end of an object.
+    /// Returns the reader's position after an object closes.
     fn leave_object(&mut self, builder: &mut Builder) -> Place {
         let Some(depth @ 1..) = self.depth else {
             self.keys.close(builder);
@@ -71,8 +71,8 @@ impl ChromeJson {
         Place::Object { is_first: false }
     }
 
-    /// Reads events that follow one another without a list around them.
-    pub(in crate::format) fn of_lines() -> Self {
+    /// Creates a reader for events without an enclosing array.
+    pub(in crate::format) fn for_lines() -> Self {
         ChromeJson { place: Place::Lines, ..ChromeJson::default() }
     }
 }
@@ -112,7 +112,7 @@ impl Reader for ChromeJson {
         let is_whole = match self.place {
             Place::Between => text.is_empty(),
             Place::Lines => matches!(text, b"" | b"," | b"]"),
-            // Programs that are ended cannot write the bracket, nor what should follow the comma.
+            // A killed process cannot write the closing bracket, or the event after a comma.
             Place::Events { is_in_object: false, .. } => matches!(text, b"" | b","),
             Place::Events { .. } | Place::Object { .. } => false,
         };
@@ -127,15 +127,15 @@ impl Reader for ChromeJson {
         self.end_document(builder);
     }
 
-    fn allow_later(&mut self) {
+    fn allow_deferred(&mut self) {
         self.long.get_or_insert_default();
     }
 
-    fn has_later(&self) -> bool {
-        self.long.as_ref().is_some_and(|it| !it.is_empty())
+    fn has_deferred(&self) -> bool {
+        self.long.as_ref().is_some_and(|queue| !queue.is_empty())
     }
 
-    fn make_later(&mut self, builder: &mut Builder) -> Parsed<()> {
+    fn build_deferred(&mut self, builder: &mut Builder) -> Parsed<()> {
         let Some(long) = &mut self.long else { return Ok(()) };
         if let Some(first) = long.pop_front()
             && let Some(rest) = first.make_some(builder)?
@@ -151,7 +151,7 @@ impl Reader for ChromeJson {
 }
 
 impl ChromeJson {
-    /// Reads one more thing, and says where the reader is then.
+    /// Parses the next item and returns the new position.
     fn step(
         &mut self,
         cursor: &mut Cursor<'_>,
@@ -164,7 +164,7 @@ impl ChromeJson {
                 if !matches!(first, b'{' | b'[') {
                     return Err(cursor.unexpected("a list of trace events, or an object with them"));
                 }
-                // The times of each document count from a beginning of its own.
+                // Each document has its own time origin.
                 self.end_whole_document(builder);
                 self.keys = Keys::None;
                 cursor.at += 1;
@@ -192,11 +192,11 @@ impl ChromeJson {
                     b"traceEvents" => {}
                     b"baseTimeNanoseconds" => self.document.take_base(cursor)?,
                     b"otherData" => self.document.take_anchor(cursor, &mut builder.values())?,
-                    _ if self.depth.is_some_and(|it| it < Self::MAX_DEPTH)
+                    _ if self.depth.is_some_and(|depth| depth < Self::MAX_DEPTH)
                         && cursor.peek()? == b'{' =>
                     {
                         cursor.at += 1;
-                        self.depth = self.depth.map(|it| it + 1);
+                        self.depth = self.depth.map(|depth| depth + 1);
                         return Ok(Place::Object { is_first: true });
                     }
                     _ => cursor.skip()?,
@@ -221,7 +221,7 @@ impl ChromeJson {
         }
     }
 
-    /// Reads the next event; so many bytes of the input stand `before` those of the cursor.
+    /// Parses the next event. `before` is the input offset of the cursor's bytes.
     fn event(
         &mut self,
         cursor: &mut Cursor<'_>,
@@ -236,7 +236,7 @@ impl ChromeJson {
         self.document.add(event, cursor.at, self.long.is_some())
     }
 
-    /// Makes spans of the document, or leaves that for later if it is long.
+    /// Converts the document to spans, or defers that if it is large.
     fn end_document(&mut self, builder: &mut Builder) {
         let mut document = std::mem::take(&mut self.document);
         match (document.packed.take(), &mut self.long) {
@@ -245,14 +245,14 @@ impl ChromeJson {
         }
     }
 
-    /// The same for a document whose end was seen.
+    /// Like `end_document`, for a document that ended properly.
     fn end_whole_document(&mut self, builder: &mut Builder) {
         self.document.is_whole = true;
         self.end_document(builder);
     }
 }
 
-/// As [`Cursor::next_element`], with a comma before the closing bracket, which many programs write.
+/// Like [`Cursor::next_element`], but accepts a trailing comma, which many producers write.
 fn next_event(cursor: &mut Cursor<'_>, is_first: bool) -> Parsed<bool> {
     if !is_first && cursor.peek()? == b',' {
         cursor.at += 1;

@@ -1,4 +1,4 @@
-//! Beginnings and ends become slices: stretches of time with a name, one inside the other.
+//! Assembles begin and end events into slices: named, nested time intervals.
 
 use std::collections::HashSet;
 
@@ -11,7 +11,7 @@ use crate::format::Warning;
 use crate::format::builder::Interner;
 use raftlens_model::{Attribute, SpanEvent};
 
-/// A stretch of time. A caller always stands before what it called.
+/// A time interval on a track. Parents always precede their children.
 pub(super) struct Slice {
     pub(super) begin: Box<Event>,
     pub(super) track: usize,
@@ -19,25 +19,25 @@ pub(super) struct Slice {
     pub(super) start_ns: i128,
     /// `None` in a damaged file when the end was not seen.
     pub(super) end_ns: Option<i128>,
-    /// What happened inside, times in nanoseconds since the file's zero.
+    /// Events inside the slice, with times in nanoseconds since the file's time origin.
     pub(super) events: Vec<(i128, SpanEvent)>,
 }
 
-/// Everything that was found, before it becomes spans.
+/// The slices and events of a document, before conversion to spans.
 pub(super) struct Found {
     pub(super) tracks: Vec<Track>,
     pub(super) slices: Vec<Slice>,
-    /// Room for pairing beginnings with ends.
+    /// Reusable buffer for matching begin and end events.
     pub(super) pairs: Pairs,
     pub(super) flows: Flows,
-    /// Events that say themselves which span they belong to.
+    /// Events with an explicit reference to their span.
     pub(super) own_events: Vec<OwnEvent>,
     /// The last time in the file.
     pub(super) last_ns: i128,
-    /// Whether the file is whole; if not, what has no end is left out.
+    /// Whether the file is complete. If not, unfinished slices are skipped.
     pub(super) is_whole: bool,
-    /// Whether threads have no ends at all, only slices that are complete. Chrome writes a beginning then for
-    /// what was running when it saved a part of the recording, and never says when it ended.
+    /// Whether threads have only complete slices and no end events. Chrome then writes a begin
+    /// event for whatever was running when it flushed part of the recording, and never ends it.
     pub(super) lacks_ends: bool,
     pub(super) unclosed: usize,
     pub(super) unopened: usize,
@@ -65,7 +65,7 @@ impl Found {
         }
     }
 
-    /// What may be odd about slices.
+    /// The warnings that slices can cause.
     pub(super) const WARNINGS: [fn(usize) -> Warning; 6] = [
         Warning::NeverEnded,
         Warning::NeverBegun,
@@ -75,13 +75,13 @@ impl Found {
         Warning::LooseFlows,
     ];
 
-    /// How often each of them occurred.
+    /// Returns the count for each warning.
     pub(super) fn odd(&self) -> [usize; Self::WARNINGS.len()] {
         let Found { unclosed, unopened, out_of_order, overlapping, loose_events, .. } = *self;
         [unclosed, unopened, out_of_order, overlapping, loose_events, self.flows.loose()]
     }
 
-    /// Sorts by time; what happens at the same time stays in the order of the file.
+    /// Sorts events by time, keeping the file order for ties.
     pub(super) fn sort(&mut self, events: &mut [Box<Event>]) {
         let mut latest = i128::MIN;
         for event in &*events {
@@ -123,7 +123,7 @@ impl Found {
         self.slices[index].events.push((time_ns, event));
     }
 
-    /// The slices of one asynchronous operation.
+    /// Builds the slices of one async operation.
     pub(super) fn async_track(
         &mut self,
         track: Track,
@@ -158,7 +158,7 @@ impl Found {
                     Some(index) => {
                         let slice = &mut self.slices[index];
                         slice.end_ns = event.time_ns;
-                        // The end of one of ours only says which span it is of.
+                        // The end event of our own spans only has the span index.
                         if slice.begin.own.is_none() || event.args.len() > 1 {
                             add_args(&mut slice.begin.args, event.args);
                         }
@@ -177,7 +177,7 @@ impl Found {
     }
 }
 
-/// Adds what the end of a slice says to what its beginning said. What both say is as the end has it.
+/// Merges the `args` of an end event into those of its begin event. The end event wins conflicts.
 pub(super) fn add_args(args: &mut Vec<Attribute>, more: Vec<Attribute>) {
     if more.is_empty() {
         return;
@@ -191,7 +191,7 @@ pub(super) fn add_args(args: &mut Vec<Attribute>, more: Vec<Attribute>) {
     args.extend(more);
 }
 
-/// Which end of a flow an event is.
+/// Returns an event's role in its flow.
 pub(super) fn bind_kind(event: &Event) -> Option<Bind> {
     match event.phase {
         's' => Some(Bind::Out),

@@ -1,4 +1,4 @@
-//! Slices become spans: ours with what they brought, those of others with ids that are made.
+//! Converts slices to spans. Our own slices carry their ids; third-party slices get generated ones.
 
 use std::collections::HashMap;
 
@@ -25,20 +25,20 @@ const OPERATION_ID: ArcStr = arcstr::literal!("chrome.id");
 #[derive(Default)]
 pub(super) struct Spans {
     pub(super) spans: Vec<Span>,
-    /// The place of each in the set: as it was written, or as it stands in the file.
+    /// Sort key of each span: its index in the original set, or its position in the file.
     orders: Vec<i64>,
-    /// The span of each slice, if it is given.
+    /// The span of each slice, unless it was skipped.
     pub(super) span_of: Vec<Option<usize>>,
-    /// The ids of each slice, also of those that are left out.
+    /// The ids of each slice, including skipped ones.
     ids: Vec<(TraceId, SpanId)>,
-    /// Our own spans by the position that they say.
+    /// Our own spans by their original index.
     own: HashMap<i64, usize, RandomState>,
 }
 
 impl Spans {
-    /// The spans in the order in which they belong, in the memory that they have.
+    /// Sorts the spans in place and returns them.
     pub(super) fn in_order(mut self) -> Vec<Span> {
-        // Which span belongs to each place.
+        // The permutation: the span that belongs at each index.
         let mut wanted: Vec<usize> = (0..self.spans.len()).collect();
         wanted.sort_by_key(|at| self.orders[*at]);
         permute(wanted, &mut |one, other| self.spans.swap(one, other));
@@ -47,7 +47,7 @@ impl Spans {
 }
 
 impl Reading<'_> {
-    /// Makes a span of a slice, and leaves it out if it has no end.
+    /// Converts a slice to a span, or skips it if it has no end.
     pub(super) fn add(
         &mut self,
         mut slice: Slice,
@@ -98,7 +98,7 @@ impl Reading<'_> {
         spans.orders.push(order);
     }
 
-    /// Puts our own events into their spans; says how many have none.
+    /// Adds our own events to their spans, and returns the number that have no span.
     pub(super) fn place(&mut self, mut events: Vec<OwnEvent>, spans: &mut Spans) -> usize {
         events.sort_by_key(|event| (event.span, event.number));
         let mut without_span = 0;
@@ -118,7 +118,7 @@ impl Reading<'_> {
         time_ns
     }
 
-    /// Adds what says where a slice of others stood in its file.
+    /// Adds attributes that locate a third-party slice in its file.
     fn add_place(&self, attributes: &mut Vec<Attribute>, slice: &Slice, track: &Track) {
         attributes.reserve_exact(3);
         let mut add = |key: ArcStr, value: Value| attributes.push(Attribute { key, value });
@@ -154,7 +154,7 @@ impl Reading<'_> {
     }
 }
 
-/// What is known of a process of others.
+/// Returns the resource attributes of a third-party process.
 fn attributes_of(process: &Process, id: &ArcStr) -> Vec<Attribute> {
     let mut attributes = Vec::new();
     let mut add = |key: &str, value| attributes.push(Attribute { key: key.into(), value });

@@ -1,5 +1,5 @@
-//! Slices of threads: `B`/`E` pairs by their order, `X` events by their times, and what happens
-//! inside either.
+//! Builds thread slices: `B`/`E` pairs nest by order and `X` events by time. Instants and flows
+//! attach to the enclosing slice.
 
 use std::cmp::Reverse;
 use std::mem;
@@ -9,23 +9,23 @@ use super::slices::{Found, Slice, add_args, bind_kind};
 use super::tracks::Track;
 use raftlens_model::ArcStr;
 
-/// A slice before it is known what is around it.
+/// A slice whose parent is not yet known.
 struct Loose {
     begin: Box<Event>,
     end_ns: Option<i128>,
-    /// The `B` around it, by position, for a `B`.
+    /// For a `B` slice, the index of the enclosing `B`.
     parent: Option<usize>,
     is_complete: bool,
 }
 
-/// What a walk through the time of a thread meets.
+/// An item in the time-ordered sweep over a thread.
 enum Met {
     Slice(usize),
     Other(Box<Event>),
 }
 
 impl Found {
-    /// The slices of one thread, with the flows and instants inside them.
+    /// Builds the slices of one thread, with their flows and instants.
     pub(super) fn thread_track(&mut self, track: Track, events: &mut Vec<Box<Event>>) {
         let (mut pairs, mut rest) = (Vec::new(), Vec::new());
         for event in events.drain(..) {
@@ -33,7 +33,7 @@ impl Found {
         }
         self.sort(&mut pairs);
         let begins = match self.lacks_ends && !pairs.is_empty() {
-            true => begins(pairs.iter().chain(&rest).map(|it| &**it)),
+            true => begins(pairs.iter().chain(&rest).map(|event| &**event)),
             false => Vec::new(),
         };
         let mut loose = self.pair(pairs, &begins);
@@ -56,7 +56,7 @@ impl Found {
                 let end_ns = slice.and_then(|slice| slice.end_ns).unwrap_or(i128::MAX);
                 (time_ns, 0, Reverse(end_ns), order)
             }
-            // After the slices that begin at the same time, so that it is inside them.
+            // Sort after slices with the same start, so that it falls inside them.
             Met::Other(event) => (event.time_ns, 1, Reverse(0), event.order),
         });
         let track_index = self.tracks.len();
@@ -77,8 +77,8 @@ impl Found {
         walk.finish();
     }
 
-    /// Pairs beginnings with ends. Where ends are lacking, nothing lasts longer than until the next of
-    /// `begins`: it would hold all that the thread did afterwards.
+    /// Matches begin and end events. If end events are missing, a slice ends at the next of
+    /// `begins` at the latest; otherwise it would contain all later work of the thread.
     fn pair(&mut self, events: Vec<Box<Event>>, begins: &[i128]) -> Vec<Option<Loose>> {
         let mut slices: Vec<Loose> = Vec::new();
         let mut pairs = mem::take(&mut self.pairs);
@@ -88,7 +88,7 @@ impl Found {
                 slices.push(Loose { begin: event, end_ns: None, parent: None, is_complete: false });
                 continue;
             }
-            // Some programs name the end otherwise, or not at all.
+            // Some producers give the end event another name, or none.
             let ended = pairs.end(&event.name, order);
             match ended.or_else(|| pairs.end(&ArcStr::default(), order)) {
                 Some(index) => {
@@ -115,25 +115,25 @@ impl Found {
     }
 }
 
-/// When slices begin, in order.
+/// Returns the sorted start times of the slices.
 fn begins<'a>(events: impl Iterator<Item = &'a Event>) -> Vec<i128> {
-    let slices = events.filter(|it| matches!(it.phase, 'B' | 'X'));
-    let mut begins: Vec<i128> = slices.filter_map(|it| it.time_ns).collect();
+    let slices = events.filter(|event| matches!(event.phase, 'B' | 'X'));
+    let mut begins: Vec<i128> = slices.filter_map(|event| event.time_ns).collect();
     begins.sort_unstable();
     begins
 }
 
-/// A walk through the time of one thread.
+/// State of the time-ordered sweep over one thread.
 struct Walk<'a> {
     found: &'a mut Found,
-    /// The slices around the present moment.
+    /// The slices that are open at the current time.
     open: Vec<usize>,
-    /// Ends of flows that belong to the next slice.
+    /// Flow ends that bind to the next slice.
     waiting: Vec<Box<Event>>,
 }
 
 impl Walk<'_> {
-    /// Adds a slice; `around` is the `B` that it is in.
+    /// Adds a slice; `around` is the enclosing `B`.
     fn enter(&mut self, slice: Loose, around: Option<usize>, track: usize) -> usize {
         let start_ns = slice.begin.time_ns.unwrap_or_default();
         let end_ns = slice.end_ns.unwrap_or(i128::MAX);
@@ -142,7 +142,7 @@ impl Walk<'_> {
         };
         while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
         if slice.is_complete {
-            // A thread does one thing at a time: what overlaps without nesting is a fault.
+            // A thread runs one thing at a time, so an overlap without nesting is an anomaly.
             let is_cut = |found: &Found, index: usize| {
                 found.slices[index].end_ns.is_some_and(|outer_ns| outer_ns < end_ns)
             };
@@ -171,7 +171,7 @@ impl Walk<'_> {
         index
     }
 
-    /// Puts an instant or a flow into the slice around it.
+    /// Attaches an instant or a flow to the enclosing slice.
     fn meet(&mut self, event: Box<Event>) {
         let time_ns = event.time_ns.unwrap_or_default();
         let is_over = |found: &Found, index: usize| {

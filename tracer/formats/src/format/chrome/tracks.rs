@@ -1,14 +1,14 @@
-//! Which events belong together: those of a thread, and those of an asynchronous operation.
+//! Groups events by track: a thread or an async operation.
 
 use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
 use super::event::Event;
-use crate::format::giving_back::give_back;
+use crate::format::giving_back::shrink_drained;
 use raftlens_model::ArcStr;
 
-/// Where slices nest.
+/// A timeline on which slices nest.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 pub(super) enum Track {
     Thread { process: ArcStr, thread: ArcStr },
@@ -16,7 +16,7 @@ pub(super) enum Track {
 }
 
 impl Track {
-    fn of(event: &Event) -> Track {
+    fn from_event(event: &Event) -> Track {
         match event.is_async() {
             true => Track::Async {
                 process: event.is_local.then(|| event.process.clone()),
@@ -28,13 +28,13 @@ impl Track {
         }
     }
 
-    /// Whether it is that of an event.
+    /// Returns whether `event` is on this track.
     fn has(&self, event: &Event) -> bool {
         let is_async = event.is_async();
         match self {
             Track::Async { process, category, id, scope } => {
                 is_async
-                    && event.id.as_ref().map_or(id.is_empty(), |it| it == id)
+                    && event.id.as_ref().map_or(id.is_empty(), |event_id| event_id == id)
                     && *category == event.category
                     && *scope == event.scope
                     && process.as_ref() == event.is_local.then_some(&event.process)
@@ -46,30 +46,32 @@ impl Track {
     }
 }
 
-/// A track whose events still come.
+/// A track that is still receiving events.
 struct Open {
     track: Track,
-    /// The number of its last event.
+    /// Sequence number of its last event.
     last: usize,
-    /// How many more slices have begun than ended.
+    /// Number of begin events minus end events.
     begun: i64,
 }
 
-/// Events with their tracks, all in one list: there may be a few of each track, and very many tracks.
+/// Events with their tracks. They share one list, because there may be very many tracks with few
+/// events each.
 #[derive(Default)]
 pub(super) struct ByTrack {
     tracks: Vec<Open>,
     indexes: HashMap<Track, u32, RandomState>,
     events: Vec<(u32, Box<Event>)>,
-    /// The track of the event that came last: the next one is mostly of the same.
+    /// The last event's track, cached because the next event is usually on the same one.
     last: u32,
 }
 
 impl ByTrack {
     pub(super) fn push(&mut self, event: Box<Event>) {
-        let is_last = self.tracks.get(self.last as usize).is_some_and(|it| it.track.has(&event));
+        let is_last =
+            self.tracks.get(self.last as usize).is_some_and(|open| open.track.has(&event));
         if !is_last {
-            let track = Track::of(&event);
+            let track = Track::from_event(&event);
             let next = self.tracks.len() as u32;
             self.last = *self.indexes.entry(track.clone()).or_insert(next);
             if self.last == next {
@@ -83,17 +85,17 @@ impl ByTrack {
         self.events.push((self.last, event));
     }
 
-    /// All events, as they came.
+    /// Returns all events in arrival order.
     pub(super) fn into_events(self) -> impl Iterator<Item = Box<Event>> {
         self.events.into_iter().map(|(_, event)| event)
     }
 
-    /// How many events there are.
+    /// Returns the number of events.
     pub(super) fn events(&self) -> usize {
         self.events.len()
     }
 
-    /// Gives each track and its events to `take`, tracks in the order in which they appeared.
+    /// Calls `take` with each track and its events, in order of first appearance.
     pub(super) fn take_all(&mut self, mut take: impl FnMut(Track, &mut Vec<Box<Event>>)) {
         self.indexes.clear();
         let mut events = std::mem::take(&mut self.events);
@@ -104,14 +106,14 @@ impl ByTrack {
             while let Some((_, event)) = events.pop_if(|(track, _)| *track == index) {
                 of_track.push(event);
             }
-            give_back(&mut events);
+            shrink_drained(&mut events);
             take(open.track, &mut of_track);
             of_track.clear();
         }
     }
 
-    /// Takes the tracks out that have no event from the one of number `recent` on, and in which
-    /// everything has ended that began.
+    /// Removes and returns the tracks that have no open slice and no event from sequence number
+    /// `recent` on.
     pub(super) fn split_complete(&mut self, recent: usize) -> ByTrack {
         let mut complete = ByTrack::default();
         let all = std::mem::take(self);

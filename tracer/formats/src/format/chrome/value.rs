@@ -1,9 +1,9 @@
-//! Attribute values as plain JSON, as people want to see them in a viewer, in both directions.
+//! Converts attribute values to and from plain JSON, which is readable in a viewer.
 //!
-//! Where JSON cannot say a value, it is an object with one of OTLP's names: `{"bytesValue":"aGk="}`.
-//! A map that begins with one of those names itself is wrapped in `mapValue`. What is nested deeper
-//! than [`MAX_NESTED`] becomes the text of its JSON: OTLP needs four levels of JSON for one of a
-//! map, and readers refuse what goes beyond 128.
+//! A value that JSON cannot represent becomes an object with an OTLP type key:
+//! `{"bytesValue":"aGk="}`. A map whose first key is such a type key is wrapped in `mapValue`.
+//! Values nested deeper than [`MAX_NESTED`] become JSON strings, because OTLP needs four JSON
+//! levels per map level and readers reject more than 128.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -12,13 +12,13 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use crate::format::builder::Values;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::json::Cursor;
-use crate::format::parse::number::{digits, name_of_unwritable};
+use crate::format::parse::number::{digits, non_finite_name};
 use raftlens_model::{ArcStr, Attribute, Value};
 
 /// The integers that a JavaScript number holds exactly.
 const MAX_EXACT: u64 = 1 << 53;
 
-/// How deep values may be nested, counted from `args`.
+/// Maximum nesting depth of values, counted from `args`.
 const MAX_NESTED: usize = 28;
 
 const INT: &str = "intValue";
@@ -42,7 +42,7 @@ impl Serialize for PlainJson<'_> {
                 serializer.serialize_i64(*number)
             }
             Value::Int(number) => typed(serializer, INT, &number.to_string()),
-            Value::Double(number) => match name_of_unwritable(*number) {
+            Value::Double(number) => match non_finite_name(*number) {
                 Some(name) => typed(serializer, DOUBLE, name),
                 None => serializer.serialize_f64(*number),
             },
@@ -81,7 +81,7 @@ impl Serialize for Entries<'_> {
     }
 }
 
-/// Reads a value that is so deep in others; `null` is an empty text, as in OTLP.
+/// Parses a value at the given nesting depth. `null` becomes an empty string, as in OTLP.
 pub(super) fn value(
     cursor: &mut Cursor<'_>,
     values: &mut Values<'_>,
@@ -111,7 +111,7 @@ fn number(cursor: &mut Cursor<'_>) -> Parsed<Value> {
     }
     let text = str::from_utf8(bytes).unwrap_or_default();
     match text.parse::<i64>() {
-        // Only a double has a zero with a sign.
+        // Only a double has a negative zero.
         Ok(number) if number != 0 => return Ok(Value::Int(number)),
         // A double would round it.
         _ if text.parse::<u64>().is_ok() => return Ok(Value::Str(text.into())),
@@ -130,8 +130,8 @@ fn object(cursor: &mut Cursor<'_>, values: &mut Values<'_>, depth: usize) -> Par
     Ok(untyped(&mut entries).unwrap_or_else(|| nested(entries.into(), depth)))
 }
 
-/// Reads the entries of an object. The first one may be a map that is wrapped, since its own first key looks
-/// like a type.
+/// Parses the entries of an object. The first may be a map that was wrapped because its own first
+/// key looks like a type key.
 fn entries(
     cursor: &mut Cursor<'_>,
     values: &mut Values<'_>,
@@ -150,7 +150,7 @@ fn entries(
     Ok(values.scratch.split_off(first))
 }
 
-/// Reads what is left of an object of which some entries were taken.
+/// Parses the remaining entries of a partly consumed object.
 pub(super) fn more_entries(
     cursor: &mut Cursor<'_>,
     values: &mut Values<'_>,
@@ -170,7 +170,7 @@ fn push(cursor: &Cursor<'_>, values: &mut Values<'_>, key: &[u8], value: Value) 
     Ok(())
 }
 
-/// A list or map, or its text when it is the first that is too deep.
+/// Returns a list or map, or its JSON string if it is the first level that is too deep.
 fn nested(value: Value, depth: usize) -> Value {
     if depth != MAX_NESTED {
         return value;
@@ -179,7 +179,7 @@ fn nested(value: Value, depth: usize) -> Value {
     Value::Str(text.unwrap_or_default().into())
 }
 
-/// The value of an object that is one of the typed forms.
+/// Unwraps an object that is one of the typed forms.
 fn untyped(entries: &mut Vec<Attribute>) -> Option<Value> {
     let [Attribute { key, value }] = &mut entries[..] else { return None };
     match (&**key, &*value) {
@@ -191,7 +191,7 @@ fn untyped(entries: &mut Vec<Attribute>) -> Option<Value> {
     }
 }
 
-/// A scalar as text, as ids are: a number and the same number in quotes are one.
+/// Converts a scalar to an id string, so that quoted and unquoted numbers are equal.
 pub(super) fn label(value: &Value) -> Option<ArcStr> {
     match value {
         Value::Str(text) => Some(ArcStr::clone(text)),
@@ -207,7 +207,7 @@ mod tests {
     use crate::format::builder::Builder;
 
     fn through(value: &Value) -> Value {
-        // A number may go on where the text ends.
+        // Terminate the text, since a number at its end could continue.
         let text = serde_json::to_string(&PlainJson(value)).expect("writes to memory") + "\n";
         let mut builder = Builder::default();
         super::value(&mut Cursor::new(text.as_bytes()), &mut builder.values(), 0).expect(&text)
@@ -237,7 +237,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_too_deep_becomes_text() {
+    fn deeply_nested_values_become_strings() {
         let deep =
             |levels: usize| (0..levels).fold(Value::Bool(true), |inner, _| vec![inner].into());
         assert_eq!(through(&deep(MAX_NESTED)), deep(MAX_NESTED));
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn what_json_cannot_say_is_typed() {
+    fn non_json_values_get_a_type_key() {
         for value in [
             Value::Int(i64::MIN),
             Value::Int(i64::MAX),

@@ -1,4 +1,4 @@
-//! Writes trace events: processes first, then trace by trace, track by track, one event a line.
+//! Writes trace events, one per line: process metadata first, then by trace and by track.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
@@ -22,7 +22,7 @@ pub(in crate::format) fn document(traces: &TraceSet, output: impl Write) -> io::
     }
     let callers = Callers::new(spans, &positions);
     let (nodes, node_of) = nodes(traces, &callers);
-    // A time of zero means that nobody stated it; it must not cost all others their nanoseconds.
+    // Zero means unset. As the origin, it would cost all other times their nanosecond precision.
     let started = spans.iter().map(|span| span.start_ns).filter(|start_ns| *start_ns != 0);
     let times = Times { anchor_ns: started.min().unwrap_or(0) };
     let arrows = arrows(spans, &positions, times);
@@ -41,7 +41,7 @@ pub(in crate::format) fn document(traces: &TraceSet, output: impl Write) -> io::
     file.output.flush()
 }
 
-/// Turns times since 1970 into those of the file, and says which of them survive that.
+/// Converts times since 1970 to file times, and checks which of them round-trip.
 #[derive(Clone, Copy)]
 pub(super) struct Times {
     anchor_ns: u64,
@@ -64,7 +64,7 @@ impl Times {
         Seen { span, start_ns, end_ns: self.relative(of.end_ns).max(start_ns) }
     }
 
-    /// `time_ns` moved into the time that a viewer shows for the span.
+    /// Clamps `time_ns` to the interval that a viewer shows for the span.
     pub(super) fn inside(self, time_ns: u64, span: &Span) -> u64 {
         let seen = self.seen(0, span);
         self.relative(time_ns).clamp(seen.start_ns, seen.end_ns)
@@ -79,7 +79,7 @@ struct Arrow<'a> {
     link: &'a Link,
 }
 
-/// The arrows of all links whose other end is in the set, by span.
+/// Returns the flow endpoints, by span, of all links whose target is in the set.
 fn arrows<'a>(
     spans: &'a [Span],
     positions: &HashMap<(TraceId, SpanId), usize>,
@@ -109,13 +109,12 @@ struct File<'a, W> {
     node_of: &'a [usize],
     arrows: HashMap<usize, Vec<Arrow<'a>>>,
     times: Times,
-    /// How many marks there were so far.
+    /// Number of marks so far.
     marks: usize,
     output: W,
 }
 
-/// What happens inside the open spans of a track and is not written yet, by time and then in the
-/// order in which it was added.
+/// Pending events of a track's open spans, ordered by time and then by insertion.
 type Marks<'a> = BTreeMap<(u64, usize), (usize, Mark<'a>)>;
 
 enum Mark<'a> {
@@ -123,7 +122,7 @@ enum Mark<'a> {
     Arrow(Arrow<'a>),
 }
 
-/// Where an event stands: its phase, the number of the track, the span, the time in the file.
+/// An event's position: its phase, track number, span and file time.
 #[derive(Clone, Copy)]
 struct At {
     phase: char,
@@ -227,7 +226,7 @@ impl<'a, W: Write> File<'a, W> {
                 lane => format!("{trace_id}.{lane}"),
             },
             pid: node + 1,
-            // Viewers want one; zero is the idle thread of the system to Perfetto.
+            // Viewers require a thread id, and Perfetto treats zero as the idle thread.
             tid: node + 1,
             ts: at.time_ns as f64 / 1000.0,
             name,

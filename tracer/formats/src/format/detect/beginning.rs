@@ -1,37 +1,37 @@
-//! The beginning of an input, as those see it who tell what it is: whether it is text, and which keys
-//! its first object has. Neither the whole input nor well-formed JSON is needed for that.
+//! The prefix of an input, prepared for format detection: whether it is text, and the keys of its
+//! first object. The prefix may be truncated or malformed JSON.
 
 use super::protobuf::framing_of;
 use crate::format::input::unpack::without_byte_order_mark;
 
-/// More keys than any document has before the one that tells what it is.
+/// Upper bound on the keys before the one that identifies a document's format.
 const MAX_KEYS: usize = 1_000;
 
-/// The beginning of an input.
-pub(crate) struct Beginning<'a> {
-    /// As it is.
+/// The prefix of an input, pre-scanned for format detection.
+pub(crate) struct InputPrefix<'a> {
+    /// The raw bytes.
     pub(crate) bytes: &'a [u8],
-    /// The same from its first letter on, without a byte-order mark; empty if it is no text.
+    /// The bytes from the first character on, without a byte-order mark; empty for binary input.
     pub(crate) text: &'a [u8],
-    /// How many lists are open around its first object.
+    /// Number of arrays around the first object.
     pub(crate) lists: usize,
-    /// The keys of its first object, each with the text from its value on.
+    /// The keys of the first object, each with the text starting at its value.
     pub(crate) keys: Vec<(&'a [u8], &'a [u8])>,
-    /// The text behind its first object; `None` if that is not complete.
+    /// The text after the first object; `None` if that is incomplete.
     pub(crate) rest: Option<&'a [u8]>,
 }
 
-impl<'a> Beginning<'a> {
+impl<'a> InputPrefix<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
         let text =
             if is_text(bytes) { without_byte_order_mark(bytes).trim_ascii_start() } else { b"" };
         let (mut object, mut lists) = (text, 0);
-        // Zipkin answers a search with a list of lists.
+        // Zipkin's search returns an array of arrays.
         while let Some(inner) = object.strip_prefix(b"[").filter(|_| lists < 2) {
             object = inner.trim_ascii_start();
             lists += 1;
         }
-        let mut beginning = Beginning { bytes, text, lists, keys: Vec::new(), rest: None };
+        let mut beginning = InputPrefix { bytes, text, lists, keys: Vec::new(), rest: None };
         if object.first() == Some(&b'{') {
             let mut keys = TopKeys::new(object);
             beginning.keys.extend(keys.by_ref().take(MAX_KEYS));
@@ -45,7 +45,7 @@ impl<'a> Beginning<'a> {
         matches!(self.text.first(), Some(b'{' | b'['))
     }
 
-    /// The text from the value of `key` on.
+    /// Returns the text starting at the value of `key`.
     pub(crate) fn value(&self, key: &str) -> Option<&'a [u8]> {
         self.keys.iter().find(|(name, _)| *name == key.as_bytes()).map(|(_, value)| *value)
     }
@@ -65,7 +65,7 @@ impl<'a> Beginning<'a> {
         self.value(outer).is_some_and(|value| has_one(value, keys))
     }
 
-    /// Whether more of the input might say more: its first object has not ended.
+    /// Returns whether the first object is incomplete, so that a longer prefix might help.
     pub(crate) fn is_open(&self) -> bool {
         self.is_json() && self.rest.is_none()
     }
@@ -76,16 +76,17 @@ pub(super) fn has_one(text: &[u8], keys: &[&str]) -> bool {
     keys.iter().any(|key| value_in(text, key).is_some())
 }
 
-/// The text from the value of `key` on, in the same object.
+/// Returns the text starting at the value of `key` in that same object.
 pub(super) fn value_in<'a>(text: &'a [u8], key: &str) -> Option<&'a [u8]> {
     let object = text.strip_prefix(b"[").unwrap_or(text).trim_ascii_start();
     let mut keys = TopKeys::new(object).take_while(|_| object.first() == Some(&b'{'));
     keys.find(|(name, _)| *name == key.as_bytes()).map(|(_, value)| value)
 }
 
-/// Whether `prefix` can be text: no control characters but white space. In protobuf there is one in
-/// every message, since low numbers of fields make low tags. What is wrong behind the first bracket
-/// of JSON is for the parser to say. A few of them further on are what programs print in between.
+/// Returns whether `prefix` can be text, which has no control characters except whitespace. Every
+/// protobuf message has one, since low field numbers make low tags. Errors after the first JSON
+/// bracket are left to the parser. A few control characters further on are tolerated as interleaved
+/// program output.
 fn is_text(prefix: &[u8]) -> bool {
     let is_other = |byte: &u8| *byte < b' ' && !matches!(byte, b'\t' | b'\n' | b'\r' | 0x1b);
     let begins_as_json =
@@ -99,7 +100,8 @@ fn is_text(prefix: &[u8]) -> bool {
     begins_as_json && framing_of(prefix).is_none() || has_few()
 }
 
-/// The keys of the object at the beginning of `text`, each with the text from its value on.
+/// Iterates over the top-level keys of the object at the start of `text`, each with the text
+/// starting at its value.
 pub(super) struct TopKeys<'a> {
     pub(super) text: &'a [u8],
     at: usize,
@@ -113,13 +115,13 @@ impl<'a> TopKeys<'a> {
         TopKeys { text, at: 0, depth: 0, expects_key: true }
     }
 
-    /// Whether the object's end was seen; scans to it if need be.
+    /// Returns whether the object is closed, scanning to its end if necessary.
     pub(super) fn is_closed(&mut self) -> bool {
         self.by_ref().for_each(drop);
         self.at > 0 && self.depth == 0
     }
 
-    /// The text of the string that begins at the current quote; moves past it.
+    /// Consumes and returns the string that starts at the current quote.
     fn string(&mut self) -> Option<&'a [u8]> {
         let start = self.at + 1;
         let mut end = start;
@@ -143,7 +145,7 @@ impl<'a> Iterator for TopKeys<'a> {
             match byte {
                 b'"' => {
                     let Some(string) = self.string() else {
-                        // A string that is cut off: nothing follows, and nothing is closed.
+                        // A truncated string: nothing follows, and nothing is closed.
                         self.at = self.text.len();
                         return None;
                     };

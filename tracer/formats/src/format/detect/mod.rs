@@ -1,8 +1,8 @@
-//! Tells what an input is by what it contains. File names lie: Jaeger's UI calls both its own form and
-//! OTLP `.json`.
+//! Detects the format of an input from its content. File names are unreliable: Jaeger's UI saves
+//! both its own format and OTLP as `.json`.
 //!
-//! [`KINDS`] is the one table of all that is read, each with "is it this?" and what reads it. A new
-//! kind is a row there and a [`Reader`](crate::format::reader::Reader).
+//! [`KINDS`] lists every supported kind with its detection predicate and its reader. To add a kind,
+//! add a row and a [`Reader`](crate::format::reader::Reader).
 
 mod beginning;
 mod kinds;
@@ -13,55 +13,57 @@ mod refused;
 use crate::format::flat::inferred::finds_more;
 use crate::format::{Format, FormatError};
 
-pub(crate) use beginning::Beginning;
+pub(crate) use beginning::InputPrefix;
 pub(crate) use kinds::{FLAT, INFERRED, KINDS, Kind, TABLE};
 
-/// Tells the format of the trace that begins with `prefix`; the first 64 KB are enough for most.
-/// Packed bytes must be unpacked before; [`read`](crate::format::read()) and
-/// [`stream`](crate::format::stream()) do that themselves.
+/// Detects the format of the input that starts with `prefix`; 64 KB suffice for most inputs. The
+/// prefix must be decompressed, which [`read`](crate::format::read()) and
+/// [`stream`](crate::format::stream()) do automatically.
 ///
-/// What is read and has no name of its own in [`Format`], such as the console output of an SDK, has
-/// that of the format whose spans it prints; [`SpanStream::kind`](crate::format::SpanStream::kind)
-/// says more.
+/// An input without its own [`Format`] variant, such as an SDK's console output, is reported as the
+/// format whose spans it contains. [`SpanStream::kind`](crate::format::SpanStream::kind) is more
+/// specific.
 ///
 /// # Errors
 ///
-/// [`FormatError::Empty`], [`FormatError::Unsupported`] with the name of a format that is known
-/// but not read, or [`FormatError::Unknown`].
+/// Returns [`FormatError::Empty`], [`FormatError::Unsupported`] for a recognized but unsupported
+/// format, or [`FormatError::Unknown`].
 pub fn detect(prefix: &[u8]) -> Result<Format, FormatError> {
     kind(prefix).map(|kind| kind.format)
 }
 
-/// The kind of the input that begins with `prefix`.
+/// Detects the kind of the input that starts with `prefix`.
 pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     let better = |kind: &'static Kind| {
-        let is_it = kind.name == FLAT && finds_more(&Beginning::new(prefix));
-        if is_it { &INFERRED } else { kind }
+        let is_match = kind.name == FLAT && finds_more(&InputPrefix::new(prefix));
+        if is_match { &INFERRED } else { kind }
     };
     known_kind(prefix).map(better).or_else(|error| {
-        let is_it = refused::leaves_doubt(&error) && (INFERRED.is_it)(&Beginning::new(prefix));
-        if is_it { Ok(&INFERRED) } else { Err(error) }
+        let is_match =
+            refused::leaves_doubt(&error) && (INFERRED.recognizes)(&InputPrefix::new(prefix));
+        if is_match { Ok(&INFERRED) } else { Err(error) }
     })
 }
 
-/// The same without the last resort, for what stands among things that nobody gave as traces.
+/// Like `kind`, but without the inference fallback, for data that the user did not explicitly pass
+/// as traces.
 pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
-    let beginning = Beginning::new(prefix);
-    if let Some(kind) = KINDS.iter().find(|kind| (kind.is_it)(&beginning)) {
+    let beginning = InputPrefix::new(prefix);
+    if let Some(kind) = KINDS.iter().find(|kind| (kind.recognizes)(&beginning)) {
         return Ok(kind);
     }
     Err(refused::why(&beginning))
 }
 
-/// The kind that `format` names, and none of those that only hold such spans.
+/// Returns the primary kind of `format`, not one that merely contains such spans.
 pub(crate) fn kind_of(format: Format) -> &'static Kind {
     let name = format.to_string();
     KINDS.iter().find(|kind| kind.format == format && kind.name == name).unwrap_or(&KINDS[0])
 }
 
-/// Whether more of an input that begins with `prefix` may say what it is.
+/// Returns whether a longer `prefix` may identify the format.
 pub(crate) fn is_open(prefix: &[u8]) -> bool {
-    Beginning::new(prefix).is_open()
+    InputPrefix::new(prefix).is_open()
 }
 
 #[cfg(test)]
@@ -76,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn formats_are_told_by_their_keys() {
+    fn formats_are_detected_by_their_keys() {
         for (text, expected) in [
             (r#"{"resourceSpans":[]}"#, "otlp-jsonl"),
             ("{\"resourceSpans\":[]}\n{\"resourceSpans\":[]}\n", "otlp-jsonl"),
@@ -103,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_read_is_refused_by_name() {
+    fn unsupported_formats_are_rejected_by_name() {
         for (text, expected) in [
             ("", "empty"),
             ("  \n", "empty"),

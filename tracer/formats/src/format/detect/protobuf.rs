@@ -1,26 +1,25 @@
-//! Tells OTLP protobuf from other bytes. Protobuf has no mark at its beginning, so the first bytes
-//! are laid over what an `ExportTraceServiceRequest` looks like: field numbers, layouts and lengths
-//! must fit as far as the bytes go.
+//! Detects OTLP protobuf. Protobuf has no magic number, so the prefix is matched against the schema
+//! of `ExportTraceServiceRequest`: all field numbers, wire types and lengths in it must be
+//! consistent.
 
 use crate::format::parse::fault::Fault;
 use crate::format::parse::protobuf::{BYTES, FIXED32, FIXED64, VARINT, Wire};
 
-/// What stands before each request.
+/// The length prefix of each request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Framing {
-    /// Nothing: requests that follow one another are one.
+    /// No prefix: concatenated requests merge into one.
     None,
-    /// Its length as protobuf writes integers.
+    /// A varint.
     Varint,
-    /// Its length in four bytes, the highest first, as the OpenTelemetry collector's file exporter
-    /// writes it.
+    /// Four bytes, big-endian, as written by the OpenTelemetry collector's file exporter.
     Fixed32,
-    /// Its length in four bytes or in eight, the lowest first, as programs have numbers in memory.
+    /// Four or eight bytes, little-endian (native byte order).
     Native32,
     Native64,
 }
 
-/// The fields of a message, as far as they tell something.
+/// The distinctive fields of a message.
 struct Shape(&'static [(u32, u32, Content)]);
 
 #[derive(Clone, Copy)]
@@ -28,7 +27,7 @@ enum Content {
     Any,
     /// UTF-8.
     Name,
-    /// An id of 16 bytes; this is what spans begin with.
+    /// An id of 16 bytes, the first field of a span.
     TraceId,
     Message(&'static Shape),
     /// One of several messages.
@@ -73,7 +72,7 @@ const SPAN: Shape = Shape(&[
     (16, FIXED32, Any),
 ]);
 
-// A collector may write its other signals into the same file; their groups are laid out the same.
+// A collector may write other signals to the same file; their groups have the same layout.
 const LOG_RECORD: Shape = Shape(&[
     (1, FIXED64, Any),
     (2, VARINT, Any),
@@ -99,13 +98,13 @@ const METRIC: Shape = Shape(&[
     (12, BYTES, Message(&ATTRIBUTE)),
 ]);
 
-/// Whether a message that stands where a span does is a log record or a metric.
+/// Returns whether a message in the position of a span is a log record or a metric.
 pub(crate) fn is_other_signal(message: &[u8]) -> bool {
     let is = |shape| fits(Piece { bytes: message, is_whole: true }, shape, &mut 0);
     !is(&SPAN) && (is(&LOG_RECORD) || is(&METRIC))
 }
 
-/// How the requests that begin with `prefix` are framed; `None` if they are none.
+/// Detects the framing of the requests in `prefix`; returns `None` if it is not OTLP.
 pub(crate) fn framing_of(prefix: &[u8]) -> Option<Framing> {
     if is_request(prefix) {
         return Some(Framing::None);
@@ -143,17 +142,17 @@ fn is_request(bytes: &[u8]) -> bool {
     fits(Piece { bytes, is_whole: false }, &REQUEST, &mut fields) && fields >= 2
 }
 
-/// The content of a message, or its beginning.
+/// The content of a message, possibly truncated.
 #[derive(Clone, Copy)]
 struct Piece<'a> {
     bytes: &'a [u8],
     is_whole: bool,
 }
 
-/// Whether `piece` can be a message of this shape. Counts its fields.
+/// Returns whether `piece` can be a message of this shape, and counts its fields.
 fn fits(piece: Piece<'_>, shape: &Shape, fields: &mut usize) -> bool {
     let mut wire = Wire::new(piece.bytes);
-    // A field may be cut off where the message is.
+    // A field may be truncated if its message is.
     let may_end = |fault: Box<Fault>| fault.is_cut() && !piece.is_whole;
     while wire.has_more() {
         let tag = match wire.tag() {
@@ -195,7 +194,7 @@ fn content_fits(piece: Piece<'_>, length: u64, content: Content, fields: &mut us
         TraceId => length == 16,
         Name => match str::from_utf8(piece.bytes) {
             Ok(_) => true,
-            // Cut in the middle of a letter.
+            // Truncated in the middle of a character.
             Err(error) => error.error_len().is_none() && !piece.is_whole,
         },
         Message(shape) => fits(piece, shape, fields),
@@ -203,8 +202,8 @@ fn content_fits(piece: Piece<'_>, length: u64, content: Content, fields: &mut us
     }
 }
 
-/// The name of the protobuf message that begins with `prefix`, if it is one of those that traces or
-/// profiles also come in.
+/// Names the message that starts with `prefix`, if it is another known protobuf trace or profile
+/// format.
 pub(super) fn other_message(prefix: &[u8]) -> Option<&'static str> {
     let mut wire = Wire::new(prefix);
     let tag = wire.tag().ok()?;
@@ -215,7 +214,7 @@ pub(super) fn other_message(prefix: &[u8]) -> Option<&'static str> {
     let inner = &prefix[wire.at()..];
     let inner = &inner[..length.min(inner.len())];
     match inner {
-        // Field 1, a type of sample, is two short integers.
+        // Field 1, the sample type, holds two small integers.
         [0x08, _, 0x10, _] => Some("a pprof profile"),
         // Ids of 16 and 8 bytes, then a name or a third id.
         [0x0a, 0x10, rest @ ..] | [0x0a, 0x08, rest @ ..] => match rest.get(inner[1].into()..)? {
@@ -228,7 +227,8 @@ pub(super) fn other_message(prefix: &[u8]) -> Option<&'static str> {
             [0x12, 0x08, ..] => Some("Jaeger's protobuf"),
             _ => None,
         },
-        // A clock snapshot, a timestamp, a sequence or its flags: what Perfetto's packets begin with.
+        // Perfetto packets start with a clock snapshot, a timestamp, a sequence id or sequence
+        // flags.
         [0x32 | 0x40 | 0x50 | 0x68, ..] | [0xa0..=0xef, 1..=8, ..] => Some("a Perfetto trace"),
         _ => None,
     }

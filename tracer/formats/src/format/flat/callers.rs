@@ -1,4 +1,4 @@
-//! Which span an object names as its caller.
+//! Finds the parent reference of a span object.
 
 use super::names::{PARENT_ID, SPAN_ID};
 use super::record::{Record, is_called, plain, text_of};
@@ -7,8 +7,8 @@ use super::wrapped::is_wrapper;
 use crate::format::builder::named_callers::{Named, NamedCallers, Naming};
 use raftlens_model::{Attribute, Span, Value};
 
-/// The id of the caller as it is written, if there is one. Zeros and the like name none, except where a span
-/// has that very id.
+/// Returns the raw parent id, if any. Zeros and similar placeholders mean no parent, unless a span
+/// has exactly that id.
 pub(super) fn parent_id(
     record: &Record<'_>,
     around: &Around,
@@ -27,39 +27,40 @@ pub(super) fn parent_id(
     {
         return Some(caller.to_owned());
     }
-    // In Application Insights the first span is called by the operation itself.
+    // In Application Insights, the root span's parent is the operation itself.
     let is_operation = |id: &String| record.has("operationid") && id == trace_id;
     parent.filter(|id| is_id(id) && !is_operation(id))
 }
 
-/// The caller `0.1` of a span that is numbered `0.1.2`, as SOFATracer and EagleEye do it.
+/// Returns the parent `0.1` of the hierarchical id `0.1.2`, as used by SOFATracer and EagleEye.
 fn caller_in_number(id: &str) -> Option<&str> {
-    let is_number = |part: &str| !part.is_empty() && part.bytes().all(|it| it.is_ascii_digit());
+    let is_number = |part: &str| !part.is_empty() && part.bytes().all(|byte| byte.is_ascii_digit());
     id.split('.').all(is_number).then(|| id.rsplit_once('.')).flatten().map(|(caller, _)| caller)
 }
 
-/// Whether a parent's id names one.
+/// Returns whether a parent id is real rather than a placeholder.
 pub(super) fn is_id(text: &str) -> bool {
     let is_none = ["root", "none", "null", "nil", "-1", "n/a", "nan", "undefined", "<nil>"]
         .iter()
-        .any(|it| text.eq_ignore_ascii_case(it));
+        .any(|word| text.eq_ignore_ascii_case(word));
     !is_none && text.bytes().any(|byte| !matches!(byte, b'0' | b'x' | b'-'))
 }
 
-/// The caller in a field that no table lists: `parent_step_id`, `context.parent_span_id`.
+/// Finds the parent id in an unlisted field: `parent_step_id`, `context.parent_span_id`.
 fn in_other_words(record: &Record<'_>) -> Option<String> {
     const SPANS: [&str; 8] = ["span", "step", "call", "event", "node", "task", "operation", ""];
     let names_caller = |path: &str| {
-        let bare =
-            ["context.", "spancontext.", "span."].iter().find_map(|it| path.strip_prefix(it));
+        let bare = ["context.", "spancontext.", "span."]
+            .iter()
+            .find_map(|prefix| path.strip_prefix(prefix));
         let what = bare.unwrap_or(path).strip_prefix("parent")?.strip_suffix("id")?;
         SPANS.contains(&what.trim_matches('.')).then_some(())
     };
-    record.of_path(names_caller, |value, ()| text_of(value))
+    record.find_by_path(names_caller, |value, ()| text_of(value))
 }
 
-/// Takes notice of the fields of a span that may name its caller or its callees, for when all spans are there.
-/// `is_made` says that its own id is one that it was given.
+/// Records the fields that may reference a span's parent or children, to be resolved once all spans
+/// are read. `is_made` means that the span's id was generated.
 pub(super) fn note_callers(
     record: &Record<'_>,
     (span, place): (&Span, usize),
@@ -67,10 +68,10 @@ pub(super) fn note_callers(
     all: &mut NamedCallers,
 ) {
     let mut note = |field: &str, value: &Value, naming: Naming| {
-        let is_it = |text: &String| {
+        let is_match = |text: &String| {
             is_id(text) && (naming != Naming::Caller || may_name_caller(field, text))
         };
-        if let Some(text) = text_of(value).filter(is_it) {
+        if let Some(text) = text_of(value).filter(is_match) {
             all.take(Named { span: place, field: field.to_owned(), text, naming });
         }
     };
@@ -85,7 +86,7 @@ pub(super) fn note_callers(
             false => matches!(path, "parent" | "parentspan"),
         };
         let field = (is_made || record.has("parent") || record.has("parentspan"))
-            .then(|| record.fields().iter().find(|it| may_be_name(&it.path)));
+            .then(|| record.fields().iter().find(|field| may_be_name(&field.path)));
         if let Some(field) = field.flatten() {
             note(&record.spelling(field), field.value, Naming::Taken);
         }
@@ -94,7 +95,7 @@ pub(super) fn note_callers(
     for Attribute { key, value } in &span.attributes {
         match value {
             Value::Map(inner) if is_wrapper(key) => {
-                inner.iter().for_each(|it| note(&it.key, &it.value, Naming::Caller));
+                inner.iter().for_each(|entry| note(&entry.key, &entry.value, Naming::Caller));
             }
             Value::Str(_) | Value::Int(_) if has_letters_of_caller(key) => {
                 note(key, value, Naming::Caller)
@@ -104,21 +105,22 @@ pub(super) fn note_callers(
     }
 }
 
-/// A first look at a key, since spans have many.
+/// A cheap prefilter on the key, since spans have many.
 fn has_letters_of_caller(key: &str) -> bool {
     key.starts_with(['p', 'P', 'c', 'C']) || key.contains("arent")
 }
 
-/// Whether a field may name a caller with this text. A small number may be that of anything.
+/// Returns whether this key and value may reference a parent. A small number could refer to
+/// anything.
 fn may_name_caller(key: &str, text: &str) -> bool {
-    /// So long a text is no id of a span by chance.
+    /// A string of this length does not match a span id by coincidence.
     const LONG: usize = 8;
     let key = plain(key);
     let has_any = |words: &[&str]| words.iter().any(|word| key.contains(word));
-    let is_small = text.len() < LONG && text.bytes().all(|it| it.is_ascii_digit());
+    let is_small = text.len() < LONG && text.bytes().all(|byte| byte.is_ascii_digit());
     let is_of_span = ["id", "key", "ref", "of", "by", "span", "step", "caller"]
         .iter()
-        .any(|it| key.ends_with(it));
+        .any(|suffix| key.ends_with(suffix));
     match &*key {
         "pid" => !is_small,
         "psid" | "pspanid" => true,
@@ -127,9 +129,10 @@ fn may_name_caller(key: &str, text: &str) -> bool {
     }
 }
 
-/// Whether a key has an id by which others may name a span that was given one of ours.
+/// Returns whether a key holds a secondary id, by which others may reference a span with a
+/// generated id.
 pub(in crate::format) fn is_other_id(key: &str) -> bool {
     ["stepid", "callid", "nodeid", "taskid", "uuid", "spanuuid", "spankey", "key"]
         .iter()
-        .any(|it| is_called(key, it))
+        .any(|name| is_called(key, name))
 }

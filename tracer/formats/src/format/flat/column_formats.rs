@@ -29,7 +29,7 @@ use raftlens_model::{ArcStr, Attribute, Value};
 /// Limit for the JSON keys that are tracked, since keys may be ids.
 const MAX_KEYS: usize = 4_096;
 
-/// What the values seen so far show about the format of each column.
+/// The evidence collected so far about the format of each column.
 #[derive(Default)]
 pub(in crate::format) struct ColumnFormats {
     /// `None` for a column that is not rewritten.
@@ -40,7 +40,7 @@ pub(in crate::format) struct ColumnFormats {
     separator: Option<u8>,
     /// Evidence of all time columns, by [`Kind`].
     shared: [Evidence; 2],
-    /// How many formats are [open](Evidence::is_open).
+    /// Number of formats that are [open](Evidence::is_open).
     open: usize,
 }
 
@@ -86,7 +86,7 @@ impl Evidence {
 
 impl Column {
     fn new(name: &str, takes_any_number: bool) -> Option<Column> {
-        let (path, words) = (plain(name), Words::of(name));
+        let (path, words) = (plain(name), Words::new(name));
         let is_time = names_time(&path, START)
             || names_time(&path, END)
             || names_duration(&path)

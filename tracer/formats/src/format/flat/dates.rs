@@ -1,12 +1,12 @@
-//! Dates with a time, as programs, databases, dashboards and spreadsheets print them.
+//! Parses the date-time formats of programs, databases, dashboards and spreadsheets.
 //!
-//! A date is told by its clock: digits with a colon between them. What stands before it is the day, in
-//! any order that can be told; what stands behind it may be a half of the day, a zone and, as C prints
-//! it, the year.
+//! Parsing is anchored on the time of day: digits separated by a colon. The date precedes it, in
+//! any recognizable order. It may be followed by AM or PM, a time zone and, in C's format, the
+//! year.
 
 use super::times::clock_ns;
 
-/// The time that is none, as Go prints it.
+/// Go's zero time, which means unset.
 const GO_ZERO: &str = "0001-01-01T00:00:00";
 
 const MONTHS: [&str; 12] =
@@ -28,7 +28,7 @@ const ZONES: [(&str, i128); 42] = [
 
 const HOUR_NS: i128 = 3_600_000_000_000;
 
-/// The moment that a text names, in nanoseconds since 1970; without a zone, in UTC.
+/// Parses a date to nanoseconds since 1970. A date without a zone is read as UTC.
 pub(super) fn date(text: &str) -> Option<i128> {
     date_and_zone(text).map(|(ns, _)| ns)
 }
@@ -52,9 +52,9 @@ pub(super) fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
     let is_digit = |at: usize| text.as_bytes().get(at).is_some_and(u8::is_ascii_digit);
     let colon = text.match_indices(':').map(|(at, _)| at);
     let colon = colon.into_iter().find(|at| *at > 0 && is_digit(at - 1) && is_digit(at + 1))?;
-    let begin = text[..colon].trim_end_matches(|it: char| it.is_ascii_digit()).len();
+    let begin = text[..colon].trim_end_matches(|character: char| character.is_ascii_digit()).len();
     let behind = &text[begin..];
-    let end = behind.find(|it: char| !matches!(it, '0'..='9' | ':' | '.' | ','));
+    let end = behind.find(|character: char| !matches!(character, '0'..='9' | ':' | '.' | ','));
     let (clock, behind) = behind.split_at(end.unwrap_or(behind.len()));
     let clock_ns = clock_ns(clock.trim_end_matches([',', '.']))?;
     let half = half_of_day(behind);
@@ -67,7 +67,7 @@ pub(super) fn date_and_zone(text: &str) -> Option<(i128, Zone<'_>)> {
     is_day.then(|| (i128::from(days(year, month, day)) * 24 * HOUR_NS + clock_ns - offset_ns, zone))
 }
 
-/// `AM` or `PM`, which stands right behind a clock.
+/// The `AM` or `PM` directly after a time of day.
 struct Half<'a> {
     is_late: bool,
     behind: &'a str,
@@ -81,20 +81,21 @@ impl Half<'_> {
 }
 
 fn half_of_day(behind: &str) -> Option<Half<'_>> {
-    // Some have a space there that does not break.
+    // Some formats use a non-breaking space here.
     let rest = behind.trim_start_matches([' ', '\u{a0}', '\u{202f}']);
     let words = [("am", false), ("pm", true), ("a.m.", false), ("p.m.", true)];
     words.into_iter().find_map(|(word, is_late)| {
         let (begin, behind) = rest.split_at_checked(word.len())?;
-        let is_it = begin.eq_ignore_ascii_case(word);
-        (is_it && !behind.starts_with(char::is_alphanumeric)).then_some(Half { is_late, behind })
+        let is_match = begin.eq_ignore_ascii_case(word);
+        (is_match && !behind.starts_with(char::is_alphanumeric)).then_some(Half { is_late, behind })
     })
 }
 
 /// Parses what follows the time of day: `Z`, `+02:00`, ` +0000 UTC`, ` GMT+0200 (Central European Summer
 /// Time)`, or ` CEST 2026`, where C prints the year last.
 fn zone_and_year(behind: &str) -> (Zone<'_>, Option<i64>) {
-    let digits_at = |at: &usize| behind[at + 1..].starts_with(|it: char| it.is_ascii_digit());
+    let digits_at =
+        |at: &usize| behind[at + 1..].starts_with(|character: char| character.is_ascii_digit());
     let sign = behind.find(['+', '-']).filter(digits_at);
     // Go prints its monotonic clock as `m=+0.012`.
     let sign = sign.filter(|at| !behind[..*at].ends_with('='));
@@ -110,33 +111,35 @@ fn zone_and_year(behind: &str) -> (Zone<'_>, Option<i64>) {
         },
     };
     let mut words = behind.split_whitespace();
-    let year = words.find(|it| it.len() == 4 && it.bytes().all(|it| it.is_ascii_digit()));
+    let year = words.find(|word| word.len() == 4 && word.bytes().all(|byte| byte.is_ascii_digit()));
     (zone, year.and_then(|year| year.parse().ok()))
 }
 
 /// `+02:00`, `-0730`, `+2`
 fn offset_ns(text: &str) -> i128 {
     let sign = if text.starts_with('-') { -1 } else { 1 };
-    let part = text[1..].find(|it: char| !it.is_ascii_digit() && it != ':');
+    let part = text[1..].find(|character: char| !character.is_ascii_digit() && character != ':');
     let digits = text[1..][..part.unwrap_or(text.len() - 1)].replace(':', "");
     let number: i128 =
-        digits.get(..digits.len().min(4)).and_then(|it| it.parse().ok()).unwrap_or(0);
+        digits.get(..digits.len().min(4)).and_then(|text| text.parse().ok()).unwrap_or(0);
     let minutes = if digits.len() > 2 { number / 100 * 60 + number % 100 } else { number * 60 };
     sign * minutes * HOUR_NS / 60
 }
 
-/// Year, month and day, from what stands before a clock. `9/21` can be one day only; what can be two has
-/// the day first, as most of the world writes it, unless the day has halves.
+/// Parses the year, month and day before a time of day. `9/21` is unambiguous. An ambiguous date is
+/// read day first, as in most of the world, unless the time has AM or PM.
 fn day(text: &str, late_year: Option<i64>, has_halves: bool) -> Option<(i64, i64, i64)> {
     let text = text.trim_end_matches(['T', 't', '@', ' ', ',', '\u{a0}']);
     let (mut numbers, mut month) = (Vec::new(), None);
-    for part in text.split(|it: char| !it.is_alphanumeric()).filter(|it| !it.is_empty()) {
-        let digits = part.trim_end_matches(|it: char| it.is_ascii_alphabetic());
+    for part in
+        text.split(|character: char| !character.is_alphanumeric()).filter(|word| !word.is_empty())
+    {
+        let digits = part.trim_end_matches(|character: char| character.is_ascii_alphabetic());
         if let Ok(number) = digits.parse::<i64>() {
             numbers.push((number, digits.len()));
         } else {
             let begin = part.get(..3).unwrap_or_default();
-            // The name of a day may stand before it.
+            // A weekday name may precede it.
             month = month.or(MONTHS.iter().position(|name| begin.eq_ignore_ascii_case(name)));
         }
     }
@@ -161,9 +164,10 @@ fn day(text: &str, late_year: Option<i64>, has_halves: bool) -> Option<(i64, i64
     }
 }
 
-/// A moment as a list of its parts, in nanoseconds since 1970: Java's `[year, month, day, hour, minute, second,
-/// nanosecond]`, which leaves out zeros at its end, and `[year, day of the year, hour, minute, second,
-/// nanosecond]` with the three parts of a zone, of Rust's crate `time`.
+/// Converts a date given as an array to nanoseconds since 1970. Accepts Java's
+/// `[year, month, day, hour, minute, second, nanosecond]`, which omits trailing zeros, and
+/// `[year, day of the year, hour, minute, second, nanosecond]` plus three offset components, from
+/// Rust's `time` crate.
 pub(super) fn date_in_parts(parts: &[i64]) -> Option<i128> {
     let seconds = |hour: i64, minute: i64, second: i64| hour * 3_600 + minute * 60 + second;
     let (days, clock, zone_s) = match *parts {
@@ -183,7 +187,7 @@ pub(super) fn date_in_parts(parts: &[i64]) -> Option<i128> {
         _ => return None,
     };
     let part = |at: usize, end: i64| {
-        Some(clock.get(at).copied().unwrap_or(0)).filter(|it| (0..end).contains(it))
+        Some(clock.get(at).copied().unwrap_or(0)).filter(|part| (0..end).contains(part))
     };
     let whole_s = days * 86_400 + seconds(part(0, 24)?, part(1, 60)?, part(2, 61)?) - zone_s;
     Some(i128::from(whole_s) * 1_000_000_000 + i128::from(part(3, 1_000_000_000)?))
@@ -203,7 +207,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_moment_may_be_written_in_any_way() {
+    fn all_date_formats_are_parsed() {
         let expected = 1_790_000_000_500_000_000;
         for text in [
             "2026-09-21T14:13:20.5Z",
@@ -228,7 +232,7 @@ mod tests {
     }
 
     #[test]
-    fn halves_of_a_day_put_the_month_first() {
+    fn am_pm_implies_month_first() {
         let of = |text: &str| date(text).map(|ns| ns / HOUR_NS);
         assert_eq!(of("1/2/2026 12:00:00 AM"), of("2026-01-02 00:00:00"));
         assert_eq!(of("1/2/2026 12:00:00 PM"), of("2026-01-02 12:00:00"));
@@ -236,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_date_is_none() {
+    fn invalid_dates_are_rejected() {
         for text in ["soon", "14:13:20", "GET 14:13:20", "2026-13-01T00:00:00Z", "2026-09-21", "::"]
         {
             assert_eq!(date(text), None, "{text}");

@@ -1,4 +1,4 @@
-//! How long a span took that says no end, and in what that is counted.
+//! Finds the duration, and its unit, of a span that has no end time.
 
 use super::names::{DURATION, unit_behind, unit_called, unit_of_duration};
 use super::record::{Record, text_of};
@@ -8,10 +8,10 @@ use super::times::{duration_ns, moment};
 use crate::format::builder::plain_durations::{Anchor, Unit};
 use raftlens_model::{Value, find};
 
-/// What durations without a unit are called.
+/// Names of unitless durations.
 pub(super) const PLAIN: &[&str] = &["duration", "elapsed", "took", "latency"];
 
-/// What else is a duration where a span has none of those, with or without a unit.
+/// Fallback names of durations, with or without a unit.
 const OTHERS: &[&str] = &[
     "dur",
     "totalduration",
@@ -32,18 +32,18 @@ const OTHERS: &[&str] = &[
     "timeelapsed",
     "walltime",
 ];
-/// The same only with a unit: without, they are other things.
+/// Fallback names that mean a duration only with a unit suffix.
 const OTHERS_WITH_UNIT: &[&str] = &["total", "wall", "runtime", "execution", "cost", "timecost"];
 
-/// The unit that a field names if it is any duration.
+/// Returns the unit in the name of any duration field.
 pub(super) fn unit_of_any(path: &str) -> Option<Unit> {
     unit_of_duration(path).or_else(|| unit_of_other(path))
 }
 
 fn unit_of_other(path: &str) -> Option<Unit> {
     let path = path.strip_prefix("attributes.").unwrap_or(path);
-    // `costs` and `totals` are no seconds.
-    let with_unit = || unit_behind(path, OTHERS_WITH_UNIT).filter(|it| *it != Unit::Seconds);
+    // The plural ending of `costs` and `totals` does not mean seconds.
+    let with_unit = || unit_behind(path, OTHERS_WITH_UNIT).filter(|unit| *unit != Unit::Seconds);
     unit_behind(path, OTHERS).or_else(with_unit)
 }
 
@@ -52,43 +52,44 @@ pub(super) fn names_duration(path: &str) -> bool {
     DURATION.contains(&path) || OTHERS.contains(&path) || unit_of_any(path).is_some()
 }
 
-/// Whether there is a duration that says its unit, in its name or behind its digits.
-pub(super) fn says_unit(record: &Record<'_>) -> bool {
+/// Returns whether a duration has an explicit unit, in its key or its value.
+pub(super) fn has_explicit_unit(record: &Record<'_>) -> bool {
     record.has_path(|path| unit_of_any(path).is_some())
         || record.sees(PLAIN, |value| stated(value).is_some())
 }
 
-/// How long a span took that says no end.
+/// Returns the duration of a span without an end time.
 pub(super) fn lasted(
     record: &Record<'_>,
     around: &Around,
     (start_ns, start_unit): Moment,
 ) -> Option<Lasted> {
-    // A cell may say the unit once more: `250.5 ms`.
+    // A cell may repeat the unit: `250.5 ms`.
     let in_unit = |value: &Value, unit| counted(value, unit).or_else(|| stated(value));
-    let in_parts = record.first(&["duration"], |it| stated(it).filter(|_| is_in_parts(record)));
-    // Of several units the finest says most.
+    let in_parts =
+        record.first(&["duration"], |value| stated(value).filter(|_| is_in_parts(record)));
+    // Prefer the finest of several units.
     let finest = || {
         [Unit::Nanos, Unit::Micros, Unit::Millis, Unit::Seconds].into_iter().find_map(|unit| {
-            let is_it = |path: &str| (unit_of_duration(path) == Some(unit)).then_some(unit);
-            record.of_path(is_it, in_unit)
+            let is_match = |path: &str| (unit_of_duration(path) == Some(unit)).then_some(unit);
+            record.find_by_path(is_match, in_unit)
         })
     };
     if let Some(lasted_ns) = in_parts.or_else(finest).or_else(|| record.first(PLAIN, stated)) {
         return Some(Lasted::Known(lasted_ns));
     }
     let plain = |names: &[&str]| {
-        let number = record.first(names, number).filter(|it| *it >= 0.0)?;
-        // `response_time` may be when the answer left.
+        let number = record.first(names, number).filter(|duration| *duration >= 0.0)?;
+        // `response_time` may be the timestamp of the response.
         let end = moment(&Value::Double(number))
-            .filter(|it| start_ns >= FIRST_NS && it.0.abs_diff(start_ns) < FAR_NS);
-        if let Some((end_ns, _)) = end.filter(|it| it.1 == start_unit) {
+            .filter(|moment| start_ns >= FIRST_NS && moment.0.abs_diff(start_ns) < FAR_NS);
+        if let Some((end_ns, _)) = end.filter(|start| start.1 == start_unit) {
             return Some(Lasted::Until(end_ns));
         }
         let beside = || record.first(&["durationunit", "timeunit", "unit"], unit_in);
         let unit = around.unit.or_else(beside);
         Some(match unit.or_else(|| unit_of_program(record, (start_ns, start_unit))) {
-            Some(unit) => Lasted::Known(unit.of(number)),
+            Some(unit) => Lasted::Known(unit.to_ns(number)),
             None => Lasted::Plain { number, start_unit, anchor: Anchor::Start },
         })
     };
@@ -98,12 +99,13 @@ pub(super) fn lasted(
         end.map(|(end_ns, _)| Lasted::Until(end_ns))
     };
     let of_others = || {
-        // `time_ms` is a start where no other is.
+        // `time_ms` is the start if there is no other.
         let is_time = |path: &str| unit_behind(path, &["time"]).filter(|_| start_ns >= FIRST_NS);
         let is_short = |it: &u64| *it < FAR_NS;
         let of_time =
-            || record.of_path(is_time, |value, unit| counted(value, unit).filter(is_short));
-        let known = record.of_path(unit_of_other, in_unit).or_else(|| record.first(OTHERS, stated));
+            || record.find_by_path(is_time, |value, unit| counted(value, unit).filter(is_short));
+        let known =
+            record.find_by_path(unit_of_other, in_unit).or_else(|| record.first(OTHERS, stated));
         known.or_else(of_time).map(Lasted::Known)
     };
     plain(PLAIN).or_else(of_sentry).or_else(of_others).or_else(|| plain(OTHERS))
@@ -113,11 +115,11 @@ fn unit_in(value: &Value) -> Option<Unit> {
     unit_called(&value.as_str()?.to_ascii_lowercase())
 }
 
-/// A duration that says what it counts: `"5ms"`, `{"value": 5, "unit": "ms"}`, or seconds with nanoseconds as
-/// Node.js, Rust and protobuf have them.
+/// Parses a duration with an explicit unit: `"5ms"`, `{"value": 5, "unit": "ms"}`, or seconds plus
+/// nanoseconds as in Node.js, Rust and protobuf.
 pub(super) fn stated(value: &Value) -> Option<u64> {
     let sum = |seconds: Option<&Value>, nanos: Option<&Value>| {
-        let part = |it: Option<&Value>, unit| it.map_or(Some(0), |it| counted(it, unit));
+        let part = |it: Option<&Value>, unit| it.map_or(Some(0), |value| counted(value, unit));
         seconds.or(nanos)?;
         part(seconds, Unit::Seconds)?.checked_add(part(nanos, Unit::Nanos)?)
     };
@@ -134,12 +136,12 @@ pub(super) fn stated(value: &Value) -> Option<u64> {
     }
 }
 
-/// Whether a duration has seconds and nanoseconds as fields of their own, neither of which is all of it.
+/// Returns whether a duration is split into separate seconds and nanoseconds fields.
 fn is_in_parts(record: &Record<'_>) -> bool {
     record.has("duration.nanos") && (record.has("duration.secs") || record.has("duration.seconds"))
 }
 
-/// What plain durations count in programs that are known by their other fields.
+/// Returns the duration unit of a producer that is recognized by its other fields.
 fn unit_of_program(record: &Record<'_>, (start_ns, start_unit): Moment) -> Option<Unit> {
     let has_all = |paths: &[&str]| paths.iter().all(|path| record.has(path));
     let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
@@ -154,13 +156,13 @@ fn unit_of_program(record: &Record<'_>, (start_ns, start_unit): Moment) -> Optio
         ("guid", Unit::Seconds),
     ];
     let known = units.into_iter().find(|(field, _)| record.has(field)).map(|(_, unit)| unit);
-    // The SDK for JavaScript, and Zipkin, whose names it took.
+    // The JavaScript SDK, and Zipkin, whose field names it adopted.
     let is_micros = |value: &Value| matches!(moment(value), Some((_, Some(Unit::Micros))));
     let known = known.or_else(|| {
-        let is_it = is_of_javascript(record) && record.sees(&["timestamp"], is_micros);
-        is_it.then_some(Unit::Micros)
+        let is_match = is_of_javascript(record) && record.sees(&["timestamp"], is_micros);
+        is_match.then_some(Unit::Micros)
     });
-    // Jaeger and Datadog count durations as they count starts.
+    // Jaeger and Datadog use the same unit for durations and starts.
     let known = known.or_else(|| {
         start_unit.filter(|unit| match unit {
             Unit::Micros => record.has("operationname") && has_any(&["process", "processid"]),
@@ -171,23 +173,23 @@ fn unit_of_program(record: &Record<'_>, (start_ns, start_unit): Moment) -> Optio
     // Jaeger's own model has dates, and Go's durations.
     let is_of_jaeger = start_unit.is_none()
         && has_all(&["operationname", "process.servicename", "traceid", "spanid", "starttime"])
-        && record.sees(&["duration"], |it| matches!(it, Value::Int(1_000..)));
+        && record.sees(&["duration"], |value| matches!(value, Value::Int(1_000..)));
     let known = known.or(is_of_jaeger.then_some(Unit::Nanos));
-    // Next.js tells the same moment by two clocks, and durations by the finer one.
+    // Next.js gives the start in two units, and durations in the finer one.
     let has_two_clocks =
         || has_all(&["starttime", "timestamp"]) && record.sees(&["timestamp"], is_other_clock);
     known.or_else(|| has_two_clocks().then_some(Unit::Micros))
 }
 
-/// Whether a record tells of a language model, by what such calls are counted in or are given.
-pub(super) fn asks_model(record: &Record<'_>) -> bool {
+/// Returns whether a record describes an LLM call, judging by its usage counters or inputs.
+pub(super) fn is_llm_call(record: &Record<'_>) -> bool {
     record.has_path(|path| {
         path.ends_with("tokens")
             || matches!(path, "cost" | "totalcost" | "costusd" | "prompt" | "answer")
     })
 }
 
-/// A number, also in quotes.
+/// Parses an optionally quoted number.
 pub(super) fn number(value: &Value) -> Option<f64> {
     let number = match value {
         Value::Int(number) => *number as f64,
@@ -197,10 +199,10 @@ pub(super) fn number(value: &Value) -> Option<f64> {
     number.is_finite().then_some(number)
 }
 
-/// So many of `unit`, in nanoseconds.
+/// Converts a value in `unit` to nanoseconds.
 pub(super) fn counted(value: &Value, unit: Unit) -> Option<u64> {
     match value {
         Value::Int(number) => u64::try_from(i128::from(*number) * unit.nanoseconds()).ok(),
-        value => number(value).filter(|number| *number >= 0.0).map(|number| unit.of(number)),
+        value => number(value).filter(|number| *number >= 0.0).map(|number| unit.to_ns(number)),
     }
 }

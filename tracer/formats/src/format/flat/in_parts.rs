@@ -1,11 +1,11 @@
-//! Spans as New Relic's agents send them: a list of three objects, with what the agent knows of each span, what
-//! the program added, and what else the agent saw, such as how it failed.
+//! Reads the span format of New Relic agents: an array of three objects, with intrinsic fields,
+//! user attributes, and agent attributes such as errors.
 
 use super::record::{Record, is_called};
 use super::span::has_own_id;
 use raftlens_model::{Attribute, Value, find};
 
-/// How much of an object is looked at.
+/// Number of bytes of an object that are inspected.
 const MOST_BYTES: usize = 2_048;
 
 /// Whether the object that `text` begins with is the first part of such a span.
@@ -15,7 +15,7 @@ pub(super) fn begins(text: &[u8]) -> bool {
     is_there(b"\"guid\"") && is_there(b"\"Span\"") && follows_part(begin)
 }
 
-/// Whether behind the first object there is another one that is no span.
+/// Returns whether the first object is followed by another one that is not a span.
 fn follows_part(text: &[u8]) -> bool {
     let Some(end) = memchr::memchr(b'}', text) else { return false };
     let next = text[end + 1..].trim_ascii_start();
@@ -26,7 +26,7 @@ fn follows_part(text: &[u8]) -> bool {
     })
 }
 
-/// The entries of all parts; `None` if `values` are something else.
+/// Merges the entries of all parts; returns `None` if `values` are not such a span.
 pub(super) fn put_together(values: &[Value]) -> Option<Vec<Attribute>> {
     let parts = values.iter().map(|value| match value {
         Value::Map(entries) => Some(entries),
@@ -35,15 +35,15 @@ pub(super) fn put_together(values: &[Value]) -> Option<Vec<Attribute>> {
     let parts: Vec<_> = parts.collect::<Option<_>>()?;
     let (span, others) = parts.split_first()?;
     let is_span = Record::new(span).has("guid");
-    // What the program added may have an `id` of anything.
+    // User attributes may have an unrelated `id`.
     let is_of_agent = find(span, "type").and_then(Value::as_str) == Some("Span");
     let is_part = |it: &Record<'_>| if is_of_agent { !it.has("guid") } else { !has_own_id(it) };
     let are_parts =
-        (1..=2).contains(&others.len()) && others.iter().all(|it| is_part(&Record::new(it)));
-    let named = |it: &Attribute| match is_called(&it.key, "id") {
-        true => Attribute { key: "custom.id".into(), value: it.value.clone() },
-        false => it.clone(),
+        (1..=2).contains(&others.len()) && others.iter().all(|part| is_part(&Record::new(part)));
+    let named = |entry: &Attribute| match is_called(&entry.key, "id") {
+        true => Attribute { key: "custom.id".into(), value: entry.value.clone() },
+        false => entry.clone(),
     };
-    let added = others.iter().flat_map(|it| it.iter().map(named));
+    let added = others.iter().flat_map(|part| part.iter().map(named));
     (is_span && are_parts).then(|| span.iter().cloned().chain(added).collect())
 }

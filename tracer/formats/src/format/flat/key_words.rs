@@ -1,12 +1,13 @@
-//! What a field may be, by the words in its key: `start_usecs` is a start in microseconds, whoever wrote it.
+//! Guesses a field's role from the words in its key: `start_usecs` is a start time in microseconds,
+//! for any producer.
 
 use super::names::unit_called;
 use crate::format::builder::plain_durations::Unit;
 
-/// The words of a key, in small letters.
+/// The lowercase words of a key.
 pub(super) struct Words(Vec<String>);
 
-/// What is done, the surest first.
+/// Words for an operation, most reliable first.
 const DONE: &[&str] = &[
     "span",
     "operation",
@@ -25,7 +26,7 @@ const DONE: &[&str] = &[
     "transaction",
     "job",
 ];
-/// What stands for a name where nothing says what was done.
+/// Fallback words for a name, if no field names the operation.
 const KINDS: &[&str] = &[
     "label",
     "title",
@@ -43,7 +44,7 @@ const KINDS: &[&str] = &[
     "msg",
     "message",
 ];
-/// Whose name is not that of the span.
+/// Words that mark a name as belonging to something other than the span.
 const OTHERS: &[&str] = &[
     "parent",
     "caller",
@@ -67,7 +68,7 @@ const OTHERS: &[&str] = &[
     "scope",
     "library",
 ];
-/// What is set beforehand or summed up afterwards.
+/// Words for configured values and aggregates.
 const SETTINGS: &[&str] = &[
     "timeout",
     "limit",
@@ -82,11 +83,11 @@ const SETTINGS: &[&str] = &[
 const STATISTICS: &[&str] = &[
     "avg", "average", "mean", "median", "min", "max", "std", "stddev", "p50", "p90", "p95", "p99",
 ];
-/// Songs and meetings have durations, too; these are said of work alone.
+/// Words that only apply to work; songs and meetings have durations too.
 const OF_WORK: &[&str] = &["latency", "elapsed", "elapse", "took", "realtime", "walltime"];
 const BEFORE_TIME: &[&str] =
     &["execution", "exec", "processing", "response", "wall", "run", "total"];
-/// What has an id that all spans of a trace share, the surest first.
+/// Words for an entity whose id all spans of a trace share, most reliable first.
 const RUNS: &[&str] = &[
     "trace",
     "run",
@@ -107,9 +108,10 @@ const RUNS: &[&str] = &[
 ];
 
 impl Words {
-    /// Words end at anything but letters and digits, and before a capital behind a small letter.
-    pub(super) fn of(key: &str) -> Words {
-        /// More make a sentence, as in the first line of a log that is taken for a table.
+    /// Splits a key into words, at non-alphanumeric characters and at camelCase boundaries.
+    pub(super) fn new(key: &str) -> Words {
+        /// More words are a sentence, such as the first line of a log that is mistaken for a
+        /// header.
         const MAX_WORDS: usize = 6;
         let mut words = vec![String::new()];
         let mut is_behind_small = false;
@@ -137,7 +139,7 @@ impl Words {
     }
 
     fn rank(&self, known: &[&str]) -> Option<usize> {
-        known.iter().position(|it| self.0.iter().any(|word| word == it))
+        known.iter().position(|known| self.0.iter().any(|word| word == known))
     }
 
     fn ends_with(&self, known: &[&str]) -> bool {
@@ -149,7 +151,7 @@ impl Words {
         self.0.iter().rev().find_map(|word| unit_called(word))
     }
 
-    /// How surely it is the name of a span; the less, the surer.
+    /// Ranks the key as a span name; lower is better.
     pub(super) fn rank_as_name(&self) -> Option<usize> {
         if self.has(OTHERS) {
             return None;
@@ -163,7 +165,7 @@ impl Words {
         of_done.or(of_kind.filter(|_| self.ends_with(KINDS)))
     }
 
-    /// The same for the id of its trace.
+    /// Ranks the key as a trace id; lower is better.
     pub(super) fn rank_as_trace(&self) -> Option<usize> {
         self.rank(RUNS).filter(|_| self.is_id() && !self.is_caller())
     }
@@ -185,18 +187,19 @@ impl Words {
             && !self.has(SETTINGS)
     }
 
-    /// Whether it is a time of which nothing says more.
+    /// Returns whether the key is a generic timestamp.
     pub(super) fn is_time(&self) -> bool {
         self.has(&["timestamp", "time", "ts", "t", "datetime", "date", "created", "logged"])
     }
 
     pub(super) fn is_duration(&self) -> bool {
         let is_short_time = self.unit().is_some() && self.has(&["time", "total", "runtime"]);
-        let is_it = self.has(&["duration", "dur"]) || self.is_duration_of_work() || is_short_time;
-        is_it && self.may_be_measured()
+        let is_match =
+            self.has(&["duration", "dur"]) || self.is_duration_of_work() || is_short_time;
+        is_match && self.may_be_measured()
     }
 
-    /// Whether it is neither set beforehand nor summed up afterwards.
+    /// Returns whether the key is neither a configured value nor an aggregate.
     pub(super) fn may_be_measured(&self) -> bool {
         !self.has(SETTINGS) && !self.has(STATISTICS)
     }
@@ -205,7 +208,7 @@ impl Words {
         self.has(OF_WORK) || self.has(BEFORE_TIME) && self.has(&["time"])
     }
 
-    /// Whether it sums up the durations of many calls.
+    /// Returns whether the key is an aggregate over many calls.
     pub(super) fn is_statistic(&self) -> bool {
         self.has(STATISTICS) && (self.unit().is_some() || self.has(OF_WORK) || self.0.len() == 1)
     }

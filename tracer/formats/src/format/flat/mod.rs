@@ -1,10 +1,10 @@
-//! Reads spans that stand as objects of their own, in any wrapping and spelling: what the console
-//! exporters of OpenTelemetry's SDKs print (Go, JavaScript, Python, PHP), what Datadog, X-Ray, Elastic
-//! APM, Jaeger's Elasticsearch, ClickHouse and others have in their documents and replies, and what
-//! people make of them by hand.
+//! The generic reader for spans that are self-contained objects, with any envelope and key
+//! spelling. It covers the console exporters of the OpenTelemetry SDKs (Go, JavaScript, Python,
+//! PHP), the documents and API responses of Datadog, X-Ray, Elastic APM, Jaeger's Elasticsearch
+//! storage, ClickHouse and others, and hand-written variants.
 //!
-//! An object is a span if it has the ids, the name and the times of one; what is around it may give the
-//! trace's id and the service. [`record`] finds fields by their meaning, [`times`] tells units.
+//! An object is a span if it has ids, a name and times. Enclosing objects may supply the trace id
+//! and the service. [`record`] looks up fields by normalized name, and [`times`] infers units.
 
 mod callees;
 mod callers;
@@ -48,7 +48,7 @@ use super::parse::fault::{Fault, Parsed};
 use super::parse::ids::foreign_trace_id;
 use super::parse::loose::Loose;
 use super::reader::{Piece, Reader};
-use callees::{has_times, holds_callees, holds_timed_events, is_of_spans};
+use callees::{has_times, holds_children, holds_timed_events, is_of_spans};
 pub(super) use callers::is_other_id;
 pub(super) use column_formats::{ColumnFormats, Lookahead};
 pub(super) use columns::{
@@ -70,13 +70,13 @@ use unread::is_named_time;
 use whole_run::take_as_root;
 use wrapped::unwrapped;
 
-/// How deep spans are looked for in an object: as deep as values nest.
+/// Maximum depth searched for spans, which equals the nesting limit of values.
 const MAX_DEPTH: usize = 128;
 
-/// Reads one object after another.
+/// Incremental reader for span objects.
 #[derive(Default)]
 pub(super) struct FlatSpans {
-    /// Whose spans they are, where a line before them says it for all, as Elastic's agents do.
+    /// The service from a metadata line that applies to all spans, as Elastic's agents write it.
     service: Option<String>,
     pairs: Pairs,
     formats: ColumnFormats,
@@ -159,7 +159,8 @@ impl FlatSpans {
     }
 }
 
-/// Takes the span that ends with an object in which none was `found`, and that began with an earlier one; how many.
+/// Adds the span that this object ends and an earlier one started, if no span was `found` in it.
+/// Returns the number of spans.
 fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Builder) -> usize {
     let (0, Value::Map(entries)) = (found, value) else { return 0 };
     let Some((all, field)) = pairs.take(entries) else { return 0 };
@@ -167,7 +168,7 @@ fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Build
         return 0;
     }
     builder.notices.took(&field, Meaning::End);
-    // Its beginning was counted as no span.
+    // Its start record was counted as a non-span.
     builder.notices.no_spans = builder.notices.no_spans.saturating_sub(1);
     1
 }
@@ -179,22 +180,22 @@ fn service_of_all(value: &Value) -> Option<String> {
     Record::new(entries).text(&["metadata.service.name"])
 }
 
-/// Whether an object tells Elasticsearch what to do with the next one, as in files for its bulk API.
+/// Returns whether an object is an action line of Elasticsearch's bulk API.
 fn is_order(value: &Value) -> bool {
     let Value::Map(entries) = value else { return false };
     let is_verb = |key: &str| matches!(key, "index" | "create" | "update" | "delete");
     matches!(&entries[..], [only] if is_verb(&only.key) && matches!(only.value, Value::Map(_)))
 }
 
-/// Where the next object begins: lists around objects say nothing here, and may be cut. A list of keys with
-/// their values is an object, and so is one of the parts of a span.
+/// Returns the offset of the next object, skipping enclosing arrays, which may be truncated. An
+/// array of key-value pairs or of the parts of a span counts as an object.
 pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
     let is_between = |byte: &u8| {
         matches!(byte, b'[' | b']' | b',' | b';' | 0xef | 0xbb | 0xbf) || byte.is_ascii_whitespace()
     };
     let rest = bytes.get(at..).unwrap_or_default();
     let length = rest.iter().position(|byte| !is_between(byte)).unwrap_or(rest.len());
-    // Programs write `\n` between objects where they mean the end of a line.
+    // Some producers write a literal `\n` between objects instead of a line break.
     if length == 0 && rest.starts_with(b"\\n") {
         return next_object(bytes, at + 2);
     }
@@ -211,7 +212,7 @@ pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
 
 /// Whether there are spans in the objects that `text` begins with.
 pub(super) fn has_spans(text: &[u8]) -> bool {
-    /// Other things may stand before the first span.
+    /// Maximum number of other objects before the first span.
     const MAX_OTHERS: usize = 64;
     let mut builder = Builder::default();
     let (mut at, mut pairs, mut formats) = (0, Pairs::default(), ColumnFormats::default());
@@ -232,17 +233,17 @@ pub(super) fn has_spans(text: &[u8]) -> bool {
     false
 }
 
-/// Takes the span that an object describes; whether it does.
+/// Adds the span that an object describes; returns whether there was one.
 pub(super) fn take_span(entries: &[Attribute], builder: &mut Builder) -> bool {
     take_with(entries, &Around::default(), builder)
 }
 
-/// Takes what a line of a log says of a span: all of it, or how it began or ended; whether it says anything.
+/// Adds a log line's span, or its start or end; returns whether the line had any of these.
 pub(super) fn take_line(entries: &[Attribute], builder: &mut Builder) -> bool {
     take_object(entries, &Around::default(), builder, 0) > 0
 }
 
-/// The same for a request that has no id.
+/// Adds a request that has no id; returns whether there was one.
 pub(super) fn take_request(entries: &[Attribute], builder: &mut Builder) -> bool {
     take_with(entries, &Around { is_part: true, ..Around::default() }, builder)
 }
@@ -254,24 +255,24 @@ fn take_with(entries: &[Attribute], around: &Around, builder: &mut Builder) -> b
     is_span
 }
 
-/// The entries of an object whose parts are texts with JSON in them, as databases give columns of objects;
-/// `None` if it has none of those.
+/// Parses the JSON embedded in an object's strings, as databases return object columns. Returns
+/// `None` if there is none.
 fn open_texts(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attribute>> {
-    let is_packed = |it: &Attribute| {
-        matches!(&it.value, Value::Str(text) if text.starts_with(['{', '[']))
-            && holds_parts(&it.key)
+    let is_packed = |entry: &Attribute| {
+        matches!(&entry.value, Value::Str(text) if text.starts_with(['{', '[']))
+            && holds_parts(&entry.key)
     };
     entries.iter().any(is_packed).then(|| {
-        let mut open = |it: &Attribute| {
-            let text = it.value.as_str().filter(|_| is_packed(it))?;
+        let mut open = |entry: &Attribute| {
+            let text = entry.value.as_str().filter(|_| is_packed(entry))?;
             let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value().ok()??;
-            Some(Attribute { key: it.key.clone(), value: inner })
+            Some(Attribute { key: entry.key.clone(), value: inner })
         };
-        entries.iter().map(|it| open(it).unwrap_or_else(|| it.clone())).collect()
+        entries.iter().map(|entry| open(entry).unwrap_or_else(|| entry.clone())).collect()
     })
 }
 
-/// Takes the spans that are in a value, at any depth; how many.
+/// Adds the spans at any depth in a value, and returns their number.
 fn take(value: &Value, around: &Around, (builder, depth): (&mut Builder, usize)) -> usize {
     if depth > MAX_DEPTH {
         return 0;
@@ -291,7 +292,7 @@ fn take(value: &Value, around: &Around, (builder, depth): (&mut Builder, usize))
                 missed += usize::from(has_span_id(entries) || was_done(value));
                 timed += usize::from(around.parent_id.is_none() && is_named_time(entries));
             }
-            // A list without any span is one of something else, such as links.
+            // An array without spans holds something else, such as links.
             match found {
                 0 => builder.notices.times_left_out += timed,
                 _ => builder.notices.no_spans += missed,
@@ -299,7 +300,7 @@ fn take(value: &Value, around: &Around, (builder, depth): (&mut Builder, usize))
             found
         }
         Value::Map(entries) => take_object(entries, around, builder, depth),
-        // X-Ray has documents in texts, and so has what Docker makes of a program's output.
+        // X-Ray and Docker's log format embed documents in strings.
         Value::Str(text) if text.trim_start().starts_with('{') => {
             let text = text.trim();
             if text.contains("\"resourceSpans\"") || text.contains("\"scopeSpans\"") {
@@ -328,7 +329,7 @@ fn take_object(
     if part_of_span(entries) == Some(Part::End) && end_open_span(entries, around, builder) {
         return 1;
     }
-    if let Some(found) = take_with_callees(entries, around, builder, depth) {
+    if let Some(found) = take_with_children(entries, around, builder, depth) {
         return found;
     }
     if end_open_span(entries, around, builder) {
@@ -336,14 +337,14 @@ fn take_object(
     }
     let take_unwrapped = |builder: &mut Builder| {
         let entries = unwrapped(entries, around.key.as_ref())?;
-        take_with_callees(
+        take_with_children(
             &entries,
             &Around { is_unwrapped: true, ..around.clone() },
             builder,
             depth,
         )
     };
-    // What has no id of a span may only be what is around one.
+    // An object without a span id may be a mere envelope.
     let has_id = has_span_id(entries);
     if has_id && let Some(found) = take_unwrapped(builder) {
         return found;
@@ -353,10 +354,10 @@ fn take_object(
         return rows.iter().map(|row| take_object(row, &inside, builder, depth + 1)).sum();
     }
     let (mut found, first) = (0, builder.traces.spans.len());
-    for entry in entries.iter().filter(|it| !is_repeated(&it.key, entries)) {
-        // What Elastic's agents send has milliseconds there, beside a start in microseconds.
+    for entry in entries.iter().filter(|entry| !is_repeated(&entry.key, entries)) {
+        // Elastic's agents send milliseconds here, next to a start in microseconds.
         let is_of_elastic = matches!(&*entry.key, "span" | "transaction")
-            && matches!(&entry.value, Value::Map(inner) if inner.iter().any(|it| matches!(&*it.key, "transaction_id" | "span_count" | "type")));
+            && matches!(&entry.value, Value::Map(inner) if inner.iter().any(|entry| matches!(&*entry.key, "transaction_id" | "span_count" | "type")));
         let unit = if is_of_elastic { Some(Unit::Millis) } else { inside.unit };
         let key = matches!(entry.value, Value::Map(_)).then(|| entry.key.clone());
         let trace_id = inside.trace_id.clone().or_else(|| trace_in_key(entry));
@@ -366,7 +367,7 @@ fn take_object(
                 trace_id,
                 unit,
                 key,
-                is_part: holds_callees(entry) || holds_timed_events(entry),
+                is_part: holds_children(entry) || holds_timed_events(entry),
                 ..inside.clone()
             },
             (builder, depth + 1),
@@ -375,18 +376,18 @@ fn take_object(
     if found > 0 && take_as_root(entries, &inside, builder, first) {
         return found + 1;
     }
-    // What has the id of their trace sums them up.
+    // An object with the id of their trace is only a summary.
     let is_call = || inside.trace_id == around.trace_id && is_named_time(entries);
     builder.notices.times_left_out += usize::from(found > 0 && is_call());
     if found == 0 && !has_id { take_unwrapped(builder).unwrap_or(0) } else { found }
 }
 
-/// The id of a trace as the key under which its spans stand.
+/// Returns the trace id, if it is the key of the trace's spans.
 fn trace_in_key(entry: &Attribute) -> Option<String> {
     const MIN_DIGITS: usize = 16;
     let digits = entry.key.bytes().filter(u8::is_ascii_hexdigit).count();
     let is_id = digits >= MIN_DIGITS && 4 * digits >= 3 * entry.key.len();
-    // A span may stand under its own id.
+    // A span may be keyed by its own id.
     let holds_spans = || match &entry.value {
         Value::Map(inner) => !has_span_id(inner) && !has_times(&entry.value),
         value => matches!(value, Value::Array(_)),
@@ -394,18 +395,19 @@ fn trace_in_key(entry: &Attribute) -> Option<String> {
     (is_id && holds_spans()).then(|| entry.key.to_string())
 }
 
-/// Whether an object tells of something that took time, and was not only planned.
+/// Returns whether an object describes work that ran, not merely scheduled work.
 fn was_done(value: &Value) -> bool {
     has_times(value)
-        && matches!(value, Value::Map(entries) if !entries.iter().any(|it| was_not_begun(&it.value)))
+        && matches!(value, Value::Map(entries) if !entries.iter().any(|entry| was_not_begun(&entry.value)))
 }
 
 fn has_span_id(entries: &[Attribute]) -> bool {
-    entries.iter().any(|it| is_called(&it.key, "spanid"))
+    entries.iter().any(|entry| is_called(&entry.key, "spanid"))
 }
 
-/// Takes the span that an object is, and those in it; how many, or `None` if it is none.
-fn take_with_callees(
+/// Adds an object's span and the spans nested in it. Returns their number, or `None` if it is not a
+/// span.
+fn take_with_children(
     entries: &[Attribute],
     around: &Around,
     builder: &mut Builder,
@@ -414,13 +416,13 @@ fn take_with_callees(
     let (span, id) = span(entries, around, builder)?;
     let trace = span.trace_id;
     builder.traces.spans.push(span);
-    let mut parts = entries.iter().filter(|it| holds_callees(it)).peekable();
+    let mut parts = entries.iter().filter(|entry| holds_children(entry)).peekable();
     if parts.peek().is_none() {
         return Some(1);
     }
     let inside = around.inside(entries);
-    // As it is written, unless the span took that field for something else.
-    let written = inside.trace_id.clone().filter(|it| foreign_trace_id(&bare_id(it)) == trace);
+    // Use the raw id, unless the span interpreted that field differently.
+    let written = inside.trace_id.clone().filter(|id| foreign_trace_id(&bare_id(id)) == trace);
     let trace_id = written.or_else(|| Some(trace.to_string()));
     let first_start = around.first_start.or_else(|| span_times::start(&Record::new(entries)));
     let inside = Around { parent_id: Some(id), trace_id, first_start, ..inside };
@@ -428,8 +430,9 @@ fn take_with_callees(
     for part in parts {
         let more = take(&part.value, &inside, (builder, depth + 1));
         if let (0, Value::Array(missed)) = (more, &part.value) {
-            let is_missed =
-                |it: &&Value| matches!(it, Value::Map(_)) && is_of_spans(&part.key) || was_done(it);
+            let is_missed = |value: &&Value| {
+                matches!(value, Value::Map(_)) && is_of_spans(&part.key) || was_done(value)
+            };
             builder.notices.no_spans += missed.iter().filter(is_missed).count();
         }
         found += more;

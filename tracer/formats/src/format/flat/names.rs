@@ -1,5 +1,5 @@
-//! The names that programs give to the parts of a span, as [`Record`](super::record::Record) has them:
-//! in small letters, without what stands between words, the surest first.
+//! Field name aliases for each part of a span, most reliable first. They are normalized as in
+//! [`Record`](super::record::Record): lowercase, without separators.
 
 use crate::format::builder::plain_durations::Unit;
 
@@ -19,8 +19,7 @@ pub(super) const TRACE_ID: &[&str] = &[
     // Braintrust
     "rootspanid",
 ];
-/// What a program that runs jobs, workflows or agents calls one run, which is a trace to whoever asks where
-/// its time went.
+/// Run ids of job, workflow and agent systems. For latency analysis, a run is a trace.
 pub(super) const RUN_ID: &[&str] = &[
     "runid",
     "pipeline.id",
@@ -52,7 +51,7 @@ pub(super) const SPAN_ID: &[&str] = &[
     // Sentry's traces
     "eventid",
 ];
-/// Names of a span's id that no other id has.
+/// Names that can only mean a span id.
 pub(super) const SPAN_ID_ALONE: &[&str] =
     &["spanid", "span.id", "context.spanid", "spancontext.spanid"];
 pub(super) const PARENT_ID: &[&str] = &[
@@ -107,7 +106,7 @@ pub(super) const NAME: &[&str] = &[
     "attributes.name",
     "methodname",
     "op",
-    // Events of agents and workflows have only the name of what was done.
+    // Agent and workflow events only name their operation.
     "toolname",
     "stepname",
     "taskname",
@@ -215,10 +214,10 @@ pub(super) const END: &[&str] = &[
     "complete",
     "execution.endtime",
 ];
-/// What durations are called, before their unit.
+/// Names of durations, without the unit suffix.
 pub(super) const DURATION: &[&str] =
     &["duration", "latency", "elapsed", "elapsedtime", "took", "responsetime"];
-/// What people write behind the name of a time.
+/// Unit suffixes of time fields.
 const UNITS: &[(&str, Unit)] = &[
     ("unixnano", Unit::Nanos),
     ("nanoseconds", Unit::Nanos),
@@ -250,13 +249,13 @@ const UNITS: &[(&str, Unit)] = &[
     ("sec", Unit::Seconds),
     ("s", Unit::Seconds),
 ];
-/// What may stand before the name of a duration.
+/// Allowed prefixes of duration names.
 const AROUND_DURATION: &[&str] =
     &["span.", "transaction.", "attributes.", "attributes.custom.", "custom."];
 
-/// The unit that a field names if it is a duration: `duration_ms`, `Duration (ms)`, `latency.us`.
+/// Returns the unit in a duration's name: `duration_ms`, `Duration (ms)`, `latency.us`.
 pub(super) fn unit_of_duration(path: &str) -> Option<Unit> {
-    // Elastic's common fields have their own rule.
+    // The Elastic Common Schema defines its own unit.
     if path == "event.duration" {
         return Some(Unit::Nanos);
     }
@@ -264,12 +263,12 @@ pub(super) fn unit_of_duration(path: &str) -> Option<Unit> {
     unit_behind(bare, DURATION)
 }
 
-/// The unit that a field names if it says how long after its trace a span began: `offset_ms`.
+/// Returns the unit in the name of an offset from the trace's start: `offset_ms`.
 pub(super) fn unit_of_offset(path: &str) -> Option<Unit> {
     unit_behind(path, &["offset", "startoffset", "relativestart"])
 }
 
-/// The unit that stands behind one of `names`.
+/// Returns the unit suffix after one of `names`.
 pub(super) fn unit_behind(path: &str, names: &[&str]) -> Option<Unit> {
     names.iter().find_map(|name| {
         let rest = path.strip_prefix(name)?;
@@ -278,7 +277,7 @@ pub(super) fn unit_behind(path: &str, names: &[&str]) -> Option<Unit> {
     })
 }
 
-/// The unit that a word in small letters stands for.
+/// Parses a lowercase unit name.
 pub(super) fn unit_called(word: &str) -> Option<Unit> {
     UNITS.iter().find(|(known, _)| *known == word).map(|(_, unit)| *unit)
 }
@@ -288,16 +287,15 @@ pub(super) fn names_time(path: &str, names: &[&str]) -> bool {
     names.contains(&path) || without_unit(path).is_some_and(|bare| names.contains(&bare))
 }
 
-/// The unit behind the name of a time, if it is one of `names`: `start_ms`.
+/// Returns the unit suffix of a time field that is one of `names`: `start_ms`.
 pub(super) fn unit_of_time(path: &str, names: &[&str]) -> Option<Unit> {
-    let is_it = |(unit, _): &&(&str, Unit)| {
+    let is_match = |(unit, _): &&(&str, Unit)| {
         path.strip_suffix(unit).is_some_and(|bare| names.contains(&bare.trim_end_matches('.')))
     };
-    UNITS.iter().find(is_it).map(|(_, unit)| *unit)
+    UNITS.iter().find(is_match).map(|(_, unit)| *unit)
 }
 
-/// The name of a time without the unit or zone that may stand behind it: `start_time_us`,
-/// `timestamp [UTC]`.
+/// Strips the unit or zone suffix from a time field's name: `start_time_us`, `timestamp [UTC]`.
 fn without_unit(path: &str) -> Option<&str> {
     let units = UNITS.iter().map(|(unit, _)| *unit).chain(["utc", "local", "epoch", "iso"]);
     let bare = units.into_iter().find_map(|unit| path.strip_suffix(unit))?;
@@ -343,7 +341,7 @@ pub(super) const SERVICE: &[&str] = &[
     "attributes.service.name",
     "common.attributes.service.name",
     "attributes.resource.attributes.service.name",
-    // Tables that researchers share have the place instead.
+    // Research data sets name the location instead.
     "appname",
     "podname",
     "cmdbid",
@@ -378,7 +376,7 @@ pub(super) const ATTRIBUTES: &[&str] = &[
     "attributesnumber",
     "attributesbool",
 ];
-/// Whether a field has parts of a span: attributes, events, or what it belongs to.
+/// Returns whether a field holds parts of a span: attributes, events, or what the span belongs to.
 pub(super) fn holds_parts(key: &str) -> bool {
     const OTHERS: [&str; 7] =
         ["metadata", "events", "logs", "links", "references", "process", "status"];

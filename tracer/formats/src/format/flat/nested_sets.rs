@@ -1,5 +1,5 @@
-//! The callers of spans that Tempo's search returns. It gives no parent ids, and on request the numbers
-//! by which it keeps the tree: each span's own, and that of its caller.
+//! Resolves parents in Tempo search results. These have no parent ids but, on request, nested set
+//! numbers for each span and its parent.
 
 use std::collections::HashMap;
 
@@ -9,7 +9,7 @@ use raftlens_model::{Span, find};
 const OWN: &str = "nestedSetLeft";
 const CALLER: &str = "nestedSetParent";
 
-/// Gives the spans of one reply the callers that their numbers say.
+/// Sets the parents of one response's spans from their nested set numbers.
 pub(super) fn find_callers(spans: &mut [Span]) {
     let number = |span: &Span, key| find(&span.attributes, key).and_then(integer);
     let numbered: HashMap<_, _> = spans

@@ -1,5 +1,4 @@
-//! Programs whose words for the parts of a span mean nothing elsewhere: their spans in the words that all
-//! others have.
+//! Translates vendor-specific span fields to the common field names.
 
 use super::parts::list;
 use super::record::{integer, is_called, text_of};
@@ -8,83 +7,85 @@ use super::times::{duration_ns, moment};
 use crate::format::builder::Interner;
 use raftlens_model::{Attribute, Value, find};
 
-/// The entries of a span in common words; `None` if they are in those already.
+/// Translates a span's entries to the common field names; returns `None` if they need no
+/// translation.
 pub(super) fn in_common_words(
     entries: &[Attribute],
     interner: &mut Interner,
 ) -> Option<Vec<Attribute>> {
     let has_all = |keys: &[&str]| keys.iter().all(|key| find(entries, key).is_some());
     if has_all(&["t", "s", "n", "ts", "d"]) {
-        return Some(of_instana(entries, interner));
+        return Some(from_instana(entries, interner));
     }
     let is_old = || has_all(&["tracerId", "timestamp"]);
     if has_all(&["local.app", "spanId"]) && (has_all(&["traceId", "time"]) || is_old()) {
-        return of_sofa(entries, interner);
+        return from_sofa(entries, interner);
     }
     if has_all(&["spanId", "traceId", "startMs", "annotations"]) {
-        return Some(of_wavefront(entries));
+        return Some(from_wavefront(entries));
     }
     if has_all(&["info", "children"])
-        && let Some(common) = of_osprofiler(entries, interner)
+        && let Some(common) = from_osprofiler(entries, interner)
     {
         return Some(common);
     }
     if has_all(&["span.duration", "trace", "id"]) {
-        return Some(of_sentry_search(entries, interner));
+        return Some(from_sentry_search(entries, interner));
     }
     if has_all(&["time", "data"])
-        && let Some(common) = of_application_insights(entries, interner)
+        && let Some(common) = from_application_insights(entries, interner)
     {
         return Some(common);
     }
     if let Some(part) = part_of_span(entries) {
         return Some(with_named_time(entries, part, interner));
     }
-    // A caller from outside has no name.
+    // An external caller has no name.
     let is_of_alibaba = has_all(&["traceid", "dm", "rt"]) && find(entries, "interface").is_some()
         || has_all(&["traceid", "um", "dm", "rt"]);
-    is_of_alibaba.then(|| of_alibaba(entries, interner))?
+    is_of_alibaba.then(|| from_alibaba(entries, interner))?
 }
 
-/// Which end of a span a line of a log tells.
+/// Whether a log line marks the start or the end of a span.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Part {
     Begin,
     End,
 }
 
-/// What a line tells that has the id of a span, one time, and an event such as `span_start`. A logger writes how
-/// long something took when it has ended; an end that says so needs no id.
+/// Classifies a line with a span id, one timestamp and an event such as `span_start`. Loggers write
+/// the duration at the end, so an end that has one needs no id.
 pub(super) fn part_of_span(entries: &[Attribute]) -> Option<Part> {
     const LEVELS: &[&str] = &["level", "severity", "severitytext", "loglevel"];
-    let has =
-        |names: &[&str]| entries.iter().any(|it| names.iter().any(|name| is_called(&it.key, name)));
-    let is_duration = |it: &Attribute| {
-        let key = it.key.to_ascii_lowercase();
-        ["duration", "elapsed", "latency", "took"].iter().any(|it| key.starts_with(it))
+    let has = |names: &[&str]| {
+        entries.iter().any(|entry| names.iter().any(|name| is_called(&entry.key, name)))
+    };
+    let is_duration = |entry: &Attribute| {
+        let key = entry.key.to_ascii_lowercase();
+        ["duration", "elapsed", "latency", "took"].iter().any(|name| key.starts_with(name))
     };
     let is_logged = || has(LEVELS) && has(&["msg", "message"]) && entries.iter().any(is_duration);
     let part = entries.iter().find_map(part_of_event);
     let is_whole = part == Some(Part::End) && entries.iter().any(is_duration);
     let part = part.or_else(|| is_logged().then_some(Part::End))?;
-    let names_time = |it: &Attribute| {
-        let key = it.key.to_ascii_lowercase();
-        ["start", "end", "finish", "begin"].iter().any(|it| key.starts_with(it))
+    let names_time = |entry: &Attribute| {
+        let key = entry.key.to_ascii_lowercase();
+        ["start", "end", "finish", "begin"].iter().any(|prefix| key.starts_with(prefix))
     };
     ((is_whole || has(&["spanid"])) && has(TIMES) && !entries.iter().any(names_time))
         .then_some(part)
 }
 
-fn part_of_event(it: &Attribute) -> Option<Part> {
-    event_of(it).map(|it| it.0)
+fn part_of_event(entry: &Attribute) -> Option<Part> {
+    event_of(entry).map(|event| event.0)
 }
 
-/// Which end an event tells, and of what: `tool_start`, `end_search`.
-pub(super) fn event_of(it: &Attribute) -> Option<(Part, &str)> {
+/// Splits an event name into start or end, and its subject: `tool_start`, `end_search`.
+pub(super) fn event_of(entry: &Attribute) -> Option<(Part, &str)> {
     const BETWEEN: [char; 6] = ['_', '-', '.', ':', '/', ' '];
     const EVENTS: [&str; 4] = ["event", "eventtype", "type", "phase"];
-    let is_event = EVENTS.iter().any(|name| is_called(&it.key, name));
-    let words = it.value.as_str().filter(|_| is_event)?;
+    let is_event = EVENTS.iter().any(|name| is_called(&entry.key, name));
+    let words = entry.value.as_str().filter(|_| is_event)?;
     let (what, last) = words.rsplit_once(BETWEEN).unwrap_or(("", words));
     match &*last.to_ascii_lowercase() {
         "start" | "started" | "begin" | "begun" | "enter" => Some((Part::Begin, what)),
@@ -98,27 +99,27 @@ pub(super) fn event_of(it: &Attribute) -> Option<(Part, &str)> {
     }
 }
 
-/// What the one time of such a line is called.
+/// Names of the timestamp of such a line.
 pub(super) const TIMES: &[&str] = &["timestamp", "time", "ts", "datetime"];
 
 fn with_named_time(entries: &[Attribute], part: Part, interner: &mut Interner) -> Vec<Attribute> {
     let name = interner.text(if part == Part::Begin { "start_time" } else { "end_time" });
-    let named = |it: &Attribute| {
-        let is_time = TIMES.iter().any(|time| is_called(&it.key, time));
+    let named = |entry: &Attribute| {
+        let is_time = TIMES.iter().any(|time| is_called(&entry.key, time));
         Attribute {
-            key: if is_time { name.clone() } else { it.key.clone() },
-            value: it.value.clone(),
+            key: if is_time { name.clone() } else { entry.key.clone() },
+            value: entry.value.clone(),
         }
     };
-    // A bare `stop` is no name; the message beside it says what stopped, or else its service does.
-    let is_bare = |it: &Attribute| {
-        part_of_event(it).is_some()
-            && it.value.as_str().is_some_and(|word| word.chars().all(char::is_alphabetic))
+    // A bare `stop` is not a name; use the message, or else the service.
+    let is_bare = |entry: &Attribute| {
+        part_of_event(entry).is_some()
+            && entry.value.as_str().is_some_and(|word| word.chars().all(char::is_alphabetic))
     };
     let mut common: Vec<Attribute> = entries.iter().map(named).collect();
-    let beside = |name: &str| entries.iter().find(|it| is_called(&it.key, name));
+    let beside = |name: &str| entries.iter().find(|entry| is_called(&entry.key, name));
     let message = beside("message").or_else(|| beside("service"));
-    if let Some((event, message)) = common.iter_mut().find(|it| is_bare(it)).zip(message) {
+    if let Some((event, message)) = common.iter_mut().find(|entry| is_bare(entry)).zip(message) {
         *event = entry("event_type", message.value.clone(), interner);
     }
     common
@@ -144,7 +145,7 @@ fn entry(key: &str, value: Value, interner: &mut Interner) -> Attribute {
     Attribute { key: interner.text(key), value }
 }
 
-/// What stands under these keys, one within the other.
+/// Returns the value at a path of nested keys.
 pub(in crate::format) fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> Option<&'a Value> {
     path.iter().try_fold(value?, |value, key| match value {
         Value::Map(entries) => find(entries, key),
@@ -152,10 +153,11 @@ pub(in crate::format) fn inside<'a>(value: Option<&'a Value>, path: &[&str]) -> 
     })
 }
 
-/// Instana's agents name fields by a letter or two, and call all requests of a kind alike.
-fn of_instana(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
+/// Translates a span from Instana's agents, which use keys of one or two letters and give all
+/// requests of a kind the same name.
+fn from_instana(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
     let data = find(entries, "data");
-    let text = |path: &[&str]| inside(data, path).and_then(text_of).filter(|it| !it.is_empty());
+    let text = |path: &[&str]| inside(data, path).and_then(text_of).filter(|text| !text.is_empty());
     let method = text(&["http", "method"]);
     let place = text(&["http", "path_tpl"]).or_else(|| text(&["http", "path"]));
     let of_request = method.zip(place).map(|(method, place)| format!("{method} {place}"));
@@ -189,9 +191,9 @@ fn of_instana(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> 
     common
 }
 
-/// OpenStack's profiler calls the id of a span `trace_id`, and counts milliseconds from the first. The root has
-/// no id; those that it called name it.
-fn of_osprofiler(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+/// Translates a span from OpenStack's profiler, where `trace_id` is the span id and times are
+/// milliseconds since the first span. The root has no id, but its children reference it.
+fn from_osprofiler(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
     let info = |key| inside(find(entries, "info"), &[key]);
     let children = find(entries, "children")?;
     let id =
@@ -214,8 +216,8 @@ fn of_osprofiler(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<A
     )
 }
 
-/// What the SDKs of Application Insights send, in the words of its tables.
-fn of_application_insights(
+/// Translates Application Insights SDK telemetry to the field names of its tables.
+fn from_application_insights(
     entries: &[Attribute],
     interner: &mut Interner,
 ) -> Option<Vec<Attribute>> {
@@ -240,8 +242,8 @@ fn of_application_insights(
     Some(fields.chain(said.iter().cloned()).collect())
 }
 
-/// Sentry's search has the names of its query language, and milliseconds.
-fn of_sentry_search(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
+/// Translates Sentry search results, which use the names of its query language, and milliseconds.
+fn from_sentry_search(entries: &[Attribute], interner: &mut Interner) -> Vec<Attribute> {
     let in_words = |it: &Attribute| {
         let key = match &*it.key {
             "trace" => "trace_id",
@@ -257,11 +259,11 @@ fn of_sentry_search(entries: &[Attribute], interner: &mut Interner) -> Vec<Attri
     entries.iter().map(in_words).collect()
 }
 
-/// Wavefront says in notes beside a span who called it, and what service it is of.
-fn of_wavefront(entries: &[Attribute]) -> Vec<Attribute> {
+/// Translates a Wavefront span, whose annotations hold the parent and the service.
+fn from_wavefront(entries: &[Attribute]) -> Vec<Attribute> {
     let (notes, said): (Vec<&Attribute>, Vec<&Attribute>) =
-        entries.iter().partition(|it| &*it.key == "annotations");
-    let notes = notes.into_iter().flat_map(|it| match &it.value {
+        entries.iter().partition(|entry| &*entry.key == "annotations");
+    let notes = notes.into_iter().flat_map(|entry| match &entry.value {
         Value::Array(notes) => notes.as_slice(),
         _ => &[],
     });
@@ -272,11 +274,11 @@ fn of_wavefront(entries: &[Attribute]) -> Vec<Attribute> {
     said.into_iter().chain(notes).cloned().collect()
 }
 
-/// SOFATracer writes a span when it ends, with the time of that and what it cost.
-fn of_sofa(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+/// Translates a SOFATracer span, which is written at its end with that timestamp and its duration.
+fn from_sofa(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
     const COSTS: [&str; 2] = ["time.cost.milliseconds", "client.elapse.time"];
-    let text = |key: &str| find(entries, key).and_then(text_of).filter(|it| !it.is_empty());
-    // A call that failed before it was sent has cost nothing.
+    let text = |key: &str| find(entries, key).and_then(text_of).filter(|text| !text.is_empty());
+    // A call that failed before it was sent has zero duration.
     let cost = COSTS
         .iter()
         .find_map(|key| text(key))
@@ -291,7 +293,7 @@ fn of_sofa(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribu
     let name = [text("method"), place].into_iter().flatten().collect::<Vec<_>>().join(" ");
     let mut common: Vec<Attribute> = entries
         .iter()
-        .filter(|it| !matches!(&*it.key, "time" | "timestamp" | "service" | "tracerId"))
+        .filter(|entry| !matches!(&*entry.key, "time" | "timestamp" | "service" | "tracerId"))
         .cloned()
         .collect();
     common.extend(find(entries, "tracerId").map(|id| entry("trace_id", id.clone(), interner)));
@@ -303,9 +305,9 @@ fn of_sofa(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribu
     Some(common)
 }
 
-/// Alibaba published calls between services. Each is written down by who calls, and by who is called with its
-/// duration below zero; both have the same number. Times count from the first day.
-fn of_alibaba(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
+/// Translates a row of Alibaba's published service call data. Caller and callee each record a call
+/// under the same id, the callee with a negative duration. Times are relative to the first day.
+fn from_alibaba(entries: &[Attribute], interner: &mut Interner) -> Option<Vec<Attribute>> {
     let text = |key: &str| {
         let text = find(entries, key).and_then(text_of)?;
         let is_none = matches!(&*text, "" | "(?)" | "UNKNOWN" | "UNAVAILABLE" | "NAN");

@@ -1,4 +1,4 @@
-//! What a span has besides itself: attributes, events and links.
+//! Extracts the attributes, events and links of a span object.
 
 use super::names::{SPAN_ID_ALONE, TRACE_ID};
 use super::record::{Record, in_union, plain, text_of};
@@ -13,32 +13,35 @@ pub(super) fn list(value: &Value) -> Option<&Vec<Value>> {
     if let Value::Array(values) = value { Some(values) } else { None }
 }
 
-/// Attributes as an object, or as a list of keys with values that may say their types.
+/// Parses attributes from an object, or from an array of optionally typed key-value pairs.
 pub(super) fn attributes(value: &Value) -> Option<Vec<Attribute>> {
-    match in_union(value).filter(|it| matches!(it, Value::Map(_))).unwrap_or(value) {
-        // The SDK for Rust prints them with their limit.
+    match in_union(value).filter(|value| matches!(value, Value::Map(_))).unwrap_or(value) {
+        // The Rust SDK prints them together with their limit.
         Value::Map(entries) if find(entries, "evict_list").is_some() => {
             attributes(find(entries, "map")?)
         }
-        Value::Map(entries) => {
-            Some(of_google(entries).unwrap_or_else(|| entries.iter().map(of_sentry).collect()))
-        }
+        Value::Map(entries) => Some(
+            google_attributes(entries)
+                .unwrap_or_else(|| entries.iter().map(unwrap_sentry_value).collect()),
+        ),
         Value::Array(values) => Some(values.iter().filter_map(pair).collect()),
         _ => None,
     }
 }
 
-/// What Google Cloud Trace has in `attributes`, and OpenCensus had before.
-fn of_google(entries: &[Attribute]) -> Option<Vec<Attribute>> {
+/// Parses `attributes` in the format of Google Cloud Trace and, earlier, OpenCensus.
+fn google_attributes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     let map = find(entries, "attributeMap").or_else(|| find(entries, "attribute_map"))?;
     let Value::Map(map) = map else { return None };
     Some(
-        map.iter().map(|it| Attribute { key: it.key.clone(), value: untyped(&it.value) }).collect(),
+        map.iter()
+            .map(|entry| Attribute { key: entry.key.clone(), value: untyped(&entry.value) })
+            .collect(),
     )
 }
 
 /// Sentry has `{"type": "string", "value": "a"}` for the value of an attribute.
-fn of_sentry(attribute: &Attribute) -> Attribute {
+fn unwrap_sentry_value(attribute: &Attribute) -> Attribute {
     let value = match &attribute.value {
         Value::Map(entries) if entries.len() == 2 && find(entries, "type").is_some() => {
             find(entries, "value")
@@ -49,7 +52,7 @@ fn of_sentry(attribute: &Attribute) -> Attribute {
     Attribute { key: attribute.key.clone(), value }
 }
 
-/// The attribute that an object with a key and a value is.
+/// Converts an object with a key and a value to an attribute.
 fn pair(value: &Value) -> Option<Attribute> {
     let Value::Map(entry) = value else { return None };
     let key = find(entry, "key").or_else(|| find(entry, "Key"))?;
@@ -57,8 +60,7 @@ fn pair(value: &Value) -> Option<Attribute> {
     Some(Attribute { key: key.clone(), value: untyped(value_of(entry)?) })
 }
 
-/// The entries of an object that is written as a list of keys with their values, as Alibaba's log service
-/// has them.
+/// Converts an array of key-value pairs, as in Alibaba's log service, to the entries of an object.
 pub(super) fn entries_of_pairs(values: &[Value]) -> Option<Vec<Attribute>> {
     let is_pair = |value: &Value| matches!(value, Value::Map(entry) if entry.len() == 2);
     if values.is_empty() || !values.iter().all(is_pair) {
@@ -69,7 +71,7 @@ pub(super) fn entries_of_pairs(values: &[Value]) -> Option<Vec<Attribute>> {
 
 /// The value in `{"key":"n","value":5}`, or in `{"key":"n","vType":"INT64","vStr":"","vInt64":5}`.
 fn value_of(entry: &[Attribute]) -> Option<&Value> {
-    let values = || entry.iter().map(|it| (it.key.to_ascii_lowercase(), &it.value));
+    let values = || entry.iter().map(|entry| (entry.key.to_ascii_lowercase(), &entry.value));
     let of_values = || values().filter(|(key, _)| key.starts_with('v') && !key.ends_with("type"));
     let kind = values().find(|(key, _)| matches!(&**key, "vtype" | "value_type"));
     let names: &[&str] = match kind.and_then(|(_, kind)| kind.as_str()).unwrap_or_default() {
@@ -94,7 +96,7 @@ pub(super) fn untyped(value: &Value) -> Value {
         [only] if only.key.ends_with("Value") || only.key.ends_with("_value") => {
             untyped(&only.value)
         }
-        // Google counts beside a text how much of it was cut off.
+        // Google adds the number of truncated bytes to a string.
         [first, rest @ ..] if &*first.key == "value" && rest.iter().all(is_of_cut) => {
             in_union(&first.value).unwrap_or(&first.value).clone()
         }
@@ -106,17 +108,18 @@ fn is_of_cut(entry: &Attribute) -> bool {
     entry.key.to_ascii_lowercase().starts_with("truncated")
 }
 
-/// Takes what Jaeger and others have among the tags of a span, and OpenTelemetry beside them.
+/// Moves the tags that Jaeger and others use for OpenTelemetry's span fields into those fields.
 pub(super) fn take_tags(span: &mut Span, record: &Record<'_>) {
     let name = if is_of_tempo(record) { "kind" } else { "span.kind" };
     if span.kind == SpanKind::Unspecified
-        && let Some(at) = span.attributes.iter().position(|it| &*it.key == name)
+        && let Some(at) = span.attributes.iter().position(|attribute| &*attribute.key == name)
         && let Some(kind) = kind(&span.attributes[at].value, false)
     {
         span.kind = kind;
         span.attributes.remove(at);
     }
-    // Zipkin's first words for the sides of a call, by which halves with one id are told apart.
+    // Zipkin's original annotations for the sides of a call, which distinguish two spans with one
+    // id.
     let side = |event: &SpanEvent| match &*event.name {
         "cs" => Some(SpanKind::Client),
         "sr" => Some(SpanKind::Server),
@@ -127,7 +130,7 @@ pub(super) fn take_tags(span: &mut Span, record: &Record<'_>) {
     }
 }
 
-/// Whether Tempo's search returned the span: it has only ids, times and what the search asked for, among the
+/// Returns whether the span is a Tempo search result, which has only ids, times and the queried
 /// attributes.
 pub(super) fn is_of_tempo(record: &Record<'_>) -> bool {
     record.has("durationnanos")
@@ -137,8 +140,9 @@ pub(super) fn event(value: &Value, interner: &mut Interner) -> Option<SpanEvent>
     let Value::Map(entries) = value else { return None };
     let record = Record::new(entries);
     let mut event = new_event();
-    event.time_ns =
-        record.first(&["timeunixnano", "time", "timestamp", "ts"], moment).map_or(0, |it| it.0);
+    event.time_ns = record
+        .first(&["timeunixnano", "time", "timestamp", "ts"], moment)
+        .map_or(0, |moment| moment.0);
     let fields = record.first(&["attributes", "fields", "data"], attributes);
     event.attributes = fields.unwrap_or_default();
     let name = record.text(&["name", "event"]);
@@ -152,14 +156,14 @@ fn names_references(path: &str) -> Option<()> {
     matches!(bare, "references" | "refs" | "reflist").then_some(())
 }
 
-/// Links, and the references of Jaeger's documents, of which one is the caller.
+/// Adds links and Jaeger references, one of which is the parent.
 pub(super) fn take_links(record: &Record<'_>, span: &mut Span) {
-    let links = record.first(&["links"], list).into_iter().flatten().map(|it| (it, false));
+    let links = record.first(&["links"], list).into_iter().flatten().map(|link| (link, false));
     let references = record
-        .of_path(names_references, |value, ()| list(value).filter(|it| !it.is_empty()))
+        .find_by_path(names_references, |value, ()| list(value).filter(|list| !list.is_empty()))
         .into_iter()
         .flatten()
-        .map(|it| (it, true));
+        .map(|link| (link, true));
     for (value, is_reference) in links.chain(references) {
         let Value::Map(entries) = value else { continue };
         let link = Record::new(entries);
@@ -171,13 +175,13 @@ pub(super) fn take_links(record: &Record<'_>, span: &mut Span) {
         let (Some(trace_id), Some(span_id)) = ids else { continue };
         let (trace_id, span_id) =
             (foreign_trace_id(&bare_id(&trace_id)), foreign_span_id(&bare_id(&span_id)));
-        // Protobuf leaves out what is zero, and so is this kind.
+        // Protobuf omits zero values, and this reference type is zero.
         let kind = link.text(&["reftype", "referencetype"]);
-        // Other names may say anything, but not this by chance.
-        let follows = |it: &String| plain(it) == "followsfrom";
+        // Other keys may hold anything, but not this value by coincidence.
+        let follows = |text: &String| plain(text) == "followsfrom";
         let kind = kind.or_else(|| link.text(&["type", "kind"]).filter(follows));
         let is_child =
-            is_reference && kind.is_none_or(|it| matches!(&*plain(&it), "childof" | "0"));
+            is_reference && kind.is_none_or(|kind| matches!(&*plain(&kind), "childof" | "0"));
         if is_child
             && trace_id == span.trace_id
             && span.parent_span_id.is_none_or(|id: SpanId| id.0 == 0)

@@ -1,21 +1,22 @@
-//! What Prompt flow writes of a run: the tree of its calls, and its nodes beside that.
+//! Reads Prompt flow runs, which have a call tree and a separate list of nodes.
 
 use super::parts::list;
 use raftlens_model::{Attribute, Value, find};
 
-/// The same with the nodes in the tree, where calls were not recorded and that has the flow alone; `None` if the
-/// entries are others.
+/// Inserts the nodes into the call tree if calls were not recorded, so that the tree has only the
+/// flow. Returns `None` for other entries.
 pub(super) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
     let nodes = list(find(entries, "node_runs")?)?;
     let [Value::Map(run)] = &list(find(entries, "flow_runs")?)?[..] else { return None };
     let [Value::Map(flow)] = &list(find(run, "api_calls")?)?[..] else { return None };
-    if find(flow, "children").and_then(list).is_some_and(|it| !it.is_empty()) {
+    if find(flow, "children").and_then(list).is_some_and(|list| !list.is_empty()) {
         return None;
     }
     let as_call = |node: &Value| {
         let Value::Map(node) = node else { return None };
         let name = Attribute { key: "name".into(), value: find(node, "node")?.clone() };
-        let is_kept = |it: &&Attribute| !it.key.ends_with("run_id") && &*it.key != "api_calls";
+        let is_kept =
+            |entry: &&Attribute| !entry.key.ends_with("run_id") && &*entry.key != "api_calls";
         Some(Value::Map(Box::new(node.iter().filter(is_kept).cloned().chain([name]).collect())))
     };
     let flow = with(flow, "children", nodes.iter().filter_map(as_call).collect());
@@ -25,5 +26,5 @@ pub(super) fn with_nodes(entries: &[Attribute]) -> Option<Vec<Attribute>> {
 
 fn with(entries: &[Attribute], key: &str, values: Vec<Value>) -> Vec<Attribute> {
     let list = Attribute { key: key.into(), value: Value::Array(values.into()) };
-    entries.iter().filter(|it| &*it.key != key).cloned().chain([list]).collect()
+    entries.iter().filter(|entry| &*entry.key != key).cloned().chain([list]).collect()
 }

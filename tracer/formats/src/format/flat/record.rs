@@ -1,21 +1,21 @@
-//! An object whose fields are found by what they mean, however the program that printed it spells
-//! them: `trace_id`, `traceID`, `TraceId` and `context: { trace_id }` are one.
+//! Looks up an object's fields by normalized name, so that `trace_id`, `traceID`, `TraceId` and
+//! `context: { trace_id }` are equivalent.
 
 use std::cell::Cell;
 
 use raftlens_model::{Attribute, Value};
 
-/// How deep fields are looked for.
+/// Maximum depth searched for fields.
 const MAX_DEPTH: usize = 4;
 
 /// A value in an object, at any depth.
 pub(super) struct Field<'a> {
-    /// The keys on the way to it in small letters, without what stands between words, joined by dots.
+    /// The normalized path: lowercase keys without separators, joined by dots.
     pub(super) path: String,
-    /// The last of them, as it is written.
+    /// The last key, in its original spelling.
     key: &'a str,
     pub(super) value: &'a Value,
-    /// The entry of the object that it is in.
+    /// Index of the top-level entry that contains it.
     entry: usize,
 }
 
@@ -23,17 +23,18 @@ pub(super) struct Field<'a> {
 pub(super) struct Record<'a> {
     entries: &'a [Attribute],
     fields: Vec<Field<'a>>,
-    /// The [marks](mark) of all fields: most that is asked for is not there.
+    /// Union of the [marks](mark) of all fields: a one-word Bloom filter, since most lookups miss.
     marks: u64,
-    /// Whether something of an entry was asked for and found.
+    /// Whether each entry was used by a successful lookup.
     is_used: Vec<Cell<bool>>,
 }
 
 impl<'a> Record<'a> {
     pub(super) fn new(entries: &'a [Attribute]) -> Self {
         let mut fields = Vec::new();
-        // What begins so is of the database, and comes after a field of the same name.
-        let is_of_database = |it: &Attribute| it.key.starts_with('_');
+        // A key with a leading underscore is database metadata, and ranks after a field of the same
+        // name.
+        let is_of_database = |entry: &Attribute| entry.key.starts_with('_');
         for is_last in [false, true] {
             let next = entries.iter().enumerate().filter(|(_, it)| is_of_database(it) == is_last);
             for (entry, attribute) in next {
@@ -49,7 +50,7 @@ impl<'a> Record<'a> {
         may_be_there.then(|| self.fields.iter().find(|field| field.path == path))?
     }
 
-    /// All fields; they still count as not asked for.
+    /// Returns all fields without marking them as used.
     pub(super) fn fields(&self) -> &[Field<'a>] {
         &self.fields
     }
@@ -59,9 +60,10 @@ impl<'a> Record<'a> {
         self.entries
     }
 
-    /// The name of a field as people find it in their file.
+    /// Returns a field's name as it is spelled in the file.
     pub(super) fn spelling(&self, field: &Field<'a>) -> String {
-        match self.entries.get(field.entry).filter(|it| !std::ptr::eq(&it.value, field.value)) {
+        match self.entries.get(field.entry).filter(|entry| !std::ptr::eq(&entry.value, field.value))
+        {
             Some(around) => format!("{}.{}", around.key, field.key),
             None => field.key.to_owned(),
         }
@@ -72,17 +74,17 @@ impl<'a> Record<'a> {
         self.find(path).is_some()
     }
 
-    /// The value of a field; it still counts as not asked for, so what is around it is kept.
+    /// Returns a field's value without marking it as used, so its entry is kept.
     pub(super) fn peek(&self, path: &str) -> Option<&'a Value> {
         self.find(path).map(|field| field.value)
     }
 
-    /// Whether there is a field whose name `is_it` takes.
-    pub(super) fn has_path(&self, is_it: impl Fn(&str) -> bool) -> bool {
-        self.fields.iter().any(|field| is_it(&field.path))
+    /// Returns whether any field's path satisfies the predicate.
+    pub(super) fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
+        self.fields.iter().any(|field| predicate(&field.path))
     }
 
-    /// The first of `paths` that is there and that `read` can make something of.
+    /// Returns the first of `paths` that is present and that `read` can parse.
     pub(super) fn first<T>(
         &self,
         paths: &[&str],
@@ -90,37 +92,37 @@ impl<'a> Record<'a> {
     ) -> Option<T> {
         paths.iter().find_map(|path| {
             let field = self.find(path)?;
-            let found = of_one(field.value, &read)?;
+            let found = read_single(field.value, &read)?;
             self.is_used[field.entry].set(true);
             Some(found)
         })
     }
 
-    /// Whether one of `paths` is there and as `is_it` says; it still counts as not asked for.
-    pub(super) fn sees(&self, paths: &[&str], is_it: impl Fn(&'a Value) -> bool) -> bool {
-        paths.iter().filter_map(|path| self.find(path)).any(|field| is_it(field.value))
+    /// Returns whether any of `paths` satisfies the predicate, without marking it as used.
+    pub(super) fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
+        paths.iter().filter_map(|path| self.find(path)).any(|field| predicate(field.value))
     }
 
-    /// The first field whose path `choose` takes, and that `read` can make something of.
-    pub(super) fn of_path<P: Copy, T>(
+    /// Returns the first field whose path `choose` accepts and that `read` can parse.
+    pub(super) fn find_by_path<P: Copy, T>(
         &self,
         choose: impl Fn(&str) -> Option<P>,
         read: impl Fn(&'a Value, P) -> Option<T>,
     ) -> Option<T> {
         self.fields.iter().find_map(|field| {
             let chosen = choose(&field.path)?;
-            let found = of_one(field.value, |value| read(value, chosen))?;
+            let found = read_single(field.value, |value| read(value, chosen))?;
             self.is_used[field.entry].set(true);
             Some(found)
         })
     }
 
-    /// The same for a text that is not empty; a number is its digits.
+    /// Returns the first non-empty string among `paths`; a number is converted to its digits.
     pub(super) fn text(&self, paths: &[&str]) -> Option<String> {
         self.first(paths, text_of).filter(|text| !text.is_empty())
     }
 
-    /// The entries of the object of which nothing was asked for.
+    /// Returns the entries that no lookup has used.
     pub(super) fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
         self.entries
             .iter()
@@ -130,16 +132,16 @@ impl<'a> Record<'a> {
     }
 }
 
-/// One of 64 bits for a path, by its length and its ends.
+/// Hashes a path to one of 64 bits, by its length and its first and last byte.
 fn mark(path: &str) -> u64 {
     let letter = |letter: Option<&u8>| letter.copied().map_or(0, usize::from);
     let bytes = path.as_bytes();
     1 << ((bytes.len() * 5 + letter(bytes.first()) + 3 * letter(bytes.last())) % 64)
 }
 
-/// What `read` makes of a value, or of the only one in a list: Elasticsearch has such lists where it is
-/// asked for `fields`.
-fn of_one<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
+/// Applies `read` to a value, or to the only element of an array, as Elasticsearch returns for
+/// `fields`.
+fn read_single<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
     let only = || match value {
         Value::Array(values) if values.len() == 1 => read(&values[0]),
         _ => in_union(value).and_then(&read),
@@ -147,7 +149,7 @@ fn of_one<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Opt
     read(value).or_else(only)
 }
 
-/// The value in `{"string": "a"}`: Avro's JSON names the type of whatever may be missing.
+/// Unwraps `{"string": "a"}`, Avro's JSON encoding of an optional value.
 pub(super) fn in_union(value: &Value) -> Option<&Value> {
     let Value::Map(entries) = value else { return None };
     let [only] = &entries[..] else { return None };
@@ -174,31 +176,31 @@ fn add<'a>(
     fields.push(Field { path, key, value, entry });
 }
 
-/// A key as all spellings of it have it.
+/// Normalizes a key: lowercase, without separators.
 pub(super) fn plain(key: &str) -> String {
-    // Nearly all are, and every key of every span comes here.
+    // Fast path: nearly all keys are ASCII, and this runs for every key of every span.
     if key.is_ascii() {
         let mut plain = key.to_ascii_lowercase();
-        plain.retain(|it| it.is_ascii_alphanumeric() || it == '.');
+        plain.retain(|character| character.is_ascii_alphanumeric() || character == '.');
         return plain;
     }
     key.chars()
-        .filter(|it| it.is_alphanumeric() || *it == '.')
+        .filter(|character| character.is_alphanumeric() || *character == '.')
         .flat_map(char::to_lowercase)
         .collect()
 }
 
-/// Whether a key is spelled `name` in one way or another.
+/// Returns whether a key normalizes to `name`.
 pub(super) fn is_called(key: &str, name: &str) -> bool {
-    // Few letters stand between words, and most keys differ by their length already.
+    // Separators are few, so the length rejects most keys.
     if key.len() < name.len() || key.len() > 2 * name.len() {
         return false;
     }
-    let letters = key.bytes().filter(|it| it.is_ascii_alphanumeric());
-    letters.map(|it| it.to_ascii_lowercase()).eq(name.bytes())
+    let letters = key.bytes().filter(|byte| byte.is_ascii_alphanumeric());
+    letters.map(|byte| byte.to_ascii_lowercase()).eq(name.bytes())
 }
 
-/// A text, or the digits of an integer.
+/// Returns a string, or the digits of an integer.
 pub(super) fn text_of(value: &Value) -> Option<String> {
     match value {
         Value::Str(text) => Some(text.to_string()),
@@ -206,9 +208,10 @@ pub(super) fn text_of(value: &Value) -> Option<String> {
     }
 }
 
-/// An integer, also as `5.0`, which pandas makes of a column that lacks a value, or in quotes.
+/// Parses an integer, also if quoted or written as `5.0`, as pandas does in a column with missing
+/// values.
 pub(super) fn integer(value: &Value) -> Option<i64> {
-    /// Beyond, a double stands for several integers.
+    /// Above this, a double cannot represent every integer.
     const EXACT: f64 = 9_007_199_254_740_992.0;
     match value {
         Value::Int(number) => Some(*number),

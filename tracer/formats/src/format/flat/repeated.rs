@@ -1,15 +1,15 @@
-//! Fields in which a program has its spans a second time.
+//! Recognizes fields that duplicate spans found elsewhere in a document.
 
 use super::callees::is_trace_of_langfuse;
 use raftlens_model::{Attribute, Value, find};
 
-/// Whether a field has the spans of another one once more: Tempo has the first set by itself, for those who
-/// know no others, what people download from Langfuse has the observations in the trace and beside it, and
-/// Prompt flow has the calls of a flow once more by its nodes.
+/// Returns whether a field duplicates the spans of another one. Tempo repeats the first span set
+/// for older clients, Langfuse exports have the observations both in and next to the trace, and
+/// Prompt flow repeats a flow's calls by node.
 pub(super) fn is_repeated(key: &str, entries: &[Attribute]) -> bool {
     match key {
-        "spanSet" => entries.iter().any(|it| &*it.key == "spanSets"),
-        // Kibana has the first transaction by itself as well.
+        "spanSet" => entries.iter().any(|entry| &*entry.key == "spanSets"),
+        // Kibana also repeats the first transaction.
         "entryTransaction" => find(entries, "traceItems").is_some(),
         "trace" => is_trace_of_langfuse(entries),
         "node_runs" => match find(entries, "flow_runs") {

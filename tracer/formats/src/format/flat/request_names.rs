@@ -1,4 +1,4 @@
-//! Names of requests that have none of their own: what was asked for, as `GET /cart`.
+//! Derives names such as `GET /cart` for unnamed request spans.
 
 use super::durations::{names_duration, number};
 use super::key_words::Words;
@@ -8,27 +8,27 @@ use super::span_times::begins;
 use super::times::moment;
 use raftlens_model::Value;
 
-/// Fields with a place that can be asked for.
+/// Fields that hold a request's route or URL.
 pub(super) const PLACES: &[&str] = &["route", "path", "endpoint", "uri", "url"];
 
-/// What a record calls itself, or what it was asked for.
+/// Returns a record's name, or one derived from its request.
 pub(super) fn name_of(record: &Record<'_>) -> Option<String> {
     let of_request = || {
         let place = record.text(PLACES)?;
         let method = record.text(&["method", "httpmethod"]);
         Some(method.map_or_else(String::new, |method| format!("{method} ")) + path_of(&place))
     };
-    // InfluxDB calls each row by its table.
+    // InfluxDB names each row after its table.
     let beside_table = || record.text(&NAME[1..]);
     let name = record.text(NAME);
     name.as_ref()
-        .filter(|it| *it == "spans")
+        .filter(|name| *name == "spans")
         .and_then(|_| beside_table())
         .or(name)
         .or_else(of_request)
 }
 
-/// Whether a record is a span though it has no name: without it, those that it called would lose their caller.
+/// Returns whether a nameless record is a span. Dropping it would orphan its children.
 pub(super) fn is_nameless_span(record: &Record<'_>) -> bool {
     let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
     let has_lasted =
@@ -36,27 +36,27 @@ pub(super) fn is_nameless_span(record: &Record<'_>) -> bool {
     has_any(SPAN_ID_ALONE) && (begins(record) || has_lasted())
 }
 
-/// Where the name of a span is from, as far as that is said.
+/// The source of a span's name, for notices.
 pub(super) enum Origin {
     Usual,
-    /// A field that no table lists.
+    /// An unlisted field.
     Field(String),
     Missing,
 }
 
-/// What stands for the name of such a span.
-pub(super) fn of_nameless(record: &Record<'_>) -> (String, Origin) {
+/// Returns the fallback name of a nameless span.
+pub(super) fn fallback_name(record: &Record<'_>) -> (String, Origin) {
     let of_service = || SERVICE.iter().find_map(|path| text_of(record.peek(path)?));
     name_by_words(record)
         .or_else(|| Some((of_service()?, Origin::Usual)))
         .unwrap_or_else(|| ("span".to_owned(), Origin::Missing))
 }
 
-/// The name in a field that no table lists, such as `entity_name`.
+/// Finds the name in an unlisted field, such as `entity_name`.
 pub(super) fn name_by_words(record: &Record<'_>) -> Option<(String, Origin)> {
-    let names = record.entries().iter().filter(|it| is_name(&it.value));
-    let ranked = names.filter_map(|it| Some((Words::of(&it.key).rank_as_name()?, it)));
-    let (_, found) = ranked.min_by_key(|it| it.0)?;
+    let names = record.entries().iter().filter(|entry| is_name(&entry.value));
+    let ranked = names.filter_map(|entry| Some((Words::new(&entry.key).rank_as_name()?, entry)));
+    let (_, found) = ranked.min_by_key(|ranked| ranked.0)?;
     Some((text_of(&found.value)?, Origin::Field(found.key.to_string())))
 }
 
@@ -67,8 +67,8 @@ pub(super) fn is_name(value: &Value) -> bool {
     value.as_str().is_some_and(is_line) && number(value).is_none() && moment(value).is_none()
 }
 
-/// What a step is called that only says of what kind it is, or who did it.
-pub(super) fn of_step(record: &Record<'_>) -> Option<String> {
+/// Returns the name of a step that only has a kind or an actor.
+pub(super) fn step_name(record: &Record<'_>) -> Option<String> {
     const KINDS: &[&str] = &[
         "action",
         "tool",
@@ -84,29 +84,30 @@ pub(super) fn of_step(record: &Record<'_>) -> Option<String> {
         "stepid",
         "sql",
     ];
-    let paths = KINDS.iter().chain(&["kind"]).filter(|it| **it != "kind" || !record.has("spanid"));
-    // They stay, since they say other things as well.
+    let paths =
+        KINDS.iter().chain(&["kind"]).filter(|kind| **kind != "kind" || !record.has("spanid"));
+    // Do not mark these as used; they are also useful as attributes.
     paths
         .filter_map(|path| record.peek(path)?.as_str())
-        .find(|it| !it.is_empty())
-        .or_else(|| record.peek("query")?.as_str().filter(|it| is_statement(it)))
+        .find(|name| !name.is_empty())
+        .or_else(|| record.peek("query")?.as_str().filter(|text| is_statement(text)))
         .map(str::to_owned)
 }
 
-/// Whether a query is one of a database, and not somebody's question.
+/// Returns whether a query is a database statement rather than a user's question.
 fn is_statement(query: &str) -> bool {
     let verb = query.split_whitespace().next().unwrap_or_default();
-    ["select", "insert", "update", "delete"].iter().any(|it| verb.eq_ignore_ascii_case(it))
+    ["select", "insert", "update", "delete"].iter().any(|word| verb.eq_ignore_ascii_case(word))
 }
 
-/// Whether a record is a line of a log, which is written when something has happened.
+/// Returns whether a record is a log line, which is written after the fact.
 pub(super) fn is_logged(record: &Record<'_>) -> bool {
     let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
     has_any(&["level", "severity", "severitytext", "loglevel"])
         && has_any(&["msg", "message", "body"])
 }
 
-/// The path in an address, without what was asked there.
+/// Returns the path of a URL, without the query string.
 pub(super) fn path_of(address: &str) -> &str {
     let place = address
         .split_once("://")

@@ -1,20 +1,21 @@
-//! SkyWalking numbers the spans of each segment, which is what one thread of a service did. A span is
-//! told by both, and says in `refs` who called its segment.
+//! Derives ids for SkyWalking spans, which are numbered within a segment (the work of one thread of
+//! a service). Segment and number identify a span, and `refs` names the segment's parent.
 
 use super::parts::list;
 use super::record::{Record, integer};
 use super::span::Around;
 use raftlens_model::Value;
 
-/// Where a span, or the object around it, names its segment.
+/// Keys of the segment id, in a span or its enclosing object.
 pub(super) const SEGMENT: &[&str] = &["segmentid", "tracesegmentid"];
 
-/// The ids of a span that is numbered within a segment, and of its caller; `None` for all others.
+/// Returns the span id and parent id of a span that is numbered within a segment, or `None` for
+/// other spans.
 pub(super) fn id_in_segment(
     record: &Record<'_>,
     around: &Around,
 ) -> Option<(String, Option<String>)> {
-    // What is made by hand may lack the segment; the trace is one then.
+    // Hand-written data may lack the segment; the trace is then a single segment.
     let of_trace = || around.trace_id.clone().filter(|_| record.has("spantype"));
     let segment = record.text(SEGMENT).or_else(|| around.segment.clone()).or_else(of_trace)?;
     let number = record.first(&["spanid"], number)?;
@@ -32,7 +33,7 @@ pub(super) fn id_in_segment(
     Some((id(&segment, number), caller))
 }
 
-/// Numbers of spans are small; what is longer is an id.
+/// Parses a span number. These are small; anything longer is an id.
 fn number(value: &Value) -> Option<i64> {
     let number = integer(value)?;
     (-1..1_000_000).contains(&number).then_some(number)

@@ -1,4 +1,4 @@
-//! Whose span it is: the service, and what else is known of the process.
+//! Extracts a span's service name and other resource attributes.
 
 use super::dotted::restore_dots;
 use super::names::{RESOURCE, SERVICE};
@@ -10,7 +10,7 @@ use crate::format::builder::Builder;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Value, find};
 
-/// The services that Lightstep has beside the spans of a trace.
+/// Returns the services that Lightstep lists next to a trace's spans.
 pub(super) fn reporters(record: &Record<'_>) -> Vec<(String, String)> {
     let listed = record.first(&["relationships.reporters"], list).into_iter().flatten();
     let service = |value: &Value| {
@@ -22,9 +22,9 @@ pub(super) fn reporters(record: &Record<'_>) -> Vec<(String, String)> {
     listed.filter_map(service).collect()
 }
 
-/// The service that a span is of, or that the spans in an object are of.
+/// Returns the service of a span, or of the spans in an object.
 pub(super) fn service(record: &Record<'_>, around: &Around) -> Option<String> {
-    // A segment of X-Ray has the name of its service, and says in `service` which version that is.
+    // An X-Ray segment is named after its service, and `service` holds the version.
     let is_of_xray = |id: String| id.len() == 35 && id.starts_with("1-");
     let of_segment = || {
         let trace_id = record.text(&["traceid"]);
@@ -34,20 +34,20 @@ pub(super) fn service(record: &Record<'_>, around: &Around) -> Option<String> {
         let id = record.text(&["reporterid"]).filter(|_| !around.reporters.is_empty())?;
         around.reporters.iter().find(|(reporter, _)| *reporter == id).map(|(_, name)| name.clone())
     };
-    // New Relic's entities are services; those of agents are tools and steps.
+    // New Relic's entities are services; those of agent frameworks are tools and steps.
     let is_service =
-        |kind: &Value| kind.as_str().is_some_and(|it| matches!(it, "SERVICE" | "APPLICATION"));
+        |kind: &Value| kind.as_str().is_some_and(|text| matches!(text, "SERVICE" | "APPLICATION"));
     let of_entity = || {
-        let is_it = !record.has("entitytype") || record.sees(&["entitytype"], is_service);
+        let is_match = !record.has("entitytype") || record.sees(&["entitytype"], is_service);
         let is_name = || record.has("spanid") && name_of(record).is_none();
-        is_it.then(|| record.text(&["entityname"]).filter(|_| !is_name()))?
+        is_match.then(|| record.text(&["entityname"]).filter(|_| !is_name()))?
     };
     let of_langfuse = || record.peek("metadata.resourceattributes.service.name").and_then(text_of);
     let said = record.text(SERVICE).or_else(of_entity).or_else(of_langfuse).or_else(of_reporter);
     said.or_else(|| around.service.clone()).or_else(of_segment)
 }
 
-/// The index of the resource of a span, by what it says itself and what is around it.
+/// Returns a span's resource index, from its own fields and its enclosing objects.
 pub(super) fn resource(
     record: &Record<'_>,
     flattened: Vec<Attribute>,
@@ -55,14 +55,16 @@ pub(super) fn resource(
     builder: &mut Builder,
 ) -> u32 {
     let found = record.first(RESOURCE, |value| match value {
-        // Datadog's `resource` is what a request is for.
+        // Datadog's `resource` is the target of a request.
         Value::Str(_) => None,
         value => attributes(value),
     });
     let mut list = found.unwrap_or_default();
     list.extend(flattened);
     restore_dots(&mut list, &mut builder.interner);
-    list.retain(|it| !matches!(&*it.key, "schema_url" | "schemaUrl" | "_rawAttributes"));
+    list.retain(|attribute| {
+        !matches!(&*attribute.key, "schema_url" | "schemaUrl" | "_rawAttributes")
+    });
     if find(&list, SERVICE_NAME).is_none()
         && let Some(name) = record
             .text(SERVICE)

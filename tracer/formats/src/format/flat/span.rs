@@ -1,12 +1,12 @@
-//! One object becomes one span, if it has the ids and the times of one.
+//! Converts an object to a span, if it has ids and times.
 
 use super::callees::{
-    holds_bare_steps, holds_callees, holds_dated, holds_spans, holds_steps, is_trace_of_langfuse,
+    holds_bare_steps, holds_children, holds_dated, holds_spans, holds_steps, is_trace_of_langfuse,
 };
 use super::callers::{is_id, note_callers, parent_id};
 use super::calls::call_without_id;
 use super::dotted::{OF_RESOURCE, OF_SPAN, flattened, is_flattened, restore_dots};
-use super::durations::asks_model;
+use super::durations::is_llm_call;
 use super::names::{
     ATTRIBUTES, KIND, PARENT_ID, RUN_ID, SCOPE, SCOPE_VERSION, SPAN_ID, SPAN_ID_ALONE, TRACE_ID,
 };
@@ -14,7 +14,7 @@ use super::own_words::in_common_words;
 use super::parts::{attributes, event, is_of_tempo, list, take_links, take_tags, untyped};
 use super::record::{Record, integer, is_called};
 use super::request_names::{
-    Origin, is_nameless_span, name_by_words, name_of, of_nameless, of_step,
+    Origin, fallback_name, is_nameless_span, name_by_words, name_of, step_name,
 };
 use super::segments::{SEGMENT, id_in_segment};
 use super::services::{reporters, resource, service};
@@ -35,7 +35,7 @@ use crate::format::parse::ids::{
 };
 use raftlens_model::{ArcStr, Attribute, Span, SpanKind, Value};
 
-/// What the objects around a span say of it.
+/// Context that a span inherits from its enclosing objects.
 #[derive(Clone, Default)]
 pub(super) struct Around {
     pub(super) trace_id: Option<String>,
@@ -43,31 +43,31 @@ pub(super) struct Around {
     pub(super) service: Option<String>,
     /// SkyWalking's segment, within which spans are numbered.
     pub(super) segment: Option<String>,
-    /// Whether it stands in a list of what the object around it did: its jobs, its steps.
+    /// Whether it is in the enclosing object's list of jobs or steps.
     pub(super) is_part: bool,
-    /// Whether nothing but lists is around it.
+    /// Whether it is enclosed only by arrays.
     pub(super) is_top: bool,
-    /// Whether some of its fields stood one level down.
+    /// Whether some of its fields were hoisted from a wrapper.
     pub(super) is_unwrapped: bool,
-    /// When the outermost span around it began.
+    /// Start of the outermost enclosing span.
     pub(super) first_start: Option<(u64, Option<Unit>)>,
     /// The key whose value it is.
     pub(super) key: Option<ArcStr>,
-    /// What durations without a unit count there.
+    /// The unit of unitless durations in this context.
     pub(super) unit: Option<Unit>,
     /// The services of Lightstep's reporters, which spans name.
     pub(super) reporters: Vec<(String, String)>,
-    /// The time that the object right around it has, as SigNoz puts it there.
+    /// The timestamp of the directly enclosing object, where SigNoz puts it.
     pub(super) start: Option<(u64, Option<Unit>)>,
 }
 
 impl Around {
-    /// What is known of the outermost objects.
+    /// Returns the context of top-level objects.
     pub(super) fn top() -> Around {
         Around { is_top: true, ..Around::default() }
     }
 
-    /// What is known inside of an object that has these entries.
+    /// Returns the context inside an object with these entries.
     pub(super) fn inside(&self, entries: &[Attribute]) -> Around {
         let record = Record::new(entries);
         // Tracetest calls a trace's id `ID`.
@@ -75,11 +75,11 @@ impl Around {
         let trace_id = record.text(TRACE_ID).or_else(of_tracetest);
         let trace_id = trace_id.or_else(|| self.trace_id.clone());
         let trace_id = trace_id.or_else(|| record.text(RUN_ID));
-        // What X-Ray calls a trace has segments.
+        // An X-Ray trace has segments.
         let is_trace = || {
             holds_spans(entries)
                 || record.has("segments")
-                || record.text(&["type"]).is_some_and(|it| it == "trace")
+                || record.text(&["type"]).is_some_and(|text| text == "trace")
         };
         let reporters = reporters(&record);
         Around {
@@ -97,26 +97,28 @@ impl Around {
     }
 }
 
-/// What Google's version 2 has for ids in the name of a span: `projects/P/traces/T/spans/S`.
+/// Extracts the trace id from a span name of Google's version 2: `projects/P/traces/T/spans/S`.
 fn trace_in_name(record: &Record<'_>) -> Option<String> {
     let name = record.text(&["name"])?;
     let mut parts = name.strip_prefix("projects/")?.split('/').skip(1);
     (parts.next() == Some("traces")).then(|| parts.next().map(str::to_owned))?
 }
 
-/// The trace of spans that name none, and only each other.
+/// Trace id for spans that reference each other but have no trace id.
 const ONLY_TRACE: &str = "1";
 
-/// The trace of a span that names none: a tree of calls is one, told by its root, and so are all spans that
-/// only name each other.
+/// Derives a missing trace id. A call tree is one trace, identified by its root; spans that only
+/// reference each other share another.
 fn trace_of_tree(record: &Record<'_>, entries: &[Attribute]) -> Option<String> {
-    let is_root = entries.iter().any(|it| is_called(&it.key, "children") || holds_steps(it));
+    let is_root =
+        entries.iter().any(|entry| is_called(&entry.key, "children") || holds_steps(entry));
     let of_root = || record.text(SPAN_ID).filter(|_| is_root && holds_spans(entries));
     let is_job = || {
-        let says_outcome = |value: &Value| value.as_str().and_then(outcome::of_word).is_some();
+        let says_outcome =
+            |value: &Value| value.as_str().and_then(outcome::parse_status_word).is_some();
         record.sees(&["status", "state", "conclusion"], says_outcome)
     };
-    // A root names no caller, and has what only spans have.
+    // A root has no parent, but has fields that only spans have.
     let may_call = || {
         record.has("parentspanid")
             || record.has("attributes") && record.has("starttime") && record.has("endtime")
@@ -126,7 +128,7 @@ fn trace_of_tree(record: &Record<'_>, entries: &[Attribute]) -> Option<String> {
     of_root().or_else(|| has_id.then(|| ONLY_TRACE.to_owned()))
 }
 
-/// The span that an object describes, and its id as it is written; `None` if it is none.
+/// Converts an object to a span and its raw id; returns `None` if it is not a span.
 pub(super) fn span(
     entries: &[Attribute],
     around: &Around,
@@ -138,7 +140,7 @@ pub(super) fn span(
     let common = in_common_words(entries, &mut builder.interner);
     let entries = common.as_deref().unwrap_or(entries);
     let record = Record::new(entries);
-    // Ids beside those that an SDK has printed were added later, and its callers are not named by them.
+    // Ids next to the SDK's own were added later, and parent references do not use them.
     let has_context = record.has("context.traceid") && record.has("context.spanid");
     let of_context = |path| has_context.then(|| record.text(&[path])).flatten();
     let trace_id = of_context("context.traceid").or_else(|| record.text(TRACE_ID));
@@ -149,7 +151,7 @@ pub(super) fn span(
     let is_told = trace_id.is_some();
     let call = call_without_id(&record, entries, around, builder);
     let trace_id = trace_id.or_else(|| trace_of_tree(&record, entries));
-    let trace_id = trace_id.or_else(|| call.as_ref().map(|it| it.trace_id.clone()))?;
+    let trace_id = trace_id.or_else(|| call.as_ref().map(|call| call.trace_id.clone()))?;
     let is_made = call.is_some();
     let numbered = id_in_segment(&record, around);
     let is_numbered = numbered.is_some();
@@ -157,26 +159,27 @@ pub(super) fn span(
         Some(ids) => ids,
         None => {
             let span_id = of_context("context.spanid").or_else(|| record.text(SPAN_ID));
-            let span_id = span_id.or_else(|| call.map(|it| it.span_id))?;
+            let span_id = span_id.or_else(|| call.map(|call| call.span_id))?;
             let parent_id = parent_id(&record, around, &trace_id, builder.odd_root.as_ref());
             (span_id, parent_id)
         }
     };
     // A transaction of Elastic's agents may have its type alone.
     let of_elastic = || record.text(&["type"]).filter(|_| record.has("spancount"));
-    // Tempo's search gives names only if it is asked for them.
+    // Tempo's search returns names only on request.
     let of_tempo = || Some("span".to_owned()).filter(|_| is_of_tempo(&record));
-    let of_google = || record.text(&["displayname.value"]).filter(|_| trace_in_name.is_some());
-    let name = name_of_datadog(&record).or_else(of_google).or_else(|| name_of(&record));
+    let google_attributes =
+        || record.text(&["displayname.value"]).filter(|_| trace_in_name.is_some());
+    let name = name_of_datadog(&record).or_else(google_attributes).or_else(|| name_of(&record));
     let name = name.or_else(of_elastic).or_else(of_tempo);
     let is_nameless = name.is_none() && is_nameless_span(&record);
     let is_step = around.is_part || around.parent_id.is_some();
-    let name = name.or_else(|| of_step(&record).filter(|_| is_made || is_step || is_nameless));
-    // An id of its own is that of the trace, which holds steps with dates together already.
+    let name = name.or_else(|| step_name(&record).filter(|_| is_made || is_step || is_nameless));
+    // The object's own id is the trace id, which already groups dated steps.
     let is_run = || (is_made || !holds_dated(entries)) && holds_bare_steps(entries);
     let (name, origin) = match name {
         Some(name) => (name, Origin::Usual),
-        None if is_nameless => of_nameless(&record),
+        None if is_nameless => fallback_name(&record),
         None if is_run() => ("run".to_owned(), Origin::Usual),
         None if is_made => name_by_words(&record).unwrap_or(("request".to_owned(), Origin::Usual)),
         None => return None,
@@ -221,7 +224,7 @@ pub(super) fn span(
         Origin::Missing => builder.notices.without_name += 1,
     }
     span.start_ns = times.start_ns;
-    // Whoever asks for a span adds it next.
+    // The caller appends the span next.
     let place = builder.traces.spans.len();
     let ids = (span.trace_id, span.span_id);
     span.end_ns = match times.lasted {
@@ -238,12 +241,12 @@ pub(super) fn span(
                     number,
                     time_ns: times.start_ns,
                     anchor,
-                    asks_model: asks_model(&record),
+                    is_llm_call: is_llm_call(&record),
                 },
                 start_unit,
             );
             span.start_ns = anchor.start_ns(times.start_ns, number, unit);
-            span.start_ns.saturating_add(unit.of(number))
+            span.start_ns.saturating_add(unit.to_ns(number))
         }
     };
     report_zones(&record, &span, &mut builder.notices);
@@ -267,7 +270,7 @@ pub(super) fn span(
     builder.notices.without_trace += usize::from(!is_told && trace_id == ONLY_TRACE);
     let is_timeless = own.is_none() && undated.is_none() && (span.start_ns, span.end_ns) == (0, 0);
     builder.notices.without_times += usize::from(is_timeless);
-    // Node.js has its own numbers, which begin with "internal".
+    // Node.js has its own numbering, which starts with "internal".
     let is_of_javascript = is_of_javascript(&record);
     let kinds = if is_numbered { &["type", "spantype"] } else { KIND };
     span.kind = record.first(kinds, |value| kind(value, is_of_javascript)).unwrap_or_default();
@@ -288,13 +291,16 @@ pub(super) fn span(
     take_tags(&mut span, &record);
     span.status = status(&record, &span, &mut builder.interner, &mut builder.notices);
     if is_of_swift(&record) {
-        span.attributes.iter_mut().for_each(|it| it.value = untyped(&it.value));
+        span.attributes
+            .iter_mut()
+            .for_each(|attribute| attribute.value = untyped(&attribute.value));
     }
     let of_resource = flattened(entries, OF_RESOURCE, &mut builder.interner);
     span.resource = resource(&record, of_resource, (&span.attributes, around), builder);
-    // Whatever else it says is kept under the name that it has there.
-    let is_left =
-        |it: &&Attribute| !is_empty(&it.value) && !holds_callees(it) && !is_flattened(&it.key);
+    // Other fields are kept as attributes under their original names.
+    let is_left = |entry: &&Attribute| {
+        !is_empty(&entry.value) && !holds_children(entry) && !is_flattened(&entry.key)
+    };
     let rest = record.rest().filter(is_left);
     span.attributes.extend(rest.cloned());
     note_callers(&record, (&span, place), is_made, &mut builder.named_callers);
@@ -303,7 +309,7 @@ pub(super) fn span(
     Some((span, span_id))
 }
 
-/// The span of an object that has its start at the top, and its end or its duration one level down.
+/// Converts an object whose start is at the top level and whose end or duration is one level down.
 fn ended_further_down(
     entries: &[Attribute],
     around: &Around,
@@ -311,7 +317,7 @@ fn ended_further_down(
 ) -> Option<(Span, String)> {
     let all = unwrapped(entries, None).filter(|_| !around.is_unwrapped)?;
     let around = Around { is_unwrapped: true, ..around.clone() };
-    times(&Record::new(&all), &around).filter(|it| !matches!(it.lasted, Lasted::Open))?;
+    times(&Record::new(&all), &around).filter(|times| !matches!(times.lasted, Lasted::Open))?;
     span(&all, &around, builder)
 }
 
@@ -320,24 +326,25 @@ pub(super) fn has_own_id(record: &Record<'_>) -> bool {
     SPAN_ID.iter().any(|path| record.has(path))
 }
 
-/// Whether an object says that it is a part of a trace, and not of a text or a film, which have starts and ends
-/// as well.
+/// Returns whether an object is marked as part of a trace, unlike parts of a text or a video, which
+/// also have starts and ends.
 fn is_of_trace(record: &Record<'_>) -> bool {
     SPAN_ID_ALONE.iter().chain(PARENT_ID).any(|path| record.has(path))
 }
 
-/// Datadog calls all requests of a kind alike (`web.request`), and says in `resource` what was asked for.
+/// Names a Datadog span by its `resource`, since all requests of a kind share one name
+/// (`web.request`).
 fn name_of_datadog(record: &Record<'_>) -> Option<String> {
     let has_any = |paths: &[&str]| paths.iter().any(|path| record.has(path));
     // Steps of a framework may have neither tags nor numbers.
     let is_step = || record.has("start") && record.has("duration") && record.has("parentid");
-    let is_it = record.has("resource")
+    let is_match = record.has("resource")
         && record.has("service")
         && (has_any(&["meta", "metrics"]) || is_step());
     let is_of_api = has_any(&["resourcename", "attributes.resourcename"])
         && has_any(&["operationname", "attributes.operationname", "service", "attributes.service"]);
     let paths = ["resource", "resourcename", "attributes.resourcename"];
-    record.text(&paths).filter(|_| is_it || is_of_api)
+    record.text(&paths).filter(|_| is_match || is_of_api)
 }
 
 fn shared(text: Option<String>, builder: &mut Builder) -> ArcStr {
@@ -353,15 +360,15 @@ fn is_empty(value: &Value) -> bool {
     }
 }
 
-/// An id without the dashes of UUIDs, without the version that X-Ray puts before it, and out of the
-/// base64 that protobuf's JSON has.
+/// Normalizes an id: strips UUID dashes and X-Ray's version prefix, and decodes the base64 of
+/// protobuf JSON.
 pub(in crate::format) fn bare_id(text: &str) -> String {
     if matches!((text.len(), text.ends_with('=')), (12 | 24, true))
         && let Ok(bytes) = base64_bytes(text.as_bytes())
     {
         return bytes.iter().map(|byte| format!("{byte:02x}")).collect();
     }
-    // The first dash of a number is its sign.
+    // A leading dash is a sign.
     if text.starts_with('-') {
         return text.to_owned();
     }

@@ -1,4 +1,4 @@
-//! When a span began and ended, by whatever its program says of that.
+//! Extracts a span's start and end from whichever time fields it has.
 
 use super::durations::{PLAIN, counted, lasted, number};
 use super::names::{END, START, names_time, unit_of_duration, unit_of_offset, unit_of_time};
@@ -16,7 +16,7 @@ pub(super) fn is_of_swift(record: &Record<'_>) -> bool {
     record.has("span") && record.has("traceflags.sampled") && !record.has("name")
 }
 
-/// Swift counts seconds from the beginning of 2001.
+/// Returns the times of a Swift span, which are seconds since the start of 2001.
 fn swift_times(record: &Record<'_>) -> Option<Times> {
     const BEGINNING_S: f64 = 978_307_200.0;
     let start_s = record.first(&["start"], number)?;
@@ -25,41 +25,41 @@ fn swift_times(record: &Record<'_>) -> Option<Times> {
     Some(Times { start_ns, lasted: Lasted::Known(lasted), since: None })
 }
 
-/// When a span began, and how long it took.
+/// The start and duration of a span.
 pub(super) struct Times {
     pub(super) start_ns: u64,
     pub(super) lasted: Lasted,
-    /// What `start_ns` counts from, if that is the start of another span.
+    /// The span that `start_ns` is relative to, if any.
     pub(super) since: Option<SpanId>,
 }
 
-/// How long a span took.
+/// The duration of a span.
 pub(super) enum Lasted {
     /// In nanoseconds.
     Known(u64),
-    /// Until then.
+    /// It ended at this timestamp.
     Until(u64),
     /// It had not ended when it was written.
     Open,
-    /// A number that does not say what it counts, beside a start that counts this; a date counts nothing.
+    /// A unitless number, with the unit of the start; a date string has none.
     Plain { number: f64, start_unit: Option<Unit>, anchor: Anchor },
 }
 
-/// A moment, and what the number counts that says it.
+/// A timestamp in nanoseconds, and the unit in which it was written.
 pub(super) type Moment = (u64, Option<Unit>);
 
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// More than between the start of a span and any other time that is told with it.
+/// Upper bound on the distance between a span's start and its other timestamps, in nanoseconds.
 pub(super) const FAR_NS: u64 = 30 * 86_400_000_000_000;
 
-/// Nobody recorded spans before 2010.
+/// Earliest plausible timestamp: no spans were recorded before 2010.
 pub(super) const FIRST_NS: u64 = 1_262_304_000_000_000_000;
 
-/// Nor will anybody read them in 2100.
+/// Latest plausible timestamp: the start of 2100.
 pub(super) const LAST_NS: u64 = 4_102_444_800_000_000_000;
 
-/// What starts and ends are called that are numbers without a unit.
+/// Names of unitless numeric starts and ends.
 pub(super) const STARTS: &[&str] = &[
     "start",
     "starttime",
@@ -87,70 +87,72 @@ const ENDS: &[&str] = &[
     "finishtime",
 ];
 
-/// The time that a span names as its start.
+/// Returns a span's explicit start time.
 pub(super) fn start(record: &Record<'_>) -> Option<Moment> {
     let (start_ns, unit) = named(record, START)?;
-    // Databases whose dates have whole seconds keep the rest in a column of its own.
+    // Databases with second-resolution dates store the fraction in a separate column.
     let rest = |value: &Value| {
-        counted(value, Unit::Nanos).filter(|it| *it < SECOND_NS && start_ns % SECOND_NS == 0)
+        counted(value, Unit::Nanos).filter(|nanos| *nanos < SECOND_NS && start_ns % SECOND_NS == 0)
     };
     let start_ns = start_ns.saturating_add(record.first(&["nanosecond"], rest).unwrap_or(0));
     // Highlight counts `startTime` from the beginning of the trace, and has a date besides.
     let date = |value: &Value| moment(value).filter(|(_, unit)| unit.is_none());
     match record.first(&["timestamp"], date).filter(|_| unit.is_some()) {
         Some(date) if date.0.abs_diff(start_ns) > FAR_NS => Some(date),
-        // Of one moment in two units, the finer one is exact, and durations count it.
+        // If the start is given in two units, the finer one is exact and is the unit of durations.
         _ => Some(finer_start(record, unit).unwrap_or((start_ns, unit))),
     }
 }
 
-/// The start that stands in microseconds beside one in milliseconds, as Next.js has some.
+/// Returns the start in microseconds next to one in milliseconds, as in some Next.js spans.
 fn finer_start(record: &Record<'_>, unit: Option<Unit>) -> Option<Moment> {
     let is_finer = |it: &Moment| unit == Some(Unit::Millis) && it.1 == Some(Unit::Micros);
     let has_both = record.has("starttime") && record.has("timestamp");
-    record.first(&["timestamp"], moment).filter(|it| has_both && is_finer(it))
+    record.first(&["timestamp"], moment).filter(|moment| has_both && is_finer(moment))
 }
 
-/// The moment in the first field of these names, which may have a unit behind them.
+/// Returns the timestamp in the first field with one of these names and an optional unit suffix.
 fn named(record: &Record<'_>, names: &[&str]) -> Option<Moment> {
     let read = |value| Some((moment(value)?, value));
     let (found, value) = record.first(names, read).or_else(|| {
-        let is_it = |path: &str| names_time(path, names).then_some(());
-        record.of_path(is_it, |value, ()| read(value))
+        let is_match = |path: &str| names_time(path, names).then_some(());
+        record.find_by_path(is_match, |value, ()| read(value))
     })?;
     Some(exact_moment(record, names, value).unwrap_or(found))
 }
 
-/// The times of a span that are numbers without a unit and no dates of today: they count from a beginning of
-/// their own, or were made up.
+/// Returns unitless times that are not recent epoch timestamps: they have an arbitrary origin or
+/// are synthetic.
 pub(super) fn own_times(record: &Record<'_>, known: Option<&Times>) -> Option<OwnTimes> {
-    if known.is_some_and(|it| it.since.is_some() || it.start_ns == 0) {
+    if known.is_some_and(|times| times.since.is_some() || times.start_ns == 0) {
         return None;
     }
-    let is_recent = known.is_some_and(|it| {
-        let is_far = matches!(it.lasted, Lasted::Until(end_ns) if end_ns.saturating_sub(it.start_ns) > FAR_NS);
-        (FIRST_NS..LAST_NS).contains(&it.start_ns) && !is_far
+    let is_recent = known.is_some_and(|times| {
+        let is_far = matches!(times.lasted, Lasted::Until(end_ns) if end_ns.saturating_sub(times.start_ns) > FAR_NS);
+        (FIRST_NS..LAST_NS).contains(&times.start_ns) && !is_far
     });
-    // The number must be the one that was taken for a date.
-    let is_taken = |value: &Value| match (known.filter(|it| it.start_ns >= FIRST_NS), moment(value))
-    {
-        (None, _) => true,
-        (Some(known), Some((start_ns, unit))) => {
-            let is_whole = unit == Some(Unit::Seconds) && start_ns.is_multiple_of(SECOND_NS);
-            start_ns == known.start_ns && (is_whole || !is_recent)
-        }
-        (Some(_), None) => false,
-    };
-    let start = record.first(STARTS, |it| number(it).filter(|_| is_taken(it)));
-    let start = start.filter(|it| *it >= 0.0)?;
+    // The number must be the one that was read as a date.
+    let is_taken =
+        |value: &Value| match (known.filter(|times| times.start_ns >= FIRST_NS), moment(value)) {
+            (None, _) => true,
+            (Some(known), Some((start_ns, unit))) => {
+                let is_whole = unit == Some(Unit::Seconds) && start_ns.is_multiple_of(SECOND_NS);
+                start_ns == known.start_ns && (is_whole || !is_recent)
+            }
+            (Some(_), None) => false,
+        };
+    let start = record.first(STARTS, |value| number(value).filter(|_| is_taken(value)));
+    let start = start.filter(|start| *start >= 0.0)?;
     let until = record.first(ENDS, number).map(|end| end - start);
-    let lasted = until.or_else(|| record.first(PLAIN, number)).filter(|it| *it >= 0.0)?;
+    let lasted =
+        until.or_else(|| record.first(PLAIN, number)).filter(|duration| *duration >= 0.0)?;
     let as_date = known.and_then(|_| moment(&Value::Double(start))).and_then(|(_, unit)| unit);
-    let as_date = as_date.filter(|_| known.is_some_and(|it| it.start_ns < LAST_NS));
+    let as_date = as_date.filter(|_| known.is_some_and(|times| times.start_ns < LAST_NS));
     Some(OwnTimes { start, lasted, as_date, is_recent })
 }
 
-/// When the span began and ended. Both must be known: a log line has ids and one time.
+/// Returns a span's start and end. Both are required, since a log line also has ids and one
+/// timestamp.
 pub(super) fn times(record: &Record<'_>, around: &Around) -> Option<Times> {
     if is_of_swift(record) {
         return swift_times(record);
@@ -165,10 +167,10 @@ pub(super) fn times(record: &Record<'_>, around: &Around) -> Option<Times> {
         return Some(times);
     }
     let micros = |value: &Value| Some((counted(value, Unit::Micros)?, Some(Unit::Micros)));
-    // The parts of something do not all begin with it.
+    // The parts of an object do not all start with it.
     let of_around = around.start.filter(|_| !around.is_part && around.parent_id.is_none());
     let start = record.first(&["timestamp.us"], micros).or_else(|| start(record)).or(of_around);
-    // Of a print that was shortened, the duration is worth something by itself.
+    // In truncated output, the duration is useful even without a start.
     let is_shortened = is_of_javascript(record) && !record.has("start") && record.has("duration");
     let end = named(record, END);
     let shortened = Some((0, Some(Unit::Micros))).filter(|_| is_shortened && end.is_none());
@@ -191,39 +193,40 @@ pub(super) fn times(record: &Record<'_>, around: &Around) -> Option<Times> {
         }
         None => match lasted(record, around, (start_ns, start_unit)) {
             Some(lasted) => lasted,
-            // A log line has ids and one time, too, but calls it no start.
-            None if begins(record) && !says_duration(record) => Lasted::Open,
+            // A log line also has ids and one timestamp, but does not call it a start.
+            None if begins(record) && !has_duration_field(record) => Lasted::Open,
             None => return None,
         },
     };
     Some(Times { start_ns, lasted, since: None })
 }
 
-/// The duration beside a start and an end that were rounded, if it agrees with them and says more.
+/// Returns the duration if it is consistent with the rounded start and end, and more precise.
 fn finer_duration(record: &Record<'_>, start_ns: u64, end_ns: u64) -> Option<u64> {
     let is_grain = |grain: &u64| start_ns.is_multiple_of(*grain) && end_ns.is_multiple_of(*grain);
-    let grain_ns = [SECOND_NS, 1_000_000].into_iter().find(is_grain)?;
+    let resolution_ns = [SECOND_NS, 1_000_000].into_iter().find(is_grain)?;
     let agrees = |it: &u64| {
-        it.abs_diff(end_ns.saturating_sub(start_ns)) < grain_ns && !it.is_multiple_of(grain_ns)
+        it.abs_diff(end_ns.saturating_sub(start_ns)) < resolution_ns
+            && !it.is_multiple_of(resolution_ns)
     };
-    let of_datadog = record.peek("custom.duration").and_then(|it| counted(it, Unit::Nanos));
+    let of_datadog = record.peek("custom.duration").and_then(|value| counted(value, Unit::Nanos));
     of_datadog.filter(agrees).or_else(|| {
-        record.of_path(unit_of_duration, |value, unit| counted(value, unit).filter(agrees))
+        record.find_by_path(unit_of_duration, |value, unit| counted(value, unit).filter(agrees))
     })
 }
 
-/// Whether a time is called the start of something that also has an end.
+/// Returns whether a timestamp is explicitly named as a start.
 pub(super) fn begins(record: &Record<'_>) -> bool {
-    let is_it = |path: &str| {
+    let is_match = |path: &str| {
         let is_beginning =
             path.starts_with("start") || path.starts_with("begin") || path.ends_with("start");
         (is_beginning && names_time(path, START)).then_some(())
     };
-    record.of_path(is_it, |value, ()| moment(value)).is_some()
+    record.find_by_path(is_match, |value, ()| moment(value)).is_some()
 }
 
-/// Whether the time of a span may as well be when its line was written: it is not called a start, and has no end
-/// beside it.
+/// Returns whether a span's timestamp may be the time of logging: it is not named as a start, and
+/// there is no end.
 pub(super) fn may_be_end(record: &Record<'_>, times: &Times, around: &Around) -> bool {
     let is_of_elastic = around.unit.is_some() || record.has("timestamp.us");
     matches!(times.lasted, Lasted::Known(_) | Lasted::Plain { anchor: Anchor::Start, .. })
@@ -234,21 +237,22 @@ pub(super) fn may_be_end(record: &Record<'_>, times: &Times, around: &Around) ->
         && named(record, END).is_none()
 }
 
-/// What the time of a span is called in its file.
+/// Returns the original name of a span's time field.
 pub(super) fn field_of_time(record: &Record<'_>) -> Option<String> {
-    let is_it = |it: &&Field<'_>| names_time(&it.path, START) && moment(it.value).is_some();
-    record.fields().iter().find(is_it).map(|it| record.spelling(it))
+    let is_match =
+        |field: &&Field<'_>| names_time(&field.path, START) && moment(field.value).is_some();
+    record.fields().iter().find(is_match).map(|field| record.spelling(field))
 }
 
-/// Whether there is a duration, if only one that cannot be read.
-fn says_duration(record: &Record<'_>) -> bool {
-    let is_it =
+/// Returns whether there is a duration field, even an unparsable one.
+fn has_duration_field(record: &Record<'_>) -> bool {
+    let is_match =
         |path: &str| (PLAIN.contains(&path) || unit_of_duration(path).is_some()).then_some(());
-    record.of_path(is_it, |_, ()| Some(())).is_some()
+    record.find_by_path(is_match, |_, ()| Some(())).is_some()
 }
 
-/// Nothing that was recorded takes a month: whole seconds that say so are nanoseconds, counted from the
-/// start of a program or made up.
+/// No traced operation takes a month, so whole seconds that imply this are read as nanoseconds,
+/// relative to process start or synthetic.
 fn finer((start_ns, end_ns): (u64, u64)) -> (u64, u64) {
     let are_whole = start_ns % SECOND_NS == 0 && end_ns % SECOND_NS == 0;
     match are_whole && end_ns.saturating_sub(start_ns) > FAR_NS {
@@ -257,26 +261,28 @@ fn finer((start_ns, end_ns): (u64, u64)) -> (u64, u64) {
     }
 }
 
-/// The times of a span that says how long after the first one of its trace it began.
+/// Returns the times of a span whose start is an offset from the first span of its trace.
 fn offset_times(record: &Record<'_>, around: &Around) -> Option<Times> {
-    let start_ns = record.of_path(unit_of_offset, counted)?;
+    let start_ns = record.find_by_path(unit_of_offset, counted)?;
     let lasted = lasted(record, around, (start_ns, None))?;
     Some(Times { start_ns, lasted, since: Some(SpanId(0)) })
 }
 
-/// The same without a unit, inside of a span that has a date: the start counts what the duration does.
+/// Returns the times of a span with a unitless offset inside a dated span. The offset has the unit
+/// of the duration.
 pub(super) fn plain_offset_times(record: &Record<'_>, around: &Around) -> Option<Times> {
-    let (start_ns, start_unit) = around.first_start.filter(|it| it.0 >= FIRST_NS)?;
-    if start(record).is_some_and(|it| it.0 >= FIRST_NS) {
+    let (start_ns, start_unit) = around.first_start.filter(|start| start.0 >= FIRST_NS)?;
+    if start(record).is_some_and(|start| start.0 >= FIRST_NS) {
         return None;
     }
-    let offset = record.first(&["start", "starttime", "offset"], number).filter(|it| *it >= 0.0)?;
-    let number = record.first(PLAIN, number).filter(|it| *it >= 0.0)?;
+    let offset =
+        record.first(&["start", "starttime", "offset"], number).filter(|start| *start >= 0.0)?;
+    let number = record.first(PLAIN, number).filter(|duration| *duration >= 0.0)?;
     let lasted = Lasted::Plain { number, start_unit, anchor: Anchor::Earlier(offset) };
     Some(Times { start_ns, lasted, since: None })
 }
 
-/// The times of a span that only says when it ended, and how long it took.
+/// Returns the times of a span that has only an end and a duration.
 fn times_before(record: &Record<'_>, around: &Around, end: Moment) -> Option<Times> {
     let lasted = lasted(record, around, end)?;
     let (start_ns, lasted) = match lasted {
@@ -289,19 +295,19 @@ fn times_before(record: &Record<'_>, around: &Around, end: Moment) -> Option<Tim
     Some(Times { start_ns, lasted, since: None })
 }
 
-/// The times of a span that counts them from a beginning of its own, such as the start of a program, and says
-/// in what: `start_ms`.
+/// Returns the times of a span with an explicit unit but an arbitrary origin, such as process
+/// start: `start_ms`.
 fn times_of_own_clock(record: &Record<'_>, around: &Around) -> Option<Times> {
     let own = |value: &Value, unit: Unit| {
         let is_date = moment(value).is_some_and(|(time_ns, _)| time_ns >= FIRST_NS);
         counted(value, unit).filter(|_| !is_date)
     };
-    let start_ns = record.of_path(|path| unit_of_time(path, START), own)?;
+    let start_ns = record.find_by_path(|path| unit_of_time(path, START), own)?;
     let is_end = |path: &str| names_time(path, END).then_some(());
-    let lasted = match record.of_path(is_end, |value, ()| Some(value.clone())) {
+    let lasted = match record.find_by_path(is_end, |value, ()| Some(value.clone())) {
         Some(end) => {
-            let end_ns = record.of_path(|path| unit_of_time(path, END), own)?;
-            // An end that is a date says that the start is missing.
+            let end_ns = record.find_by_path(|path| unit_of_time(path, END), own)?;
+            // If the end is a date, the start is missing.
             own(&end, Unit::Nanos)?;
             Lasted::Known(end_ns.checked_sub(start_ns)?)
         }
@@ -310,10 +316,10 @@ fn times_of_own_clock(record: &Record<'_>, around: &Around) -> Option<Times> {
     Some(Times { start_ns, lasted, since: Some(SpanId(0)) })
 }
 
-/// The times of a span that counts its start from that of its transaction, as Elastic's agents may: in
-/// milliseconds, and in Elasticsearch in microseconds.
+/// Returns the times of a span whose start is relative to its transaction, as from Elastic's
+/// agents: in milliseconds, or in microseconds in Elasticsearch.
 fn times_in_transaction(record: &Record<'_>, around: &Around) -> Option<Times> {
-    /// No moment since 1970 is so small, and no offset so large.
+    /// Below any timestamp since 1970, and above any offset.
     const MOST: f64 = 1e8;
     if record.has("timestamp.us") || record.first(&["timestamp"], moment).is_some() {
         return None;
@@ -321,8 +327,8 @@ fn times_in_transaction(record: &Record<'_>, around: &Around) -> Option<Times> {
     let of_agent = || record.text(&["parentid"]).filter(|_| around.unit.is_some());
     let transaction = record.text(&["transactionid", "transaction.id"]).or_else(of_agent)?;
     let of = |paths: &[&str], unit: Unit| {
-        let offset = record.first(paths, number).filter(|it| (0.0..MOST).contains(it))?;
-        Some(unit.of(offset))
+        let offset = record.first(paths, number).filter(|offset| (0.0..MOST).contains(offset))?;
+        Some(unit.to_ns(offset))
     };
     let start_ns = of(&["start"], Unit::Millis).or_else(|| of(&["span.start.us"], Unit::Micros))?;
     let lasted = lasted(record, around, (start_ns, Some(Unit::Millis)))?;

@@ -1,5 +1,4 @@
-//! How a span ended: by the fields that programs are known to have for that, and where it has none of them, by
-//! any that looks so.
+//! Extracts a span's status from known fields, falling back to any field that looks like a status.
 
 use super::names::STATUS_MESSAGE;
 use super::parts::is_of_tempo;
@@ -11,7 +10,7 @@ use crate::format::builder::notices::{Meaning, Notices};
 use crate::format::outcome::{self, Outcome};
 use raftlens_model::{Span, Status, Value, find};
 
-/// How the span ended, by whatever its program says of that.
+/// Returns a span's status from whichever fields it has.
 pub(super) fn status(
     record: &Record<'_>,
     span: &Span,
@@ -20,11 +19,11 @@ pub(super) fn status(
 ) -> Status {
     note_bare_number(record, notices);
     let of_tempo = || find(&span.attributes, "status").filter(|_| is_of_tempo(record));
-    let said = of_go(record).or_else(|| record.first(outcome::STATUS, outcome::of_status));
-    let said = said.or_else(|| of_tempo().and_then(outcome::of_status));
-    let in_a_word = |value: &Value| value.as_str().and_then(outcome::of_word);
+    let said = go_status(record).or_else(|| record.first(outcome::STATUS, outcome::parse_status));
+    let said = said.or_else(|| of_tempo().and_then(outcome::parse_status));
+    let in_a_word = |value: &Value| value.as_str().and_then(outcome::parse_status_word);
     let said = said.or_else(|| record.first(outcome::RESULT, in_a_word));
-    // What went wrong stays, if it says more than that something did.
+    // Keep the error field as an attribute if it is more than a flag.
     let says_so = |value: &Value| matches!(value, Value::Bool(_) | Value::Int(0 | 1));
     let is_said = |value: &Value| (says_so(value) && outcome::is_fault(value)).then_some(());
     let has_failed = said == Some(Outcome::Failed)
@@ -32,10 +31,11 @@ pub(super) fn status(
         || record.sees(outcome::FAULT, outcome::is_fault)
         || record.sees(outcome::SUCCESS, outcome::is_no_success)
         || record.sees(outcome::WORDS, outcome::is_word_for_failure);
-    let of_answer = || outcome::of_answer(&span.attributes).filter(|_| said.is_none());
-    let of_attributes = outcome::of_attributes(&span.attributes).or_else(of_answer);
-    let has_failed = has_failed || of_attributes == Some(Outcome::Failed);
-    let other = match said.or(of_attributes) {
+    let from_http_status =
+        || outcome::from_http_status(&span.attributes).filter(|_| said.is_none());
+    let from_attributes = outcome::from_attributes(&span.attributes).or_else(from_http_status);
+    let has_failed = has_failed || from_attributes == Some(Outcome::Failed);
+    let other = match said.or(from_attributes) {
         _ if has_failed => None,
         Some(Outcome::Good) => return Status::Ok,
         Some(_) => return Status::Unset,
@@ -46,24 +46,26 @@ pub(super) fn status(
     };
     let says_why = |value: &Value| text_of(value).filter(|text| !outcome::is_no(text));
     let message = record.first(STATUS_MESSAGE, says_why);
-    let of_attributes = ["error.message", "exception.message", "error.msg", "clickhouse.exception"]
-        .iter()
-        .find_map(|key| find(&span.attributes, key).and_then(text_of));
-    let message = message.or(of_attributes).or(other).filter(|text| !is_bare(text));
+    let from_attributes =
+        ["error.message", "exception.message", "error.msg", "clickhouse.exception"]
+            .iter()
+            .find_map(|key| find(&span.attributes, key).and_then(text_of));
+    let message = message.or(from_attributes).or(other).filter(|text| !is_bare(text));
     Status::Error(interner.text(&message.unwrap_or_default()))
 }
 
-/// The SDK for Go has numbers of its own, in which OTLP's two are exchanged.
-fn of_go(record: &Record<'_>) -> Option<Outcome> {
-    let is_it = record.has("childspancount") && record.has("status.description");
-    match record.first(&["status.code"], |code| integer(code).filter(|_| is_it))? {
+/// Parses the Go SDK's status codes, in which OTLP's two are swapped.
+fn go_status(record: &Record<'_>) -> Option<Outcome> {
+    let is_match = record.has("childspancount") && record.has("status.description");
+    match record.first(&["status.code"], |code| integer(code).filter(|_| is_match))? {
         1 => Some(Outcome::Failed),
         2 => Some(Outcome::Good),
         _ => None,
     }
 }
 
-/// Programs count their states as they like: a small number that is all of a status is read as OpenTelemetry's.
+/// Reports that a bare small number was read as an OpenTelemetry status code, since producers
+/// number their states differently.
 fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
     match record.peek("status").and_then(integer) {
         Some(number @ 2..=16) => notices.took(&format!("status: {number}"), Meaning::Failure),
@@ -75,13 +77,13 @@ fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
     }
 }
 
-/// Whether a text says no more than that something failed.
+/// Returns whether `text` is a bare failure flag without a message.
 fn is_bare(text: &str) -> bool {
-    ["true", "1", "yes", "t"].iter().any(|it| text.eq_ignore_ascii_case(it))
+    ["true", "1", "yes", "t"].iter().any(|word| text.eq_ignore_ascii_case(word))
 }
 
-/// The value of a field that says a failure by its looks. That it was taken so is said, and so is a status that
-/// is neither good nor bad by any known word.
+/// Returns the value of an unlisted field that looks like a failure. The guess is reported, and so
+/// is a status with no known meaning.
 fn failure_in_other_words<'a>(
     record: &Record<'a>,
     span: &Span,
@@ -95,7 +97,7 @@ fn failure_in_other_words<'a>(
     let is_around = |name: &str| AROUND.contains(&name) || WRAPPERS.contains(&name);
     let found = record.fields().iter().find(|field| {
         let inside = field.path.split_once('.').filter(|(around, _)| is_around(around));
-        says_failure(inside.map_or(&field.path, |(_, name)| name), field.value)
+        indicates_failure(inside.map_or(&field.path, |(_, name)| name), field.value)
     });
     if let Some(field) = found {
         notices.took(&record.spelling(field), Meaning::Failure);
@@ -109,7 +111,7 @@ fn failure_in_other_words<'a>(
         return Some(events);
     }
     let word =
-        ["status", "status.code", "statuscode"].iter().find_map(|it| record.peek(it)?.as_str());
+        ["status", "status.code", "statuscode"].iter().find_map(|name| record.peek(name)?.as_str());
     if let Some(word) = word.filter(|word| !outcome::is_harmless(word)) {
         notices.passed_over(&format!("status: {word}"), Meaning::Failure);
     } else if let Some(field) = unread_failure(record.entries(), span) {
@@ -118,8 +120,8 @@ fn failure_in_other_words<'a>(
     None
 }
 
-/// Whether a field of this name, with this value, says that something failed.
-pub(super) fn says_failure(name: &str, value: &Value) -> bool {
+/// Returns whether this key and value indicate a failure.
+pub(super) fn indicates_failure(name: &str, value: &Value) -> bool {
     let is_word = || value.as_str().is_some_and(outcome::has_word_for_failure);
     let is_of_server = || integer(value).is_some_and(|code| (500..=599).contains(&code));
     match name {
@@ -130,9 +132,10 @@ pub(super) fn says_failure(name: &str, value: &Value) -> bool {
         | "exception.type" | "exception.message" | "exitcode" | "returncode" => {
             outcome::is_fault(value)
         }
-        // Some have the code of any answer there.
+        // Some producers put every response code here.
         "errorcode" | "errcode" => {
-            outcome::is_fault(value) && integer(value).is_none_or(|it| !(200..400).contains(&it))
+            outcome::is_fault(value)
+                && integer(value).is_none_or(|code| !(200..400).contains(&code))
         }
         "ok" | "isok" | "success" | "succeeded" => outcome::is_no_success(value),
         "status" => matches!(value, Value::Bool(false)) || is_word() || is_of_server(),
@@ -142,11 +145,11 @@ pub(super) fn says_failure(name: &str, value: &Value) -> bool {
             value.as_str().is_some_and(outcome::ends_with_failure)
         }
         "tags" => {
-            matches!(value, Value::Array(tags) if tags.iter().any(|it| it.as_str() == Some("error")))
+            matches!(value, Value::Array(tags) if tags.iter().any(|tag| tag.as_str() == Some("error")))
         }
         _ if name.contains('.') => false,
         _ if name.ends_with("status") || name.ends_with("outcome") => is_word() || is_of_server(),
-        // A number is a measure, and `on_error` says what is to be done then.
+        // A number is a measurement, and `on_error` is a setting.
         _ => {
             name.ends_with("error")
                 && !name.ends_with("onerror")

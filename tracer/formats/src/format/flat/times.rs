@@ -1,19 +1,19 @@
-//! Times as programs print them: numbers since 1970 in any unit, texts with a date, and durations.
+//! Parses times: numbers since 1970 in any unit, date strings and durations.
 
 use super::dates::{date, date_in_parts};
 use crate::format::builder::plain_durations::Unit;
 use raftlens_model::{Attribute, Value, find};
 
-/// A moment, in nanoseconds since the Unix epoch, with the unit of the number that says it. A date
-/// has none.
+/// Parses a timestamp to nanoseconds since the Unix epoch, with the unit in which it was written. A
+/// date string has no unit.
 pub(crate) fn moment(value: &Value) -> Option<(u64, Option<Unit>)> {
     let (time_ns, unit) = match value {
-        Value::Int(number) => of_integer(i128::from(*number))?,
-        Value::Double(number) => of_float(*number)?,
+        Value::Int(number) => from_integer(i128::from(*number))?,
+        Value::Double(number) => from_float(*number)?,
         Value::Str(text) => match text.trim().parse::<i128>() {
-            Ok(number) => of_integer(number)?,
+            Ok(number) => from_integer(number)?,
             Err(_) => match text.trim().parse::<f64>() {
-                Ok(number) => of_float(number)?,
+                Ok(number) => from_float(number)?,
                 Err(_) => (date(text)?, None),
             },
         },
@@ -23,22 +23,23 @@ pub(crate) fn moment(value: &Value) -> Option<(u64, Option<Unit>)> {
                 (i128::from(*seconds) * 1_000_000_000 + i128::from(*nanos), None)
             }
             [_, _, _, _, _, ..] => {
-                let numbers = parts.iter().take(10).map(|it| i64::try_from(number(it)?).ok());
+                let numbers =
+                    parts.iter().take(10).map(|element| i64::try_from(number(element)?).ok());
                 (date_in_parts(&numbers.collect::<Option<Vec<i64>>>()?)?, None)
             }
             _ => return None,
         },
-        Value::Map(entries) => return of_object(entries),
+        Value::Map(entries) => return from_object(entries),
         Value::Bool(_) | Value::Bytes(_) => return None,
     };
     u64::try_from(time_ns).ok().map(|time_ns| (time_ns, unit))
 }
 
-/// Seconds with nanoseconds, `{low, high}` of JavaScript's 64 bits, and `{$date}` of MongoDB.
-fn of_object(entries: &[Attribute]) -> Option<(u64, Option<Unit>)> {
+/// Parses seconds plus nanoseconds, JavaScript's 64-bit `{low, high}`, and MongoDB's `{$date}`.
+fn from_object(entries: &[Attribute]) -> Option<(u64, Option<Unit>)> {
     let part = |key| find(entries, key).and_then(number);
     if let (Some(low), Some(high)) = (part("low"), part("high")) {
-        // The lower half has a sign of its own.
+        // The low half is signed too.
         let number = (high << 32) + (low & 0xffff_ffff);
         return moment(&Value::Str(number.to_string().into()));
     }
@@ -67,7 +68,7 @@ fn number(value: &Value) -> Option<i128> {
     }
 }
 
-/// Between 1973 and 5138, the size of a time tells its unit.
+/// Infers a timestamp's unit from its magnitude, which is unambiguous between 1973 and 5138.
 fn unit_of(size: f64) -> Option<Unit> {
     match size {
         1e8..1e11 => Some(Unit::Seconds),
@@ -78,21 +79,21 @@ fn unit_of(size: f64) -> Option<Unit> {
     }
 }
 
-fn of_integer(number: i128) -> Option<(i128, Option<Unit>)> {
+fn from_integer(number: i128) -> Option<(i128, Option<Unit>)> {
     let unit = unit_of(number as f64)?;
     Some((number * unit.nanoseconds(), Some(unit)))
 }
 
-fn of_float(number: f64) -> Option<(i128, Option<Unit>)> {
+fn from_float(number: f64) -> Option<(i128, Option<Unit>)> {
     let unit = unit_of(number)?;
-    // Beyond microseconds, a double of this size says nothing.
+    // A double of this magnitude has only microsecond precision.
     let micros = (number * unit.nanoseconds() as f64 / 1000.0).round() as i128;
     Some((micros * 1000, Some(unit)))
 }
 
-/// `HH:MM:SS.fraction`
+/// Parses `HH:MM:SS.fraction` to nanoseconds.
 pub(super) fn clock_ns(text: &str) -> Option<i128> {
-    /// More than any clock counts.
+    /// Upper bound on the digits of a clock component.
     const MAX_DIGITS: usize = 9;
     let (whole, fraction) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let mut seconds = 0;
@@ -109,7 +110,7 @@ pub(super) fn clock_ns(text: &str) -> Option<i128> {
     Some(seconds * 1_000_000_000 + digits.parse::<i128>().ok()?)
 }
 
-/// A duration that says its unit: `5ms`, `1m2.5s`, `PT0.005S`, `00:00:00.0050000`.
+/// Parses a duration with a unit: `5ms`, `1m2.5s`, `PT0.005S`, `00:00:00.0050000`.
 pub(crate) fn duration_ns(text: &str) -> Option<u64> {
     let text = text.trim();
     if text.contains(':') {
@@ -151,7 +152,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_told_by_their_size_or_date() {
+    fn timestamp_unit_is_inferred_from_magnitude() {
         let expected = 1_790_000_000_500_000_000;
         for value in [
             Value::Int(1_790_000_000_500),
@@ -175,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn durations_say_their_unit() {
+    fn durations_with_units_are_parsed() {
         for (text, expected) in [
             ("5ms", Some(5_000_000)),
             ("63.2µs", Some(63_200)),

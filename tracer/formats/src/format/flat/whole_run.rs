@@ -1,7 +1,7 @@
-//! An object around spans that has a name and times itself. Mostly it repeats what their root says; where they
-//! leave most of its time open, it is their root.
+//! Promotes an enclosing object with a name and times to the root span if its spans leave most of
+//! its duration uncovered. Usually it only duplicates their root span.
 
-use super::callees::holds_callees;
+use super::callees::holds_children;
 use super::record::Record;
 use super::request_names::name_of;
 use super::span::{Around, span};
@@ -9,21 +9,24 @@ use super::span_times::{FIRST_NS, Lasted, times};
 use crate::format::builder::Builder;
 use raftlens_model::Attribute;
 
-/// Takes the object as the caller of the spans from `first` on, if it says more than they do; whether it does.
-/// `inside` is what was known around those.
+/// Makes the object the parent of the spans from `first` on, if it adds information, and returns
+/// whether it did. `inside` is the context of those spans.
 pub(super) fn take_as_root(
     entries: &[Attribute],
     inside: &Around,
     builder: &mut Builder,
     first: usize,
 ) -> bool {
-    if !entries.iter().any(holds_callees) || !says_more(entries, builder, first) {
+    if !entries.iter().any(holds_children) || !says_more(entries, builder, first) {
         return false;
     }
-    let own: Vec<Attribute> = entries.iter().filter(|it| !holds_callees(it)).cloned().collect();
+    let own: Vec<Attribute> =
+        entries.iter().filter(|entry| !holds_children(entry)).cloned().collect();
     let around = Around { is_part: true, start: None, ..inside.clone() };
     let Some((root, _)) = span(&own, &around, builder) else { return false };
-    for span in builder.traces.spans[first..].iter_mut().filter(|it| it.trace_id == root.trace_id) {
+    for span in
+        builder.traces.spans[first..].iter_mut().filter(|span| span.trace_id == root.trace_id)
+    {
         span.parent_span_id.get_or_insert(root.span_id);
     }
     builder.traces.spans.push(root);
@@ -31,7 +34,7 @@ pub(super) fn take_as_root(
 }
 
 fn says_more(entries: &[Attribute], builder: &Builder, first: usize) -> bool {
-    /// Less is what the recording itself takes.
+    /// Smaller gaps are instrumentation overhead.
     const LEAST_NS: u64 = 1_000_000;
     let record = Record::new(entries);
     let own = times(&record, &Around::default()).filter(|_| name_of(&record).is_some());
@@ -44,11 +47,11 @@ fn says_more(entries: &[Attribute], builder: &Builder, first: usize) -> bool {
     let (Some(lasted_ns), Some(one)) = (lasted_ns, spans.first()) else { return false };
     let (start_ns, end_ns) =
         spans.iter().fold((u64::MAX, 0), |all, it| (all.0.min(it.start_ns), all.1.max(it.end_ns)));
-    // Until their unit is settled, nobody knows how long they took.
+    // Their durations are unknown until the unit is inferred.
     !builder.plain_durations.is_open()
         && start_ns >= FIRST_NS
         && lasted_ns > LEAST_NS
         && end_ns.saturating_sub(start_ns) < lasted_ns / 2
-        && spans.iter().all(|it| it.trace_id == one.trace_id)
-        && spans.iter().any(|it| it.parent_span_id.is_none())
+        && spans.iter().all(|span| span.trace_id == one.trace_id)
+        && spans.iter().any(|span| span.parent_span_id.is_none())
 }

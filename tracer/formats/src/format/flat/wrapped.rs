@@ -1,11 +1,11 @@
-//! Spans that have some of their fields one level down: a logger has the request in `message`, and others have
-//! the times in `timing` or `metadata`.
+//! Flattens spans that have some fields one level down, such as a request in a logger's `message`,
+//! or times in `timing` or `metadata`.
 
 use super::record::{Record, is_called};
 use super::request_names::name_of;
 use raftlens_model::{ArcStr, Attribute, Value};
 
-/// Keys that say nothing of what is below them.
+/// Generic wrapper keys, which imply nothing about their content.
 pub(super) const WRAPPERS: &[&str] = &[
     "message",
     "msg",
@@ -27,14 +27,14 @@ pub(super) const WRAPPERS: &[&str] = &[
     "record",
 ];
 
-/// The entries of an object with those of its wrappers behind them; `None` if it has none. What has no name
-/// takes that of the `key` that it stands under.
+/// Returns an object's entries followed by those of its wrappers, or `None` if it has no wrappers.
+/// A nameless object is named after its `key`.
 pub(super) fn unwrapped(entries: &[Attribute], key: Option<&ArcStr>) -> Option<Vec<Attribute>> {
     entries.iter().find_map(inside)?;
-    // That there is a message still tells a line of a log.
-    let emptied = |it: &Attribute| match inside(it) {
-        Some(_) => Attribute { key: it.key.clone(), value: Value::Str(ArcStr::default()) },
-        None => it.clone(),
+    // Keep the emptied message, which still identifies a log line.
+    let emptied = |entry: &Attribute| match inside(entry) {
+        Some(_) => Attribute { key: entry.key.clone(), value: Value::Str(ArcStr::default()) },
+        None => entry.clone(),
     };
     let inner = entries.iter().filter_map(inside).flatten().cloned();
     let mut all: Vec<Attribute> = entries.iter().map(emptied).chain(inner).collect();
@@ -49,7 +49,7 @@ fn inside(entry: &Attribute) -> Option<&[Attribute]> {
     is_wrapper(&entry.key).then_some(inner.as_slice())
 }
 
-/// Whether a key says nothing of what is below it.
+/// Returns whether a key is a generic wrapper.
 pub(super) fn is_wrapper(key: &str) -> bool {
     WRAPPERS.iter().any(|name| is_called(key, name))
 }

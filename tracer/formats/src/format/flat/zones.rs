@@ -39,8 +39,8 @@ pub(super) fn exact_moment(record: &Record<'_>, names: &[&str], chosen: &Value) 
         let (exact_ns, unit) = moment(field.value).filter(|_| is_exact)?;
         let offset_ns = exact_ns.abs_diff(local_ns);
         let is_shifted = (QUARTER_NS / 2..=MAX_OFFSET_NS).contains(&offset_ns);
-        let is_it = (FIRST_NS..LAST_NS).contains(&exact_ns) && is_shifted;
-        (is_it && is_same_time(field)).then(|| {
+        let is_match = (FIRST_NS..LAST_NS).contains(&exact_ns) && is_shifted;
+        (is_match && is_same_time(field)).then(|| {
             // Marks the field as used, so that it does not become an attribute.
             record.first(&[&field.path], moment);
             // Whole seconds since 1970 only give the offset; the date has the fraction.
@@ -56,7 +56,7 @@ pub(super) fn report_zones(record: &Record<'_>, span: &Span, notices: &mut Notic
     let may_be_shifted = span.end_ns.abs_diff(span.start_ns) >= QUARTER_NS / 2;
     let (mut unknown, mut unzoned) = (None, [false; 2]);
     for field in record.fields() {
-        // A zone name has letters behind the time of day.
+        // A zone name has letters after the time of day.
         let has_name = |text: &str| {
             let behind = memchr::memrchr(b':', text.as_bytes()).map_or("", |colon| &text[colon..]);
             behind.bytes().any(|byte| byte.is_ascii_alphabetic() && byte != b'Z')

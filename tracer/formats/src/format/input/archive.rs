@@ -18,7 +18,7 @@ const ENTRY: &[u8] = b"PK\x01\x02";
 const END: &[u8] = b"PK\x05\x06";
 const END_64: &[u8] = b"PK\x06\x06";
 const DESCRIPTOR: &[u8] = b"PK\x07\x08";
-/// Stands for a number that is in a ZIP64 record.
+/// Sentinel for a number that is stored in a ZIP64 record.
 const SEE_ZIP64: usize = 0xffff_ffff;
 /// Bits of the flags: the member is encrypted; its CRC and sizes follow its data.
 const ENCRYPTED: usize = 1;
@@ -94,7 +94,7 @@ enum MemberError {
     Checksum,
 }
 
-/// What a local header or a directory entry says of a member.
+/// A member's metadata, from a local header or a directory entry.
 struct Header<'a> {
     name: &'a [u8],
     flags: usize,
@@ -189,7 +189,8 @@ fn central_directory(archive: &[u8]) -> Option<Vec<Header<'_>>> {
     (!headers.is_empty() && (rest.is_empty() || rest.starts_with(END_64))).then_some(headers)
 }
 
-/// Replaces the numbers that stand in the ZIP64 field of `extra`, which has them in the same order.
+/// Replaces sentinels with the numbers in the ZIP64 field of `extra`, which has them in the same
+/// order.
 fn with_zip64<const N: usize>(numbers: [usize; N], mut extra: &[u8]) -> [usize; N] {
     while number(extra, 0, 2).is_some_and(|id| id != 1) {
         extra = number(extra, 2, 2).and_then(|length| extra.get(4 + length..)).unwrap_or_default();

@@ -1,40 +1,46 @@
-//! How much memory a program can still have, where the system says that: Linux does, in files.
+//! Estimates the memory available to this process, from the files in which Linux reports it.
 //!
-//! A list that grows beyond it ends the program without a word, and on a machine with swap everything else with it.
+//! An allocation beyond that kills the process without a message and, on a machine with swap, takes
+//! everything else down with it.
 
-/// How many megabytes are free, if that is known and too little to go on with so many spans that are held.
-pub(crate) fn lacks_room(spans: usize) -> Option<u64> {
+/// Returns the available memory in megabytes, if it is known and too low to continue with `spans`
+/// buffered spans.
+pub(crate) fn low_memory_mb(spans: usize) -> Option<u64> {
     too_little(spans, free_by(&|path| std::fs::read_to_string(path).ok()))
 }
 
 fn too_little(spans: usize, free_bytes: Option<u64>) -> Option<u64> {
-    /// What a span needs beyond what is in memory of it: while it is made, moved or compared with others.
+    /// Extra bytes that a span needs while it is built, moved or compared.
     const BYTES_OF_SPAN: u64 = 500;
     free_bytes.filter(|free| spans as u64 * BYTES_OF_SPAN > *free).map(|free| free >> 20)
 }
 
-/// How many bytes are free for this program, by what `read` says of files; `None` if nobody knows.
+/// Returns the bytes available to this process, or `None` if unknown. `read` returns a file's
+/// content.
 fn free_by(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
-    [of_machine(read), of_addresses(read), of_group(read)].into_iter().flatten().min()
+    [free_system_bytes(read), free_address_space_bytes(read), free_cgroup_bytes(read)]
+        .into_iter()
+        .flatten()
+        .min()
 }
 
-fn of_machine(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
+fn free_system_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
     let text = read("/proc/meminfo")?;
     let kilobytes = |name| field(&text, name);
     Some((kilobytes("MemAvailable:")? + kilobytes("SwapFree:").unwrap_or(0)) << 10)
 }
 
-/// What `ulimit -v` leaves.
-fn of_addresses(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
+/// Returns the address space left under `ulimit -v`.
+fn free_address_space_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
     let most = field(&read("/proc/self/limits")?, "Max address space")?;
     let used = field(&read("/proc/self/status")?, "VmSize:")? << 10;
     Some(most.saturating_sub(used))
 }
 
-/// What the limit of a container leaves, by either version of control groups.
-fn of_group(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
-    /// Where a version has its groups, and what it calls the limit, the use and the parts of it that are only
-    /// remembered files, which the system gives back.
+/// Returns the memory left under the container's limit, for either cgroup version.
+fn free_cgroup_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
+    /// For each cgroup version: the mount point, and the names of the limit, the usage and the
+    /// reclaimable page cache counters.
     const VERSIONS: [[&str; 5]; 2] = [
         ["/sys/fs/cgroup", "memory.max", "memory.current", "inactive_file ", "active_file "],
         [
@@ -49,17 +55,17 @@ fn of_group(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
     let left = groups.lines().filter_map(|line| {
         let mut parts = line.splitn(3, ':');
         let (number, controllers, path) = (parts.next()?, parts.next()?, parts.next()?);
-        let version = match controllers.split(',').any(|it| it == "memory") {
+        let version = match controllers.split(',').any(|controller| controller == "memory") {
             true => 1,
             false if number == "0" => 0,
             false => return None,
         };
         let [root, limit, used, files @ ..] = VERSIONS[version];
-        // Inside a container, its own group is the root.
+        // Inside a container, its own cgroup is the root.
         [path.trim_end_matches('/'), ""].into_iter().find_map(|path| {
             let number = |name| read(&format!("{root}{path}/{name}"))?.trim().parse::<u64>().ok();
             let stat = read(&format!("{root}{path}/memory.stat")).unwrap_or_default();
-            let of_files = files.iter().filter_map(|it| field(&stat, it)).sum();
+            let of_files = files.iter().filter_map(|name| field(&stat, name)).sum();
             let used = number(used)?.saturating_sub(of_files);
             Some(number(limit)?.saturating_sub(used))
         })
@@ -67,7 +73,7 @@ fn of_group(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
     left.min()
 }
 
-/// The number behind `name` in the line that begins so.
+/// Returns the number on the line that starts with `name`.
 fn field(text: &str, name: &str) -> Option<u64> {
     let rest = text.lines().find_map(|line| line.strip_prefix(name))?;
     rest.split_whitespace().next()?.parse().ok()
@@ -84,14 +90,14 @@ mod tests {
     }
 
     #[test]
-    fn spans_without_room_are_told_in_time() {
+    fn low_memory_is_reported_early() {
         assert_eq!(too_little(1_000_000, None), None, "nobody knows");
         assert_eq!(too_little(1_000_000, Some(1 << 30)), None);
         assert_eq!(too_little(1_000_000, Some(100 << 20)), Some(100));
     }
 
     #[test]
-    fn the_least_of_all_limits_counts() {
+    fn the_lowest_limit_applies() {
         const MACHINE: (&str, &str) =
             ("/proc/meminfo", "MemTotal: 64 kB\nMemAvailable:   32 kB\nSwapFree:  8 kB\n");
         const UNLIMITED: (&str, &str) = (

@@ -1,4 +1,4 @@
-//! From bytes that arrive to bytes that a reader sees: unpacking, and a window that moves along.
+//! The input layer: decompression and a sliding window over the bytes.
 
 pub(super) mod archive;
 pub(super) mod free_memory;

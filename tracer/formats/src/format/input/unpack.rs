@@ -1,8 +1,7 @@
-//! Unpacks gzip and zstd on the way in, told by their first bytes, and turns UTF-16 into UTF-8. Several
-//! members or frames may follow one another, as they do when files are appended to each other.
+//! Decompresses gzip and zstd, detected by their magic numbers, and transcodes UTF-16 to UTF-8.
+//! Concatenated members or frames, as in appended files, are supported.
 //!
-//! Unpacked bytes are made only as they are asked for, so that what a small file unpacks to does not
-//! matter for memory.
+//! Decompression is lazy, so memory use does not depend on the decompressed size.
 
 use std::fmt;
 use std::io::{self, BufRead, Chain, Cursor, Read};
@@ -15,18 +14,17 @@ use super::archive::{self, ZIP};
 use super::utf16::{Utf16, order_of};
 use super::window::Input;
 
-/// The farthest that a zstd frame may refer back, which a reader must keep: what `zstd --long` asks
-/// for.
+/// Maximum zstd window size in bytes, which the decoder must buffer. `zstd --long` needs this much.
 const MAX_ZSTD_WINDOW_BYTES: u64 = 128 << 20;
 const GZIP: [u8; 2] = [0x1f, 0x8b];
 const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
-/// Frames that hold anything but data; their first half byte is free.
+/// Magic number of skippable frames; its first nibble may have any value.
 const ZSTD_SKIPPED: [u8; 3] = [0x2a, 0x4d, 0x18];
 
-/// How many bytes are looked at to tell all that.
-const LOOK_BYTES: usize = 8;
+/// Number of bytes inspected to detect compression and encoding.
+const MAGIC_BYTES: usize = 8;
 
-/// How an input is packed.
+/// The compression format of an input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Packing {
     /// gzip, RFC 1952.
@@ -44,7 +42,7 @@ impl fmt::Display for Packing {
     }
 }
 
-/// How the bytes that begin with `prefix` are packed, if they are.
+/// Detects the compression format from `prefix`.
 pub(crate) fn packing_of(prefix: &[u8]) -> Option<Packing> {
     if prefix.starts_with(&GZIP) {
         Some(Packing::Gzip)
@@ -55,8 +53,8 @@ pub(crate) fn packing_of(prefix: &[u8]) -> Option<Packing> {
     }
 }
 
-/// Whether the frames have their length before them, in four bytes, the highest first, as the file
-/// exporter of the OpenTelemetry collector writes them: a frame a request.
+/// Returns whether each frame has a four-byte big-endian length prefix. The OpenTelemetry
+/// collector's file exporter writes one such frame per request.
 fn has_lengths(prefix: &[u8]) -> bool {
     prefix.get(4..).is_some_and(|frame| frame.starts_with(&ZSTD))
 }
@@ -65,10 +63,10 @@ fn is_skipped_frame(prefix: &[u8]) -> bool {
     prefix.first().is_some_and(|first| first >> 4 == 5) && prefix[1..].starts_with(&ZSTD_SKIPPED)
 }
 
-/// An input with what was read of it to see how it is packed.
+/// An input with the bytes consumed for detection chained in front.
 type Whole<R> = Chain<Cursor<Vec<u8>>, R>;
 
-/// An input, unpacked if it was packed.
+/// An input that is transparently decompressed.
 pub(crate) enum Unpacked<R> {
     Plain(Whole<R>),
     Gzip(Box<MultiGzDecoder<Whole<R>>>),
@@ -77,20 +75,20 @@ pub(crate) enum Unpacked<R> {
 }
 
 impl<R: BufRead> Unpacked<R> {
-    /// Looks at the first bytes of `input`. A ZIP archive is returned as a whole, beside an input
-    /// that has ended.
+    /// Detects the compression of `input`. A ZIP archive is returned whole, together with an
+    /// exhausted input.
     pub(crate) fn new(mut input: R) -> io::Result<(Self, Option<Vec<u8>>)> {
         let mut prefix = Vec::new();
-        let mut look = [0; LOOK_BYTES];
+        let mut look = [0; MAGIC_BYTES];
         let seen = match input.fill_buf() {
-            // Left where it is, and not looked at by reading it.
-            Ok(held) if held.len() >= LOOK_BYTES => {
-                look.copy_from_slice(&held[..LOOK_BYTES]);
+            // Peek at the buffer without consuming it.
+            Ok(held) if held.len() >= MAGIC_BYTES => {
+                look.copy_from_slice(&held[..MAGIC_BYTES]);
                 &look[..]
             }
             Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
             _ => {
-                input.by_ref().take(LOOK_BYTES as u64).read_to_end(&mut prefix)?;
+                input.by_ref().take(MAGIC_BYTES as u64).read_to_end(&mut prefix)?;
                 look[..prefix.len()].copy_from_slice(&prefix);
                 &look[..prefix.len()]
             }
@@ -111,7 +109,7 @@ impl<R: BufRead> Unpacked<R> {
         Ok((unpacked, None))
     }
 
-    /// How it was packed.
+    /// Returns the compression format.
     pub(crate) fn packing(&self) -> Option<Packing> {
         match self {
             Unpacked::Plain(_) | Unpacked::Utf16(_) => None,
@@ -148,12 +146,12 @@ impl<R: BufRead> Input for Unpacked<R> {
     }
 }
 
-/// zstd frames that follow one another.
+/// Decoder for concatenated zstd frames.
 pub(crate) struct ZstdFrames<R> {
     input: R,
     decoder: FrameDecoder,
     is_in_frame: bool,
-    /// Whether each frame has its length before it.
+    /// Whether each frame has a length prefix.
     has_lengths: bool,
 }
 
@@ -164,7 +162,7 @@ impl<R: BufRead> ZstdFrames<R> {
         ZstdFrames { input, decoder, is_in_frame: false, has_lengths }
     }
 
-    /// Goes to the next frame with data; `false` at the end of the input.
+    /// Advances to the next data frame; returns `false` at the end of the input.
     fn next_frame(&mut self) -> io::Result<bool> {
         loop {
             if self.has_lengths {
@@ -195,7 +193,7 @@ impl<R: BufRead> ZstdFrames<R> {
         }
     }
 
-    /// Compares what the frame says of its content with what came out.
+    /// Verifies the frame's checksum, if it has one.
     fn check(&self) -> io::Result<()> {
         let stated = self.decoder.get_checksum_from_data();
         if stated.is_some() && stated != self.decoder.get_calculated_checksum() {
@@ -229,7 +227,7 @@ impl<R: BufRead> Read for ZstdFrames<R> {
     }
 }
 
-/// Whether unpacking failed because the packed bytes end too early.
+/// Returns whether decompression failed because the input is truncated.
 pub(crate) fn is_cut(error: &io::Error) -> bool {
     if error.kind() == io::ErrorKind::UnexpectedEof {
         return true;
@@ -247,7 +245,7 @@ pub(crate) fn is_cut(error: &io::Error) -> bool {
     false
 }
 
-/// `bytes` without the mark that some Windows programs put in front of UTF-8.
+/// Strips the UTF-8 byte-order mark that some Windows programs write.
 pub(crate) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
     bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
 }

@@ -1,21 +1,21 @@
-//! UTF-16, as Windows PowerShell writes it with `>` and `Out-File`, turned into UTF-8 on the way in.
+//! Transcodes UTF-16, which Windows PowerShell writes with `>` and `Out-File`, to UTF-8.
 
 use std::io::{self, Read};
 
-/// Which byte of a unit comes first.
+/// Byte order of UTF-16 code units.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Order {
     LowFirst,
     HighFirst,
 }
 
-/// The order in which the units of UTF-16 stand in an input that begins with `prefix`; `None` if it is
-/// something else. Without a byte-order mark, the first letters tell it: those of a trace are ASCII.
+/// Detects UTF-16 and its byte order in `prefix`; `None` for other encodings. Without a byte-order
+/// mark, it relies on the first characters of a trace being ASCII.
 pub(super) fn order_of(prefix: &[u8]) -> Option<Order> {
-    /// So many bytes are no length before a message of protobuf.
-    const TOLD_BY: usize = 8;
+    /// Number of bytes checked, which is enough to rule out a protobuf length prefix.
+    const DETECT_BYTES: usize = 8;
     let is_letter = |byte: u8| matches!(byte, b' '..=b'~' | b'\t' | b'\r' | b'\n');
-    let first = &prefix[..prefix.len().min(TOLD_BY)];
+    let first = &prefix[..prefix.len().min(DETECT_BYTES)];
     let are = |is_unit: fn(&[u8]) -> Option<u8>| {
         first.len() >= 4 && first.chunks_exact(2).all(|pair| is_unit(pair).is_some_and(is_letter))
     };
@@ -32,9 +32,9 @@ pub(super) fn order_of(prefix: &[u8]) -> Option<Order> {
 pub(crate) struct Utf16<R> {
     input: R,
     order: Order,
-    /// Bytes that were read and not decoded: less than two units.
+    /// Undecoded bytes: fewer than two code units.
     rest: Vec<u8>,
-    /// UTF-8 that was not given out yet, from `given` on.
+    /// Decoded UTF-8, of which the bytes from `given` on are still to be returned.
     text: Vec<u8>,
     given: usize,
     has_ended: bool,
@@ -57,7 +57,7 @@ impl<R: Read> Utf16<R> {
             Order::HighFirst => u16::from_be_bytes([pair[0], pair[1]]),
         };
         let mut units: Vec<u16> = self.rest.chunks_exact(2).map(unit).collect();
-        // The other half of a letter may be still to come.
+        // The second half of a surrogate pair may be in the next read.
         let is_half = units.last().is_some_and(|last| (0xd800..0xdc00).contains(last));
         if is_half && !self.has_ended {
             units.pop();
@@ -88,7 +88,7 @@ impl<R: Read> Read for Utf16<R> {
 mod tests {
     use super::*;
 
-    /// Gives a few bytes at a time, which end in the middle of a letter.
+    /// Returns a few bytes per read, splitting characters.
     struct Pieces<'a>(&'a [u8]);
 
     impl Read for Pieces<'_> {

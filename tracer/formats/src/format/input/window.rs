@@ -1,44 +1,43 @@
-//! A part of the input that moves along it: what a parser holds in memory of a file of any size.
+//! A sliding window over the input, which bounds a parser's memory for files of any size.
 //!
-//! A parser takes one thing after another from the beginning of the window. When a thing turns out
-//! to be cut off by the window's end, the window is filled further and the thing is parsed again;
-//! things are small beside the window, so that happens rarely.
+//! A parser consumes items from the front of the window. If an item is cut off by the end of the
+//! window, the window is refilled and the item is parsed again. That is rare, because items are
+//! small relative to the window.
 //!
-//! What is in memory already, as files are that were read as a whole, is parsed where it stands;
-//! anything else passes through a buffer.
+//! Input that is already in memory is parsed in place; other input is copied through a buffer.
 
 use std::io::{self, Read};
 
 use memchr::{memchr_iter, memrchr};
 
-/// What is read at a time: small enough to stay in the second cache, large enough that few things
-/// meet its end.
+/// Read size in bytes: small enough for the L2 cache, large enough that few items cross a chunk
+/// boundary.
 pub(crate) const CHUNK_BYTES: usize = 128 << 10;
-/// What is read first: most inputs are small.
+/// Size of the first read in bytes, since most inputs are small.
 const FIRST_BYTES: usize = 8 << 10;
 
-/// What a window moves along.
+/// The source of a window's bytes.
 pub(crate) trait Input: Read {
-    /// What is in memory already of that which comes next; nothing at the end, or if it is to be
-    /// read before it can be seen.
+    /// Returns the upcoming bytes that are already in memory. Empty at the end, or if the input
+    /// must be read through a buffer.
     fn held(&mut self) -> io::Result<&[u8]>;
 
-    /// Passes over so many bytes of that.
+    /// Consumes `bytes` of those bytes.
     fn pass(&mut self, bytes: usize);
 }
 
 /// The part of the input that is in memory.
 pub(crate) struct Window<R> {
     input: R,
-    /// Whether the window is still on what the input holds, and not on the buffer.
+    /// Whether the window still borrows the input's memory instead of using the buffer.
     is_in_place: bool,
     buffer: Vec<u8>,
-    /// The first byte that was not taken, and the end of what was seen.
+    /// Offsets of the first unconsumed byte and of the end of the available data.
     start: usize,
     end: usize,
     has_ended: bool,
     error: Option<io::Error>,
-    /// The most bytes that are held at once, and the least that it is filled with.
+    /// Maximum window size and minimum fill size, in bytes.
     most_bytes: usize,
     least_bytes: usize,
     /// Bytes and line breaks of the input before the buffer, and where the last line begins.
@@ -50,20 +49,20 @@ pub(crate) struct Window<R> {
     is_text: bool,
 }
 
-/// What an attempt to fill the window further has come to.
+/// The result of refilling the window.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Filled {
     More,
     /// The input has ended.
     End,
-    /// The window holds as much as it may.
+    /// The window has reached its size limit.
     Full,
-    /// The input cannot be read on; [`Window::take_error`] says why.
+    /// Reading failed; [`Window::take_error`] returns the error.
     Failed,
 }
 
 impl<R: Input> Window<R> {
-    /// Holds at most `most_bytes` of `input`, but no less than can be read at a time.
+    /// Creates a window of at most `most_bytes` over `input`, but no smaller than one chunk.
     pub(crate) fn new(input: R, most_bytes: usize, is_unpacked: bool) -> Self {
         Window {
             input,
@@ -83,17 +82,17 @@ impl<R: Input> Window<R> {
         }
     }
 
-    /// From here on it is filled with so many bytes, if it may hold them.
+    /// Sets the fill size to `bytes`, within the size limit.
     pub(crate) fn fill_with(&mut self, bytes: usize) {
         self.least_bytes = bytes.clamp(1, self.most_bytes);
     }
 
-    /// From here on the input is binary, and has no lines.
+    /// Marks the input as binary, which disables line counting.
     pub(crate) fn set_binary(&mut self) {
         self.is_text = false;
     }
 
-    /// What the window is on, from the first byte that it has not moved past.
+    /// Returns the window's underlying bytes, from the first one that it has not moved past.
     fn seen(&mut self) -> &[u8] {
         let seen = match self.is_in_place {
             true if self.end == 0 => None,
@@ -103,18 +102,19 @@ impl<R: Input> Window<R> {
         seen.unwrap_or_default()
     }
 
-    /// What was seen and not taken yet.
+    /// Returns the unconsumed bytes.
     pub(crate) fn rest(&mut self) -> &[u8] {
         let start = self.start;
         self.seen().get(start..).unwrap_or_default()
     }
 
-    /// How many bytes that is.
+    /// Returns the number of unconsumed bytes.
     pub(crate) fn rest_bytes(&self) -> usize {
         self.end - self.start
     }
 
-    /// How many bytes are still to come of what is read where it stands; elsewhere nobody knows.
+    /// Returns the number of bytes left in an input that is parsed in place. For other inputs it is
+    /// unknown.
     pub(crate) fn bytes_to_come(&mut self) -> usize {
         let start = self.start;
         match self.is_in_place {
@@ -123,18 +123,18 @@ impl<R: Input> Window<R> {
         }
     }
 
-    /// How many bytes of the input were taken.
+    /// Returns the number of input bytes consumed.
     pub(crate) fn taken(&self) -> usize {
         self.bytes_before + self.start
     }
 
-    /// Takes `bytes` bytes of the rest.
+    /// Consumes `bytes` bytes.
     pub(crate) fn take(&mut self, bytes: usize) {
         self.start = (self.start + bytes).min(self.end);
     }
 
-    /// Reads until the rest is at least twice as long: were it filled by a little at a time, a long
-    /// thing would be parsed again for every little.
+    /// Reads until the unconsumed data has at least doubled. With constant increments, reparsing a
+    /// long item would take quadratic time.
     pub(crate) fn fill(&mut self) -> Filled {
         if self.error.is_some() {
             return Filled::Failed;
@@ -156,7 +156,8 @@ impl<R: Input> Window<R> {
         }
         let before = self.end;
         while self.end < wanted && !self.has_ended && self.error.is_none() {
-            // A buffer that was once made large is not filled for that: what is read should stay in the cache.
+            // Do not fill a previously enlarged buffer completely: the data should stay in the CPU
+            // cache.
             let until = self.buffer.len().min(wanted.max(self.end + CHUNK_BYTES));
             match self.input.read(&mut self.buffer[self.end..until]) {
                 Ok(0) => self.has_ended = true,
@@ -165,15 +166,15 @@ impl<R: Input> Window<R> {
                 Err(error) => self.error = Some(error),
             }
         }
-        // What came before an error is worth something.
+        // Data read before an error is still usable.
         if self.end > before {
             return Filled::More;
         }
         if self.error.is_some() { Filled::Failed } else { Filled::End }
     }
 
-    /// Moves on over what the input holds, to see `wanted` bytes. `false` if that was all; what is
-    /// left of it is in the buffer then.
+    /// Extends the in-place window to `wanted` bytes. Returns `false` if the input's memory is
+    /// exhausted; the remainder is then in the buffer.
     fn see_more(&mut self, wanted: usize) -> bool {
         match self.input.held() {
             Ok(held) if held.len() > self.end => {
@@ -192,12 +193,12 @@ impl<R: Input> Window<R> {
         false
     }
 
-    /// Why the input could not be read on.
+    /// Returns the error that stopped reading.
     pub(crate) fn take_error(&mut self) -> Option<io::Error> {
         self.error.take()
     }
 
-    /// Forgets what was taken, so that there is room behind the rest.
+    /// Discards the consumed bytes, to make room at the end of the buffer.
     fn move_to_front(&mut self) {
         let start = self.start;
         if self.is_text && start > 0 {
@@ -215,7 +216,7 @@ impl<R: Input> Window<R> {
         self.start = 0;
     }
 
-    /// Where in the input the byte at `offset` of the rest is.
+    /// Returns the input position of the unconsumed byte at `offset`.
     pub(crate) fn position(&mut self, offset: usize) -> Position {
         let end = (self.start + offset).min(self.end);
         let (byte, is_unpacked) = (self.bytes_before + end, self.is_unpacked);
@@ -230,22 +231,22 @@ impl<R: Input> Window<R> {
     }
 }
 
-/// A place in the input. All numbers count from the beginning of the whole input, of a packed one
-/// from the beginning of what it unpacks to.
+/// A position in the input, relative to its start. For a compressed input, it refers to the
+/// decompressed data.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Position {
-    /// The byte at which reading stopped, from 0.
+    /// The 0-based byte offset at which reading stopped.
     pub byte: usize,
-    /// Its line, from 1; 0 in a binary format, which has no lines.
+    /// The 1-based line number; 0 in a binary format.
     pub line: usize,
-    /// Its column in bytes, from 1; 0 in a binary format.
+    /// The 1-based column in bytes; 0 in a binary format.
     pub column: usize,
-    /// Whether the input was packed, so that the numbers are those of the unpacked bytes.
+    /// Whether the input was compressed, so that the position refers to the decompressed data.
     pub is_unpacked: bool,
 }
 
 impl Position {
-    /// The same place when what was parsed began `bytes` and `lines` into the input.
+    /// Shifts the position for a slice that starts `bytes` and `lines` into the input.
     pub(crate) fn moved(self, bytes: usize, lines: usize) -> Self {
         Position { byte: self.byte + bytes, line: self.line + lines, ..self }
     }
@@ -268,7 +269,7 @@ impl std::fmt::Display for Position {
 mod tests {
     use super::*;
 
-    /// Gives one byte at a time, as a slow pipe does.
+    /// Returns one byte per read, like a slow pipe.
     struct OneByOne<'a>(&'a [u8]);
 
     impl Read for OneByOne<'_> {
@@ -296,7 +297,7 @@ mod tests {
         }
     }
 
-    /// Holds the first `.1` bytes of what is left, and has more behind them.
+    /// Exposes only the first `.1` of its remaining bytes at a time.
     struct Partly<'a>(&'a [u8], usize);
 
     impl Read for Partly<'_> {
@@ -345,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_held_is_seen_where_it_stands() {
+    fn in_memory_input_is_read_in_place() {
         let text = b"0123456\n".repeat(100_000);
         for held in [0, 1, CHUNK_BYTES, CHUNK_BYTES + 3, 400_001, text.len()] {
             let mut window = Window::new(Partly(&text, held), 1 << 20, false);
@@ -354,7 +355,7 @@ mod tests {
                 let rest = window.rest();
                 let is_held = held > 0 && text.as_ptr_range().contains(&rest.as_ptr());
                 assert_eq!(is_held, !rest.is_empty() && taken.len() + rest.len() <= held);
-                // Things of five bytes, one of which lies across any end.
+                // Items of five bytes, so that one crosses every chunk boundary.
                 let whole = rest.len() - rest.len() % 5;
                 taken.extend_from_slice(&rest[..whole]);
                 window.take(whole);

@@ -1,4 +1,4 @@
-//! Jaeger JSON: what its UI saves and uploads, and what its legacy API returns.
+//! Jaeger JSON: the download and upload format of its UI, and the response of its legacy API.
 
 pub(super) mod read;
 mod span;

@@ -1,8 +1,8 @@
-//! Reads Jaeger JSON: `{"data":[trace]}`, `{"data":trace}`, a bare trace, or a list of traces; several
-//! of them may follow one another.
+//! Reads Jaeger JSON: `{"data":[trace]}`, `{"data":trace}`, a bare trace, an array of traces, or a
+//! concatenation of these.
 //!
-//! Spans are read one by one, so that a trace may have any size. They get their processes, which may
-//! stand before or behind them, when the trace has ended.
+//! Spans are parsed one at a time, so a trace may have any size. Processes may precede or follow
+//! the spans, and are resolved at the end of the trace.
 
 use std::collections::HashMap;
 
@@ -19,17 +19,17 @@ use crate::format::reader::{Piece, Reader};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{ArcStr, Attribute, Value};
 
-/// More documents in one another than any program writes.
+/// Maximum document nesting, well above what any producer writes.
 const MAX_LEVELS: usize = 16;
-/// Room for the id of a trace, which stands before its spans, and for white space.
+/// Bytes allowed for the trace id and whitespace before a trace's spans.
 const BEFORE_SPANS_BYTES: usize = 256;
 
-/// Where in the document the reader is.
+/// The reader's position in the document structure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Level {
     /// A list of traces.
     Traces,
-    /// A trace, or the object whose `data` has some.
+    /// A trace, or the envelope whose `data` holds traces.
     Trace,
     /// The spans of a trace.
     Spans,
@@ -49,26 +49,26 @@ impl Level {
     }
 }
 
-/// Where a span says what its process is.
+/// A span's reference to its process.
 #[derive(Clone, Copy)]
 enum ProcessOf {
-    /// By its place among the names of this trace.
+    /// An index into this trace's process names.
     Named(u32),
     Inline(u32),
 }
 
-/// Reads one trace after another.
+/// Incremental reader for Jaeger JSON.
 #[derive(Default)]
 pub(crate) struct JaegerJson {
-    /// The levels that are open, each with whether nothing in it was read yet.
+    /// Stack of open levels, each with whether it is still empty.
     open: Vec<(Level, bool)>,
     /// The index of each span of this trace, with the process that it names.
     users: Vec<(usize, ProcessOf)>,
-    /// What the spans of this trace call their processes.
+    /// The process names that this trace's spans use.
     names: Vec<String>,
     /// The processes of this trace, as indexes of resources.
     processes: HashMap<String, u32>,
-    /// Of the innermost trace, or the object around the traces.
+    /// Key classification of the innermost trace, or of the envelope.
     keys: Keys,
 }
 
@@ -101,7 +101,7 @@ impl Reader for JaegerJson {
         self.open.last() == Some(&(Level::Traces, false))
     }
 
-    /// Before the comma of a trace that has no object before its spans, as Jaeger writes them.
+    /// Finds the comma before a trace that has no object before its spans, as Jaeger writes them.
     fn item_end(&self, bytes: &[u8]) -> Option<usize> {
         memmem::find_iter(bytes, b"\"spans\":").find_map(|key| {
             let near = key.saturating_sub(BEFORE_SPANS_BYTES);
@@ -117,8 +117,8 @@ impl Reader for JaegerJson {
 }
 
 impl JaegerJson {
-    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
-    /// bytes.
+    /// Parses the next item. On failure the state is unchanged, so the call can be retried with
+    /// more bytes.
     fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
         let Some((level, is_first)) = self.open.last().copied() else {
             return match cursor.next_document()? {
@@ -151,18 +151,18 @@ impl JaegerJson {
                 self.keys.skip();
             }
         }
-        self.went_on();
+        self.mark_non_empty();
         Ok(())
     }
 
-    /// Opens the object or list that comes next, or passes over a `null`.
+    /// Opens the next object or array, or skips a `null`.
     fn open_value(&mut self, cursor: &mut Cursor<'_>, level: Level) -> Parsed<()> {
         let bracket = if level.is_list() { b'[' } else { b'{' };
         if cursor.peek()? != bracket {
             return match cursor.null()? {
                 true => {
                     self.keys = Keys::Accounted;
-                    self.went_on();
+                    self.mark_non_empty();
                     Ok(())
                 }
                 false => Err(cursor.wrong_type(level.expected())),
@@ -172,7 +172,7 @@ impl JaegerJson {
             return Err(Fault::syntax(cursor.at, "recursion limit: traces in traces"));
         }
         cursor.at += 1;
-        self.went_on();
+        self.mark_non_empty();
         self.open.push((level, true));
         self.keys = if level == Level::Trace { Keys::None } else { Keys::Accounted };
         Ok(())
@@ -187,8 +187,8 @@ impl JaegerJson {
         Ok(())
     }
 
-    /// The innermost level has had something.
-    fn went_on(&mut self) {
+    /// Marks the innermost level as non-empty.
+    fn mark_non_empty(&mut self) {
         if let Some((_, is_first)) = self.open.last_mut() {
             *is_first = false;
         }
@@ -196,11 +196,11 @@ impl JaegerJson {
 
     fn span(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
         if cursor.null()? {
-            self.went_on();
+            self.mark_non_empty();
             return Ok(());
         }
         let mut raw = RawSpan::read(cursor)?;
-        self.went_on();
+        self.mark_non_empty();
         let process = match raw.process.take() {
             Some(process) => ProcessOf::Inline(resource(builder, process)),
             None => ProcessOf::Named(self.name(&raw.process_id.0)),
@@ -215,9 +215,9 @@ impl JaegerJson {
         Ok(())
     }
 
-    /// The place of a process among the names of this trace, of which there are few.
+    /// Returns the index of a process name in this trace, which has few of them.
     fn name(&mut self, name: &str) -> u32 {
-        let known = self.names.iter().rposition(|it| it == name);
+        let known = self.names.iter().rposition(|alias| alias == name);
         let place = known.unwrap_or_else(|| {
             self.names.push(name.to_owned());
             self.names.len() - 1
@@ -254,7 +254,7 @@ impl JaegerJson {
     }
 }
 
-/// What Jaeger's answer says went wrong: `{"code":404,"msg":"trace not found"}`.
+/// Returns the error in a Jaeger API response: `{"code":404,"msg":"trace not found"}`.
 fn reply_error(errors: &serde_json::Value) -> Option<String> {
     let first = errors.as_array().and_then(|list| list.first()).unwrap_or(errors);
     let said = first.get("msg").unwrap_or(first);
@@ -266,7 +266,7 @@ fn reply_error(errors: &serde_json::Value) -> Option<String> {
     }
 }
 
-/// A process as the file has it.
+/// A parsed process, before conversion to a resource.
 #[derive(Default)]
 pub(super) struct RawProcess<'a> {
     service_name: Text<'a>,

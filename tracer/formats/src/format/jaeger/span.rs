@@ -1,5 +1,5 @@
-//! One span of Jaeger JSON: references become parent and links, tags become attributes and what
-//! OpenTelemetry has fields for.
+//! Converts one Jaeger JSON span: references become the parent and links, and tags become
+//! attributes or OpenTelemetry span fields.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -15,10 +15,10 @@ use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
-/// Most spans have no more tags.
+/// Initial capacity, which suffices for the tags of most spans.
 const USUAL_TAGS: usize = 16;
 
-/// A span as the file has it: keys in any order, unknown ones ignored, `null` the same as missing.
+/// A parsed span. Keys may come in any order, unknown keys are ignored, and `null` means absent.
 #[derive(Default)]
 pub(super) struct RawSpan<'a> {
     trace_id: ForeignId<'a>,
@@ -27,7 +27,7 @@ pub(super) struct RawSpan<'a> {
     flags: u32,
     operation_name: Text<'a>,
     references: Vec<Reference<'a>>,
-    /// Microseconds, as all times here.
+    /// In microseconds, like all Jaeger times.
     start_time: u64,
     duration: u64,
     tags: Vec<Tag<'a>>,
@@ -47,7 +47,7 @@ struct Reference<'a> {
 #[derive(Default)]
 pub(super) struct Tag<'a> {
     key: Text<'a>,
-    /// The type of its value, if it says one.
+    /// The declared type of the value, if any.
     kind: Option<Text<'a>>,
     value: Plain<'a>,
 }
@@ -59,7 +59,7 @@ struct Log<'a> {
 }
 
 impl<'a> RawSpan<'a> {
-    /// Reads the span that comes next.
+    /// Parses the next span.
     pub(super) fn read(cursor: &mut Cursor<'a>) -> Parsed<Self> {
         let mut span = RawSpan::default();
         cursor.object("a Jaeger span", |cursor, key| {
@@ -139,7 +139,8 @@ pub(super) fn tags<'a>(cursor: &mut Cursor<'a>) -> Parsed<Vec<Tag<'a>>> {
     Ok(tags)
 }
 
-/// Reads a tag as Jaeger writes it, whose keys are compared and not parsed, for speed alone. `None` for others.
+/// Fast path for a tag in Jaeger's own layout, which compares keys instead of parsing them. Returns
+/// `None` for other layouts.
 #[inline]
 fn usual_tag<'a>(cursor: &mut Cursor<'a>, tag: &mut Tag<'a>) -> Option<()> {
     cursor.take(b"{\"key\":")?;
@@ -165,8 +166,7 @@ fn log<'a>(cursor: &mut Cursor<'a>) -> Parsed<Log<'a>> {
     Ok(log)
 }
 
-/// Turns a span of the file into one of the model; its resource is not known yet.
-/// `None` if it has no id, so that nothing can refer to it.
+/// Converts a parsed span to the model, still without its resource. Returns `None` if it has no id.
 pub(super) fn into_span(raw: RawSpan<'_>, builder: &mut Builder) -> Option<Span> {
     if raw.trace_id.is_empty() || raw.span_id.is_empty() {
         return None;
@@ -191,7 +191,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, builder: &mut Builder) -> Option<Span>
     Some(span)
 }
 
-/// A text of which there are few.
+/// Interns a low-cardinality string.
 fn name(text: &str, interner: &mut Interner) -> ArcStr {
     // A `str` is UTF-8.
     interner.name(text.as_bytes()).unwrap_or_default()
@@ -218,7 +218,7 @@ fn take_references(span: &mut Span, references: Vec<Reference<'_>>, builder: &mu
 fn take_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) {
     let mut status = StatusTags::default();
     let mut exact = (None, None);
-    // What stays is an attribute.
+    // The remaining tags become attributes.
     tags.retain(|tag| {
         let text = tag.value.as_str();
         match &*tag.key.0 {
@@ -228,7 +228,7 @@ fn take_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) {
             },
             STATUS_CODE => status.code = text.map(str::to_owned),
             STATUS_DESCRIPTION => status.description = text.map(str::to_owned),
-            // Jaeger sets its own beside an attribute of that name, which says more.
+            // Jaeger adds its own tag next to a more informative attribute of the same name.
             ERROR if truth(&tag.value) == Some(true) => status.failed = true,
             SCOPE_NAME | LIBRARY_NAME => span.scope_name = interner.text(text.unwrap_or_default()),
             SCOPE_VERSION | LIBRARY_VERSION => {
@@ -250,7 +250,7 @@ fn take_tags(span: &mut Span, mut tags: Vec<Tag<'_>>, interner: &mut Interner) {
     restore_times(span, exact);
 }
 
-/// What the tags say of how a span ended.
+/// The status tags of a span.
 #[derive(Default)]
 struct StatusTags {
     code: Option<String>,
@@ -277,7 +277,7 @@ fn truth(value: &Plain<'_>) -> Option<bool> {
     }
 }
 
-/// Gives the span its nanoseconds back, unless someone has changed its microseconds since.
+/// Restores nanosecond precision, unless the microsecond times were modified after export.
 fn restore_times(span: &mut Span, exact: (Option<i128>, Option<i128>)) {
     let (Some(start), Some(duration)) = exact else { return };
     let (Ok(start_ns), Ok(end_ns)) = (u64::try_from(start), u64::try_from(start + duration)) else {
@@ -291,8 +291,8 @@ fn restore_times(span: &mut Span, exact: (Option<i128>, Option<i128>)) {
     }
 }
 
-/// Gives the references that became links their details back, and adds the links that were no
-/// references, lest somebody take them for parents.
+/// Restores the details of links that came from references, and adds the links that were kept out
+/// of the references so as not to be mistaken for parents.
 fn restore_links(span: &mut Span, text: &str, interner: &mut Interner) {
     let detailed = links_from_text(text, interner).unwrap_or_default();
     let mut references = std::mem::replace(&mut span.links, detailed);
@@ -302,14 +302,14 @@ fn restore_links(span: &mut Span, text: &str, interner: &mut Interner) {
             references.remove(position);
         }
     }
-    // Somebody has added these since.
+    // These references were added after export.
     span.links.append(&mut references);
 }
 
 fn event(log: Log<'_>, interner: &mut Interner) -> SpanEvent {
     let mut time_ns = log.timestamp.saturating_mul(1000);
     let mut fields = log.fields;
-    // The first of the two names that is there; a later `event` is an attribute of that name.
+    // Use the first of the two keys that is present; a later `event` is a regular attribute.
     let name = [EVENT, MESSAGE]
         .iter()
         .find_map(|key| fields.iter().position(|field| field.key.0 == *key))
@@ -347,7 +347,7 @@ pub(super) fn attributes_of(tags: Vec<Tag<'_>>, interner: &mut Interner) -> Vec<
         attributes.push(Attribute { key, value: value(&tag, interner) });
     }
     for original in nested {
-        // Only a text can be the readable copy of a nested value.
+        // Only a string can be the readable copy of a nested value.
         let copy = attributes.iter_mut().find(|attribute| {
             attribute.key == original.key && matches!(attribute.value, Value::Str(_))
         });
@@ -358,7 +358,7 @@ pub(super) fn attributes_of(tags: Vec<Tag<'_>>, interner: &mut Interner) -> Vec<
     attributes
 }
 
-/// The value of a tag by the type that it states, or by what it looks like if it states none.
+/// Converts a tag's value by its declared type, or infers the type if there is none.
 fn value(tag: &Tag<'_>, interner: &mut Interner) -> Value {
     let text = tag.value.as_str();
     let stated = match tag.kind.as_ref().map(|kind| &*kind.0) {
@@ -383,7 +383,7 @@ fn value(tag: &Tag<'_>, interner: &mut Interner) -> Value {
     })
 }
 
-/// An integer that may be in quotes.
+/// Parses an optionally quoted integer.
 fn wide(tag: &Tag<'_>) -> Option<i128> {
     let json = match &tag.value {
         Plain::Text(text) => return text.parse().ok(),

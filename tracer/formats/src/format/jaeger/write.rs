@@ -1,9 +1,9 @@
-//! Writes Jaeger JSON: the form that Jaeger's UI takes by upload and gives by download.
+//! Writes Jaeger JSON, the upload and download format of Jaeger's UI.
 //!
-//! It has microseconds only, and the UI hides a child that ends after its parent. So the duration
-//! is the difference of the truncated times, which keeps every child inside its parent, and the
-//! exact nanoseconds stand in tags. Links that the UI would take for parents, so that a trace had no
-//! root, stand in a tag and not among the references.
+//! The format has microsecond resolution, and the UI hides a child that ends after its parent. The
+//! duration is therefore the difference of the truncated timestamps, which keeps every child inside
+//! its parent, and tags hold the exact nanoseconds. Links that the UI would mistake for parents,
+//! leaving the trace without a root span, are written to a tag instead of the references.
 
 use std::io::{self, Write};
 
@@ -15,7 +15,7 @@ use serde_json::Value as Json;
 use super::tags::*;
 use crate::format::otlp::json_any_value::AttributesJson;
 use crate::format::otlp::json_write::{LinksJson, groups, resource_attributes};
-use crate::format::parse::number::name_of_unwritable;
+use crate::format::parse::number::non_finite_name;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::parents::Parents;
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet, Value, find};
@@ -51,9 +51,9 @@ impl Serialize for Document<'_> {
 /// One trace; never without spans. Processes are numbered within it: `p1`, `p2`, ...
 struct Trace<'a> {
     traces: &'a TraceSet,
-    /// Which links the user interface would take for parents wrongly.
+    /// Identifies the links that the UI would mistake for parents.
     parents: &'a Parents,
-    /// Each with its place in the set.
+    /// The spans, each with its index in the set.
     spans: Vec<(usize, &'a Span)>,
     /// The first span of each resource, in order of appearance.
     processes: Vec<&'a Span>,
@@ -127,7 +127,7 @@ fn process(attributes: &[Attribute]) -> Json {
 
 struct SpanJson<'a> {
     span: &'a Span,
-    /// The links that may stand as references; the others stand in a tag alone.
+    /// The links that can be written as references; the others appear only in a tag.
     shown: Vec<usize>,
     process_id: String,
 }
@@ -160,7 +160,7 @@ fn references(span: &Span, shown: &[usize]) -> Vec<Json> {
     let links = shown.iter().filter_map(|link| span.links.get(*link)).map(|link| {
         let is_parent =
             find(&link.attributes, REFERENCE_TYPE).and_then(Value::as_str) == Some(CHILD_OF_LINK);
-        // A second parent in the place of the first would be taken for it when read back.
+        // A second parent in first position would be read back as the parent.
         let kind =
             if is_parent && span.parent_span_id.is_some() { "CHILD_OF" } else { "FOLLOWS_FROM" };
         reference(kind, link.trace_id, link.span_id)
@@ -251,7 +251,7 @@ fn tag_value(value: &Value) -> (&'static str, Json) {
         Value::Str(text) => ("string", Json::from(&**text)),
         Value::Bool(truth) => ("bool", Json::from(*truth)),
         Value::Int(number) => ("int64", integer(i128::from(*number))),
-        Value::Double(number) => match name_of_unwritable(*number) {
+        Value::Double(number) => match non_finite_name(*number) {
             Some(name) => ("float64", Json::from(name)),
             None => ("float64", Json::from(*number)),
         },
@@ -260,7 +260,7 @@ fn tag_value(value: &Value) -> (&'static str, Json) {
     }
 }
 
-/// A nested value as plain JSON, for people who look at it in the UI.
+/// Converts a nested value to plain JSON, for display in the UI.
 fn plain(value: &Value) -> Json {
     match value {
         Value::Array(values) => values.iter().map(plain).collect(),

@@ -1,13 +1,13 @@
-//! Gives spans the resource and the scope that OTLP states once for many of them.
+//! Assigns to each span the resource and scope of its enclosing OTLP group.
 //!
-//! Both usually stand before the spans, and may stand behind them. Spans may have been handed out
-//! by then; that is a fault, and not a resource that is silently missing.
+//! Both usually precede the spans, but may follow them. If the spans have already been emitted by
+//! then, that is an error rather than a silently missing resource.
 
 use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_span;
 use raftlens_model::{ArcStr, Attribute, Span, TraceSet};
 
-/// Said of a resource or scope that came when spans of it had been handed out.
+/// Error message for a resource or scope that arrives after its spans were emitted.
 pub(super) const TOO_LATE: &str = "a resource or scope stands behind more spans than are held in \
                                    memory; read it as a whole, or write it before its spans";
 
@@ -17,9 +17,9 @@ pub(super) struct Groups {
     /// Whether a resource has begun and not ended. Outside of one, the spans in the builder belong to
     /// earlier resources or to other readers, and must not be touched.
     is_open: bool,
-    /// Attributes that no span has asked for yet.
+    /// Resource attributes that no span has used yet.
     resource: Option<Vec<Attribute>>,
-    /// Where they are in the set, once a span has.
+    /// The resource's index in the set, once a span uses it.
     index: Option<u32>,
     /// The first span of the resource and of the scope in the set.
     first_of_resource: usize,
@@ -27,13 +27,13 @@ pub(super) struct Groups {
     scope_name: ArcStr,
     scope_version: ArcStr,
     is_scope_known: bool,
-    /// Whether spans were handed out before their resource or scope was known.
+    /// Whether spans were emitted before their resource or scope was known.
     is_resource_missed: bool,
     is_scope_missed: bool,
 }
 
 impl Groups {
-    /// A new resource begins.
+    /// Starts a new resource.
     pub(super) fn begin_resource(&mut self, builder: &Builder) {
         let first_of_resource = builder.traces.spans.len();
         *self = Groups {
@@ -44,7 +44,7 @@ impl Groups {
         };
     }
 
-    /// A new scope of the same resource begins.
+    /// Starts a new scope in the same resource.
     pub(super) fn begin_scope(&mut self, builder: &Builder) {
         self.first_of_scope = builder.traces.spans.len();
         (self.scope_name, self.scope_version) = (ArcStr::default(), ArcStr::default());
@@ -52,7 +52,7 @@ impl Groups {
         self.is_scope_missed = false;
     }
 
-    /// The resource was read.
+    /// Sets the attributes of the current resource.
     pub(super) fn set_resource(
         &mut self,
         builder: &mut Builder,
@@ -69,7 +69,7 @@ impl Groups {
         Ok(())
     }
 
-    /// The scope was read.
+    /// Sets the current scope.
     pub(super) fn set_scope(
         &mut self,
         builder: &mut Builder,
@@ -88,15 +88,15 @@ impl Groups {
         Ok(())
     }
 
-    /// Adds a span of this scope of which nothing is known yet.
+    /// Appends an empty span in the current scope.
     #[inline]
     pub(super) fn push_blank(&self, builder: &mut Builder) {
         let spans = &mut builder.traces.spans;
-        // Made where it stays, while `push` would copy it there.
+        // Construct in place; `push` would copy the span.
         spans.resize_with(spans.len() + 1, || self.blank());
     }
 
-    /// A span of this scope of which nothing is known yet.
+    /// Returns an empty span in the current scope.
     #[inline]
     pub(super) fn blank(&self) -> Span {
         Span {
@@ -106,14 +106,14 @@ impl Groups {
         }
     }
 
-    /// Adds a span that was blank before.
+    /// Appends a span that was created by `blank`.
     #[inline]
     pub(crate) fn push(&mut self, builder: &mut Builder, span: Span) {
         builder.traces.spans.push(span);
         self.take_last(builder);
     }
 
-    /// The last span in the set is one of this resource.
+    /// Assigns the current resource to the last span in the set.
     #[inline]
     pub(super) fn take_last(&mut self, builder: &mut Builder) {
         if self.index.is_none() && self.resource.is_some() {
@@ -124,7 +124,7 @@ impl Groups {
         }
     }
 
-    /// Puts the resource into the set, and gives it to the spans that were there before it.
+    /// Adds the resource to the set, and assigns it to the spans that preceded it.
     fn place_resource(&mut self, builder: &mut Builder) {
         let index = builder.resource(self.resource.take().unwrap_or_default());
         self.index = Some(index);
@@ -133,7 +133,7 @@ impl Groups {
         }
     }
 
-    /// The resource has ended, or nothing more will be read.
+    /// Closes the resource, at its end or when reading stops.
     pub(super) fn end_resource(&mut self, builder: &mut Builder) {
         self.assign_pending(builder);
         self.is_open = false;
@@ -147,7 +147,7 @@ impl Groups {
         }
     }
 
-    /// Hands out what was read so far, in the middle of a resource or between two.
+    /// Returns the spans read so far, inside a resource or between two.
     pub(crate) fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
         let has_spans = builder.traces.spans.len() > self.first_of_resource;
         self.is_resource_missed |= has_spans && self.index.is_none();

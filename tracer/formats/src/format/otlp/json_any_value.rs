@@ -1,10 +1,10 @@
-//! OTLP's attributes written as JSON: `{"key":K,"value":{"intValue":"5"}}`.
+//! Serializes OTLP attributes as JSON: `{"key":K,"value":{"intValue":"5"}}`.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-use crate::format::parse::number::name_of_unwritable;
+use crate::format::parse::number::non_finite_name;
 use raftlens_model::{Attribute, Value};
 
 /// Writes attributes as OTLP does.
@@ -37,7 +37,7 @@ impl Serialize for ValueJson<'_> {
             Value::Bool(truth) => map.serialize_entry("boolValue", truth)?,
             // 64-bit integers are strings, or a JavaScript reader rounds them.
             Value::Int(number) => map.serialize_entry("intValue", &number.to_string())?,
-            Value::Double(number) => match name_of_unwritable(*number) {
+            Value::Double(number) => match non_finite_name(*number) {
                 Some(name) => map.serialize_entry("doubleValue", name)?,
                 None => map.serialize_entry("doubleValue", number)?,
             },

@@ -1,4 +1,4 @@
-//! Reads OTLP JSON lines one request at a time, so that memory holds one line and not the file.
+//! Reads OTLP JSON lines one request at a time, holding only one line in memory.
 
 use std::io::{BufRead, Read};
 
@@ -8,13 +8,13 @@ use crate::format::input::window::Position;
 use crate::format::{Format, FormatError};
 use raftlens_model::TraceSet;
 
-/// More than any exporter sends in one request; a longer line is not a line of requests.
+/// Default line length limit in bytes, above any request that an exporter sends.
 const DEFAULT_MAX_LINE_BYTES: usize = 256 << 20;
 
-/// The requests of a JSON lines file, each with its own resources.
+/// An iterator over the requests of a JSON lines file, each with its own resources.
 ///
-/// As an iterator it yields one [`TraceSet`] a line and ends after the first fault. The spans of
-/// one trace may stand in several lines.
+/// It yields one [`TraceSet`] per line and ends after the first error. A trace may be split across
+/// lines.
 pub struct OtlpLines<R> {
     input: R,
     line: Vec<u8>,
@@ -40,14 +40,14 @@ impl<R: BufRead> OtlpLines<R> {
         }
     }
 
-    /// Refuses lines of more than `bytes` bytes, line break included; 256 MB by default. This
-    /// bounds the memory that a file of someone else can take.
+    /// Sets the maximum line length to `bytes`, including the line break; 256 MB by default. This
+    /// bounds memory use on untrusted files.
     pub fn most_line_bytes(mut self, bytes: usize) -> Self {
         self.most_line_bytes = bytes;
         self
     }
 
-    /// Reads one more line that is not blank into the builder; `None` at the end.
+    /// Reads the next non-blank line into the builder; returns `None` at the end.
     fn read_line(&mut self) -> Option<Result<(), FormatError>> {
         while !self.finished {
             self.line.clear();
@@ -80,7 +80,7 @@ impl<R: BufRead> OtlpLines<R> {
         let request = without_byte_order_mark(&self.line);
         let skipped = self.line.len() - request.len();
         super::json_read::document(request, &mut self.builder).map_err(|fault| {
-            // The line break belongs to the line, and not to what is cut off before it.
+            // Strip the line break, so that it does not become part of a truncated value.
             let text = request.strip_suffix(b"\n").unwrap_or(request);
             let text = text.strip_suffix(b"\r").unwrap_or(text);
             let byte = fault.at.min(text.len());

@@ -1,11 +1,11 @@
-//! Reads OTLP JSON: `resourceSpans` > `scopeSpans` > `spans`, in one document or in several that
-//! follow one another, as JSON lines do.
+//! Reads OTLP JSON (`resourceSpans` > `scopeSpans` > `spans`) from one document or from
+//! concatenated documents, such as JSON lines.
 //!
-//! The outer levels are walked step by step with a stack of their own, so that a window which holds
-//! a few spans is enough for a document of any size; spans, resources and scopes are parsed as a
-//! whole. Other programs wrap the same groups differently, which costs a few names here: Jaeger's
-//! api_v3 has them in `result`, Tempo in `trace` or calls them `batches`, some write a list of
-//! requests, and files from before 2022 have `instrumentationLibrarySpans`.
+//! The outer levels are parsed incrementally with an explicit stack, so a window of a few spans
+//! suffices for a document of any size. Spans, resources and scopes are parsed whole.
+//!
+//! Other envelopes are accepted too: `result` (Jaeger's api_v3), `trace` and `batches` (Tempo), an
+//! array of requests, and `instrumentationLibrarySpans` (files from before 2022).
 
 use super::groups::Groups;
 use super::json_span::{attributes, has_ids, links, resource, scope, span};
@@ -16,15 +16,16 @@ use crate::format::parse::json::Cursor;
 use crate::format::reader::{Piece, Reader};
 use raftlens_model::{Attribute, Link, TraceSet};
 
-/// More requests in one another than any program writes; `result` in `result` is read, too.
+/// Maximum envelope nesting, well above what any producer writes; `result` inside `result` is
+/// accepted.
 const MAX_LEVELS: usize = 16;
 
-/// Where in the outer levels the reader is.
+/// The reader's position in the outer levels.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Level {
     /// A list of requests.
     Requests,
-    /// `ExportTraceServiceRequest`, or what wraps one.
+    /// `ExportTraceServiceRequest`, or its envelope.
     Request,
     /// `resourceSpans`.
     Groups,
@@ -56,13 +57,13 @@ impl Level {
     }
 }
 
-/// Reads requests out of pieces of a text.
+/// Incremental reader for OTLP JSON.
 #[derive(Default)]
 pub(crate) struct OtlpJson {
-    /// The levels that are open, each with whether nothing in it was read yet.
+    /// Stack of open levels, each with whether it is still empty.
     open: Vec<(Level, bool)>,
     groups: Groups,
-    /// Of the innermost request.
+    /// Key classification of the innermost request.
     keys: Keys,
 }
 
@@ -91,12 +92,12 @@ impl Reader for OtlpJson {
         self.open.is_empty()
     }
 
-    /// With its line.
+    /// An item ends at the end of its line.
     fn item_end(&self, bytes: &[u8]) -> Option<usize> {
         memchr::memchr(b'\n', bytes)
     }
 
-    /// The last spans get their resource.
+    /// Assigns the resource to the last spans.
     fn finish(&mut self, builder: &mut Builder) {
         self.groups.end_resource(builder);
     }
@@ -107,8 +108,8 @@ impl Reader for OtlpJson {
 }
 
 impl OtlpJson {
-    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
-    /// bytes.
+    /// Parses the next item. On failure the state is unchanged, so the call can be retried with
+    /// more bytes.
     #[inline]
     fn step(&mut self, cursor: &mut Cursor<'_>, builder: &mut Builder) -> Parsed<()> {
         let Some((level, is_first)) = self.open.last().copied() else {
@@ -151,7 +152,7 @@ impl OtlpJson {
                         false => builder.notices.without_id += 1,
                     }
                 }
-                self.went_on();
+                self.mark_non_empty();
                 Ok(())
             }
             Level::Groups => self.open_value(cursor, builder, Level::Group),
@@ -183,7 +184,7 @@ impl OtlpJson {
                 | b"instrumentationLibrarySpans"
                 | b"instrumentation_library_spans",
             ) => return self.open_value(cursor, builder, Level::Scopes),
-            // What the exporter of OpenTelemetry for Java writes into a log: a group by itself.
+            // The OpenTelemetry Java exporter logs a bare group.
             (
                 Level::Request,
                 b"resource" | b"scopeSpans" | b"scope_spans" | b"instrumentationLibrarySpans",
@@ -218,11 +219,11 @@ impl OtlpJson {
             }
             _ => cursor.skip()?,
         }
-        self.went_on();
+        self.mark_non_empty();
         Ok(())
     }
 
-    /// Opens the object or list that comes next, or passes over a `null`.
+    /// Opens the next object or array, or skips a `null`.
     fn open_value(
         &mut self,
         cursor: &mut Cursor<'_>,
@@ -234,7 +235,7 @@ impl OtlpJson {
             return match cursor.null()? {
                 true => {
                     self.keys = Keys::Accounted;
-                    self.went_on();
+                    self.mark_non_empty();
                     Ok(())
                 }
                 false => Err(cursor.wrong_type(level.expected())),
@@ -244,7 +245,7 @@ impl OtlpJson {
             return Err(Fault::syntax(cursor.at, "recursion limit: requests in requests"));
         }
         cursor.at += 1;
-        self.went_on();
+        self.mark_non_empty();
         self.open.push((level, true));
         self.keys = if level == Level::Request { Keys::None } else { Keys::Accounted };
         match level {
@@ -265,16 +266,16 @@ impl OtlpJson {
         Ok(())
     }
 
-    /// The innermost level has had something.
-    fn went_on(&mut self) {
+    /// Marks the innermost level as non-empty.
+    fn mark_non_empty(&mut self) {
         if let Some((_, is_first)) = self.open.last_mut() {
             *is_first = false;
         }
     }
 }
 
-/// Whether a key is one of log records, metrics or profiles, which a collector may write into the same
-/// file.
+/// Returns whether a key belongs to logs, metrics or profiles, which a collector may write to the
+/// same file.
 fn is_other_signal(key: &[u8]) -> bool {
     let rest = key.strip_prefix(b"resource").or_else(|| key.strip_prefix(b"scope"));
     let signal = rest.map(|rest| rest.strip_prefix(b"_").unwrap_or(rest).to_ascii_lowercase());
@@ -295,7 +296,7 @@ pub(crate) fn document(bytes: &[u8], builder: &mut Builder) -> Parsed<()> {
     outcome
 }
 
-/// Reads a list of links from text that stands on its own, as in a Jaeger tag.
+/// Parses a list of links from a standalone string, as in a Jaeger tag.
 pub(crate) fn links_from_text(text: &str, interner: &mut Interner) -> Option<Vec<Link>> {
     let mut cursor = Cursor::new(text.as_bytes());
     let mut values = Values { interner, scratch: &mut Vec::new() };
@@ -303,7 +304,7 @@ pub(crate) fn links_from_text(text: &str, interner: &mut Interner) -> Option<Vec
     cursor.end().ok().map(|()| links)
 }
 
-/// Reads a list of attributes from text that stands on its own, as in a Jaeger tag.
+/// Parses a list of attributes from a standalone string, as in a Jaeger tag.
 pub(crate) fn attributes_from_text(text: &str, interner: &mut Interner) -> Option<Vec<Attribute>> {
     let mut cursor = Cursor::new(text.as_bytes());
     let mut values = Values { interner, scratch: &mut Vec::new() };

@@ -1,4 +1,4 @@
-//! The single values of OTLP JSON: numbers that may stand in quotes, ids, enums by number or name.
+//! Parses OTLP JSON scalars: optionally quoted numbers, ids, and enums by number or name.
 
 use std::borrow::Cow;
 use std::str;
@@ -11,7 +11,7 @@ use crate::format::parse::number::{Integer, digits};
 use raftlens_model::{ArcStr, SpanId, TraceId};
 
 impl<'a> Cursor<'a> {
-    /// A text as bytes, empty for `null`.
+    /// Parses a string as bytes; `null` is empty.
     #[inline]
     pub(crate) fn text(&mut self) -> Parsed<Cow<'a, [u8]>> {
         match self.peek()? {
@@ -21,14 +21,14 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A text, shared with earlier ones.
+    /// Parses and interns a string.
     #[inline]
     pub(crate) fn shared_text(&mut self, interner: &mut Interner) -> Parsed<ArcStr> {
         let text = self.text()?;
         interner.value(&text).ok_or_else(|| self.not_text())
     }
 
-    /// A text of which there are few, shared with earlier ones.
+    /// Parses and interns a low-cardinality string.
     #[inline]
     pub(super) fn shared_name(&mut self, interner: &mut Interner) -> Parsed<ArcStr> {
         let text = self.text()?;
@@ -40,8 +40,8 @@ impl<'a> Cursor<'a> {
         Fault::invalid(self.at, "a string that is not UTF-8")
     }
 
-    /// An integer, as a number or in quotes. It never passes through a float, which holds only 53
-    /// bits of a nanosecond time.
+    /// Parses an optionally quoted integer. It never passes through a float, which keeps only 53
+    /// bits of a nanosecond timestamp.
     #[inline]
     pub(crate) fn int<T: Integer>(&mut self) -> Parsed<T> {
         match self.peek()? {
@@ -74,7 +74,7 @@ impl<'a> Cursor<'a> {
         Fault::invalid(self.at, format!("{what}, expected {expected}"))
     }
 
-    /// What is in quotes and not plain digits: a sign, nothing, or nonsense.
+    /// Slow path for a quoted value that is not plain digits: signed, empty or invalid.
     fn quoted_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
         if text.is_empty() {
             return Ok(T::default());
@@ -86,8 +86,8 @@ impl<'a> Cursor<'a> {
         self.in_range(wide)
     }
 
-    /// A number with a sign, a fraction or an exponent. `5.0` and `1e3` are integers to JSON; beyond
-    /// 53 bits a float is no longer what was written, and guessing would shift a time by hundreds of
+    /// Parses a number with a sign, fraction or exponent. `5.0` and `1e3` are valid JSON integers.
+    /// Beyond 53 bits a float is inexact, and guessing would shift a timestamp by hundreds of
     /// nanoseconds.
     fn odd_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
         const EXACT: f64 = 9_007_199_254_740_992.0;
@@ -103,7 +103,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A float, as a number or in quotes, where it may be `NaN`, `Infinity` or `-Infinity`.
+    /// Parses an optionally quoted float. A quoted one may be `NaN`, `Infinity` or `-Infinity`.
     pub(crate) fn float(&mut self) -> Parsed<Option<f64>> {
         let text = match self.peek()? {
             b'"' => self.string()?,
@@ -118,7 +118,7 @@ impl<'a> Cursor<'a> {
         })
     }
 
-    /// A trace id; zero when it is missing. Any text is taken for one.
+    /// Parses a trace id; zero if it is missing. Any string is accepted.
     #[inline]
     pub(super) fn trace_id(&mut self) -> Parsed<TraceId> {
         let text = self.id_text()?;
@@ -128,11 +128,12 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// A text in the place of an id, unless it says that there is none.
+    /// Returns a non-standard id string, unless it means "no id".
     #[cold]
     fn odd_id(&mut self, text: &[u8]) -> Option<String> {
         let text = String::from_utf8_lossy(text).into_owned();
-        let is_none = ["null", "none", "undefined"].iter().any(|it| text.eq_ignore_ascii_case(it));
+        let is_none =
+            ["null", "none", "undefined"].iter().any(|word| text.eq_ignore_ascii_case(word));
         if is_none {
             return None;
         }
@@ -140,7 +141,7 @@ impl<'a> Cursor<'a> {
         Some(text)
     }
 
-    /// A span id; zero when it is missing or none.
+    /// Parses a span id; zero if it is missing or means "no id".
     #[inline]
     pub(super) fn span_id(&mut self) -> Parsed<SpanId> {
         Ok(self.parent_id()?.unwrap_or_default())
@@ -166,7 +167,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// An enum: by its number, as OTLP has it, or by its name, as plain protobuf JSON has it.
+    /// Parses an enum by number, as in OTLP, or by name, as in plain protobuf JSON.
     pub(super) fn choice(&mut self, names: &[&str]) -> Parsed<i64> {
         if self.peek()? != b'"' {
             return self.int();
@@ -175,7 +176,7 @@ impl<'a> Cursor<'a> {
         if let Some(number) = names.iter().position(|name| name.as_bytes() == &*text) {
             return Ok(number as i64);
         }
-        // People write `SERVER` and `SpanKind.SERVER`, too. What has a newer name is of the first kind.
+        // Also accept `SERVER` and `SpanKind.SERVER`. Unknown names map to the first variant.
         let last_word = |name: &[u8]| {
             let word = name.rsplit(|byte| matches!(byte, b'_' | b'.')).next().unwrap_or_default();
             word.to_ascii_lowercase()

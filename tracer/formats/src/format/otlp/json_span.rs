@@ -1,5 +1,5 @@
-//! One span of OTLP JSON, and what is in it: keys in any order, unknown ones ignored, of equal ones
-//! the last one counts, `null` the same as missing.
+//! Parses one OTLP JSON span. Keys may come in any order, unknown keys are ignored, the last
+//! duplicate wins, and `null` means absent.
 
 use crate::format::builder::Values;
 use crate::format::builder::span_parts::{new_event, new_link};
@@ -11,7 +11,7 @@ use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
-/// The names that enums have in plain protobuf JSON, by their numbers.
+/// Enum names in plain protobuf JSON, indexed by number.
 const KINDS: [&str; 6] = [
     "SPAN_KIND_UNSPECIFIED",
     "SPAN_KIND_INTERNAL",
@@ -22,7 +22,7 @@ const KINDS: [&str; 6] = [
 ];
 const STATUS_CODES: [&str; 3] = ["STATUS_CODE_UNSET", "STATUS_CODE_OK", "STATUS_CODE_ERROR"];
 
-/// Reads the span that comes next, as one of the scope that `blank` has.
+/// Parses the next span into `blank`, which has its scope.
 #[inline]
 pub(super) fn span(cursor: &mut Cursor<'_>, values: &mut Values<'_>, blank: Span) -> Parsed<Span> {
     let mut span = blank;
@@ -38,8 +38,8 @@ pub(super) fn span(cursor: &mut Cursor<'_>, values: &mut Values<'_>, blank: Span
     Ok(span)
 }
 
-/// Reads the id of the trace, and the fields that follow as collectors write them. For speed alone: their keys
-/// are compared and not parsed.
+/// Fast path for the trace id and the following fields in the collector's order. Keys are compared
+/// instead of parsed.
 #[inline]
 fn usual_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'_>) -> Parsed<()> {
     span.trace_id = cursor.trace_id()?;
@@ -70,11 +70,12 @@ fn usual_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'_
     Ok(())
 }
 
-/// Keeps those of the span itself among ids that are texts; others may be of its caller and its links.
+/// Keeps the span's own non-standard ids as attributes. The others may belong to its parent or its
+/// links.
 #[cold]
 fn keep_odd_ids(span: &mut Span, odd_ids: Vec<String>, values: &mut Values<'_>) {
-    let of_trace = odd_ids.iter().find(|it| foreign_trace_id(it) == span.trace_id);
-    let of_span = odd_ids.iter().find(|it| foreign_span_id(it) == span.span_id);
+    let of_trace = odd_ids.iter().find(|id| foreign_trace_id(id) == span.trace_id);
+    let of_span = odd_ids.iter().find(|id| foreign_span_id(id) == span.span_id);
     for (key, text) in [(ORIGINAL_TRACE_ID, of_trace), (ORIGINAL_SPAN_ID, of_span)] {
         if let Some(text) = text.filter(|_| span.attribute(key).is_none()) {
             let value = Value::Str(values.interner.text(text));
@@ -128,8 +129,8 @@ pub(super) fn has_ids(span: &Span) -> bool {
     span.trace_id.0 != 0 && span.span_id.0 != 0
 }
 
-/// The name that OTLP's JSON has for a field, if `key` is the one that it has in protobuf, which some
-/// programs write: `trace_id` for `traceId`.
+/// Maps a protobuf field name, which some producers write, to its OTLP JSON name: `trace_id` to
+/// `traceId`.
 #[cold]
 fn in_json(key: &[u8]) -> Option<Vec<u8>> {
     let mut words = key.split(|byte| *byte == b'_');
@@ -143,7 +144,7 @@ fn in_json(key: &[u8]) -> Option<Vec<u8>> {
     has_more.then_some(name)
 }
 
-/// Appends an event. Most spans have one or two, and the first step of a list is room for four.
+/// Appends an event. Most spans have one or two, whereas a `Vec` first grows to four.
 #[inline]
 pub(super) fn push_event(events: &mut Vec<SpanEvent>, event: SpanEvent) {
     if events.capacity() == 0 {
@@ -152,7 +153,7 @@ pub(super) fn push_event(events: &mut Vec<SpanEvent>, event: SpanEvent) {
     events.push(event);
 }
 
-/// A number that is not known yet counts as not stated.
+/// Converts a span kind. An unknown number is unspecified.
 pub(crate) fn kind(number: i64) -> SpanKind {
     match number {
         1 => SpanKind::Internal,
@@ -188,7 +189,7 @@ fn status(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Status> {
 
 fn event(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<SpanEvent> {
     let mut event = new_event();
-    // As for the fields of a span.
+    // The same fast path as for span fields.
     if cursor.take(b"{\"timeUnixNano\":").is_some() {
         event.time_ns = cursor.int()?;
         if cursor.take(b",\"name\":").is_some() {
@@ -280,10 +281,9 @@ pub(crate) fn attributes(
     Ok(values.scratch.split_off(first))
 }
 
-/// Reads what nearly all attributes are: a key before a single value, without escapes and
-/// without white space. `None` for all others, and for what is wrong with this one. It is here for
-/// speed alone: the letters between key and value are compared and not parsed, and the attribute is
-/// made right where it stays.
+/// Fast path for the common attribute: a key and then a scalar value, without escapes or
+/// whitespace. The bytes between key and value are compared instead of parsed, and the attribute is
+/// built in place. Returns `None` for other or invalid attributes.
 #[inline]
 fn plain_attribute(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Option<()> {
     cursor.take(b"{\"key\":\"")?;
@@ -323,14 +323,14 @@ fn attribute(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Attribu
     Ok(Attribute { key: name.unwrap_or_default(), value: content.unwrap_or_else(no_value) })
 }
 
-/// OTLP's "no value", for which the model has no kind of its own.
+/// Returns the stand-in for OTLP's empty value, which has no variant in the model.
 pub(super) fn no_value() -> Value {
     Value::Str(ArcStr::default())
 }
 
-/// Reads an `AnyValue`; the field's name says which kind it is.
+/// Parses an `AnyValue`; the field name gives its type.
 fn value(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Value> {
-    // Exporters that people write themselves leave out the kind.
+    // Hand-written exporters omit the type.
     match cursor.peek()? {
         b'"' => return Ok(Value::Str(cursor.shared_text(values.interner)?)),
         b't' | b'f' => return Ok(cursor.truth()?.map_or_else(no_value, Value::Bool)),
@@ -343,7 +343,7 @@ fn value(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Parsed<Value> {
     }
     let mut found = None;
     cursor.object("a value: {\"stringValue\":...} or one of its kinds", |cursor, key| {
-        // A `null` beside the real kind does not erase it.
+        // A `null` field does not overwrite the actual value.
         if !cursor.null()? {
             found = value_of_kind(cursor, key, values)?.or(found.take());
         }
@@ -414,12 +414,12 @@ pub(crate) fn resource(cursor: &mut Cursor<'_>, values: &mut Values<'_>) -> Pars
     Ok(list)
 }
 
-/// What is read of an instrumentation scope.
+/// A parsed instrumentation scope.
 #[derive(Default)]
 pub(crate) struct Scope {
     pub(crate) name: ArcStr,
     pub(crate) version: ArcStr,
-    /// How many attributes it has, which have no place in the model.
+    /// Number of its attributes, which the model cannot hold.
     pub(crate) attributes: usize,
 }
 

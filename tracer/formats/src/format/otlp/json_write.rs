@@ -1,5 +1,5 @@
-//! Writes OTLP JSON: ids as hexadecimal, 64-bit integers in quotes, enums as integers, and what is
-//! zero or empty left out.
+//! Writes OTLP JSON, with hexadecimal ids, quoted 64-bit integers and numeric enums. Zero and empty
+//! values are omitted.
 
 use std::collections::HashMap;
 use std::io::{self, Write};
@@ -9,15 +9,14 @@ use serde::ser::{Serialize, SerializeMap, Serializer};
 use super::json_any_value::AttributesJson;
 use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet};
 
-/// Writes one request with everything in it.
+/// Writes all spans as one request.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
     serde_json::to_writer(&mut output, &Request { traces, batches: batches(traces) })?;
     output.write_all(b"\n")?;
     output.flush()
 }
 
-/// Writes one request a line, one line a trace: a file that is cut off keeps its other traces
-/// whole.
+/// Writes one request per line and trace, so that truncation leaves the other traces intact.
 pub(crate) fn lines(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
     for spans in in_order_of_time(traces) {
         serde_json::to_writer(&mut output, &Request { traces, batches: vec![spans] })?;
@@ -26,11 +25,11 @@ pub(crate) fn lines(traces: &TraceSet, mut output: impl Write) -> io::Result<()>
     output.flush()
 }
 
-/// So many spans are sorted by resource, and no more: whoever reads a file in pieces needs the spans of a
-/// trace near each other.
+/// Maximum number of spans grouped by resource. Streaming readers need the spans of a trace close
+/// together.
 const BATCH_SPANS: usize = 1_024;
 
-/// The spans of a set in parts of whole traces, the earliest first.
+/// Splits a set into batches of whole traces, earliest first.
 pub(super) fn batches(traces: &TraceSet) -> Vec<Vec<&Span>> {
     if traces.spans.len() <= BATCH_SPANS {
         return vec![traces.spans.iter().collect()];
@@ -45,7 +44,7 @@ pub(super) fn batches(traces: &TraceSet) -> Vec<Vec<&Span>> {
     batches
 }
 
-/// The spans of each trace; of a large set, the traces that began first come first.
+/// Groups spans by trace. In a large set, traces are sorted by start time.
 fn in_order_of_time(traces: &TraceSet) -> Vec<Vec<&Span>> {
     let mut by_trace = groups(traces.spans.iter(), |span| span.trace_id);
     if traces.spans.len() > BATCH_SPANS {
@@ -111,8 +110,8 @@ impl Serialize for ResourceSpans<'_> {
     }
 }
 
-/// The attributes of a span's resource; none if the index is out of range, which only a set that
-/// was put together by hand can have.
+/// Returns the attributes of a span's resource. They are empty if the index is out of range, which
+/// can only happen in a manually built set.
 pub(crate) fn resource_attributes<'a>(traces: &'a TraceSet, span: &Span) -> &'a [Attribute] {
     traces.resources.get(span.resource as usize).map_or(&[], |resource| &resource.attributes)
 }
@@ -238,7 +237,7 @@ impl Serialize for StatusJson<'_> {
     }
 }
 
-/// The number of a kind.
+/// Returns the OTLP number of a span kind.
 pub(crate) fn kind(kind: SpanKind) -> u32 {
     match kind {
         SpanKind::Unspecified => 0,

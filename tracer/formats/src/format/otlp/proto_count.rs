@@ -1,9 +1,10 @@
-//! Counts the spans of a request without reading them, for whoever passes requests on as they are.
+//! Counts the spans of a request without decoding them, for callers that forward requests
+//! unchanged.
 
 use super::super::parse::fault::Parsed;
 use super::super::parse::protobuf::{BYTES, Tag, Wire};
 
-/// The resources of a request, their scopes, and the spans of these.
+/// Tags of a request's resources, their scopes, and their spans.
 const RESOURCE: Tag = Tag { field: 1, layout: BYTES };
 const INNER: Tag = Tag { field: 2, layout: BYTES };
 
@@ -11,7 +12,7 @@ const INNER: Tag = Tag { field: 2, layout: BYTES };
 ///
 /// # Errors
 ///
-/// The offset of the first malformed byte.
+/// Returns the offset of the first malformed byte.
 pub fn count_spans(bytes: &[u8]) -> Result<u64, usize> {
     count(bytes).map_err(|fault| fault.at)
 }

@@ -1,8 +1,8 @@
-//! Reads OTLP protobuf: one `ExportTraceServiceRequest`, or several that follow one another, with or
-//! without their lengths before them.
+//! Reads OTLP protobuf: one `ExportTraceServiceRequest` or a sequence of them, with or without
+//! length prefixes.
 //!
-//! The outer messages are walked step by step with a stack of their own, so that a window which holds
-//! a few spans is enough for a request of any size; spans, resources and scopes are parsed as a whole.
+//! The outer messages are parsed incrementally with an explicit stack, so a window of a few spans
+//! suffices for a request of any size. Spans, resources and scopes are parsed whole.
 
 use super::groups::Groups;
 use super::proto_span::{last_span, map, scope};
@@ -13,7 +13,7 @@ use crate::format::parse::protobuf::{BYTES, Tag, Wire};
 use crate::format::reader::{Piece, Reader};
 use raftlens_model::TraceSet;
 
-/// Which outer message is open.
+/// The type of an open outer message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Level {
     /// `ExportTraceServiceRequest`, which is laid out like `TracesData`.
@@ -27,12 +27,12 @@ enum Level {
 /// A span in its `ScopeSpans`.
 const SPAN: Tag = Tag { field: 2, layout: BYTES };
 
-/// Reads requests out of pieces of a binary input.
+/// Incremental reader for OTLP protobuf.
 pub(crate) struct OtlpProtobuf {
     framing: Framing,
-    /// The messages that are open, each with the byte of the input at which it ends.
+    /// Stack of open messages, each with its end offset in the input.
     open: Vec<(Level, u64)>,
-    /// The byte of the input at which a field ends that is passed over.
+    /// Input offset of the end of the field being skipped.
     skipped_to: u64,
     groups: Groups,
 }
@@ -52,7 +52,7 @@ impl Reader for OtlpProtobuf {
                 None => self.step(&mut wire, before as u64, builder),
             };
             if let Err(fault) = outcome {
-                // What is passed over need not be there as a whole.
+                // A skipped field need not fit into the window.
                 let is_skipping = ((before + start) as u64) < self.skipped_to;
                 return (if is_skipping { wire.at() } else { start }, Err(fault));
             }
@@ -67,7 +67,7 @@ impl Reader for OtlpProtobuf {
         }
     }
 
-    /// The last spans get their resource.
+    /// Assigns the resource to the last spans.
     fn finish(&mut self, builder: &mut Builder) {
         self.groups.end_resource(builder);
     }
@@ -79,7 +79,7 @@ impl Reader for OtlpProtobuf {
 
 impl OtlpProtobuf {
     pub(crate) fn new(framing: Framing) -> Self {
-        // Without lengths, requests that follow one another are one long request.
+        // Without length prefixes, concatenated requests form one long request.
         let open = match framing {
             Framing::None => vec![(Level::Request, u64::MAX)],
             Framing::Varint | Framing::Fixed32 | Framing::Native32 | Framing::Native64 => {
@@ -96,8 +96,8 @@ impl OtlpProtobuf {
         at >= self.skipped_to && (is_unframed || self.open.iter().all(|(_, end)| *end == at))
     }
 
-    /// The span that comes next, which it mostly does, and what comes after it. `None` also for one
-    /// that [`step`](Self::step) has to look at more closely.
+    /// Fast path: returns the next field and the bytes after it, if it is a span. Also returns
+    /// `None` for a span that needs the checks of [`step`](Self::step).
     #[inline]
     fn span_ahead<'a>(&self, wire: &Wire<'a>, before: u64) -> Option<(&'a [u8], &'a [u8])> {
         let (Level::Scope, end) = *self.open.last()? else { return None };
@@ -125,8 +125,8 @@ impl OtlpProtobuf {
         Ok(())
     }
 
-    /// Passes over what stands where spans do and is none: a span without an id, to which nothing can
-    /// refer, or a log record or metric, whose groups are laid out like those of spans.
+    /// Skips a message in the position of a span: a span without an id, or a log record or metric,
+    /// whose groups have the same layout.
     #[cold]
     fn not_a_span<'a>(
         &mut self,
@@ -144,8 +144,8 @@ impl OtlpProtobuf {
         Ok(())
     }
 
-    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
-    /// bytes.
+    /// Parses the next item. On failure the state is unchanged, so the call can be retried with
+    /// more bytes.
     fn step(&mut self, wire: &mut Wire<'_>, before: u64, builder: &mut Builder) -> Parsed<()> {
         let at = before + wire.at() as u64;
         if at < self.skipped_to {
@@ -194,7 +194,7 @@ impl OtlpProtobuf {
                 self.open.push((Level::Group, of.inner));
                 self.groups.begin_resource(builder);
             }
-            // The second number is that of files written before 2022.
+            // The second field number is used by files from before 2022.
             (Level::Group, 2 | 1000) => {
                 self.open.push((Level::Scope, of.inner));
                 self.groups.begin_scope(builder);
@@ -219,7 +219,7 @@ impl OtlpProtobuf {
         Ok(())
     }
 
-    /// Reads the length before a request.
+    /// Reads a request's length prefix.
     fn begin_request(&mut self, wire: &mut Wire<'_>, before: u64) -> Parsed<()> {
         let length = match self.framing {
             Framing::Fixed32 => u64::from(wire.fixed32()?.swap_bytes()),
@@ -233,17 +233,17 @@ impl OtlpProtobuf {
     }
 }
 
-/// A field with a length, in an outer message.
+/// A length-delimited field of an outer message.
 struct Field<'a> {
     level: Level,
     tag: Tag,
-    /// Where its length comes next.
+    /// The cursor, positioned at the field's length.
     at_length: Wire<'a>,
-    /// Where it ends in the input.
+    /// The field's end offset in the input.
     inner: u64,
 }
 
-/// Checks that a field without a length has not left its message.
+/// Checks that a field without a length does not overrun its message.
 fn within(wire: &Wire<'_>, before: u64, end: u64) -> Parsed<()> {
     match before + wire.at() as u64 > end {
         true => Err(Fault::syntax(wire.at(), "a field reaches beyond its message")),

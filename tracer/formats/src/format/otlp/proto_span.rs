@@ -1,5 +1,5 @@
-//! One span of OTLP protobuf, and what is in it. Field numbers are those of opentelemetry-proto;
-//! unknown fields are passed over, of equal ones the last one counts.
+//! Decodes one OTLP protobuf span. Field numbers come from opentelemetry-proto. Unknown fields are
+//! skipped, and the last duplicate wins.
 
 use super::json_span::{Scope, kind, no_value, push_event, status_of};
 use crate::format::builder::span_parts::new_link;
@@ -8,8 +8,8 @@ use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::protobuf::{BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, Status, TraceId, Value};
 
-/// Reads a span, and goes on after it, into the last one that `builder` has, which is blank. Whether it
-/// has its ids.
+/// Decodes a span into the last span of `builder`, which must be empty, and advances past it.
+/// Returns whether it has ids.
 #[inline(always)]
 pub(super) fn last_span<'a>(
     wire: &mut Wire<'a>,
@@ -36,7 +36,7 @@ pub(super) fn last_span<'a>(
     Ok(span.trace_id != TraceId(0) && span.span_id != SpanId(0))
 }
 
-/// Reads the field that comes next if it is this one, without looking up which one it is.
+/// Fast path: decodes the next field if it is this one, without dispatching on the tag.
 #[inline(always)]
 fn usual<const FIELD: u32, const LAYOUT: u32>(
     wire: &mut Wire<'_>,
@@ -78,7 +78,7 @@ fn field(wire: &mut Wire<'_>, tag: Tag, span: &mut Span, values: &mut Values<'_>
     Ok(())
 }
 
-/// Passes over a field that is not known. One that is known has come with another layout.
+/// Skips an unknown field. A known field only gets here with the wrong wire type.
 #[cold]
 fn other(wire: &mut Wire<'_>, tag: Tag, of: &str, last_known: u32) -> Parsed<()> {
     if tag.field <= last_known {
@@ -99,7 +99,7 @@ fn text(wire: &mut Wire<'_>, interner: &mut Interner) -> Parsed<ArcStr> {
     interner.value(bytes).ok_or_else(|| not_text(wire.at()))
 }
 
-/// A text of which there are few.
+/// Decodes and interns a low-cardinality string.
 #[inline]
 fn name(wire: &mut Wire<'_>, interner: &mut Interner) -> Parsed<ArcStr> {
     let bytes = wire.bytes()?;
@@ -187,8 +187,7 @@ fn link(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Link> {
     Ok(link)
 }
 
-/// Reads an attribute to the end of the scratch list, and those that follow it as the same field,
-/// which `tag` is.
+/// Appends an attribute to the scratch list, and all directly following ones with the same `tag`.
 fn attributes(wire: &mut Wire<'_>, values: &mut Values<'_>, tag: Tag) -> Parsed<()> {
     loop {
         let plain = wire.few_bytes_ahead().and_then(|(message, rest)| {
@@ -205,9 +204,9 @@ fn attributes(wire: &mut Wire<'_>, values: &mut Values<'_>, tag: Tag) -> Parsed<
     }
 }
 
-/// Reads what nearly all attributes are, of the fewer than 128 bytes that one is: a key before a
-/// text, a number or a truth value. `None` for all others, and for what is wrong with this one. It is here for speed alone: the attribute is made right where it stays, instead of
-/// passing through the results of three calls.
+/// Fast path for the common attribute of fewer than 128 bytes: a key and then a string, number or
+/// boolean. The attribute is built in place instead of being returned through three calls. Returns
+/// `None` for other or invalid attributes.
 #[inline(always)]
 fn plain_attribute(message: &[u8], values: &mut Values<'_>) -> Option<()> {
     let [0x0a, key_bytes, rest @ ..] = message else { return None };
@@ -246,7 +245,7 @@ fn any_attribute(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<()> {
     Ok(())
 }
 
-/// Reads an `AnyValue`; the field's number says which kind it is.
+/// Decodes an `AnyValue`; the field number gives its type.
 fn value(wire: &mut Wire<'_>, values: &mut Values<'_>) -> Parsed<Value> {
     let mut found = None;
     wire.message(|wire, tag| {

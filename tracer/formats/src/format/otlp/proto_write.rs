@@ -1,5 +1,5 @@
-//! Writes OTLP protobuf: one `ExportTraceServiceRequest`, what is zero or empty left out. Equal sets
-//! become equal bytes.
+//! Writes one `ExportTraceServiceRequest` as protobuf, omitting zero and empty values. The output
+//! is deterministic.
 
 use std::io::{self, Write};
 
@@ -7,7 +7,7 @@ use super::json_write::{batches, groups, kind, resource_attributes};
 use crate::format::parse::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value};
 
-/// Writes one request with everything in it, a resource at a time.
+/// Writes all spans as one request, one resource at a time.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
     let mut bytes = Vec::new();
     let batches = batches(traces);
@@ -83,7 +83,7 @@ fn attribute(out: &mut Vec<u8>, attribute: &Attribute) {
     message(out, 2, |out| value(out, &attribute.value));
 }
 
-/// The kind of a value is told by its field, so these are written even when they are zero.
+/// Writes a value. The field number gives its type, so even zero values are written.
 fn value(out: &mut Vec<u8>, value: &Value) {
     match value {
         Value::Str(text) => bytes(out, 1, text.as_bytes()),
@@ -93,7 +93,7 @@ fn value(out: &mut Vec<u8>, value: &Value) {
         }
         Value::Int(number) => {
             tag(out, 3, VARINT);
-            // Negative numbers take all ten bytes, as protobuf has it.
+            // Negative numbers take ten bytes in protobuf.
             varint(out, *number as u64);
         }
         Value::Double(number) => {
@@ -106,15 +106,16 @@ fn value(out: &mut Vec<u8>, value: &Value) {
     }
 }
 
-/// A field for each of `items`, as a message that `write` fills.
+/// Writes a repeated field: one message per element of `items`, filled by `write`.
 fn all<T>(out: &mut Vec<u8>, field: u32, items: &[T], write: fn(&mut Vec<u8>, &T)) {
     for item in items {
         message(out, field, |out| write(out, item));
     }
 }
 
-/// A nested message. Its length is known only behind it, so it is moved up to make room for that:
-/// cheaper than measuring everything first, which would walk it once more for each level.
+/// Writes a nested message. Its length is only known afterwards, so the content is shifted to make
+/// room for it. That is cheaper than a sizing pass, which would traverse the message once per
+/// nesting level.
 fn message(out: &mut Vec<u8>, field: u32, write: impl FnOnce(&mut Vec<u8>)) {
     tag(out, field, BYTES);
     let start = out.len();

@@ -1,17 +1,17 @@
-//! Reads OTLP in protobuf's text format, as programs print a request: `resource_spans { resource { … } }`.
+//! Reads OTLP in the protobuf text format: `resource_spans { resource { … } }`.
 //!
-//! It becomes JSON, with the same names, and is read as that.
+//! The text is converted to JSON with the same field names and passed to the JSON reader.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::json_read::document;
 use crate::format::builder::Builder;
-use crate::format::detect::Beginning;
+use crate::format::detect::InputPrefix;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::reader::{Piece, Reader};
 
-/// The fields that may come more than once, which JSON has as lists.
+/// Repeated fields, which become JSON arrays.
 const REPEATED: [&str; 8] = [
     "resource_spans",
     "scope_spans",
@@ -23,16 +23,16 @@ const REPEATED: [&str; 8] = [
     "values",
 ];
 
-/// Whether an input is such a text.
-pub(crate) fn is_it(it: &Beginning<'_>) -> bool {
-    let mut text = Text { bytes: it.text, at: 0 };
+/// Returns whether the input is OTLP in text format.
+pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let mut text = Text { bytes: input.text, at: 0 };
     text.word() == REPEATED[0] && {
         text.take(b":");
         text.take(b"{<")
     }
 }
 
-/// Reads the text as a whole.
+/// Reader for the text format; not incremental.
 pub(crate) struct OtlpText;
 
 impl Reader for OtlpText {
@@ -43,7 +43,8 @@ impl Reader for OtlpText {
     fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
         let mut json = String::from("{");
         let converted = Text { bytes: rest.bytes, at: 0 }.write_json(&mut json);
-        // What was whole before a fault is read. A place in the JSON says nothing to whoever has the text.
+        // Keep the complete spans before a fault. An offset into the JSON would be meaningless to
+        // the user.
         let read = document(json.as_bytes(), builder);
         converted.and(read.map_err(|fault| Box::new(Fault { at: 0, ..*fault })))
     }
@@ -55,9 +56,9 @@ struct Text<'a> {
 }
 
 impl<'a> Text<'a> {
-    /// Writes all fields into an object that was begun, and ends it.
+    /// Writes all fields into an open JSON object and closes it.
     fn write_json(&mut self, json: &mut String) -> Parsed<()> {
-        // Of the message at hand and of those around it, the last field.
+        // The last field of the current message and of each enclosing one.
         let (mut last, mut around) = ("", Vec::new());
         loop {
             let is_closed = self.take(b"}>");
@@ -85,7 +86,7 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// The value of a field as JSON, in which numbers and the names of enums may be texts.
+    /// Converts a field's value to JSON, where numbers and enum names may be strings.
     fn value(&mut self, name: &str) -> Parsed<String> {
         if !self.take(b"\"") {
             return match self.word() {
@@ -102,7 +103,7 @@ impl<'a> Text<'a> {
         Ok(serde_json::Value::from(text).to_string())
     }
 
-    /// What is left of a text in quotes, with its escapes as C has them; none if it does not end.
+    /// Parses the rest of a quoted string with C escapes; returns `None` if it is unterminated.
     fn quoted(&mut self) -> Option<Vec<u8>> {
         let mut bytes = Vec::new();
         loop {
@@ -122,11 +123,11 @@ impl<'a> Text<'a> {
         }
     }
 
-    /// The byte that up to two more digits make.
+    /// Completes a numeric escape with up to two more digits.
     fn byte(&mut self, mut byte: u8, base: u8) -> u8 {
         for _ in 0..2 {
             let digit =
-                self.bytes.get(self.at).and_then(|it| char::from(*it).to_digit(base.into()));
+                self.bytes.get(self.at).and_then(|byte| char::from(*byte).to_digit(base.into()));
             let Some(digit) = digit else { break };
             byte = byte.wrapping_mul(base).wrapping_add(digit as u8);
             self.at += 1;
@@ -140,21 +141,21 @@ impl<'a> Text<'a> {
 
     fn pass(&mut self, is_passed: fn(&u8) -> bool) -> &'a [u8] {
         let rest = &self.bytes[self.at..];
-        let passed = &rest[..rest.iter().take_while(|it| is_passed(it)).count()];
+        let passed = &rest[..rest.iter().take_while(|byte| is_passed(byte)).count()];
         self.at += passed.len();
         passed
     }
 
-    /// Takes one of these bytes, if it comes next.
+    /// Consumes the next byte if it is one of `any`.
     fn take(&mut self, any: &[u8]) -> bool {
         self.pass(u8::is_ascii_whitespace);
-        self.bytes.get(self.at).is_some_and(|it| any.contains(it)) && self.next().is_some()
+        self.bytes.get(self.at).is_some_and(|byte| any.contains(byte)) && self.next().is_some()
     }
 
-    /// A name or a number; empty if none comes next.
+    /// Consumes a name or a number; returns an empty string if there is none.
     fn word(&mut self) -> &'a str {
         self.pass(u8::is_ascii_whitespace);
-        let word = self.pass(|it| it.is_ascii_alphanumeric() || b"_.+-".contains(it));
+        let word = self.pass(|byte| byte.is_ascii_alphanumeric() || b"_.+-".contains(byte));
         str::from_utf8(word).unwrap_or_default()
     }
 
@@ -166,7 +167,7 @@ impl<'a> Text<'a> {
     }
 }
 
-/// Writes what stands between the value of the `last` field and that of the next one.
+/// Writes the punctuation and key between the value of the `last` field and the next value.
 fn write_name(json: &mut String, last: &str, name: &str) {
     let is_list = REPEATED.contains(&name);
     if is_list && name == last {

@@ -1,8 +1,8 @@
-//! Parses the objects of a long list on idle threads, before their reader comes to them.
+//! Speculatively parses the objects of a long array on idle threads, ahead of the reader.
 //!
-//! It is for formats whose items need each other, so that one reader must take them all in their order. Where
-//! an object begins is a guess. The reader takes only what was parsed from the very byte at which it stands,
-//! so a wrong guess costs time and changes nothing.
+//! This serves formats whose items depend on each other, so that one reader must consume them in
+//! order. Object boundaries are guessed. The reader only uses a result that starts exactly at its
+//! current offset, so a wrong guess costs time but does not affect the output.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -15,25 +15,27 @@ use crate::format::builder::{Interner, Values};
 use crate::format::reader::Piece;
 use raftlens_model::threads::{Threads, lock};
 
-/// So many bytes of the input should be in memory at a time, to make starting threads worth it.
+/// Chunk size in bytes that makes starting threads worthwhile.
 pub(crate) const PIECE_BYTES: usize = 2 << 20;
-/// A thread takes so many of them at a time.
+/// Bytes per unit of work of a thread.
 const SECTION_BYTES: usize = 64 << 10;
-/// Objects are known by how they begin, up to their first colon; which is no further than this.
+/// Objects are recognized by their prefix up to the first colon, which must be within this many
+/// bytes.
 const BEGINNING_BYTES: usize = 64;
 
-/// Parses the object that comes next; none if its reader has to. `K` is what it keeps from one to the next.
+/// Parses the next object, or returns `None` to leave it to the reader. `K` is state kept between
+/// objects.
 pub(crate) type Parse<T, K> = fn(&mut Cursor<'_>, &mut Values<'_>, &mut K) -> Option<T>;
 
-/// Objects, each with the bytes of the input that it stands in.
+/// Parsed objects, each with its byte range in the input.
 type Items<T> = VecDeque<(Range<usize>, T)>;
 
-/// Objects that were parsed and not taken yet.
+/// Parsed objects that the reader has not consumed yet.
 pub(crate) struct Ahead<T> {
     sections: VecDeque<Items<T>>,
-    /// Up to which byte of the input they were looked for.
+    /// Input offset up to which objects were searched for.
     until: usize,
-    /// The texts that earlier sections had.
+    /// Interners reused from earlier sections.
     interners: Mutex<Vec<Interner>>,
 }
 
@@ -44,7 +46,8 @@ impl<T> Default for Ahead<T> {
 }
 
 impl<T: Send + Sync> Ahead<T> {
-    /// Parses the objects in `piece`, which begins between two, if threads are idle and that was not done.
+    /// Parses the objects in `piece`, which starts at an object boundary, if threads are idle and
+    /// it has not been parsed yet.
     pub(crate) fn parse<K: Default>(
         &mut self,
         piece: Piece<'_>,
@@ -91,8 +94,8 @@ impl<T: Send + Sync> Ahead<T> {
         items
     }
 
-    /// Takes the object that `cursor` stands at, if it was parsed; so many bytes of the input stand `before`
-    /// those of the cursor.
+    /// Returns the object at `cursor`, if it was parsed ahead. `before` is the input offset of the
+    /// cursor's bytes.
     #[inline]
     pub(crate) fn take(&mut self, cursor: &mut Cursor<'_>, before: usize) -> Option<T> {
         let at = before + cursor.at;
@@ -112,7 +115,7 @@ impl<T: Send + Sync> Ahead<T> {
     }
 }
 
-/// Sections of `bytes`, each of which begins as the first object does.
+/// Splits `bytes` into sections that each start with the first object's prefix.
 fn sections(bytes: &[u8], section_bytes: usize) -> Vec<Range<usize>> {
     let Some(mut start) = memchr(b'{', bytes) else { return Vec::new() };
     let first = &bytes[start..bytes.len().min(start + BEGINNING_BYTES)];
@@ -129,14 +132,14 @@ fn sections(bytes: &[u8], section_bytes: usize) -> Vec<Range<usize>> {
 }
 
 #[cfg(test)]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic.
 #[allow(clippy::unwrap_used)]
 mod tests {
     use std::num::NonZeroUsize;
 
     use super::*;
 
-    /// Which objects of a list were found parsed, and how many there are.
+    /// Returns how many objects of an array were parsed ahead, and the total.
     fn found(item: &str, threads: usize) -> (usize, usize) {
         let count = 8 * SECTION_BYTES / item.len();
         let text = vec![item; count].join(",\n");
@@ -166,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn what_only_begins_like_one_is_never_taken() {
+    fn false_object_boundaries_are_never_used() {
         let (parsed, count) = found(r#"{"id":1,"in":[{"id":2},{"id":3},{"id":4},{"id":5}]}"#, 2);
         assert!(0 < parsed && parsed < count, "{parsed} of {count}");
     }

@@ -1,33 +1,31 @@
-//! What the parsers of single values say when bytes are not what they should be. A fault knows only
-//! its place in the bytes that the parser was given; [`Window`](crate::format::input::window::Window) places it in
-//! the input.
+//! Low-level parse errors. A fault has only an offset into the parser's slice;
+//! [`Window`](crate::format::input::window::Window) converts that to a position in the input.
 
 use std::borrow::Cow;
 
 use crate::format::Format;
 
-/// The outcome of parsing something. The fault is boxed, since results are passed on a lot and
-/// faults are rare.
+/// A parse result. The fault is boxed, because results are passed around a lot and faults are rare.
 pub(crate) type Parsed<T> = Result<T, Box<Fault>>;
 
-/// Why something could not be parsed.
+/// A parse error.
 #[derive(Debug)]
 pub(crate) struct Fault {
-    /// The byte at which parsing stopped.
+    /// The byte offset at which parsing stopped.
     pub(crate) at: usize,
     pub(crate) kind: FaultKind,
 }
 
-/// What was wrong.
+/// The category of a parse error.
 #[derive(Debug)]
 pub(crate) enum FaultKind {
-    /// The bytes ended. More of them may follow in the input.
+    /// The chunk ended. More bytes may follow in the input.
     Cut,
     /// The bytes are not well-formed.
     Syntax(Cow<'static, str>),
-    /// They are well-formed, and not what belongs there.
+    /// The bytes are well-formed but violate the schema.
     Invalid(Cow<'static, str>),
-    /// They need more memory than there is.
+    /// There is not enough memory.
     NoRoom(String),
 }
 
@@ -44,9 +42,9 @@ impl Fault {
         Box::new(Fault { at, kind: FaultKind::Invalid(reason.into()) })
     }
 
-    /// Says that the bytes up to the fault are no UTF-8, if that is so: the fault may come from there.
+    /// Mentions invalid UTF-8 before the fault, if there is any, as a possible cause.
     pub(crate) fn name_encoding(&mut self, bytes: &[u8]) {
-        /// The longest letter.
+        /// Maximum length of a UTF-8 character, in bytes.
         const BEHIND: usize = 4;
         let seen = &bytes[..bytes.len().min(self.at + BEHIND)];
         let is_other = str::from_utf8(seen).is_err_and(|error| error.error_len().is_some());
@@ -57,7 +55,8 @@ impl Fault {
         }
     }
 
-    /// Says what the input is, where its format does not: a table has the format whose spans it holds.
+    /// Mentions the input kind if the format does not identify it: a table has the format of the
+    /// spans in it.
     pub(crate) fn name_kind(&mut self, kind: &str, format: Format) {
         if let (true, FaultKind::Syntax(reason) | FaultKind::Invalid(reason)) =
             (kind != format.to_string(), &mut self.kind)

@@ -1,4 +1,5 @@
-//! Trace and span ids as text: hexadecimal in OTLP, anything at all in old Jaeger files.
+//! Parses trace and span ids, which are hexadecimal in OTLP and arbitrary strings in old Jaeger
+//! files.
 
 use std::borrow::Cow;
 
@@ -8,13 +9,13 @@ use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_S
 use crate::format::builder::Interner;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, Value};
 
-/// Attributes: the ids of a span as its file has them, where they are no OpenTelemetry ids.
+/// Attributes that preserve a span's original ids if they are not OpenTelemetry ids.
 pub(crate) const ORIGINAL_TRACE_ID: &str = "original.trace_id";
 pub(crate) const ORIGINAL_SPAN_ID: &str = "original.span_id";
 
-/// The number behind an OTLP id of `BYTES` bytes; zero when it is empty, `None` when it is no id.
-/// Hexadecimal as OTLP has it, or base64 as plain protobuf JSON (Tempo's dialect) has it; the length
-/// tells them apart.
+/// Parses an OTLP id of `BYTES` bytes. Returns zero if it is empty and `None` if it is invalid. The
+/// length distinguishes OTLP's hexadecimal from the base64 of plain protobuf JSON (Tempo's
+/// dialect).
 #[inline]
 pub(crate) fn otlp_id<const BYTES: usize>(text: &[u8]) -> Option<u128> {
     if text.len() == BYTES * 2
@@ -29,14 +30,14 @@ fn other_id(text: &[u8], bytes: usize) -> Option<u128> {
     if text.is_empty() {
         return Some(0);
     }
-    // Trace ids of 64 bits are as old as Zipkin; some programs never filled them up.
+    // Trace ids of 64 bits date back to Zipkin, and some producers never pad them.
     let base64 = base64_bytes(text).ok();
     let base64 =
         base64.filter(|id| text.len() != bytes * 2 && (id.len() == bytes || id.len() == 8));
     if let Some(id) = base64 {
         return Some(id.iter().fold(0, |number, byte| number << 8 | u128::from(*byte)));
     }
-    // Others print ids as numbers, and lose the zeros in front.
+    // Others print ids as numbers, without leading zeros.
     let digits: Vec<u8> = text.iter().copied().filter(|byte| *byte != b'-').collect();
     let digits = digits.strip_prefix(b"0x").unwrap_or(&digits);
     if digits.len() <= bytes * 2 { all_hexadecimal(digits) } else { None }
@@ -51,8 +52,8 @@ pub(crate) fn base64_bytes(text: &[u8]) -> Result<Vec<u8>, base64::DecodeError> 
         .or_else(|_| URL_SAFE_NO_PAD.decode(text))
 }
 
-/// The number behind up to 32 hexadecimal digits, eight at a time: half of the bytes of a small span are
-/// ids.
+/// Parses up to 32 hexadecimal digits, eight at a time, because ids make up half the bytes of a
+/// small span.
 #[inline]
 pub(crate) fn all_hexadecimal(text: &[u8]) -> Option<u128> {
     let (words, rest) = text.as_chunks();
@@ -66,12 +67,12 @@ pub(crate) fn all_hexadecimal(text: &[u8]) -> Option<u128> {
     Some(number)
 }
 
-/// The number behind eight digits, the first in the highest byte.
+/// Parses eight hexadecimal digits in parallel (SWAR), the first in the highest byte.
 #[inline]
 fn eight_hexadecimal(word: u64) -> Option<u32> {
     const ONES: u64 = u64::MAX / 255;
     const HIGH: u64 = ONES << 7;
-    // Of bytes below 128, the highest bit of each says whether it lies between two.
+    // For bytes below 128, sets the high bit of each byte that is in the range.
     let between = |word: u64, least: u8, most: u8| {
         word.wrapping_add(ONES * u64::from(128 - least))
             & !word.wrapping_add(ONES * u64::from(127 - most))
@@ -87,15 +88,16 @@ fn eight_hexadecimal(word: u64) -> Option<u32> {
     Some((fours | fours >> 16) as u32)
 }
 
-/// The number behind at most `most` hexadecimal digits, of either case; none for zero, which means "none".
+/// Parses at most `most` hexadecimal digits of either case. Returns `None` for zero, which means
+/// "no id".
 pub(crate) fn hexadecimal(text: &[u8], most: usize) -> Option<u128> {
     if text.len() > most { None } else { all_hexadecimal(text).filter(|number| *number != 0) }
 }
 
-/// An id as its file has it.
+/// An id as written in the file.
 #[derive(Clone, Debug)]
 pub(crate) enum ForeignId<'a> {
-    /// Hexadecimal digits, which the number shows.
+    /// Hexadecimal digits, which the number represents exactly.
     Number(u128),
     Text(Cow<'a, str>),
 }
@@ -107,12 +109,12 @@ impl Default for ForeignId<'_> {
 }
 
 impl ForeignId<'_> {
-    /// Whether there is none.
+    /// Returns whether the id is absent.
     pub(crate) fn is_empty(&self) -> bool {
         matches!(self, ForeignId::Text(text) if text.is_empty())
     }
 
-    /// Whether it names something, and is not a row of zeros.
+    /// Returns whether the id is present and not all zeros.
     pub(crate) fn is_id(&self) -> bool {
         match self {
             ForeignId::Number(_) => true,
@@ -142,7 +144,7 @@ impl ForeignId<'_> {
     }
 }
 
-/// Keeps the ids of a span as attributes where they are no hexadecimal numbers.
+/// Keeps a span's ids as attributes if they are not hexadecimal.
 #[inline]
 pub(crate) fn keep_odd_ids(span: &mut Span, ids: [&ForeignId<'_>; 2], interner: &mut Interner) {
     if ids.iter().any(|id| matches!(id, ForeignId::Text(_))) {
@@ -151,32 +153,31 @@ pub(crate) fn keep_odd_ids(span: &mut Span, ids: [&ForeignId<'_>; 2], interner: 
     }
 }
 
-/// An id that may be in any form, as a number: the same id in the same and in other files becomes the
-/// same number.
+/// Converts an id in any notation to a trace id. The mapping is the same across files.
 ///
-/// Hexadecimal digits are what they say. So are the digits of decimal ids, as CockroachDB has them, as
-/// long as they fit: the id is then shown as it is written. What remains becomes a hash of its text,
-/// and so does zero, which means "none" in OpenTelemetry.
+/// Hexadecimal ids keep their value. Decimal ids, as in CockroachDB, are read as hexadecimal if
+/// they fit, so they display as written. Anything else is hashed, including zero, which means
+/// "none" in OpenTelemetry.
 pub fn foreign_trace_id(text: &str) -> TraceId {
     TraceId(hexadecimal(bare(text).as_bytes(), 32).unwrap_or_else(|| fnv1a_128(text)))
 }
 
-/// As [`foreign_trace_id`], for a span.
+/// Like [`foreign_trace_id`], for a span id.
 pub(crate) fn foreign_span_id(text: &str) -> SpanId {
     if let Some(number) = hexadecimal(bare(text).as_bytes(), 16) {
         return SpanId(number as u64);
     }
     let hash = fnv1a_128(text);
-    // Both halves take part; a zero would mean "no span".
+    // Fold both halves, and avoid zero, which means "no span".
     SpanId(((hash >> 64) as u64 ^ hash as u64).max(1))
 }
 
-/// Without what some programs put before hexadecimal digits.
+/// Strips the prefix that some producers put before hexadecimal digits.
 fn bare(text: &str) -> &str {
     text.strip_prefix("0x").unwrap_or(text)
 }
 
-/// Keeps the ids of a span as attributes where its numbers do not show them as they were written.
+/// Keeps a span's original ids as attributes if its numeric ids display differently.
 pub(crate) fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut Interner) {
     let is_shown = |text: &str, shown: String| {
         let digits = bare(text).trim_start_matches('0');
@@ -193,14 +194,14 @@ pub(crate) fn keep_foreign_ids(span: &mut Span, ids: [&str; 2], interner: &mut I
     }
 }
 
-/// FNV-1a with 128 bits: tiny, fixed for all time, and long enough that two ids of one file do not
-/// meet by chance.
+/// Computes the 128-bit FNV-1a hash. It is small, stable across releases, and wide enough that ids
+/// in one file do not collide by accident.
 pub(crate) fn fnv1a_128(text: &str) -> u128 {
     const OFFSET: u128 = 0x6c62272e07bb014262b821756295c58d;
     fnv1a_128_after(OFFSET, text)
 }
 
-/// The same of a text that goes on behind one whose hash is known.
+/// Continues an FNV-1a `hash` with more text.
 pub(crate) fn fnv1a_128_after(hash: u128, text: &str) -> u128 {
     const PRIME: u128 = 0x0000000001000000000000000000013b;
     text.bytes().fold(hash, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)).max(1)
@@ -225,18 +226,18 @@ mod tests {
     }
 
     #[test]
-    fn any_byte_in_any_place_is_a_digit_if_rust_says_so() {
+    fn hexadecimal_parsing_matches_std() {
         for (at, byte) in (0..19).flat_map(|at| (0..=255).map(move |byte| (at, byte))) {
             let mut text = *b"0123456789aBcDeF9fA";
             text[at] = byte;
             let digits = str::from_utf8(&text).ok().filter(|_| byte.is_ascii_hexdigit());
-            let expected = digits.and_then(|it| u128::from_str_radix(it, 16).ok());
+            let expected = digits.and_then(|text| u128::from_str_radix(text, 16).ok());
             assert_eq!(all_hexadecimal(&text), expected, "{text:?}");
         }
     }
 
     #[test]
-    fn ids_are_told_by_their_length() {
+    fn id_encoding_is_detected_by_length() {
         assert_eq!(otlp_id::<16>(b"000000000000000000000000000000fF"), Some(0xff));
         assert_eq!(otlp_id::<16>(b"AAAAAAAAAAAAAAAAAAAAAQ=="), Some(1));
         assert_eq!(otlp_id::<16>(b"_____________________w"), Some(u128::MAX));

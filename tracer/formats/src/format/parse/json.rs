@@ -1,9 +1,9 @@
-//! A small pull parser for JSON, over bytes that are in memory.
+//! A small pull parser for JSON in a byte slice.
 //!
-//! An own one, where serde_json does for all other formats, for three reasons. It can stop at the
-//! end of a window and begin anew at the span before, which a stream of any size needs. It knows the
-//! byte at which it stands. And it is measured: see the bench `ingest`. It is as strict as JSON is,
-//! takes `null` for "missing", and nests no deeper than [`MAX_DEPTH`].
+//! It is used instead of serde_json for three reasons: it can stop at the end of a window and
+//! restart at the last span, which streaming requires; it tracks its byte offset; and its speed is
+//! measured by the `ingest` benchmark. It is as strict as JSON, treats `null` as absent, and limits
+//! nesting to [`MAX_DEPTH`].
 
 use std::borrow::Cow;
 
@@ -12,20 +12,20 @@ use serde_json::error::Category;
 use super::fault::{Fault, Parsed};
 use crate::format::error::{position_of, reason_of};
 
-/// How deep objects and lists may stand in one another; the stack of the parser is bounded by it.
+/// Maximum nesting depth of objects and arrays, which bounds the parser's stack.
 const MAX_DEPTH: usize = 128;
 
-/// What some Windows programs put in front of UTF-8.
+/// The UTF-8 byte-order mark, which some Windows programs write.
 const BYTE_ORDER_MARK: &[u8; 3] = b"\xef\xbb\xbf";
 
-/// A place in a JSON text, from which values are taken.
+/// A cursor over JSON text.
 pub(crate) struct Cursor<'a> {
     pub(crate) bytes: &'a [u8],
     pub(crate) at: usize,
     depth: usize,
     /// Bytes of the text that are known to be UTF-8.
     pub(super) checked: &'a str,
-    /// Ids that are texts, as they were written, since the last time that somebody took them.
+    /// Non-standard id strings seen since this list was last drained.
     pub(crate) odd_ids: Vec<String>,
 }
 
@@ -34,7 +34,7 @@ impl<'a> Cursor<'a> {
         Cursor { bytes, at: 0, depth: 0, checked: "", odd_ids: Vec::new() }
     }
 
-    /// Passes over white space and looks at the byte behind it.
+    /// Skips whitespace and returns the next byte without consuming it.
     #[inline]
     pub(crate) fn peek(&mut self) -> Parsed<u8> {
         while let Some(byte) = self.bytes.get(self.at) {
@@ -46,8 +46,8 @@ impl<'a> Cursor<'a> {
         Err(Fault::cut(self.at))
     }
 
-    /// Looks at the byte that begins the next document, behind what may stand between two: files that
-    /// were joined bring their byte-order marks, and pieces of a list their commas.
+    /// Peeks at the first byte of the next document. Skips the byte-order marks of concatenated
+    /// files and the commas of array fragments.
     pub(crate) fn next_document(&mut self) -> Parsed<u8> {
         loop {
             match self.peek()? {
@@ -61,7 +61,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes `byte`, which must come next.
+    /// Consumes `byte`, which must come next.
     #[inline]
     fn expect(&mut self, byte: u8, expected: &'static str) -> Parsed<()> {
         if self.peek()? != byte {
@@ -71,7 +71,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Takes `text` if it comes next, letter for letter.
+    /// Consumes `text` if the next bytes match it exactly.
     #[inline]
     pub(crate) fn take<const BYTES: usize>(&mut self, text: &[u8; BYTES]) -> Option<()> {
         let found = self.bytes.get(self.at..)?.first_chunk::<BYTES>()? == text;
@@ -79,7 +79,7 @@ impl<'a> Cursor<'a> {
         found.then_some(())
     }
 
-    /// Takes what is left of a string without escapes, and its quote.
+    /// Consumes the rest of a string without escapes, including the closing quote.
     #[inline]
     pub(crate) fn plain(&mut self) -> Option<&'a [u8]> {
         let start = self.at;
@@ -97,7 +97,7 @@ impl<'a> Cursor<'a> {
         Fault::syntax(self.at, format!("found {:?}, expected {expected}", char::from(*byte)))
     }
 
-    /// The fault of a value that is not what belongs here. The value itself must be well-formed.
+    /// Returns the fault for a value of the wrong type. The value itself must be well-formed.
     #[cold]
     pub(crate) fn wrong_type(&mut self, expected: &'static str) -> Box<Fault> {
         let found = match self.peek() {
@@ -127,7 +127,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes a `null` if there is one.
+    /// Consumes a `null` if there is one.
     #[inline]
     pub(crate) fn null(&mut self) -> Parsed<bool> {
         if self.peek()? != b'n' {
@@ -148,7 +148,8 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Takes the `,` before the next element, unless it is the first; `false` with the `]`.
+    /// Consumes the `,` before the next element, unless it is the first. Returns `false` at the
+    /// `]`.
     #[inline]
     pub(crate) fn next_element(&mut self, is_first: bool) -> Parsed<bool> {
         match self.peek()? {
@@ -168,8 +169,8 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes the next key with its `:`, and the `,` before it unless it is the first; `None` with
-    /// the `}`.
+    /// Consumes the next key with its `:`, and the preceding `,` unless it is the first. Returns
+    /// `None` at the `}`.
     #[inline]
     pub(crate) fn next_key(&mut self, is_first: bool) -> Parsed<Option<Cow<'a, [u8]>>> {
         match self.peek()? {
@@ -189,7 +190,8 @@ impl<'a> Cursor<'a> {
         Ok(Some(key))
     }
 
-    /// Takes an object, calling `field` for each key; `field` takes the value. `null` has no keys.
+    /// Parses an object, calling `field` for each key; `field` must consume the value. `null` is an
+    /// empty object.
     #[inline]
     pub(crate) fn object(
         &mut self,
@@ -199,7 +201,7 @@ impl<'a> Cursor<'a> {
         self.entries(expected, |cursor, key| field(cursor, &key))
     }
 
-    /// The same for the rest of an object, of which a key with its value was taken.
+    /// Like `object`, after the first entry has been consumed.
     #[inline]
     pub(crate) fn rest_of_object(
         &mut self,
@@ -211,7 +213,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// The same where keys are kept.
+    /// Like `object`, for callers that keep the keys.
     #[inline]
     pub(crate) fn entries(
         &mut self,
@@ -232,7 +234,7 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Takes a list, calling `element` at each element; `element` takes it. `null` has none.
+    /// Parses an array, calling `element` to consume each element. `null` is an empty array.
     #[inline]
     pub(crate) fn list(
         &mut self,
@@ -253,8 +255,8 @@ impl<'a> Cursor<'a> {
         Ok(())
     }
 
-    /// Takes a string whose quote comes next; borrowed unless it has escapes. Its bytes are not
-    /// known to be UTF-8 yet.
+    /// Parses the string at the next quote, borrowing it unless it has escapes. UTF-8 is not
+    /// validated.
     #[inline]
     pub(crate) fn string(&mut self) -> Parsed<Cow<'a, [u8]>> {
         let start = self.at + 1;
@@ -289,7 +291,7 @@ impl<'a> Cursor<'a> {
         Ok(text)
     }
 
-    /// Appends what the escape behind the backslash stands for; where it ends.
+    /// Decodes the escape after a backslash into `text`, and returns its end offset.
     fn escape(&self, at: usize, text: &mut Vec<u8>) -> Parsed<usize> {
         let plain = match self.bytes.get(at).ok_or_else(|| Fault::cut(self.bytes.len()))? {
             b'n' => b'\n',
@@ -301,7 +303,7 @@ impl<'a> Cursor<'a> {
             b'u' if self.bytes.get(at + 1).is_none_or(u8::is_ascii_hexdigit) => {
                 return self.unicode(at + 1, text);
             }
-            // Programs write paths of Windows as they are: `C:\Users`.
+            // Some producers write Windows paths unescaped: `C:\Users`.
             _ => {
                 text.push(b'\\');
                 return Ok(at);
@@ -314,7 +316,7 @@ impl<'a> Cursor<'a> {
     fn unicode(&self, at: usize, text: &mut Vec<u8>) -> Parsed<usize> {
         let (mut code, mut end) = (self.four_digits(at)?, at + 4);
         if (0xd800..0xdc00).contains(&code) {
-            // A character beyond the first 65,536 is written as two halves.
+            // A code point beyond the first 65,536 is written as a surrogate pair.
             let low = match self.bytes.get(end..end + 2) {
                 Some(b"\\u") => self.four_digits(end + 2)?,
                 Some(_) => 0,
@@ -341,7 +343,7 @@ impl<'a> Cursor<'a> {
         })
     }
 
-    /// Takes a number; its text.
+    /// Consumes a number and returns its text.
     pub(crate) fn number(&mut self) -> Parsed<&'a [u8]> {
         let start = self.at;
         let digits = |cursor: &mut Self| {
@@ -379,7 +381,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes a truth value, or `null` for `None`.
+    /// Parses a boolean; `null` is `None`.
     pub(crate) fn truth(&mut self) -> Parsed<Option<bool>> {
         match self.peek()? {
             b't' => self.word(b"true").map(|()| Some(true)),
@@ -389,7 +391,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Passes over a value of any kind.
+    /// Skips a value of any type.
     pub(crate) fn skip(&mut self) -> Parsed<()> {
         match self.peek()? {
             b'{' => self.object("", |cursor, _| cursor.skip()),
@@ -403,7 +405,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// Takes the end of a text that stands on its own.
+    /// Expects the end of a standalone text.
     pub(crate) fn end(&mut self) -> Parsed<()> {
         match self.peek() {
             Ok(_) => Err(self.unexpected("the end")),
@@ -412,7 +414,7 @@ impl<'a> Cursor<'a> {
     }
 }
 
-/// Takes the value that comes next as serde reads it.
+/// Deserializes the next value with serde.
 pub(crate) fn serde_value<'a, T: serde::Deserialize<'a>>(cursor: &mut Cursor<'a>) -> Parsed<T> {
     cursor.peek()?;
     let rest = &cursor.bytes[cursor.at..];
@@ -427,7 +429,7 @@ pub(crate) fn serde_value<'a, T: serde::Deserialize<'a>>(cursor: &mut Cursor<'a>
     }
 }
 
-/// What serde says of `text`, which begins at byte `at`.
+/// Converts serde's error for `text`, which starts at byte `at`, to a fault.
 #[cold]
 pub(crate) fn serde_fault(at: usize, text: &[u8], error: &serde_json::Error) -> Box<Fault> {
     let at = at + position_of(text, error).byte;
@@ -438,15 +440,16 @@ pub(crate) fn serde_fault(at: usize, text: &[u8], error: &serde_json::Error) -> 
     }
 }
 
-/// The first byte from `at` on that ends or interrupts a string: a quote, a backslash or a control
-/// character. Looks at eight bytes at a time, which is what makes long texts cheap.
+/// Finds the first quote, backslash or control character from `at` on. It scans eight bytes at a
+/// time (SWAR), which makes long strings cheap.
 #[inline]
 fn plain_end(bytes: &[u8], mut at: usize) -> usize {
     const ONES: u64 = u64::MAX / 255;
     const HIGH: u64 = ONES << 7;
     while let Some(chunk) = bytes.get(at..).and_then(|rest| rest.first_chunk::<8>()) {
         let word = u64::from_le_bytes(*chunk);
-        // In each, the highest bit of a byte is set if the byte is zero, and perhaps in bytes above.
+        // Zero-byte test: sets the high bit of each zero byte, with possible false positives in
+        // higher bytes.
         let quote = word ^ (ONES * b'"' as u64);
         let backslash = word ^ (ONES * b'\\' as u64);
         let found = (quote.wrapping_sub(ONES) & !quote)

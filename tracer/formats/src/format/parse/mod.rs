@@ -1,4 +1,4 @@
-//! What readers of several formats share: JSON and protobuf, piece by piece, numbers and ids.
+//! Parsers shared by several formats: incremental JSON and protobuf, numbers and ids.
 
 pub(crate) mod ahead;
 pub(crate) mod fault;

@@ -1,11 +1,11 @@
-//! Numbers as JSON has them: 64-bit integers come as numbers or as decimal strings, and must never
-//! pass through a float, which holds only 53 bits of a nanosecond time.
+//! Parses JSON numbers. 64-bit integers come as numbers or decimal strings and must never pass
+//! through a float, which keeps only 53 bits of a nanosecond timestamp.
 
 use std::str::FromStr;
 
-/// The integer types that occur.
+/// The integer types that can be parsed.
 pub(crate) trait Integer: Copy + Default + FromStr + TryFrom<i128> {
-    /// What to call it in errors.
+    /// The type's name in error messages.
     const NAME: &'static str;
 }
 
@@ -21,8 +21,8 @@ impl Integer for u32 {
     const NAME: &'static str = "an integer from 0 to 4294967295";
 }
 
-/// The text of a float as both formats write it where JSON has no number for it.
-pub(crate) fn name_of_unwritable(number: f64) -> Option<&'static str> {
+/// Returns the string that both formats use for a float that JSON cannot represent.
+pub(crate) fn non_finite_name(number: f64) -> Option<&'static str> {
     if number.is_nan() {
         Some("NaN")
     } else if number == f64::INFINITY {
@@ -34,7 +34,7 @@ pub(crate) fn name_of_unwritable(number: f64) -> Option<&'static str> {
     }
 }
 
-/// The number behind one to nineteen digits, which is below 2 to the 64th.
+/// Parses one to nineteen digits, which always fit into 64 bits.
 #[inline]
 pub(crate) fn digits(text: &[u8]) -> Option<u64> {
     if text.is_empty() || text.len() > 19 {
@@ -55,12 +55,13 @@ pub(crate) fn digits(text: &[u8]) -> Option<u64> {
     Some(number)
 }
 
-/// The number behind eight digits, the first in the lowest byte: neighbours are put together three times.
+/// Parses eight digits in parallel (SWAR), the first in the lowest byte, by combining adjacent
+/// groups three times.
 #[inline]
 fn eight_digits(word: u64) -> Option<u64> {
     const ONES: u64 = u64::MAX / 255;
     let digits = word ^ (ONES * b'0' as u64);
-    // Above nine, six more reach the upper half of the byte.
+    // Adding six to a value above nine carries into the high nibble.
     if (digits | digits.wrapping_add(ONES * 6)) & (ONES * 0xf0) != 0 {
         return None;
     }
@@ -74,11 +75,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn digits_are_what_rust_makes_of_them_and_nothing_else_is_one() {
+    fn digit_parsing_matches_std() {
         for all in ["9999999999999999999", "1790000000123456789", "0000000000000000001"] {
             for text in (1..=all.len()).map(|length| &all[..length]) {
                 assert_eq!(digits(text.as_bytes()), text.parse().ok());
-                for (at, byte) in (0..text.len()).flat_map(|at| (0..=255).map(move |it| (at, it))) {
+                for (at, byte) in
+                    (0..text.len()).flat_map(|at| (0..=255).map(move |byte| (at, byte)))
+                {
                     let mut other = text.as_bytes().to_vec();
                     other[at] = byte;
                     assert_eq!(digits(&other).is_some(), byte.is_ascii_digit(), "{other:?}");

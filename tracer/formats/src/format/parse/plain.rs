@@ -1,5 +1,4 @@
-//! Texts and values of JSON that belong to no format of their own, borrowed from the input where that is
-//! possible.
+//! Schema-independent JSON strings and values, borrowed from the input where possible.
 
 use std::borrow::Cow;
 use std::str;
@@ -9,7 +8,7 @@ use super::ids::{ForeignId, hexadecimal};
 use super::json::{Cursor, serde_value};
 use super::number::{Integer, digits};
 
-/// A text; empty for `null`, the digits of an integer.
+/// A string. `null` is empty, and an integer is its digits.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Text<'a>(pub(crate) Cow<'a, str>);
 
@@ -27,7 +26,7 @@ impl Default for Plain<'_> {
 }
 
 impl Plain<'_> {
-    /// The text, if it is one.
+    /// Returns the value if it is a string.
     pub(crate) fn as_str(&self) -> Option<&str> {
         match self {
             Plain::Text(text) => Some(text),
@@ -37,7 +36,7 @@ impl Plain<'_> {
 }
 
 impl<'a> Cursor<'a> {
-    /// A text whose quote comes next.
+    /// Parses the string at the next quote.
     #[inline]
     fn quoted(&mut self) -> Parsed<Cow<'a, str>> {
         let text = self.string()?;
@@ -53,7 +52,7 @@ impl<'a> Cursor<'a> {
         text.ok_or_else(|| Fault::invalid(self.at, "a string that is not UTF-8"))
     }
 
-    /// `bytes` of the cursor's own as a text, if they are one.
+    /// Returns `bytes`, a slice of the cursor's input, as a string if it is valid UTF-8.
     #[inline]
     fn as_str(&mut self, bytes: &'a [u8]) -> Option<&'a str> {
         let start = bytes.as_ptr().addr().wrapping_sub(self.checked.as_ptr().addr());
@@ -61,19 +60,21 @@ impl<'a> Cursor<'a> {
         known.or_else(|| self.check_from(bytes))
     }
 
-    /// The same, and checks what follows them: thousands of bytes take as long as a few short texts.
+    /// Like `as_str`, and also validates the following input: thousands of bytes cost as much as a
+    /// few short strings.
     #[inline(never)]
     fn check_from(&mut self, bytes: &'a [u8]) -> Option<&'a str> {
         const CHECKED_BYTES: usize = 4 << 10;
         let start = bytes.as_ptr().addr().wrapping_sub(self.bytes.as_ptr().addr());
         let rest = self.bytes.get(start..).unwrap_or_default();
         let block = &rest[..rest.len().min(CHECKED_BYTES)];
-        let whole = str::from_utf8(block).or_else(|it| str::from_utf8(&block[..it.valid_up_to()]));
+        let whole =
+            str::from_utf8(block).or_else(|error| str::from_utf8(&block[..error.valid_up_to()]));
         self.checked = whole.unwrap_or_default();
         str::from_utf8(bytes).ok()
     }
 
-    /// Takes an object whose keys are names that somebody chose, calling `entry` for each.
+    /// Parses an object with user-defined keys, calling `entry` for each.
     #[inline]
     pub(crate) fn named(
         &mut self,
@@ -86,7 +87,7 @@ impl<'a> Cursor<'a> {
         })
     }
 
-    /// A text, a number in its place, or nothing.
+    /// Parses a string, a number as a string, or nothing.
     #[inline]
     pub(crate) fn label(&mut self) -> Parsed<Text<'a>> {
         match self.peek()? {
@@ -103,7 +104,7 @@ impl<'a> Cursor<'a> {
         }
     }
 
-    /// An id in any form.
+    /// Parses an id in any notation.
     #[inline]
     pub(crate) fn foreign_id(&mut self, most_digits: usize) -> Parsed<ForeignId<'a>> {
         let start = self.at;
@@ -117,13 +118,13 @@ impl<'a> Cursor<'a> {
         self.label().map(|Text(text)| ForeignId::Text(text))
     }
 
-    /// An integer; none for `null`.
+    /// Parses an integer; `null` is `None`.
     #[inline]
     pub(crate) fn int_if_any<T: Integer>(&mut self) -> Parsed<Option<T>> {
         if self.null()? { Ok(None) } else { self.int().map(Some) }
     }
 
-    /// Whatever comes next.
+    /// Parses a value of any type.
     #[inline]
     pub(crate) fn plain_value(&mut self) -> Parsed<Plain<'a>> {
         match self.peek()? {

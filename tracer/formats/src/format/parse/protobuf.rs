@@ -1,19 +1,17 @@
-//! Protobuf's wire format, over bytes that are in memory: tags, variable-length integers, nested
-//! messages.
+//! Decodes the protobuf wire format from a byte slice: tags, varints and nested messages.
 //!
-//! An own reader, where prost would do, for two reasons. prost builds the whole request out of its
-//! own types first, every text in an allocation of its own, only for it to be taken apart again; and
-//! its errors do not say where.
+//! It is used instead of prost for two reasons: prost first builds the whole request in its own
+//! types, with one allocation per string, and its errors have no offset.
 
 use super::fault::{Fault, Parsed};
 
-/// How a field's value is laid out.
+/// Protobuf wire types.
 pub(crate) const VARINT: u32 = 0;
 pub(crate) const FIXED64: u32 = 1;
 pub(crate) const BYTES: u32 = 2;
 pub(crate) const FIXED32: u32 = 5;
 
-/// The integer that is all of `bytes`, if they are one.
+/// Decodes `bytes` if they are exactly one varint.
 #[inline(always)]
 pub(crate) fn whole_varint(bytes: &[u8]) -> Option<u64> {
     match *bytes {
@@ -38,22 +36,22 @@ fn seven_bits(byte: u8) -> u64 {
     u64::from(byte & 0x7f)
 }
 
-/// How deep messages may stand in one another; the stack of the reader is bounded by it.
+/// Maximum nesting depth of messages, which bounds the reader's stack.
 const MAX_DEPTH: usize = 128;
 
-/// A field's number and layout.
+/// A field number and wire type.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tag {
     pub(crate) field: u32,
     pub(crate) layout: u32,
 }
 
-/// A place in a message, from which fields are taken.
+/// A cursor over a protobuf message.
 #[derive(Clone, Copy)]
 pub(crate) struct Wire<'a> {
-    /// What is left of the innermost message that is open.
+    /// The unread bytes of the innermost open message.
     rest: &'a [u8],
-    /// Where that message ends in the bytes.
+    /// End offset of that message.
     end: usize,
     depth: usize,
 }
@@ -63,7 +61,7 @@ impl<'a> Wire<'a> {
         Wire { rest: bytes, end: bytes.len(), depth: 0 }
     }
 
-    /// Which byte comes next.
+    /// Returns the offset of the next byte.
     #[inline]
     pub(crate) fn at(&self) -> usize {
         self.end - self.rest.len()
@@ -134,8 +132,8 @@ impl<'a> Wire<'a> {
         }
     }
 
-    /// The bytes of the field that comes next and what comes after them, if the field is `tag` and
-    /// all there is of it is here; `None` also for a tag of more than one byte, and for 16 KB.
+    /// Peeks at the next field's payload and the bytes after it, if the field has `tag` and is
+    /// complete. Also returns `None` for a multi-byte tag, or a payload of 16 KB or more.
     #[inline(always)]
     pub(crate) fn field_ahead(&self, tag: Tag) -> Option<(&'a [u8], &'a [u8])> {
         let mut wire = *self;
@@ -151,13 +149,13 @@ impl<'a> Wire<'a> {
         }
     }
 
-    /// Which byte comes next once that is left which comes before `rest`.
+    /// Returns the offset at which `rest` starts.
     #[inline]
     pub(crate) fn at_rest(&self, rest: &[u8]) -> usize {
         self.end - rest.len()
     }
 
-    /// Takes a tag that comes next, if it is `tag` and takes one byte.
+    /// Consumes the next tag if it equals `tag` and is one byte long.
     #[inline(always)]
     pub(crate) fn takes(&mut self, tag: Tag) -> bool {
         match self.rest.split_first() {
@@ -169,7 +167,7 @@ impl<'a> Wire<'a> {
         }
     }
 
-    /// The bytes of a text or of a nested message.
+    /// Consumes a length-delimited value: a string or a nested message.
     #[inline(always)]
     pub(crate) fn bytes(&mut self) -> Parsed<&'a [u8]> {
         let (bytes, rest) = self.bytes_ahead()?;
@@ -177,8 +175,8 @@ impl<'a> Wire<'a> {
         Ok(bytes)
     }
 
-    /// The same, and what comes after them, without taking them. Who may want to come back needs no
-    /// copy of the place then; copying it right after a step makes the processor wait for the step.
+    /// Peeks at a length-delimited value and the bytes after it. A caller that may backtrack then
+    /// needs no copy of the cursor; copying it right after an update stalls the CPU.
     #[inline(always)]
     pub(crate) fn bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
         match self.few_bytes_ahead() {
@@ -187,7 +185,7 @@ impl<'a> Wire<'a> {
         }
     }
 
-    /// The same for fewer than 128 bytes; `None` for more, and for what is cut off.
+    /// Like `bytes_ahead`, for fewer than 128 bytes. Returns `None` for longer or truncated values.
     #[inline(always)]
     pub(crate) fn few_bytes_ahead(&self) -> Option<(&'a [u8], &'a [u8])> {
         let (length @ 0..0x80, rest) = self.rest.split_first()? else { return None };
@@ -197,11 +195,12 @@ impl<'a> Wire<'a> {
     fn many_bytes_ahead(&self) -> Parsed<(&'a [u8], &'a [u8])> {
         let mut wire = *self;
         let length = wire.varint()?;
-        let parts = usize::try_from(length).ok().and_then(|it| wire.rest.split_at_checked(it));
+        let parts =
+            usize::try_from(length).ok().and_then(|length| wire.rest.split_at_checked(length));
         parts.ok_or_else(|| wire.too_long(self.at(), length))
     }
 
-    /// Goes on at `rest`, which is what [`bytes_ahead`](Self::bytes_ahead) found after the bytes.
+    /// Advances to `rest`, as returned by [`bytes_ahead`](Self::bytes_ahead).
     #[inline]
     pub(crate) fn go_on_at(&mut self, rest: &'a [u8]) {
         self.rest = rest;
@@ -240,7 +239,7 @@ impl<'a> Wire<'a> {
         Ok(u32::from_le_bytes(*bytes))
     }
 
-    /// Takes a nested message, calling `field` for each of its fields; `field` takes the value.
+    /// Decodes a nested message, calling `field` for each field; `field` must consume the value.
     #[inline(always)]
     pub(crate) fn message(
         &mut self,
@@ -250,7 +249,7 @@ impl<'a> Wire<'a> {
         self.message_of(parts, field)
     }
 
-    /// The same for a message, and what comes after it, that was found ahead.
+    /// Like `message`, for a message and remainder that were peeked at.
     #[inline(always)]
     pub(crate) fn message_of(
         &mut self,
@@ -279,9 +278,10 @@ impl<'a> Wire<'a> {
         Fault::syntax(self.at(), format!("recursion limit: nested more than {MAX_DEPTH} deep"))
     }
 
-    /// Passes over `bytes` bytes, or over as many as there are.
+    /// Skips `bytes` bytes, or as many as are available.
     pub(crate) fn pass(&mut self, bytes: u64) -> Parsed<()> {
-        let parts = usize::try_from(bytes).ok().and_then(|it| self.rest.split_at_checked(it));
+        let parts =
+            usize::try_from(bytes).ok().and_then(|length| self.rest.split_at_checked(length));
         match parts {
             Some((_, rest)) => {
                 self.rest = rest;
@@ -294,7 +294,7 @@ impl<'a> Wire<'a> {
         }
     }
 
-    /// Passes over the value of a field that is of no interest.
+    /// Skips the value of a field.
     pub(crate) fn skip(&mut self, tag: Tag) -> Parsed<()> {
         match tag.layout {
             VARINT => self.varint().map(drop),
@@ -315,7 +315,7 @@ mod tests {
 
     use super::*;
 
-    /// The shortest form of a number, as protobuf writes it.
+    /// Encodes a number as a minimal varint.
     fn varint(mut number: u64) -> Vec<u8> {
         let mut bytes = Vec::new();
         while number >= 0x80 {
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn integers_of_any_length_are_read_and_their_beginnings_are_cut() {
+    fn varints_decode_and_their_prefixes_are_truncated() {
         for shift in 0..64 {
             for number in [1_u64 << shift, (1 << shift) - 1, u64::MAX >> shift] {
                 let mut bytes = varint(number);
@@ -362,7 +362,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_is_seen_ahead_as_it_is_read() {
+    fn peeking_at_a_field_matches_reading_it() {
         let tag = Tag { field: 2, layout: BYTES };
         for length in [0, 1, 0x7f, 0x80, 0x3fff, 0x4000] {
             let mut bytes = vec![0x12];

@@ -1,9 +1,9 @@
-//! Reads the traces of Playwright: a line for the beginning of each action and one for its end, in the
-//! milliseconds of a clock of their own. Some line says when that clock was what: the first one, or each that
-//! begins an action.
+//! Reads Playwright traces: one line for the start of each action and one for its end, in
+//! milliseconds of a private clock. Either the first line or each start line relates that clock to
+//! wall-clock time.
 //!
-//! A test leaves several files, which an archive has side by side: what the test did, what the browser did
-//! for it, and what pages loaded ([`requests`]).
+//! A test produces several files in one archive: test steps, browser actions and network requests
+//! ([`requests`]).
 
 pub(super) mod requests;
 
@@ -11,7 +11,7 @@ use std::collections::HashMap;
 
 use super::builder::Builder;
 use super::builder::span_parts::new_span;
-use super::detect::Beginning;
+use super::detect::InputPrefix;
 use super::parse::fault::{Fault, Parsed};
 use super::parse::ids::{fnv1a_128, foreign_span_id};
 use super::parse::loose::Loose;
@@ -19,27 +19,28 @@ use super::reader::{Piece, Reader};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, Value, find};
 
-/// Whether an input begins as such a trace does.
-pub(super) fn is_it(it: &Beginning<'_>) -> bool {
-    let begins_with = |kind: &[u8]| it.value("type").is_some_and(|value| value.starts_with(kind));
-    let is_action = || begins_with(b"\"before\"") && it.has("callId");
-    let is_request = || begins_with(b"\"resource-snapshot\"") && it.has("snapshot");
-    it.lists == 0 && (begins_with(b"\"context-options\"") || is_action() || is_request())
+/// Returns whether the input is a Playwright trace.
+pub(super) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let begins_with =
+        |kind: &[u8]| input.value("type").is_some_and(|value| value.starts_with(kind));
+    let is_action = || begins_with(b"\"before\"") && input.has("callId");
+    let is_request = || begins_with(b"\"resource-snapshot\"") && input.has("snapshot");
+    input.lists == 0 && (begins_with(b"\"context-options\"") || is_action() || is_request())
 }
 
-/// Reads one line after another.
+/// Line-by-line reader for a Playwright trace.
 #[derive(Default)]
 pub(super) struct PlaywrightTrace {
-    /// The trace of all that is in the input, which is of one test.
+    /// The trace id of the whole input, which covers one test.
     trace_id: Option<TraceId>,
-    /// What its clock lacks since 1970, in milliseconds; `None` until a line says so.
+    /// Offset in milliseconds from its clock to time since 1970; `None` until a line supplies it.
     offset_ms: Option<f64>,
-    /// When the context was made, by both clocks if it says so.
+    /// Creation time of the context, on both clocks if available.
     made_ms: Option<f64>,
     resource: u32,
-    /// The steps of the test, by their names and when they began.
+    /// The test's steps, by name and start time.
     steps: HashMap<String, SpanId>,
-    /// What the browser did, and the steps that it may have done that for.
+    /// Browser actions, each with the step that may be its parent.
     done_for: Vec<(usize, String)>,
     requests: Vec<Span>,
     /// The actions that have not ended, by their ids, as indices of the spans.
@@ -67,7 +68,7 @@ impl Reader for PlaywrightTrace {
         Ok(())
     }
 
-    /// What was not over when the recording ended, ends with it.
+    /// Ends unfinished actions at the end of the recording.
     fn finish(&mut self, builder: &mut Builder) {
         let spans = &mut builder.traces.spans;
         for (_, index) in self.open.drain() {
@@ -81,16 +82,18 @@ impl Reader for PlaywrightTrace {
             }
         }
         let first = spans.iter().chain(&self.requests).next();
-        let name = first.map(|it| format!("{} {}", it.name, it.start_ns)).unwrap_or_default();
+        let name = first
+            .map(|request| format!("{} {}", request.name, request.start_ns))
+            .unwrap_or_default();
         let trace_id = self.trace_id.unwrap_or_else(|| TraceId(fnv1a_128(&name)));
         spans
             .iter_mut()
-            .filter(|it| it.trace_id == TraceId(0))
-            .for_each(|it| it.trace_id = trace_id);
+            .filter(|span| span.trace_id == TraceId(0))
+            .for_each(|span| span.trace_id = trace_id);
         requests::place(std::mem::take(&mut self.requests), trace_id, spans);
     }
 
-    /// What belongs together may stand in any file of an archive. A test has few spans.
+    /// Related data may be in any file of the archive, and a test has few spans.
     fn may_pause(&self) -> bool {
         false
     }
@@ -98,7 +101,7 @@ impl Reader for PlaywrightTrace {
 
 impl PlaywrightTrace {
     fn line(&mut self, line: &[u8], builder: &mut Builder) {
-        // Most of a trace are pictures of pages.
+        // Most of a trace consists of page snapshots.
         const ACTIONS: [&[u8]; 5] = [
             b"\"context-options\"",
             b"\"before\"",
@@ -139,15 +142,16 @@ impl PlaywrightTrace {
         let (wall, own) = (number(entries, "wallTime"), number(entries, "monotonicTime"));
         self.offset_ms = wall.zip(own).map(|(wall, own)| wall - own);
         self.made_ms = wall;
-        let text = |key| find(entries, key).and_then(Value::as_str).filter(|it| !it.is_empty());
+        let text = |key| find(entries, key).and_then(Value::as_str).filter(|text| !text.is_empty());
         let name = format!("{} {:?}", text("title").unwrap_or("page"), wall);
         self.trace_id.get_or_insert_with(|| TraceId(fnv1a_128(&name)));
         self.resource = service(text("browserName").unwrap_or(TEST_SERVICE), builder);
     }
 
-    /// Takes notice of when the clock was what, if the beginning of an action says so.
+    /// Updates the clock offset, if an action's start line has a wall-clock time.
     fn look_at_clock(&mut self, entries: &[Attribute]) {
-        /// Files of an archive may be of machines that differ by more.
+        /// Tolerance in milliseconds. The files of an archive may come from machines with more
+        /// clock skew than this.
         const SAME_MS: f64 = 1_000.0;
         let Some(own) = number(entries, "startTime") else { return };
         let said = number(entries, "wallTime").map(|wall| wall - own);
@@ -164,7 +168,7 @@ impl PlaywrightTrace {
     }
 
     fn begin_action(&mut self, entries: &[Attribute], builder: &mut Builder) {
-        let text = |key| find(entries, key).and_then(Value::as_str).filter(|it| !it.is_empty());
+        let text = |key| find(entries, key).and_then(Value::as_str).filter(|text| !text.is_empty());
         let Some(id) = text("callId").or_else(|| text("id")).map(str::to_owned) else { return };
         self.look_at_clock(entries);
         let Some(start_ns) = self.time_ns(entries, "startTime") else { return };
@@ -205,7 +209,7 @@ impl PlaywrightTrace {
         };
         span.end_ns = end_ns.unwrap_or(span.start_ns).max(span.start_ns);
         if let Some(Value::Map(error)) = find(entries, "error") {
-            // Some versions have the error in an error.
+            // Some versions nest the error in another error.
             let inner = match find(error, "error") {
                 Some(Value::Map(inner)) => inner,
                 _ => error,
@@ -216,7 +220,7 @@ impl PlaywrightTrace {
     }
 }
 
-/// Whose spans the steps of a test are.
+/// Service name of the test's steps.
 const TEST_SERVICE: &str = "playwright";
 
 /// The resource of a service.
@@ -225,7 +229,7 @@ fn service(name: &str, builder: &mut Builder) -> u32 {
     builder.resource(vec![Attribute { key: SERVICE_NAME.into(), value }])
 }
 
-/// As exact as a number of milliseconds since 1970 can be.
+/// Converts milliseconds since 1970 to nanoseconds, with the precision that a double allows.
 fn nanoseconds(time_ms: f64) -> u64 {
     ((time_ms.max(0.0) * 1_000.0).round() as u64).saturating_mul(1_000)
 }

@@ -1,6 +1,6 @@
-//! What pages loaded during a test, as Playwright keeps it beside the actions: an entry of a HAR file in each
-//! line. It does not say which action loaded something; that is the innermost one that ran when it began, as
-//! in Playwright's own viewer.
+//! Reads the network log of a Playwright trace, one HAR entry per line. Entries do not name their
+//! action, so each is assigned to the innermost action running at its start, as in Playwright's
+//! viewer.
 
 use std::cmp::Reverse;
 
@@ -12,13 +12,13 @@ use crate::format::parse::ids::foreign_span_id;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, TraceId, Value, find};
 
-/// An address without what was asked, which is no name and may hold secrets.
+/// Strips the query string from a URL, since it is not part of the name and may hold secrets.
 pub(in crate::format) fn without_query(address: &str) -> &str {
     address.split(['?', '#', ';']).next().unwrap_or(address)
 }
 
-/// The span of a request, whose trace and caller are not known yet. `offset_ms` is what the clock of the
-/// trace lacks since 1970, if that is known.
+/// Builds a request's span, still without trace and parent. `offset_ms` converts the trace's clock
+/// to time since 1970, if known.
 pub(in crate::format) fn request(
     entry: &[Attribute],
     offset_ms: Option<f64>,
@@ -30,7 +30,10 @@ pub(in crate::format) fn request(
     };
     let (request, response) = (inner("request"), inner("response"));
     let text = |entries: &[Attribute], key| {
-        find(entries, key).and_then(Value::as_str).filter(|it| !it.is_empty()).map(str::to_owned)
+        find(entries, key)
+            .and_then(Value::as_str)
+            .filter(|text| !text.is_empty())
+            .map(str::to_owned)
     };
     let (method, url) = (text(request, "method")?, text(request, "url")?);
     let exact_ms = number(entry, "_monotonicTime").zip(offset_ms).map(|(own, offset)| own + offset);
@@ -39,7 +42,7 @@ pub(in crate::format) fn request(
         Some(time_ms) => super::nanoseconds(time_ms),
         None => find(entry, "startedDateTime").and_then(moment)?.0,
     };
-    // What was not over says -1.
+    // An unfinished request has -1.
     let lasted_ms = number(entry, "time").unwrap_or(0.0).max(0.0);
     span.end_ns = span.start_ns.saturating_add(super::nanoseconds(lasted_ms));
     span.kind = SpanKind::Client;
@@ -49,7 +52,7 @@ pub(in crate::format) fn request(
     let place = &place[place[..host_end].rfind('@').map_or(0, |at| at + 1)..];
     span.name = interner.text(&format!("{method} {place}"));
     let code = number(response, "status").unwrap_or(0.0) as i64;
-    // As Playwright and Chrome call it.
+    // The keys used by Playwright and Chrome.
     let said = |of| ["_failureText", "_error"].iter().find_map(|key| text(of, *key));
     span.status = match said(entry).or_else(|| said(response)) {
         Some(why) => Status::Error(interner.text(&why)),
@@ -74,12 +77,12 @@ pub(in crate::format) fn request(
     Some(span)
 }
 
-/// Hangs requests below the actions that they began in, and adds them.
+/// Adds the requests as children of the actions in which they started.
 pub(super) fn place(mut requests: Vec<Span>, trace_id: TraceId, spans: &mut Vec<Span>) {
     let mut actions: Vec<(u64, Reverse<u64>, SpanId)> =
-        spans.iter().map(|it| (it.start_ns, Reverse(it.end_ns), it.span_id)).collect();
+        spans.iter().map(|span| (span.start_ns, Reverse(span.end_ns), span.span_id)).collect();
     actions.order();
-    requests.order_by_key(|it| it.start_ns);
+    requests.order_by_key(|request| request.start_ns);
     let (mut begun, mut running) = (actions.into_iter().peekable(), Vec::new());
     for mut request in requests {
         while let Some(action) = begun.next_if(|(start_ns, ..)| *start_ns <= request.start_ns) {

@@ -5,7 +5,7 @@ use std::{mem, vec};
 
 use super::{ReadOptions, SpanStream};
 use crate::format::builder::Builder;
-use crate::format::detect::{self, Beginning, Kind};
+use crate::format::detect::{self, InputPrefix, Kind};
 use crate::format::input::archive::{self, Member, ZIP};
 use crate::format::together::complete;
 use crate::format::{Format, FormatError, Notice, playwright};
@@ -179,7 +179,7 @@ impl Members {
 fn join_playwright_files(members: Vec<Member>) -> Vec<Member> {
     let is_resource = |member: &Member| member.name.starts_with("resources/");
     let (parts, mut others): (Vec<_>, Vec<_>) = members.into_iter().partition(|member| {
-        !is_resource(member) && playwright::is_it(&Beginning::new(&member.content))
+        !is_resource(member) && playwright::recognizes(&InputPrefix::new(&member.content))
     });
     let joined = parts.into_iter().reduce(|mut joined, mut part| {
         joined.content.push(b'\n');

@@ -1,16 +1,16 @@
-//! Reads a stream to its end as one batch, as long as there is memory for that.
+//! Reads a whole stream into one batch, as long as memory allows.
 
 use std::io::{self, BufRead};
 
 use super::SpanStream;
 use crate::format::builder::notices::Notice;
 use crate::format::builder::report::{self, ReadReport};
-use crate::format::input::free_memory::lacks_room;
+use crate::format::input::free_memory::low_memory_mb;
 use crate::format::input::window::CHUNK_BYTES;
 use crate::format::{Format, FormatError};
 
-/// After so many spans it is looked whether there is room for more.
-const SPANS_BETWEEN_LOOKS: usize = 1 << 15;
+/// Number of spans between checks for available memory.
+const SPANS_PER_MEMORY_CHECK: usize = 1 << 15;
 
 impl<R: BufRead> SpanStream<R> {
     /// Reads everything into one set.
@@ -26,26 +26,26 @@ impl<R: BufRead> SpanStream<R> {
         if self.packing.is_some() {
             self.most_bytes = self.options.most_unpacked_bytes;
         }
-        // Jaeger's list is known to be one behind its first trace.
+        // A Jaeger list is only recognized as one after its first trace.
         let may_be_list = self.sections.is_some() && self.format == Format::JaegerJson;
         if may_be_list && self.fill_batch(1, usize::MAX)? {
             return Ok(());
         }
         while let Some(batches) = self.read_sections(usize::MAX) {
-            batches.into_iter().for_each(|it| self.builder.append(it));
-            self.need_room()?;
+            batches.into_iter().for_each(|batch| self.builder.append(batch));
+            self.check_memory()?;
         }
         self.fill_batch(usize::MAX, usize::MAX).map(drop)
     }
 
-    /// Refuses to read on as a whole when memory is about to run out; that is looked at now and then.
-    pub(super) fn need_room(&mut self) -> Result<(), FormatError> {
+    /// Checks periodically for available memory, and fails if it is about to run out.
+    pub(super) fn check_memory(&mut self) -> Result<(), FormatError> {
         let spans = self.builder.traces.spans.len();
-        if spans < self.had_room + SPANS_BETWEEN_LOOKS {
+        if spans < self.spans_at_last_check + SPANS_PER_MEMORY_CHECK {
             return Ok(());
         }
-        self.had_room = spans;
-        let Some(free_mb) = lacks_room(spans + SPANS_BETWEEN_LOOKS) else { return Ok(()) };
+        self.spans_at_last_check = spans;
+        let Some(free_mb) = low_memory_mb(spans + SPANS_PER_MEMORY_CHECK) else { return Ok(()) };
         let reason = format!(
             "{spans} of its spans are in memory, and the {free_mb} MB that are free do not suffice for more; \
              free some, or read it as a stream, as `raftlens slow` does"
@@ -53,16 +53,16 @@ impl<R: BufRead> SpanStream<R> {
         Err(FormatError::Io(io::Error::new(io::ErrorKind::OutOfMemory, reason)))
     }
 
-    /// Makes room for as many spans as there will be if they go on as they began, where it is known
-    /// how much is to come: a list that grows on its own is moved as a whole each time.
-    pub(super) fn make_room(&mut self) {
+    /// Reserves capacity for the extrapolated number of spans, if the remaining input size is
+    /// known. This avoids copying the list each time that it grows.
+    pub(super) fn reserve_expected(&mut self) {
         let to_come = self.window.bytes_to_come();
         let spans = &mut self.builder.traces.spans;
         let a_byte = spans.len() as f64 / self.window.taken().max(1) as f64;
         let expected = |bytes: usize| (bytes as f64 * a_byte * 1.1) as usize;
         let free = spans.capacity() - spans.len();
         if free < expected(to_come.min(2 * CHUNK_BYTES)) {
-            // Where there is no memory for what was only expected, there may be for what comes.
+            // Ignore a failure: the actual spans may fit even if the estimate does not.
             let _ = spans.try_reserve_exact(expected(to_come));
         }
     }

@@ -1,4 +1,4 @@
-//! Zipkin JSON, which is read and not written.
+//! Zipkin JSON (read-only).
 
 mod raw_span;
 pub(super) mod read;

@@ -1,15 +1,15 @@
-//! A span as Zipkin's JSON has it, of either version, and as Thrift's of version 1 is printed as JSON:
-//! keys in any order, unknown ones ignored, `null` the same as missing.
+//! Parses a Zipkin span from JSON of either version, or from version 1 Thrift printed as JSON. Keys
+//! may come in any order, unknown keys are ignored, and `null` means absent.
 
 use crate::format::parse::fault::Parsed;
 use crate::format::parse::ids::ForeignId;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
 
-/// Most spans have no more tags.
+/// Initial capacity, which suffices for the tags of most spans.
 const USUAL_TAGS: usize = 16;
 
-/// A span as the file has it.
+/// A parsed span, before conversion to the model.
 #[derive(Clone, Default)]
 pub(super) struct RawSpan<'a> {
     pub(super) trace_id: ForeignId<'a>,
@@ -17,17 +17,17 @@ pub(super) struct RawSpan<'a> {
     pub(super) parent_id: ForeignId<'a>,
     pub(super) kind: Text<'a>,
     pub(super) name: Text<'a>,
-    /// Microseconds, as all times here.
+    /// In microseconds, like all Zipkin times.
     pub(super) timestamp: Option<u64>,
     pub(super) duration: Option<u64>,
     pub(super) local_endpoint: Option<Endpoint<'a>>,
     pub(super) remote_endpoint: Option<Endpoint<'a>>,
     pub(super) annotations: Vec<Annotation<'a>>,
-    /// In the order of the file. Values should be texts; others are taken as their JSON.
+    /// Tags in file order. Values should be strings; others are kept as their JSON.
     pub(super) tags: Vec<(Text<'a>, Plain<'a>)>,
     pub(super) shared: Option<bool>,
     pub(super) debug: Option<bool>,
-    /// Of version 1.
+    /// Version 1 only.
     pub(super) binary_annotations: Option<Vec<BinaryAnnotation<'a>>>,
 }
 
@@ -43,22 +43,22 @@ pub(super) struct Endpoint<'a> {
 pub(super) struct Annotation<'a> {
     pub(super) timestamp: Option<u64>,
     pub(super) value: Text<'a>,
-    /// Of version 1; Thrift calls it `host`.
+    /// Version 1 only; Thrift calls it `host`.
     pub(super) endpoint: Option<Endpoint<'a>>,
 }
 
-/// A tag of version 1, or the address of the other side of a call.
+/// A version 1 tag, or the address of the remote side of a call.
 #[derive(Clone, Default)]
 pub(super) struct BinaryAnnotation<'a> {
     pub(super) key: Text<'a>,
     pub(super) value: Plain<'a>,
-    /// Only Thrift says it, and has the value in base64 then.
+    /// Whether it is from Thrift, which alone states a type and encodes the value in base64.
     pub(super) is_of_thrift: bool,
     pub(super) endpoint: Option<Endpoint<'a>>,
 }
 
 impl<'a> RawSpan<'a> {
-    /// Reads the span that comes next.
+    /// Parses the next span.
     pub(super) fn read(cursor: &mut Cursor<'a>) -> Parsed<Self> {
         let mut span = RawSpan::default();
         cursor.object("a Zipkin span", |cursor, key| {
@@ -94,7 +94,7 @@ impl<'a> RawSpan<'a> {
     }
 }
 
-/// Reads a list, of which `null` is no part.
+/// Parses an array, skipping `null` elements.
 fn list<'a, T>(
     cursor: &mut Cursor<'a>,
     mut read: impl FnMut(&mut Cursor<'a>) -> Parsed<T>,
@@ -123,7 +123,7 @@ fn endpoint<'a>(cursor: &mut Cursor<'a>) -> Parsed<Option<Endpoint<'a>>> {
                 // Thrift has no unsigned numbers.
                 let port: Option<i64> = cursor.int_if_any()?;
                 let unsigned = |port| if port < 0 { port + (1 << 16) } else { port };
-                endpoint.port = port.and_then(|it| u32::try_from(unsigned(it)).ok());
+                endpoint.port = port.and_then(|port| u32::try_from(unsigned(port)).ok());
             }
             _ => cursor.skip()?,
         }

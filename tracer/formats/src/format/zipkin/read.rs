@@ -1,9 +1,9 @@
-//! Reads Zipkin's JSON: a list of spans, lists in a list, several lists one after another, or one span a
-//! line. What is of version 1 is turned into version 2 by [`super::version_1`].
+//! Reads Zipkin JSON: an array of spans, nested or concatenated arrays, or one span per line.
+//! [`super::version_1`] converts version 1 spans to version 2.
 //!
-//! Two halves of a call may share one id, and a half may say no start: both is settled when all of their
-//! trace are there ([`together`](crate::format::together)). A list does not say when a trace is
-//! complete, so of a long one those are handed out of which nothing came for a while.
+//! The client and server side of a call may share a span id, and either may lack a start time. Both
+//! cases are resolved once the trace is complete ([`together`](crate::format::together)). An array
+//! does not mark the end of a trace, so from a long array, traces without recent spans are emitted.
 
 use std::collections::HashSet;
 
@@ -22,23 +22,23 @@ use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::threads::Threads;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value};
 
-/// More lists in one another than any program writes.
+/// Maximum array nesting, well above what any producer writes.
 const MAX_LEVELS: usize = 16;
-/// After so many bytes of one list, spans are handed out before it ends.
+/// Bytes of one array after which spans are emitted before it ends.
 const LIST_BYTES: usize = 2 << 20;
-/// Of which traces are complete: those without a span in the last part of so many.
+/// A trace counts as complete if it has no span in the last 1/N of the spans.
 const LAST_PART: usize = 4;
 
-/// Reads one span after another.
+/// Incremental reader for Zipkin JSON.
 #[derive(Default)]
 pub(crate) struct ZipkinJson {
-    /// The lists that are open, each with whether nothing in it was read yet.
+    /// Stack of open arrays, each with whether it is still empty.
     open: Vec<bool>,
     /// Whether more spans of the same list may come.
     is_in_trace: bool,
-    /// How many bytes were read since spans were handed out.
+    /// Bytes read since the last batch.
     bytes: usize,
-    /// How many spans were read since then, and how many were not complete.
+    /// Spans read since the last batch, and spans that were held back from it.
     spans: usize,
     left: usize,
     without_time: usize,
@@ -65,7 +65,7 @@ impl Reader for ZipkinJson {
 
     fn parse_ahead(&mut self, piece: Piece<'_>, threads: &Threads) {
         self.ahead.parse(piece, threads, |cursor, values, ()| {
-            let raw = RawSpan::read(cursor).ok().filter(|it| !version_1::is_it(it))?;
+            let raw = RawSpan::read(cursor).ok().filter(|span| !version_1::is_version_1(span))?;
             Some(into_span(raw, values.interner))
         });
     }
@@ -79,9 +79,9 @@ impl Reader for ZipkinJson {
         builder.notice([Warning::WithoutTime(without_time)]);
     }
 
-    /// The other half of a call may stand anywhere in its list.
+    /// The other side of a call may be anywhere in its array.
     fn may_pause(&self) -> bool {
-        // What is not complete is looked at again only when as much has come.
+        // Rescan incomplete spans only after as many new ones have arrived, to amortize the cost.
         !self.is_in_trace || self.bytes >= LIST_BYTES && self.spans >= self.left
     }
 
@@ -93,20 +93,20 @@ impl Reader for ZipkinJson {
         }
         let spans = &builder.traces.spans;
         let last = spans.iter().skip(spans.len() - spans.len() / LAST_PART);
-        let going_on: HashSet<TraceId, RandomState> = last.map(|it| it.trace_id).collect();
-        if spans.iter().all(|it| going_on.contains(&it.trace_id)) {
-            // What is longer than that is handed out in parts.
+        let going_on: HashSet<TraceId, RandomState> = last.map(|span| span.trace_id).collect();
+        if spans.iter().all(|span| going_on.contains(&span.trace_id)) {
+            // A longer trace is emitted in parts.
             return builder.take_batch();
         }
-        let batch = builder.take_batch_without(|it| going_on.contains(&it.trace_id));
+        let batch = builder.take_batch_without(|span| going_on.contains(&span.trace_id));
         self.left = builder.traces.spans.len();
         batch
     }
 }
 
 impl ZipkinJson {
-    /// Reads one more thing. Nothing changes when that fails, so it can be tried again with more
-    /// bytes.
+    /// Parses the next item. On failure the state is unchanged, so the call can be retried with
+    /// more bytes.
     fn step(
         &mut self,
         cursor: &mut Cursor<'_>,
@@ -119,7 +119,7 @@ impl ZipkinJson {
                 true => cursor.peek()?,
                 false => {
                     self.open.pop();
-                    // What Zipkin's API returns is a list of traces.
+                    // Zipkin's API returns an array of traces.
                     self.is_in_trace &= self.open.len() != 1;
                     return Ok(());
                 }
@@ -135,19 +135,19 @@ impl ZipkinJson {
             }
             b'[' => {
                 cursor.at += 1;
-                self.went_on();
+                self.mark_non_empty();
                 self.open.push(true);
                 return Ok(());
             }
             b'n' if !self.open.is_empty() => drop(cursor.null()?),
             _ => return Err(cursor.wrong_type("a Zipkin span, or a list of them")),
         }
-        self.went_on();
+        self.mark_non_empty();
         Ok(())
     }
 
-    /// The innermost list has had something.
-    fn went_on(&mut self) {
+    /// Marks the innermost array as non-empty.
+    fn mark_non_empty(&mut self) {
         if let Some(is_first) = self.open.last_mut() {
             *is_first = false;
         }
@@ -159,7 +159,7 @@ impl ZipkinJson {
             let span = into_span(raw, &mut builder.interner);
             self.take(span, builder);
         };
-        match version_1::is_it(&raw) {
+        match version_1::is_version_1(&raw) {
             true => version_1::sides(raw).into_iter().for_each(take),
             false => take(raw),
         }

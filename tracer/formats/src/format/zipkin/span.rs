@@ -1,5 +1,5 @@
-//! One span of Zipkin's version 2 becomes one of the model: everything of it is kept, and what OpenTelemetry
-//! has a field or a name for goes there. Times are microseconds.
+//! Converts a Zipkin version 2 span to the span model without loss, using OpenTelemetry's fields
+//! and attribute names where they exist. Times are in microseconds.
 
 use std::net::Ipv4Addr;
 
@@ -28,12 +28,12 @@ pub(super) struct OfService {
     pub(super) lacks_time: bool,
 }
 
-/// `None` for a span without an id, to which nothing can refer.
+/// Converts a parsed span to the model. Returns `None` if it has no id.
 pub(super) fn into_span(raw: RawSpan<'_>, interner: &mut Interner) -> Option<OfService> {
     if raw.trace_id.is_empty() || raw.id.is_empty() {
         return None;
     }
-    let lacks_time = raw.timestamp.is_none_or(|it| it == 0) || raw.duration.is_none();
+    let lacks_time = raw.timestamp.is_none_or(|timestamp| timestamp == 0) || raw.duration.is_none();
     let mut span = new_span();
     span.trace_id = raw.trace_id.trace_id();
     span.span_id = raw.id.span_id();
@@ -65,7 +65,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, interner: &mut Interner) -> Option<OfS
     Some(OfService { span, service: name(&local.service_name.0, interner), lacks_time })
 }
 
-/// What the span does not say of its time is taken from what happened in it.
+/// Sets the span's times, deriving missing ones from its events.
 fn set_times(span: &mut Span, start_us: Option<u64>, duration_us: Option<u64>) {
     let noted = || span.events.iter().map(|event| event.time_ns).filter(|time_ns| *time_ns != 0);
     let start_ns = start_us.map(|us| us.saturating_mul(1000)).or_else(|| noted().min());
@@ -87,7 +87,8 @@ fn kind(text: &str) -> SpanKind {
     }
 }
 
-/// Tags become attributes; those of OpenTelemetry's exporter go where they came from.
+/// Converts tags to attributes, and restores the span fields that OpenTelemetry's exporter wrote as
+/// tags.
 fn take_tags(span: &mut Span, tags: Vec<(Text<'_>, Plain<'_>)>, interner: &mut Interner) {
     let mut error = None;
     let mut code = None;
@@ -110,7 +111,7 @@ fn take_tags(span: &mut Span, tags: Vec<(Text<'_>, Plain<'_>)>, interner: &mut I
             }
         }
     }
-    // A bare `true` says nothing but that it failed.
+    // A bare `true` is only a flag, not a message.
     let message = error.clone().filter(|text| &**text != "true").unwrap_or_default();
     span.status = match code.as_deref() {
         Some("OK") => Status::Ok,
@@ -119,7 +120,7 @@ fn take_tags(span: &mut Span, tags: Vec<(Text<'_>, Plain<'_>)>, interner: &mut I
     };
 }
 
-/// A text of which there are few.
+/// Interns a low-cardinality string.
 fn name(text: &str, interner: &mut Interner) -> ArcStr {
     // A `str` is UTF-8.
     interner.name(text.as_bytes()).unwrap_or_default()
@@ -139,7 +140,7 @@ fn add_address(
     [address_key, port_key]: [&str; 2],
     interner: &mut Interner,
 ) {
-    // OpenTelemetry has one address; a host that states both is reached under the older one.
+    // OpenTelemetry has one address field; IPv4 wins if both are present.
     for address in [&endpoint.ipv4.0, &endpoint.ipv6.0] {
         if !address.is_empty() && span.attribute(address_key).is_none() {
             // Thrift has the four bytes as a number.
@@ -154,7 +155,7 @@ fn add_address(
     }
 }
 
-/// Adds an attribute unless a tag of that name stands there already.
+/// Adds an attribute unless a tag with that key exists.
 fn add(span: &mut Span, key: &str, value: Value, interner: &mut Interner) {
     if span.attribute(key).is_none() {
         span.attributes.push(Attribute { key: name(key, interner), value });

@@ -1,10 +1,10 @@
-//! Details that stand in braces inside of one another, such as
+//! Parses nested execution details, such as
 //! `{total:2.9s, store: 10.0.0.1:20160, scan_detail: {get_snapshot_time: 2.8s}}`.
 
-/// Deeper ones are passed over.
+/// Maximum nesting depth; deeper details are skipped.
 const DEPTH_MAX: usize = 8;
 
-/// Gives each value with its name, and with the name of what it stands in.
+/// Calls `take` with each value, its name, and the name of its enclosing group.
 pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(&'a str, &'a str, &'a str)) {
     let mut around = [""; DEPTH_MAX];
     let (mut depth, mut name, mut from) = (0_usize, "", 0);
@@ -38,7 +38,8 @@ pub(super) fn each<'a>(text: &'a str, mut take: impl FnMut(&'a str, &'a str, &'a
     }
 }
 
-/// How many bytes the braces or brackets take that `text` begins with; all of it if nothing closes them.
+/// Returns the length of the braced or bracketed group at the start of `text`, or the whole length
+/// if it is unclosed.
 pub(super) fn enclosed_bytes(text: &str) -> usize {
     let mut depth = 0_usize;
     for (at, sign) in text.bytes().enumerate() {
@@ -59,7 +60,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn values_know_what_they_stand_in() {
+    fn values_have_their_enclosing_group() {
         let text = "{total:2.9s, store: 10.0.0.1:20160, scan_detail: {get_snapshot_time: 2.8s, \
                     rocksdb: {block: {}}}, apply: {total:61µs}} rest";
         let mut found = Vec::new();
@@ -81,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn depth_has_no_end() {
+    fn arbitrarily_deep_nesting_is_tolerated() {
         each(&"a: {".repeat(99), |_, _, _| {});
         each(&"}".repeat(99), |_, _, _| {});
     }

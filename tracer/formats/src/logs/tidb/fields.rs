@@ -1,14 +1,14 @@
-//! The fields of TiDB's slow log that say where time went, as a table. The columns of
+//! The table of latency-related fields in TiDB's slow log. The columns of
 //! `information_schema.slow_query` have the same names.
 
 use std::sync::OnceLock;
 
-/// Names are looked for among those that [`place`] takes for alike, in so many places.
+/// Number of buckets in the field name table, which [`place`] indexes.
 const PLACES: usize = 1_024;
 
 macro_rules! fields {
     ($($field:ident = $($name:literal)|+;)*) => {
-        /// A field.
+        /// A slow log field.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[repr(u8)]
         pub(in crate::logs) enum Field {
@@ -16,18 +16,18 @@ macro_rules! fields {
         }
 
         impl Field {
-            /// All of them.
+            /// All fields.
             const ALL: &[Field] = &[$(Field::$field,)*];
-            /// Their names, in small letters.
+            /// The lowercase field names.
             const NAMES: &[(&str, Field)] = &[$($(($name, Field::$field),)+)*];
-            /// How many there are.
+            /// Number of fields.
             pub(super) const COUNT: usize = Field::ALL.len();
         }
     };
 }
 
 fields! {
-    // When, who and what.
+    // Time, client and statement.
     Time = "time" | "timestamp";
     StartTs = "txn_start_ts" | "txnstartts";
     Instance = "instance";
@@ -37,7 +37,7 @@ fields! {
     Succeeded = "succ" | "success";
     Query = "query" | "sql";
     Took = "query_time" | "cost_time" | "resp_time";
-    // TiDB alone.
+    // Time spent in TiDB itself.
     Parse = "parse_time";
     Compile = "compile_time";
     Rewrite = "rewrite_time";
@@ -56,7 +56,7 @@ fields! {
     CommitTimestamp = "get_commit_ts_time";
     LatestTimestamp = "get_latest_ts_time";
     PdTotal = "pd_total";
-    // The coprocessor. The sums are those of all its tasks, which run side by side.
+    // The coprocessor. Sums are over all of its tasks, which run concurrently.
     CopTime = "cop_time";
     Process = "process_time" | "kv_process_ms";
     Wait = "wait_time" | "kv_wait_ms";
@@ -73,10 +73,10 @@ fields! {
     BlocksRead = "rocksdb_block_read_count" | "rocksdb_read_count";
     BlockReadTime = "rocksdb_block_read_time";
     KvTotal = "kv_total";
-    // Of a single request to a store.
+    // Fields of a single store request.
     Store = "store_addr";
     Region = "region_id";
-    // Writing.
+    // Writes.
     Locks = "lockkeys_time";
     Prewrite = "prewrite_time";
     PrewriteRpc = "slowest_prewrite_rpc_detail";
@@ -88,7 +88,7 @@ fields! {
     WriteKeys = "write_keys";
     WriteSize = "write_size";
     TransactionRetries = "txn_retry";
-    // Asking again.
+    // Retries and backoff.
     Backoff = "backoff_time" | "backoff_ms";
     BackoffTotal = "backoff_total";
     CommitBackoff = "commit_backoff_time";
@@ -96,7 +96,7 @@ fields! {
     PrewriteBackoffTypes = "prewrite_backoff_types";
     CommitBackoffTypes = "commit_backoff_types";
     BackoffDetail = "backoff_detail";
-    // What is long.
+    // Long text fields.
     Plan = "plan";
     BinaryPlan = "binary_plan";
     PreviousStatement = "prev_stmt";
@@ -108,8 +108,8 @@ fields! {
 }
 
 impl Field {
-    /// The field of this name, in letters of any size.
-    pub(in crate::logs) fn of(name: &str) -> Option<Field> {
+    /// Looks up a field by name, ignoring case.
+    pub(in crate::logs) fn from_name(name: &str) -> Option<Field> {
         static FIELDS: OnceLock<Vec<Vec<(&'static str, Field)>>> = OnceLock::new();
         let fields = FIELDS.get_or_init(|| {
             let mut fields = vec![Vec::new(); PLACES];
@@ -122,7 +122,7 @@ impl Field {
         alike.iter().find(|(known, _)| name.eq_ignore_ascii_case(known)).map(|(_, field)| *field)
     }
 
-    /// Whether its value is the rest of the line, whatever stands there.
+    /// Returns whether the value extends to the end of the line.
     pub(super) fn is_text(self) -> bool {
         matches!(
             self,
@@ -139,10 +139,10 @@ impl Field {
     }
 }
 
-/// Where a name stands, by its length and three of its letters: a slow log has dozens of names for each
-/// statement, and a hash of all letters takes longer than to compare the one or two that are alike.
+/// Hashes a name by its length and three of its characters. Each statement has dozens of names, and
+/// a full hash costs more than comparing the one or two that collide.
 fn place(name: &[u8]) -> usize {
-    let letter = |at: usize| name.get(at).map_or(0, |it| usize::from(it.to_ascii_lowercase()));
+    let letter = |at: usize| name.get(at).map_or(0, |byte| usize::from(byte.to_ascii_lowercase()));
     let length = name.len();
     let letters = letter(0) * 7 + letter(length / 2) * 31 + letter(length.saturating_sub(2)) * 101;
     (letters + length) % PLACES
@@ -155,10 +155,13 @@ mod tests {
     #[test]
     fn a_field_is_found_by_each_of_its_names() {
         for (name, field) in Field::NAMES {
-            assert_eq!(Field::of(name), Some(*field));
-            assert_eq!(Field::of(&name.to_ascii_uppercase()), Some(*field));
+            assert_eq!(Field::from_name(name), Some(*field));
+            assert_eq!(Field::from_name(&name.to_ascii_uppercase()), Some(*field));
         }
-        assert_eq!((Field::of("Query"), Field::of("Quer")), (Some(Field::Query), None));
-        assert_eq!(Field::of(&"x".repeat(99)), None);
+        assert_eq!(
+            (Field::from_name("Query"), Field::from_name("Quer")),
+            (Some(Field::Query), None)
+        );
+        assert_eq!(Field::from_name(&"x".repeat(99)), None);
     }
 }

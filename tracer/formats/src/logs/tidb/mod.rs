@@ -1,10 +1,10 @@
-//! Statements that TiDB calls slow, as traces: from its slow log, versions 3 to 8, and from the tables that
-//! it makes of that (`rows.rs`).
+//! Converts TiDB's slow statements to traces, from the slow log of versions 3 to 8 or from the
+//! system tables derived from it (`rows.rs`).
 //!
-//! In the log, a statement begins with `# Time: ` and has a line or more of fields (`record.rs`, by the table in
-//! `fields.rs`), some with details in braces (`details.rs`); its text follows. What the fields say of its
-//! time becomes parts (`statement.rs`), and those become spans (`spans.rs`). Where the fields leave it open, the
-//! plan that the log carries is asked (`plan/`), which is also read by itself.
+//! A log record starts with `# Time: `, followed by lines of fields (`record.rs`, `fields.rs`),
+//! some with nested details (`details.rs`), and then the SQL text. The fields yield a latency
+//! breakdown (`statement.rs`), which becomes spans (`spans.rs`). If they leave the time
+//! unattributed, the logged execution plan is used (`plan/`). A plan can also be read on its own.
 
 mod details;
 pub(super) mod fields;
@@ -29,18 +29,18 @@ use record::{Record, goes_on, next_statement, take_fields};
 pub(crate) use rows::{RowsReader, are_rows};
 use spans::{Known, Slowest, Stores};
 
-/// What TiDB is called in a trace.
+/// Service name of TiDB.
 const SERVICE: &str = "TiDB";
-/// A statement with a longer text is taken as it is, and the rest passed over.
+/// Maximum statement length in bytes; the rest is skipped.
 const STATEMENT_BYTES_MAX: usize = 4 << 20;
-/// More servers than this in one input are taken for one.
+/// Maximum number of servers per input; further ones are merged.
 const SERVERS_MAX: usize = 1_000;
-/// Milliseconds since 1970 are in the upper bits of a timestamp of the oracle.
+/// The upper bits of a TSO timestamp are milliseconds since 1970.
 const TIMESTAMP_SHIFT: u32 = 18;
 
 /// Whether `prefix` has statements of TiDB's slow log.
 pub(crate) fn is_slow_log(prefix: &[u8]) -> bool {
-    /// What MySQL's slow log does not have.
+    /// Fields that MySQL's slow log does not have.
     const OWN: [&str; 5] =
         ["# Txn_start_ts: ", "# Parse_time: ", "# Digest: ", "# Num_cop_tasks: ", "# Cop_"];
     next_statement(prefix).is_some()
@@ -51,12 +51,12 @@ pub(crate) fn is_slow_log(prefix: &[u8]) -> bool {
 struct Server {
     instance: String,
     identity: Identity,
-    /// When its first statement ended and in which line it stands, and when its last one did.
+    /// End time and line number of its first statement, and end time of its last.
     first: (u64, u64),
     last_ns: u64,
 }
 
-/// Makes traces of statements, whatever they were read from.
+/// Converts statements from any source to traces.
 #[derive(Default)]
 pub(crate) struct Statements {
     servers: Vec<Server>,
@@ -84,21 +84,26 @@ impl Statements {
 
     fn try_add(&mut self, record: &Record<'_>, sql: &str, traces: &mut TraceSet) -> Option<()> {
         let took_ns = record.ns(Field::Took);
-        let logged = parse_moment(record.text(Field::Time).as_bytes(), 1970).map(|it| it.ns);
+        let logged =
+            parse_moment(record.text(Field::Time).as_bytes(), 1970).map(|moment| moment.ns);
         let logged = record.ended_ns.or(logged);
-        // Who copied a part of the log may have left its first line behind.
+        // An excerpt of the log may lack the record's first line.
         let began = || (record.number(Field::StartTs) >> TIMESTAMP_SHIFT).checked_mul(1_000_000);
-        let end_ns = logged.or_else(|| began().filter(|it| *it > 0)?.checked_add(took_ns))?;
+        let end_ns =
+            logged.or_else(|| began().filter(|time_ns| *time_ns > 0)?.checked_add(took_ns))?;
         if took_ns == 0 || took_ns > end_ns {
             return None;
         }
         let instance = record.text(Field::Instance);
-        let known = self.servers.iter().position(|it| it.instance == instance);
+        let known = self.servers.iter().position(|server| server.instance == instance);
         let at = known.unwrap_or_else(|| {
             if self.servers.len() < SERVERS_MAX {
                 self.servers.push(Server {
                     instance: instance.to_owned(),
-                    identity: Identity::new(SERVICE, Some(instance).filter(|it| !it.is_empty())),
+                    identity: Identity::new(
+                        SERVICE,
+                        Some(instance).filter(|name| !name.is_empty()),
+                    ),
                     first: (end_ns, record.first_line),
                     last_ns: end_ns,
                 });
@@ -116,7 +121,8 @@ impl Statements {
         Some(())
     }
 
-    /// Adds a statement that the server's log tells in fields of the same names, at a moment and in a line.
+    /// Adds a statement from the server log, which uses the same field names, with its timestamp
+    /// and line number.
     pub(super) fn add_fields(
         &mut self,
         fields: &[Pair<'_>],
@@ -127,7 +133,7 @@ impl Statements {
         let took = store_request::took(fields);
         let mut record = Record::new(line);
         for (name, value) in fields {
-            if let Some(field) = Field::of(name) {
+            if let Some(field) = Field::from_name(name) {
                 record.set(field, value, 0);
             }
         }
@@ -138,7 +144,7 @@ impl Statements {
         self.add(&record, record.text(Field::Query), traces);
     }
 
-    /// Says from when to when each server's log goes.
+    /// Emits the time range of each server's log.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         for server in &mut self.servers {
             let (start_ns, line) = server.first;
@@ -158,36 +164,36 @@ impl Statements {
         self.servers.clear();
     }
 
-    /// What was read is handed out: the resources go with it.
+    /// Resets the resource indices after a batch was emitted.
     pub(super) fn batch_is_taken(&mut self) {
-        self.servers.iter_mut().for_each(|it| it.identity.forget_resource());
+        self.servers.iter_mut().for_each(|server| server.identity.forget_resource());
         self.stores.forget();
     }
 }
 
-/// Reads statements piece by piece.
+/// An incremental reader of statements.
 pub(crate) trait ReadStatements: Send {
-    /// Reads whole statements of `bytes`, until there are `spans_max` spans; gives how many bytes were
-    /// read, and whether more are needed.
+    /// Reads complete statements of `bytes` until there are `spans_max` spans. Returns the bytes
+    /// consumed and whether more input is needed.
     fn advance(&mut self, bytes: &[u8], traces: &mut TraceSet, spans_max: usize) -> (usize, bool);
 
-    /// Reads the last statement, which nothing follows.
+    /// Reads the last statement at the end of the input.
     fn finish(&mut self, rest: &[u8], traces: &mut TraceSet);
 
-    /// What was read is handed out: the resources go with it.
+    /// Resets the resource indices after a batch was emitted.
     fn batch_is_taken(&mut self);
 
     /// Returns the counts of unusable statements since the last call.
     fn take_unread(&mut self) -> Unread;
 }
 
-/// Reads the slow log piece by piece.
+/// Incremental reader for the slow log.
 #[derive(Default)]
 pub(crate) struct SlowLogReader {
     statements: Statements,
-    /// Lines before what comes next.
+    /// Number of lines consumed.
     lines: u64,
-    /// How many spans a batch has had: the next one gets room for as many at once.
+    /// Number of spans in an earlier batch, used to preallocate the next.
     batch_spans: usize,
 }
 
@@ -227,8 +233,8 @@ impl ReadStatements for SlowLogReader {
 }
 
 impl SlowLogReader {
-    /// Reads what `bytes` begin with, up to the next statement; gives how many bytes that is, or nothing if
-    /// it may go on behind them.
+    /// Reads `bytes` up to the next statement. Returns the bytes consumed, or `None` if the
+    /// statement may continue.
     fn read_statement(
         &mut self,
         bytes: &[u8],
@@ -267,10 +273,10 @@ impl SlowLogReader {
     }
 }
 
-/// The statement behind `use shop;`, which stands before it where the database was changed.
+/// Strips the `use shop;` that precedes a statement after a database change.
 fn without_use(sql: &str) -> &str {
     let sql = sql.trim();
-    let is_use = sql.get(..4).is_some_and(|it| it.eq_ignore_ascii_case("use "));
+    let is_use = sql.get(..4).is_some_and(|prefix| prefix.eq_ignore_ascii_case("use "));
     let behind = sql.split_once(";\n").map(|(_, behind)| behind.trim());
-    behind.filter(|it| is_use && !it.is_empty()).unwrap_or(sql)
+    behind.filter(|sql| is_use && !sql.is_empty()).unwrap_or(sql)
 }

@@ -1,4 +1,4 @@
-//! One statement of the slow log, as its fields: those that a line has, also several in a line.
+//! Parses one slow log record into its fields. A line may hold several fields.
 
 use memchr::memchr;
 
@@ -6,32 +6,32 @@ use super::details::enclosed_bytes;
 use super::fields::Field;
 use crate::logs::time::parse_duration;
 
-/// What every line of fields begins with.
+/// Prefix of every field line.
 const LINE: &str = "# ";
 
-/// What stands in a field.
+/// A field's value.
 #[derive(Clone, Copy, Debug, Default)]
 struct Value<'a> {
     text: &'a str,
-    /// The number of its line, the first one of the statement being 0.
+    /// Its line within the record, counted from 0.
     line: u64,
 }
 
-/// Why requests to the coprocessor were asked again.
+/// A backoff reason of coprocessor requests.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Backoff<'a> {
     pub(super) kind: &'a str,
     pub(super) ns: u64,
 }
 
-/// A statement.
+/// The slow log record of one statement.
 #[derive(Debug)]
 pub(in crate::logs) struct Record<'a> {
     values: [Value<'a>; Field::COUNT],
     pub(super) backoffs: Vec<Backoff<'a>>,
-    /// Where it begins: the number of its first line; the first one of the log is 1.
+    /// The 1-based number of its first line in the log.
     pub(super) first_line: u64,
-    /// When it ended, if no field says so, in nanoseconds since the Unix epoch.
+    /// Fallback end time if no field has one, in nanoseconds since the Unix epoch.
     pub(super) ended_ns: Option<u64>,
 }
 
@@ -53,17 +53,17 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// What a field says; empty if it is not there.
+    /// Returns a field's text; empty if it is absent.
     pub(super) fn text(&self, field: Field) -> &'a str {
         self.values.get(field as usize).map_or("", |value| value.text)
     }
 
-    /// The number of the line that a field stands in.
+    /// Returns a field's line number.
     pub(super) fn line(&self, field: Field) -> u64 {
         self.first_line + self.values.get(field as usize).map_or(0, |value| value.line)
     }
 
-    /// How long a field says that something took, in nanoseconds.
+    /// Returns a field's duration in nanoseconds.
     pub(super) fn ns(&self, field: Field) -> u64 {
         match self.text(field) {
             "" | "0" => 0,
@@ -82,15 +82,15 @@ impl<'a> Record<'a> {
         plans.iter().any(|plan| plan.starts_with("tidb_decode") && !plan.ends_with(')'))
     }
 
-    /// Takes the fields of a line without its mark: `Process_time: 0.02 Wait_time: 7.9`.
+    /// Parses the fields of a line without its prefix: `Process_time: 0.02 Wait_time: 7.9`.
     fn take_line(&mut self, text: &'a str, line: u64) {
         let (mut rest, mut around) = (text, "");
-        while let Some(colon) = rest.bytes().position(|it| it == b':') {
+        while let Some(colon) = rest.bytes().position(|byte| byte == b':') {
             let name = rest.get(..colon).unwrap_or_default().trim_start();
             let behind = rest.get(colon + 1..).unwrap_or_default().trim_start();
             let field = match around {
-                "" => Field::of(name),
-                _ => Field::of(&format!("{around}:{name}")),
+                "" => Field::from_name(name),
+                _ => Field::from_name(&format!("{around}:{name}")),
             };
             let end = match behind.as_bytes().first() {
                 _ if field.is_some_and(Field::is_text) => behind.len(),
@@ -111,7 +111,7 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// `Cop_backoff_regionMiss_total_time`; the first versions did without `Cop_`.
+    /// Parses a field such as `Cop_backoff_regionMiss_total_time`; early versions omit `Cop_`.
     fn take_backoff(&mut self, name: &'a str, value: &str) {
         let name = name.strip_prefix("Cop_").unwrap_or(name);
         let name = name.strip_prefix("backoff_").or_else(|| name.strip_prefix("Backoff_"));
@@ -120,7 +120,7 @@ impl<'a> Record<'a> {
         }
     }
 
-    /// Takes how long it waited for one reason before it asked again.
+    /// Records the backoff time for one reason.
     pub(super) fn take_backoff_of(&mut self, kind: &'a str, value: &str) {
         self.backoffs.extend(parse_duration(value).map(|ns| Backoff { kind, ns }));
     }
@@ -130,10 +130,10 @@ impl<'a> Record<'a> {
 fn first_field(line: &[u8]) -> Option<Field> {
     let line = line.strip_prefix(LINE.as_bytes())?;
     let name = line.get(..memchr(b':', line.get(..64).unwrap_or(line))?)?;
-    Field::of(std::str::from_utf8(name).ok()?)
+    Field::from_name(std::str::from_utf8(name).ok()?)
 }
 
-/// Where the next statement begins in `bytes`, which begin with a line.
+/// Returns the offset of the next statement in `bytes`, which start at a line boundary.
 pub(super) fn next_statement(bytes: &[u8]) -> Option<usize> {
     if first_field(bytes).is_some() {
         return Some(0);
@@ -142,7 +142,7 @@ pub(super) fn next_statement(bytes: &[u8]) -> Option<usize> {
     marks.find(|at| first_field(bytes.get(at + 1..).unwrap_or_default()).is_some()).map(|at| at + 1)
 }
 
-/// Reads the statement that `bytes` begin with into `record`; gives how many bytes and lines its fields
+/// Parses the first statement of `bytes` into `record`. Returns the bytes and lines that its fields
 /// take.
 pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usize, u64) {
     let (mut at, mut lines) = (0, 0);
@@ -151,11 +151,11 @@ pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usiz
     {
         let end = memchr(b'\n', line).unwrap_or(line.len());
         let text = line.get(LINE.len()..end).unwrap_or_default();
-        // Plans are long, and are read where they are needed (`plan/`).
+        // Plans are long, so they are decoded on demand (`plan/`).
         let plan = [(&b"Plan: "[..], Field::Plan), (b"Binary_plan: ", Field::BinaryPlan)]
             .into_iter()
             .find_map(|(name, field)| Some((text.strip_prefix(name)?, field)));
-        // A second time is that of another statement, of which this one lacks the text.
+        // A second time field starts the next statement; this one has no SQL text.
         if lines > 0 && text.starts_with(b"Time: ") {
             break;
         }
@@ -175,21 +175,22 @@ pub(super) fn take_fields<'a>(bytes: &'a [u8], record: &mut Record<'a>) -> (usiz
     (at, lines)
 }
 
-/// The fields of a statement whose long lines were broken where somebody copied them.
+/// The rejoined fields of a statement whose long lines were wrapped when it was copied.
 pub(super) struct Unbroken {
-    /// The fields, each line as it was.
+    /// The fields, with their original line breaks.
     pub(super) text: Vec<u8>,
-    /// How many bytes and lines they have in the log.
+    /// Their size in the log, in bytes and lines.
     pub(super) taken: (usize, u64),
 }
 
-/// Whether fields that seem to begin a statement are those of the one before: no other one begins so.
+/// Returns whether fields that seem to start a statement continue the previous one, because no
+/// statement starts with them.
 pub(super) fn goes_on(fields: &[u8]) -> bool {
     let begins = |field| matches!(field, Field::Time | Field::StartTs | Field::User);
     first_field(fields).is_some_and(|field| !begins(field))
 }
 
-/// Puts the lines together that were broken. `behind_bytes` is where the fields seemed to end.
+/// Rejoins wrapped lines. `behind_bytes` is the offset at which the fields seemed to end.
 pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
     let mut end = behind_bytes;
     while let Some(behind) = bytes.get(end..)
@@ -216,7 +217,7 @@ pub(super) fn unbroken(bytes: &[u8], behind_bytes: usize) -> Unbroken {
     Unbroken { text, taken: (end, lines) }
 }
 
-/// Returns whether word wrapping dropped a space between `before` and `line`: behind the name of a
+/// Returns whether word wrapping dropped a space between `before` and `line`: after the name of a
 /// field, or between a value and the next name. Names begin with a capital letter.
 fn lost_space(before: &[u8], line: &[u8]) -> bool {
     let last_word = before.rsplit(|byte| matches!(byte, b' ' | b'\n')).next().unwrap_or_default();
@@ -237,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn several_fields_stand_in_a_line() {
+    fn a_line_may_have_several_fields() {
         let record = read(
             "# Time: 2020-01-02T03:04:05.6+08:00\n\
              # User@Host: a[a] @ h [::1]\n\

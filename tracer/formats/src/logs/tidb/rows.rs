@@ -1,5 +1,5 @@
-//! Rows of `information_schema.slow_query` and `cluster_slow_query`: as CSV, as the console of MySQL draws
-//! them, and with a line for each column (`\G`).
+//! Reads rows of `information_schema.slow_query` and `cluster_slow_query`: as CSV, as a MySQL
+//! console table, or in vertical format (`\G`).
 
 use memchr::memchr;
 
@@ -10,23 +10,23 @@ use crate::delimited::row;
 use crate::logs::Unread;
 use raftlens_model::TraceSet;
 
-/// What may stand between two cells.
+/// Supported cell separators.
 const SEPARATORS: [u8; 4] = *b",\t;|";
-/// How many lines may stand above the names of the columns.
+/// Maximum number of lines above the header.
 const LINES_ABOVE_MAX: usize = 10;
-/// What the console writes before each row that has a line for each column.
+/// The marker before each row in vertical format.
 const ROW_MARK: &str = "*** ";
 
-/// How the rows are written.
+/// Row syntax.
 #[derive(Clone, Debug, PartialEq)]
 enum Form {
-    /// Cells with something in between, for these columns.
+    /// Delimited cells for these columns.
     Cells { separator: u8, columns: Vec<Option<Field>> },
-    /// A line for each column.
+    /// Vertical format: one line per column.
     Lines,
 }
 
-/// The form of the rows in `text`, with where the first one begins.
+/// Detects the row syntax of `text`, and returns it with the offset of the first row.
 fn form(text: &[u8]) -> Option<(Form, usize)> {
     let mut at = 0;
     for _ in 0..LINES_ABOVE_MAX {
@@ -35,12 +35,13 @@ fn form(text: &[u8]) -> Option<(Form, usize)> {
         let line = rest.get(..length)?;
         if line.starts_with(b"***") && memchr::memmem::find(line, b". row ***").is_some() {
             let has = |name: &[u8]| memchr::memmem::find(rest, name).is_some();
-            let is_it = has(b"Query_time: ") || has(b"query_time: ");
-            return (is_it && (has(b"ime: ") || has(b"start_ts: "))).then_some((Form::Lines, at));
+            let is_match = has(b"Query_time: ") || has(b"query_time: ");
+            return (is_match && (has(b"ime: ") || has(b"start_ts: ")))
+                .then_some((Form::Lines, at));
         }
         for separator in SEPARATORS {
             let Some((cells, length)) = row(rest, separator) else { continue };
-            let columns: Vec<_> = cells.iter().map(|cell| Field::of(cell.trim())).collect();
+            let columns: Vec<_> = cells.iter().map(|cell| Field::from_name(cell.trim())).collect();
             let has = |field| columns.contains(&Some(field));
             if has(Field::Took) && (has(Field::Time) || has(Field::StartTs)) {
                 return Some((Form::Cells { separator, columns }, at + length));
@@ -56,12 +57,12 @@ pub(crate) fn are_rows(prefix: &[u8]) -> bool {
     form(prefix).is_some()
 }
 
-/// Reads the rows piece by piece.
+/// Incremental reader for slow query rows.
 #[derive(Default)]
 pub(crate) struct RowsReader {
     form: Option<Form>,
     statements: Statements,
-    /// Lines before what comes next.
+    /// Number of lines consumed.
     lines: u64,
 }
 
@@ -108,8 +109,7 @@ impl RowsReader {
         self.lines += memchr::memchr_iter(b'\n', bytes).count() as u64;
     }
 
-    /// Takes the row that `bytes` begin with; gives how many bytes it has, or nothing if it may go on behind
-    /// them.
+    /// Parses the first row of `bytes`. Returns its length, or `None` if it may continue.
     fn row(&mut self, bytes: &[u8], is_end: bool, traces: &mut TraceSet) -> Option<usize> {
         let form = self.form.take()?;
         let taken = match &form {
@@ -129,7 +129,7 @@ impl RowsReader {
         traces: &mut TraceSet,
     ) -> Option<usize> {
         let (mut cells, mut length) = row(bytes, separator)?;
-        // The console does not mark lines of a text that go on in the next one.
+        // The console does not mark the continuation lines of a cell.
         while separator == b'|' && bytes.starts_with(b"|") && cells.len() < columns.len() {
             let (more, more_length) = row(bytes.get(length..)?, separator)?;
             length += more_length;
@@ -169,7 +169,7 @@ impl RowsReader {
         let (mut query_from, mut at) = (None, 0);
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             if let Some((name, value)) = line.split_once(": ")
-                && let Some(field) = Field::of(name.trim())
+                && let Some(field) = Field::from_name(name.trim())
             {
                 record.set(field, value.trim(), number);
                 query_from = (field == Field::Query).then_some(at + name.len() + 2);

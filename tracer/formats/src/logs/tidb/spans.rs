@@ -1,10 +1,10 @@
-//! A statement as a trace: a span for it, one for each part of its time, and below those what the stores
-//! did, each store as a service of its own.
+//! Builds the trace of a statement: a root span, one child per phase, and below those the work of
+//! the stores, each store as its own service.
 
 use super::fields::Field;
 use super::plan::Plan;
 use super::record::Record;
-use super::statement::{PARTS_MAX, Part, Says, parts};
+use super::statement::{Evidence, PARTS_MAX, Part, parts};
 use crate::logs::STORE_REQUEST;
 use crate::logs::attributes::{number, resource, shared, text};
 use crate::logs::identity::Identity;
@@ -12,12 +12,12 @@ use crate::logs::request::shortened;
 use crate::logs::spans::{id_of, root};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
 
-/// What stores are called that a statement names.
+/// Service name of the stores that a statement refers to.
 const STORE: &str = "TiKV";
-/// So much of a statement is looked through for its table.
+/// Number of bytes of a statement that are searched for its table name.
 const LOOKED_AT_BYTES: usize = 2_000;
 
-/// The stores that statements named, with their resources in the batch that is being made.
+/// The stores seen so far, with their resource indices in the current batch.
 #[derive(Debug, Default)]
 pub(super) struct Stores(Vec<(String, u32)>);
 
@@ -32,20 +32,20 @@ impl Stores {
         place
     }
 
-    /// The next batch has resources of its own.
+    /// Resets the resource indices for the next batch.
     pub(super) fn forget(&mut self) {
         self.0.clear();
     }
 }
 
-/// The longest statements so far, by what took most of their time: unpacking the plans of all of them would take
-/// longer than reading the log.
+/// The longest duration so far for each dominant step. Decoding the plans of all statements would
+/// take longer than reading the log.
 #[derive(Debug, Default)]
 pub(super) struct Slowest(Vec<(StoreStep, u64)>);
 
 impl Slowest {
-    /// Whether a statement takes longer than all before that waited for the same.
-    fn is_it(&mut self, step: StoreStep, took_ns: u64) -> bool {
+    /// Returns whether a statement is the slowest so far with this dominant step.
+    fn is_new_maximum(&mut self, step: StoreStep, took_ns: u64) -> bool {
         match self.0.iter_mut().find(|(known, _)| *known == step) {
             Some((_, longest_ns)) if *longest_ns >= took_ns => return false,
             Some((_, longest_ns)) => *longest_ns = took_ns,
@@ -55,36 +55,37 @@ impl Slowest {
     }
 }
 
-/// What is known of the parts of a statement's time.
-struct Told<'a> {
+/// The latency breakdown of a statement.
+struct Breakdown<'a> {
     parts: Vec<Part<'a>>,
-    /// Its plan, if that was asked.
+    /// Its plan, if that was decoded.
     plan: Option<&'a Plan>,
-    /// What that says beside the parts.
+    /// Additional evidence from the plan.
     words: Option<String>,
 }
 
-/// The parts of a statement's time by its fields, and by its plan where the fields leave most of it open.
+/// Breaks a statement's latency down by its fields, or by its plan if the fields leave most of it
+/// unattributed.
 fn told<'a>(
     record: &Record<'a>,
     took_ns: u64,
     plan: &'a mut Option<Plan>,
     slowest: &mut Slowest,
-) -> Told<'a> {
+) -> Breakdown<'a> {
     let mut parts = parts(record, took_ns);
-    let named_ns: u64 = parts.iter().filter(|it| !it.is_inside).map(|it| it.ns).sum();
+    let named_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
     let open_ns = took_ns.saturating_sub(named_ns);
-    let longest = longest(&parts).filter(|it| it.ns > open_ns);
-    let step = longest.map_or(StoreStep::Operator, |it| it.step);
-    // Only where the fields leave most of its time open are the parts those of the plan.
-    if !slowest.is_it(step, took_ns) && step != StoreStep::Operator {
-        return Told { parts, plan: None, words: None };
+    let longest = longest(&parts).filter(|part| part.ns > open_ns);
+    let step = longest.map_or(StoreStep::Operator, |part| part.step);
+    // Use the plan's breakdown only if the fields leave most of the time unattributed.
+    if !slowest.is_new_maximum(step, took_ns) && step != StoreStep::Operator {
+        return Breakdown { parts, plan: None, words: None };
     }
-    // The second one says the same, and is there where the first was too long.
+    // The second field is equivalent, and is present when the first was too long.
     let found = [Field::Plan, Field::BinaryPlan]
         .into_iter()
-        .find_map(|field| Some((field, Plan::of_field(record.text(field))?)));
-    let Some((field, found)) = found else { return Told { parts, plan: None, words: None } };
+        .find_map(|field| Some((field, Plan::from_field(record.text(field))?)));
+    let Some((field, found)) = found else { return Breakdown { parts, plan: None, words: None } };
     let plan = plan.insert(found);
     let least_ns = took_ns / PARTS_MAX;
     let waited = record.ns(Field::WaitMax) > record.ns(Field::ProcessMax);
@@ -93,23 +94,30 @@ fn told<'a>(
     if step == StoreStep::Operator && plan.took_ns() > open_ns / 2 {
         parts = plan.parts(plan.took_ns().min(took_ns), least_ns.max(1));
         let first_line = record.line(field);
-        parts.iter_mut().for_each(|it| it.line += first_line);
-        // The parts say it.
+        parts.iter_mut().for_each(|part| part.line += first_line);
+        // The breakdown already shows this.
         words = None;
     } else if step == StoreStep::Operator && plan.only_gets() {
-        // Up to 4.0 nothing is counted of reads of single rows.
-        parts.push(Part::of_requests(open_ns, record.first_line));
+        // Up to 4.0, point gets have no statistics.
+        parts.push(Part::from_requests(open_ns, record.first_line));
     }
     let words: Vec<String> = [words, plan.surprise()].into_iter().flatten().collect();
-    Told { parts, plan: Some(plan), words: Some(words.join("; ")).filter(|it| !it.is_empty()) }
+    Breakdown {
+        parts,
+        plan: Some(plan),
+        words: Some(words.join("; ")).filter(|text| !text.is_empty()),
+    }
 }
 
-/// The longest part that is not divided further.
+/// Returns the longest leaf phase.
 fn longest<'a, 'b>(parts: &'b [Part<'a>]) -> Option<&'b Part<'a>> {
-    parts.iter().filter(|it| it.is_inside || !has_inside(parts, it)).max_by_key(|it| it.ns)
+    parts
+        .iter()
+        .filter(|part| part.is_inside || !has_inside(parts, part))
+        .max_by_key(|part| part.ns)
 }
 
-/// What the statements before this one have left for it.
+/// State carried over from earlier statements.
 pub(super) struct Known<'a> {
     pub(super) identity: &'a mut Identity,
     pub(super) stores: &'a mut Stores,
@@ -136,11 +144,11 @@ pub(super) fn statement(
         span.status = Status::Error(words.into());
     }
     let mut plan = None;
-    let Told { parts, plan, words } = told(record, end_ns - start_ns, &mut plan, slowest);
+    let Breakdown { parts, plan, words } = told(record, end_ns - start_ns, &mut plan, slowest);
     span.attributes.extend(attributes(record, sql, plan));
     span.attributes.extend(words.map(|words| text("log.plan", words)));
-    // What a line says is worth its room where most of the time went.
-    let longest_ns = longest(&parts).map_or(0, |it| it.ns);
+    // Quote the log only for the phase that took most of the time.
+    let longest_ns = longest(&parts).map_or(0, |part| part.ns);
     let (trace_id, root_id, home) = (span.trace_id, span.span_id, span.resource);
     let scope_name = span.scope_name.clone();
     traces.spans.push(span);
@@ -186,14 +194,14 @@ pub(super) fn statement(
     }
 }
 
-/// Whether something is told of what is inside of a part.
+/// Returns whether a phase has sub-phases.
 fn has_inside(parts: &[Part<'_>], part: &Part<'_>) -> bool {
     let next = parts.iter().skip_while(|it| !std::ptr::eq(*it, part)).nth(1);
-    next.is_some_and(|it| it.is_inside)
+    next.is_some_and(|part| part.is_inside)
 }
 
 fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attribute> {
-    // A statement that writes reads before, and people look for it among the slow queries.
+    // A write statement reads first, and users look for it among the slow queries.
     let mut attributes = Vec::with_capacity(16);
     let is_part = !record.text(Field::Store).is_empty();
     let kind = if is_part { STORE_REQUEST } else { "statement" };
@@ -215,7 +223,7 @@ fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attrib
         ("txn.start_ts", Field::StartTs),
     ] {
         let of_plan = || plan.map_or(0, |plan| plan.count(field));
-        let value = Some(record.number(field)).filter(|it| *it > 0).unwrap_or_else(of_plan);
+        let value = Some(record.number(field)).filter(|number| *number > 0).unwrap_or_else(of_plan);
         if value > 0 {
             attributes.push(number(key, value));
         }
@@ -223,10 +231,10 @@ fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attrib
     attributes
 }
 
-/// What the log says of a part, in its own words.
+/// Returns the log's own text for a phase.
 fn said(record: &Record<'_>, part: &Part<'_>) -> String {
     match part.says {
-        Says::Fields(fields) => {
+        Evidence::Fields(fields) => {
             let mut said = String::with_capacity(120);
             for (name, field) in fields {
                 let value = record.text(*field);
@@ -239,24 +247,27 @@ fn said(record: &Record<'_>, part: &Part<'_>) -> String {
             }
             said
         }
-        Says::Detail(field, key, value) => format!("{key}: {value} in {field}"),
-        Says::Operator(operator) => operator.says(),
+        Evidence::Detail(field, key, value) => format!("{key}: {value} in {field}"),
+        Evidence::Operator(operator) => operator.says(),
     }
 }
 
-/// What a statement is called: what it does, and to which table first.
+/// Returns a statement's span name: its verb and its first table.
 fn name(sql: &str) -> String {
     let mut end = sql.len().min(LOOKED_AT_BYTES);
     while !sql.is_char_boundary(end) {
         end -= 1;
     }
-    let is_between = |it: char| it.is_whitespace() || matches!(it, '(' | ')' | ',' | ';');
+    let is_between =
+        |character: char| character.is_whitespace() || matches!(character, '(' | ')' | ',' | ';');
     let mut words =
-        sql.get(..end).unwrap_or_default().split(is_between).filter(|it| !it.is_empty());
+        sql.get(..end).unwrap_or_default().split(is_between).filter(|word| !word.is_empty());
     let Some(verb) = words.next() else { return "statement".to_owned() };
     let verb: String = verb.chars().take(20).collect::<String>().to_uppercase();
     let leads_to_table = |word: &str| {
-        ["from", "into", "update", "table"].iter().any(|it| word.eq_ignore_ascii_case(it))
+        ["from", "into", "update", "table"]
+            .iter()
+            .any(|candidate| word.eq_ignore_ascii_case(candidate))
     };
     let mut words = std::iter::once(verb.as_str()).chain(words);
     let is_table = |word: &&str| {
@@ -264,7 +275,8 @@ fn name(sql: &str) -> String {
     };
     match words.find(|word| leads_to_table(word)).and_then(|_| words.find(is_table)) {
         Some(table) => {
-            let table: String = table.chars().filter(|it| *it != '`').take(80).collect();
+            let table: String =
+                table.chars().filter(|character| *character != '`').take(80).collect();
             format!("{verb} {table}")
         }
         None => verb,

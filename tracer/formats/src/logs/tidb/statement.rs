@@ -1,8 +1,9 @@
-//! Where the time of a statement went, by what its fields say: the parts of its time, one after the
-//! other, and what is inside of them.
+//! Breaks a statement's latency down into sequential phases and their sub-phases, using its slow
+//! log fields.
 //!
-//! A few fields are sums over requests that ran side by side, and may be longer than the statement. Their
-//! parts are made as long as they can have been, and the evidence has the sums as TiDB wrote them.
+//! Some fields are sums over concurrent requests and may exceed the statement's duration. Their
+//! phases are capped at the longest possible duration, and the evidence keeps the sums as TiDB
+//! logged them.
 
 mod write;
 
@@ -11,42 +12,43 @@ use super::plan::Operator;
 use super::record::Record;
 use raftlens_model::StoreStep;
 
-/// Parts that take less of the statement's time than one of so many are left out.
+/// Phases shorter than 1/N of the statement's duration are omitted.
 pub(super) const PARTS_MAX: u64 = 200;
 
-/// A part of a statement's time.
+/// A phase of a statement's execution.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::logs) struct Part<'a> {
     pub(in crate::logs) step: StoreStep,
     pub(in crate::logs) ns: u64,
-    /// Why, if the step alone does not say it.
+    /// The reason, if the step alone does not imply it.
     pub(in crate::logs) reason: String,
-    /// The store that it waited for, as its address.
+    /// The address of the store that it waited for.
     pub(in crate::logs) store: &'a str,
     /// The region.
     pub(in crate::logs) region: u64,
-    /// The line that tells it.
+    /// The number of the line that logged it.
     pub(in crate::logs) line: u64,
-    /// What that line says, in its own words.
-    pub(in crate::logs) says: Says<'a>,
-    /// It is inside of the last part that is not.
+    /// The evidence in that line.
+    pub(in crate::logs) says: Evidence<'a>,
+    /// Whether it is a sub-phase of the preceding top-level phase.
     pub(in crate::logs) is_inside: bool,
 }
 
-/// The words of a log for a part.
+/// The log's evidence for a phase.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(in crate::logs) enum Says<'a> {
+pub(in crate::logs) enum Evidence<'a> {
     /// Fields with their values.
     Fields(&'static [(&'static str, Field)]),
     /// A value inside of a field with details.
     Detail(&'static str, &'a str, &'a str),
-    /// What an operator of the plan counted.
+    /// The statistics of a plan operator.
     Operator(&'a Operator),
 }
 
 impl Part<'_> {
-    /// The time of a statement that did nothing but to ask stores, of which nothing is told.
-    pub(super) fn of_requests(ns: u64, line: u64) -> Self {
+    /// Creates the phase of a statement that only sent store requests, for which no details are
+    /// logged.
+    pub(super) fn from_requests(ns: u64, line: u64) -> Self {
         Part {
             step: StoreStep::Requests,
             ns,
@@ -54,28 +56,28 @@ impl Part<'_> {
             store: "",
             region: 0,
             line,
-            says: Says::Fields(&[("Query_time", Field::Took)]),
+            says: Evidence::Fields(&[("Query_time", Field::Took)]),
             is_inside: false,
         }
     }
 }
 
-/// Puts parts one behind the other, no longer together than the statement.
+/// Lays phases out sequentially, capped at the statement's duration.
 struct Parts<'a, 'b> {
     record: &'b Record<'a>,
     parts: Vec<Part<'a>>,
-    /// What is left of the statement's time.
+    /// The time not yet attributed, in nanoseconds.
     left_ns: u64,
-    /// The shortest part that is told.
+    /// Minimum duration of a reported phase, in nanoseconds.
     least_ns: u64,
 }
 
-/// The parts of the time of `record`, which took `took_ns`.
+/// Returns the phases of `record`, whose duration is `took_ns`.
 pub(in crate::logs) fn parts<'a>(record: &Record<'a>, took_ns: u64) -> Vec<Part<'a>> {
     let least_ns = (took_ns / PARTS_MAX).max(1);
     let mut all = Parts { record, parts: Vec::new(), left_ns: took_ns, least_ns };
     all.plan();
-    // What is written comes last, and is known exactly; what is read may have as much as is left.
+    // The write phases come last and are exact; reads get at most the remainder.
     let written_ns: u64 =
         [Field::Prewrite, Field::Commit, Field::CommitTimestamp, Field::Latch, Field::Answer]
             .into_iter()
@@ -92,7 +94,7 @@ pub(in crate::logs) fn parts<'a>(record: &Record<'a>, took_ns: u64) -> Vec<Part<
 }
 
 impl<'a> Parts<'a, '_> {
-    /// Adds a part; gives how long it could be.
+    /// Adds a phase and returns its capped duration.
     fn add(&mut self, step: StoreStep, ns: u64, says: &'static [(&'static str, Field)]) -> u64 {
         let ns = ns.min(self.left_ns);
         self.left_ns -= ns;
@@ -108,13 +110,13 @@ impl<'a> Parts<'a, '_> {
             store: "",
             region: 0,
             line,
-            says: Says::Fields(says),
+            says: Evidence::Fields(says),
             is_inside: false,
         });
         ns
     }
 
-    /// Adds a part inside of the last one that is not inside of another.
+    /// Adds a sub-phase to the last top-level phase.
     fn add_inside(&mut self, part: Part<'a>, left_ns: &mut u64) {
         let ns = part.ns.min(*left_ns);
         *left_ns -= ns;
@@ -128,9 +130,9 @@ impl<'a> Parts<'a, '_> {
         self.add(StoreStep::Parse, record.ns(Field::Parse), &[("Parse_time", Field::Parse)]);
         let statistics_ns = record.ns(Field::StatisticsWait);
         let subqueries_ns = record.ns(Field::Subqueries);
-        // The last two are in the first, where that is told.
+        // The first field, if present, includes the other two.
         let compile_ns = [Field::Compile, Field::Rewrite, Field::Optimize];
-        let compile_ns = compile_ns.into_iter().map(|it| record.ns(it)).max().unwrap_or(0);
+        let compile_ns = compile_ns.into_iter().map(|field| record.ns(field)).max().unwrap_or(0);
         self.add(
             StoreStep::Statistics,
             statistics_ns,
@@ -176,10 +178,10 @@ impl<'a> Parts<'a, '_> {
         if sum_ns > 0 {
             self.coprocessor(sum_ns, snapshot_ns, cop_backoff_ns);
         }
-        // Reads of single rows ask the store without its coprocessor.
+        // Point gets bypass the coprocessor.
         let others_ns: u64 = [Field::Prewrite, Field::Commit, Field::Locks]
             .into_iter()
-            .map(|it| record.ns(it))
+            .map(|field| record.ns(field))
             .sum();
         let requests_ns = record.ns(Field::KvTotal).saturating_sub(others_ns + sum_ns);
         let backoff_ns = record
@@ -188,7 +190,7 @@ impl<'a> Parts<'a, '_> {
         let says =
             &[("Backoff_total", Field::BackoffTotal), ("Backoff_types", Field::BackoffTypes)];
         if self.add(StoreStep::Backoff, backoff_ns, says) > 0 {
-            self.say_why(Field::BackoffTypes);
+            self.set_reasons(Field::BackoffTypes);
         }
         self.add(StoreStep::Requests, requests_ns, &[("KV_total", Field::KvTotal)]);
         let pd_ns = record
@@ -197,20 +199,22 @@ impl<'a> Parts<'a, '_> {
         self.add(StoreStep::Timestamp, pd_ns, &[("PD_total", Field::PdTotal)]);
     }
 
-    /// TiDB says that a write was to a cached table, and not how long it waited for that.
+    /// Adds the wait of a write to a cached table. TiDB logs that it happened, but not its
+    /// duration.
     fn cached_table(&mut self, took_ns: u64) {
-        let is_it = self.record.text(Field::CachedTable).eq_ignore_ascii_case("true");
-        if is_it && self.left_ns > took_ns / 2 {
+        let is_match = self.record.text(Field::CachedTable).eq_ignore_ascii_case("true");
+        if is_match && self.left_ns > took_ns / 2 {
             let says = &[("IsWriteCacheTable", Field::CachedTable), ("Query_time", Field::Took)];
             self.add(StoreStep::CachedTable, self.left_ns, says);
         }
     }
 
-    /// Requests to the coprocessor ran side by side: each kind of their time has its share of the time
-    /// that passed.
+    /// Adds the coprocessor phases. Their requests ran concurrently, so each kind of time gets a
+    /// proportional share of the wall time.
     fn coprocessor(&mut self, sum_ns: u64, snapshot_ns: u64, backoff_ns: u64) {
         let record = self.record;
-        // The wait for all answers is told from 4.0 on. Before that, they had as much time as is left.
+        // The total response wait is logged from 4.0 on. For earlier versions, use the remaining
+        // time.
         let told_ns = record.ns(Field::CopTime);
         let passed_ns = if told_ns > 0 { told_ns } else { sum_ns };
         let passed_ns = self.add(
@@ -281,14 +285,14 @@ impl<'a> Parts<'a, '_> {
                 store,
                 region: record.number(Field::Region),
                 line,
-                says: Says::Fields(says),
+                says: Evidence::Fields(says),
                 is_inside: true,
             };
             self.add_inside(part, &mut left_ns);
         }
-        let worst = record.backoffs.iter().max_by_key(|it| it.ns);
+        let worst = record.backoffs.iter().max_by_key(|backoff| backoff.ns);
         let says = &[("Backoff_time", Field::Backoff), ("Backoff_types", Field::BackoffTypes)];
-        let reason = worst.map_or(record.text(Field::BackoffTypes), |it| it.kind);
+        let reason = worst.map_or(record.text(Field::BackoffTypes), |backoff| backoff.kind);
         let part = Part {
             step: StoreStep::Backoff,
             ns: part(backoff_ns),
@@ -296,11 +300,11 @@ impl<'a> Parts<'a, '_> {
             store: "",
             region: record.number(Field::Region),
             line: record.line(Field::Backoff),
-            says: Says::Fields(says),
+            says: Evidence::Fields(says),
             is_inside: true,
         };
         self.add_inside(part, &mut left_ns);
-        // What the stores did not need of the wait for their answers was spent around them.
+        // The part of the response wait that the stores do not account for was spent outside them.
         const AROUND: &[(&str, Field)] = &[
             ("Cop_time", Field::CopTime),
             ("Process_time", Field::Process),
@@ -308,23 +312,27 @@ impl<'a> Parts<'a, '_> {
             ("Num_cop_tasks", Field::CopTasks),
         ];
         if told_ns > 0 {
-            let around = self.of_field(StoreStep::OnTheWay, left_ns, AROUND);
+            let around = self.new_part(StoreStep::OnTheWay, left_ns, AROUND);
             self.add_inside(around, &mut left_ns);
         }
     }
 
-    /// Gives the last part the reasons that `field` has, or those of the coprocessor.
-    fn say_why(&mut self, field: Field) {
+    /// Sets the last phase's reasons from `field`, or from the coprocessor's backoffs.
+    fn set_reasons(&mut self, field: Field) {
         let record = self.record;
-        let worst = record.backoffs.iter().max_by_key(|it| it.ns).map_or("", |it| it.kind);
+        let worst = record
+            .backoffs
+            .iter()
+            .max_by_key(|backoff| backoff.ns)
+            .map_or("", |backoff| backoff.kind);
         let detail = record.text(Field::BackoffDetail);
-        let found = [record.text(field), worst, detail].into_iter().find(|it| !it.is_empty());
+        let found = [record.text(field), worst, detail].into_iter().find(|text| !text.is_empty());
         if let (Some(part), Some(found)) = (self.parts.last_mut(), found) {
             part.reason = reasons(found);
         }
     }
 
-    fn of_field(
+    fn new_part(
         &self,
         step: StoreStep,
         ns: u64,
@@ -338,16 +346,16 @@ impl<'a> Parts<'a, '_> {
             store: "",
             region: 0,
             line,
-            says: Says::Fields(says),
+            says: Evidence::Fields(says),
             is_inside: true,
         }
     }
 }
 
-/// The kinds in a list such as `[txnLock regionMiss regionMiss]`, each once and with how often it came;
-/// those first that wait longest each time.
+/// Summarizes a list such as `[txnLock regionMiss regionMiss]` as distinct kinds with counts,
+/// longest backoff first.
 fn reasons(list: &str) -> String {
-    /// The kinds that begin with a wait of 100 ms and more, the longest first.
+    /// The kinds whose initial backoff is at least 100 ms, longest first.
     const LONG: [&str; 8] = [
         "tikvServerBusy",
         "serverBusy",
@@ -360,7 +368,8 @@ fn reasons(list: &str) -> String {
     ];
     let words = list.trim_matches(['[', ']', '{', '}']).split([' ', ',', '"']);
     let mut kinds: Vec<(&str, u32)> = Vec::new();
-    for word in words.map(|word| word.split(':').next().unwrap_or(word)).filter(|it| !it.is_empty())
+    for word in
+        words.map(|word| word.split(':').next().unwrap_or(word)).filter(|word| !word.is_empty())
     {
         match kinds.iter_mut().find(|(kind, _)| *kind == word) {
             Some((_, count)) => *count += 1,
@@ -368,7 +377,7 @@ fn reasons(list: &str) -> String {
         }
     }
     kinds.sort_by_key(|(kind, count)| {
-        let place = LONG.iter().position(|it| it == kind).unwrap_or(LONG.len());
+        let place = LONG.iter().position(|known| known == kind).unwrap_or(LONG.len());
         (place, std::cmp::Reverse(*count))
     });
     let told = kinds.into_iter().take(4).map(|(kind, count)| match count {

@@ -1,4 +1,4 @@
-//! Single requests to a store, which TiDB logs beside the statements that they belong to:
+//! Single store requests, which TiDB logs separately from their statements:
 //! `[TIME_COP_PROCESS] resp_time:2.4s txnStartTS:4 region_id:9 store_addr:10.0.0.1:20160 kv_process_ms:2426`.
 
 use super::fields::Field;
@@ -6,8 +6,8 @@ use super::record::Record;
 use crate::logs::brackets::Pair;
 use crate::logs::time::parse_duration;
 
-/// How long a request took with the waits before it, if these are the fields of one. What is told is how long the last
-/// answer took; TiDB may have waited before it asked again, and that is told as a sum.
+/// Returns a store request's duration including backoff, if the fields describe one. TiDB logs the
+/// time of the last response, and the total backoff separately.
 pub(super) fn took(fields: &[Pair<'_>]) -> Option<String> {
     let ns = |name: &str| {
         let value = fields.iter().find(|(known, _)| known == name);
@@ -18,7 +18,7 @@ pub(super) fn took(fields: &[Pair<'_>]) -> Option<String> {
     Some(format!("{}ns", answer_ns.max(waits.fold(0, u64::saturating_add))))
 }
 
-/// Says of a record that it is such a request: one store did all of it.
+/// Marks a record as a single request, served entirely by one store.
 pub(super) fn complete<'a>(record: &mut Record<'a>, took: &'a str) {
     let store = record.text(Field::Store);
     for field in [Field::WaitAddress, Field::ProcessAddress] {

@@ -1,6 +1,6 @@
 //! Parses a value whose meaning depends on the locale: a number with separators, or a numeric date.
 
-/// What a value is.
+/// The kind of a locale-dependent value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Kind {
     Number,
@@ -43,13 +43,13 @@ pub(super) struct Cell<'a> {
 }
 
 enum Form<'a> {
-    /// Digits with separators, and the unit behind them: `1.255,5` and ` ms`.
+    /// Digits with separators, and the unit after them: `1.255,5` and ` ms`.
     Number { digits: &'a str, unit: &'a str },
-    /// `3/12/2026 14:00`; `rest` begins behind the year.
+    /// `3/12/2026 14:00`; `rest` begins after the year.
     Date { parts: [u32; 2], year: u32, separator: char, rest: &'a str },
 }
 
-/// What separates thousands in any locale: spaces and the Swiss apostrophe.
+/// Thousands separators in any locale: spaces and the Swiss apostrophe.
 const GROUP_MARKS: [char; 6] = [' ', '\u{a0}', '\u{202f}', '\u{2009}', '\'', '\u{2019}'];
 const UNITS: [&str; 7] = ["", "ns", "us", "\u{b5}s", "\u{3bc}s", "ms", "s"];
 

@@ -1,4 +1,4 @@
-//! Which rows are spans, who called each, and which of them make a trace.
+//! Decides which rows are spans, finds their parents, and groups them into traces.
 
 use std::collections::HashMap;
 
@@ -8,7 +8,7 @@ use crate::format::flat::durations::number;
 use crate::format::flat::record::{integer, text_of};
 use raftlens_model::Value;
 
-/// A value, with the column that it is of.
+/// A value with its column.
 pub(super) type Cell<'a> = (&'a Column<'a>, &'a Value);
 
 /// A row that is a span.
@@ -18,29 +18,30 @@ pub(super) struct Call<'a> {
     pub(super) start: Option<Cell<'a>>,
     pub(super) end: Option<Cell<'a>>,
     pub(super) duration: Option<Cell<'a>>,
-    /// The row of its caller.
+    /// The row of its parent.
     pub(super) caller: Option<usize>,
     pub(super) trace: Trace,
 }
 
-/// What the spans of one trace have in common.
+/// The key that the spans of one trace share.
 #[derive(Clone)]
 pub(super) enum Trace {
     Id(String),
-    /// The row of their root, or that in which they all stand.
+    /// The row of their root span, or the row that encloses them all.
     Row(usize),
 }
 
 impl<'a> Call<'a> {
-    fn of(row: usize, roles: &'a Roles<'a>) -> Option<Self> {
-        let cells =
-            |columns: &'a Ranked<'a>| columns.iter().filter_map(move |it| Some((*it, it.of(row)?)));
+    fn from_row(row: usize, roles: &'a Roles<'a>) -> Option<Self> {
+        let cells = |columns: &'a Ranked<'a>| {
+            columns.iter().filter_map(move |column| Some((*column, column.value_at(row)?)))
+        };
         let start = cells(&roles.starts).next();
         let end = cells(&roles.ends).next();
         // A row of one kind has zeros in the columns of the other.
-        let lasted = cells(&roles.durations).find(|it| number(it.1) != Some(0.0));
+        let lasted = cells(&roles.durations).find(|cell| number(cell.1) != Some(0.0));
         let duration = lasted.or_else(|| cells(&roles.durations).next());
-        let id = roles.trace.and_then(|it| text_of(it.of(row)?));
+        let id = roles.trace.and_then(|column| text_of(column.value_at(row)?));
         let trace = id.map_or(Trace::Row(row), Trace::Id);
         let name = cells(&roles.names).next();
         (duration.is_some() || start.is_some() && end.is_some()).then_some(Call {
@@ -60,9 +61,9 @@ impl<'a> Call<'a> {
     }
 }
 
-/// For each row, the span that it is. `roles` has those of each list.
+/// Returns the span of each row, if it is one. `roles` has the column roles of each list.
 pub(super) fn calls<'a>(all: &Lists<'a>, roles: &'a [Option<Roles<'a>>]) -> Vec<Option<Call<'a>>> {
-    let of_row = |(at, row): (usize, &Row<'_>)| Call::of(at, roles[row.list].as_ref()?);
+    let of_row = |(at, row): (usize, &Row<'_>)| Call::from_row(at, roles[row.list].as_ref()?);
     let mut calls: Vec<_> = all.rows.iter().enumerate().map(of_row).collect();
     for (list, roles) in all.lists.iter().zip(roles) {
         let Some(roles) = roles else { continue };
@@ -75,23 +76,25 @@ pub(super) fn calls<'a>(all: &Lists<'a>, roles: &'a [Option<Roles<'a>>]) -> Vec<
         }
     }
     link_to_rows_around(all, &mut calls);
-    leave_out_all_but_work(all, roles, &mut calls);
+    retain_work(all, roles, &mut calls);
     all.lists.iter().for_each(|list| join_within_one(list, &mut calls));
     take_traces_of_roots(&mut calls);
     calls
 }
 
-/// A name may be that of many rows; the last one before is meant, or else the first one behind.
+/// Resolves parent references. If several rows match, the closest preceding one wins, or else the
+/// first following one.
 fn link_by_ids(
     callers: &Column<'_>,
     ids: &Column<'_>,
     trace: Option<&Column<'_>>,
     calls: &mut [Option<Call<'_>>],
 ) {
-    let key =
-        |row: usize, id: &Value| Some((trace.and_then(|it| text_of(it.of(row)?)), text_of(id)?));
+    let key = |row: usize, id: &Value| {
+        Some((trace.and_then(|column| text_of(column.value_at(row)?)), text_of(id)?))
+    };
     let mut rows: HashMap<_, Vec<usize>> = HashMap::new();
-    for (row, id) in ids.cells.iter().filter(|it| calls[it.0].is_some()) {
+    for (row, id) in ids.cells.iter().filter(|cell| calls[cell.0].is_some()) {
         rows.entry(key(*row, id)).or_default().push(*row);
     }
     rows.remove(&None);
@@ -99,16 +102,17 @@ fn link_by_ids(
         let (Some(call), Some(alike)) = (&mut calls[*row], rows.get(&key(*row, id))) else {
             continue;
         };
-        let before = alike.partition_point(|it| it < row);
-        call.caller = alike[..before].iter().rev().chain(alike).copied().find(|it| it != row);
+        let before = alike.partition_point(|index| index < row);
+        call.caller = alike[..before].iter().rev().chain(alike).copied().find(|index| index != row);
     }
 }
 
 fn link_by_places(places: &Column<'_>, list: &List<'_>, calls: &mut [Option<Call<'_>>]) {
     for (row, place) in &places.cells {
-        let caller =
-            integer(place).and_then(|it| list.rows.get(usize::try_from(it).ok()?)).copied();
-        let caller = caller.filter(|it| it != row && calls[*it].is_some());
+        let caller = integer(place)
+            .and_then(|row_index| list.rows.get(usize::try_from(row_index).ok()?))
+            .copied();
+        let caller = caller.filter(|index| index != row && calls[*index].is_some());
         if let Some(call) = &mut calls[*row] {
             call.caller = caller;
         }
@@ -119,19 +123,20 @@ fn link_by_depth(depths: &Column<'_>, calls: &mut [Option<Call<'_>>]) {
     let mut open: Vec<(i64, usize)> = Vec::new();
     for (row, depth) in &depths.cells {
         let (Some(call), Some(depth)) = (&mut calls[*row], integer(depth)) else { continue };
-        open.truncate(open.partition_point(|it| it.0 < depth));
-        call.caller = open.last().map(|it| it.1);
+        open.truncate(open.partition_point(|open| open.0 < depth));
+        call.caller = open.last().map(|open| open.1);
         open.push((depth, *row));
     }
 }
 
 fn link_to_rows_around(all: &Lists<'_>, calls: &mut [Option<Call<'_>>]) {
     for (at, row) in all.rows.iter().enumerate() {
-        let mut around = std::iter::successors(row.around, |it| all.rows[*it].around);
-        let caller = around.find(|it| calls[*it].is_some());
-        // What has no name and holds no steps is the whole recording, and called nothing.
-        let is_named = |it: &usize| calls[*it].as_ref().is_some_and(|it| it.name.is_some());
-        let caller = caller.filter(|it| all.lists[row.list].has_parts || is_named(it));
+        let mut around = std::iter::successors(row.around, |index| all.rows[*index].around);
+        let caller = around.find(|index| calls[*index].is_some());
+        // A nameless row without steps is the whole recording, not a parent.
+        let is_named =
+            |index: &usize| calls[*index].as_ref().is_some_and(|call| call.name.is_some());
+        let caller = caller.filter(|index| all.lists[row.list].has_parts || is_named(index));
         let Some(call) = &mut calls[at] else { continue };
         call.caller = call.caller.or(caller);
         if let (Trace::Row(_), Some(around), true) =
@@ -142,26 +147,23 @@ fn link_to_rows_around(all: &Lists<'_>, calls: &mut [Option<Call<'_>>]) {
     }
 }
 
-/// A list has spans if its columns are those of work, or if its rows call or are called.
-fn leave_out_all_but_work(
-    all: &Lists<'_>,
-    roles: &[Option<Roles<'_>>],
-    calls: &mut [Option<Call<'_>>],
-) {
+/// Keeps a list's spans only if its columns describe work, or its rows have parents or children.
+fn retain_work(all: &Lists<'_>, roles: &[Option<Roles<'_>>], calls: &mut [Option<Call<'_>>]) {
     let is_told =
-        |row: usize, call: &Call<'_>| call.roles.tell_calls || all.rows[row].key.is_some();
-    let is_work =
-        |it: &Option<Roles<'_>>| it.as_ref().is_some_and(|it| it.is_work && it.tell_calls);
+        |row: usize, call: &Call<'_>| call.roles.describes_calls || all.rows[row].key.is_some();
+    let is_work = |it: &Option<Roles<'_>>| {
+        it.as_ref().is_some_and(|roles| roles.is_work && roles.describes_calls)
+    };
     let mut has_spans: Vec<bool> = roles.iter().map(is_work).collect();
     for (row, call) in calls.iter().enumerate() {
-        let Some((call, caller)) = call.as_ref().and_then(|it| Some((it, it.caller?))) else {
+        let Some((call, caller)) = call.as_ref().and_then(|call| Some((call, call.caller?))) else {
             continue;
         };
         let (list, of_caller) = (all.rows[row].list, all.rows[caller].list);
-        // Trees of syntax have starts and ends, and albums have songs.
+        // Syntax trees have starts and ends too, and albums have songs.
         let is_timed = call.duration.is_some()
             || call.dates_ns().is_some()
-            || call.start.is_some_and(|it| it.0.words.is_time());
+            || call.start.is_some_and(|start| start.0.words.is_time());
         if is_timed
             && is_told(row, call)
             && (list == of_caller || all.lists[list].has_parts || has_spans[list])
@@ -172,17 +174,17 @@ fn leave_out_all_but_work(
     for (row, call) in all.rows.iter().zip(calls) {
         call.take_if(|_| !has_spans[row.list]);
         if let Some(call) = call {
-            call.caller.take_if(|it| !has_spans[all.rows[*it].list]);
+            call.caller.take_if(|index| !has_spans[all.rows[*index].list]);
         }
     }
 }
 
-/// Spans that all run within one of them are one trace, though they name no callers.
+/// Groups spans without parent references into one trace if one of them encloses all others.
 fn join_within_one(list: &List<'_>, calls: &mut [Option<Call<'_>>]) {
     let dates =
         || list.rows.iter().filter_map(|row| Some((*row, calls[*row].as_ref()?.dates_ns()?)));
-    let all = dates().map(|it| it.1).reduce(|all, it| (all.0.min(it.0), all.1.max(it.1)));
-    let Some((root, _)) = dates().find(|it| Some(it.1) == all) else { return };
+    let all = dates().map(|dates| dates.1).reduce(|all, it| (all.0.min(it.0), all.1.max(it.1)));
+    let Some((root, _)) = dates().find(|dates| Some(dates.1) == all) else { return };
     for row in &list.rows {
         if let Some(Call { trace: Trace::Row(of), .. }) = &mut calls[*row] {
             *of = root;
@@ -190,7 +192,7 @@ fn join_within_one(list: &List<'_>, calls: &mut [Option<Call<'_>>]) {
     }
 }
 
-/// Gives each span the trace of its root. Of callers that name each other in a circle, one becomes the root.
+/// Assigns each span the trace of its root. In a parent cycle, one span becomes the root.
 fn take_traces_of_roots(calls: &mut [Option<Call<'_>>]) {
     let mut reached_from = vec![None; calls.len()];
     for first in 0..calls.len() {

@@ -1,4 +1,4 @@
-//! The objects of an input, sorted into lists of those that are alike.
+//! Groups the objects of an input into lists of similar rows.
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use crate::format::flat::MAX_DEPTH;
 use crate::format::flat::key_words::Words;
 use raftlens_model::{Attribute, Value};
 
-/// What is asked for and how things are set up has times, too, but took none.
+/// Keys of requests and configuration, which may have times but are not work.
 const ASKED: &[&str] = &[
     "input",
     "inputs",
@@ -19,18 +19,18 @@ const ASKED: &[&str] = &[
     "settings",
     "budget",
 ];
-/// What the parts of one run are called.
+/// Keys that hold the parts of a run.
 const PARTS: &[&str] =
     &["spans", "steps", "stages", "phases", "calls", "children", "nodes", "operations"];
-/// More than spans have, and than can be compared with one another in no time.
+/// Maximum number of columns: more than spans have, and few enough to compare pairwise.
 const MAX_COLUMNS: usize = 256;
 
 /// An object that may be a span.
 pub(super) struct Row<'a> {
     pub(super) entries: &'a [Attribute],
-    /// The key that it stands under, where an object holds such rows by their names.
+    /// Its key, if the enclosing object holds rows by name.
     pub(super) key: Option<&'a str>,
-    /// The row that it stands in, which is an earlier one.
+    /// The enclosing row, which always precedes it.
     pub(super) around: Option<usize>,
     /// The index of its list.
     pub(super) list: usize,
@@ -41,32 +41,32 @@ pub(super) struct Column<'a> {
     pub(super) outer: Option<&'a str>,
     pub(super) key: &'a str,
     pub(super) words: Words,
-    /// By the indices of the rows that have it, rising.
+    /// Its values with their row indices, ascending.
     pub(super) cells: Vec<(usize, &'a Value)>,
 }
 
 impl<'a> Column<'a> {
     /// Its value in a row.
-    pub(super) fn of(&self, row: usize) -> Option<&'a Value> {
-        let at = self.cells.binary_search_by_key(&row, |it| it.0).ok()?;
+    pub(super) fn value_at(&self, row: usize) -> Option<&'a Value> {
+        let at = self.cells.binary_search_by_key(&row, |cell| cell.0).ok()?;
         Some(self.cells[at].1)
     }
 
-    /// Whether most of its values are as `is_it` says.
-    pub(super) fn mostly(&self, is_it: impl Fn(&Value) -> bool) -> bool {
-        2 * self.cells.iter().filter(|it| is_it(it.1)).count() > self.cells.len()
+    /// Returns whether most of its values satisfy the predicate.
+    pub(super) fn mostly(&self, predicate: impl Fn(&Value) -> bool) -> bool {
+        2 * self.cells.iter().filter(|cell| predicate(cell.1)).count() > self.cells.len()
     }
 
-    /// Its name as people find it in their file.
+    /// Returns its name as it is spelled in the file.
     pub(super) fn spelling(&self) -> String {
         self.outer.map_or_else(|| self.key.to_owned(), |outer| format!("{outer}.{}", self.key))
     }
 }
 
-/// All rows that stand under one key, anywhere.
+/// All rows under the same key, anywhere in the input.
 #[derive(Default)]
 pub(super) struct List<'a> {
-    /// Whether its key says that they are the parts of what is around them.
+    /// Whether its key marks the rows as parts of the enclosing object.
     pub(super) has_parts: bool,
     pub(super) rows: Vec<usize>,
     pub(super) columns: Vec<Column<'a>>,
@@ -81,7 +81,7 @@ impl<'a> List<'a> {
             return;
         }
         if is_new {
-            self.columns.push(Column { outer, key, words: Words::of(key), cells: Vec::new() });
+            self.columns.push(Column { outer, key, words: Words::new(key), cells: Vec::new() });
         }
         let place = *self.places.entry((outer, key)).or_insert(next);
         self.columns[place].cells.push((row, &entry.value));
@@ -96,7 +96,7 @@ pub(super) struct Lists<'a> {
     places: HashMap<&'a str, usize>,
 }
 
-/// Where a value stands.
+/// The position of a value in the input's structure.
 #[derive(Clone, Copy)]
 struct Place<'a> {
     list: &'a str,
@@ -105,7 +105,7 @@ struct Place<'a> {
 }
 
 impl<'a> Lists<'a> {
-    pub(super) fn of(values: &'a [Value]) -> Self {
+    pub(super) fn new(values: &'a [Value]) -> Self {
         let mut all = Lists::default();
         for value in values {
             all.add(value, None, Place { list: "", around: None, depth: 0 });
@@ -117,7 +117,7 @@ impl<'a> Lists<'a> {
         let deeper = Place { depth: place.depth + 1, ..place };
         match value {
             _ if place.depth > MAX_DEPTH => {}
-            Value::Array(values) => values.iter().for_each(|it| self.add(it, None, deeper)),
+            Value::Array(values) => values.iter().for_each(|value| self.add(value, None, deeper)),
             Value::Map(entries) => {
                 let around = Some(self.add_row(entries, key, place));
                 self.look_inside(entries, Place { around, ..deeper });
@@ -133,7 +133,7 @@ impl<'a> Lists<'a> {
         place: Place<'a>,
     ) -> usize {
         let list = *self.places.entry(place.list).or_insert_with(|| {
-            let has_parts = Words::of(place.list).has(PARTS);
+            let has_parts = Words::new(place.list).has(PARTS);
             self.lists.push(List { has_parts, ..List::default() });
             self.lists.len() - 1
         });
@@ -146,7 +146,7 @@ impl<'a> Lists<'a> {
             if let Value::Map(inner) = &entry.value
                 && !is_asked(&entry.key)
             {
-                inner.iter().for_each(|it| list.add(row, Some(&entry.key), it));
+                inner.iter().for_each(|attribute| list.add(row, Some(&entry.key), attribute));
             }
         }
         row
@@ -155,13 +155,13 @@ impl<'a> Lists<'a> {
     fn look_inside(&mut self, entries: &'a [Attribute], place: Place<'a>) {
         for entry in entries {
             let place = Place { list: &entry.key, depth: place.depth + 1, ..place };
-            // What was answered may quote anything.
+            // Outputs may quote anything.
             let is_other = is_asked(&entry.key) || matches!(&*entry.key, "output" | "outputs");
             match &entry.value {
                 _ if place.depth > MAX_DEPTH || is_other => {}
                 Value::Array(_) => self.add(&entry.value, None, place),
                 Value::Map(inner) if holds_rows(&entry.key, inner) => {
-                    inner.iter().for_each(|it| self.add(&it.value, Some(&it.key), place));
+                    inner.iter().for_each(|entry| self.add(&entry.value, Some(&entry.key), place));
                 }
                 Value::Map(inner) => self.look_inside(inner, place),
                 _ => {}
@@ -171,10 +171,10 @@ impl<'a> Lists<'a> {
 }
 
 fn is_asked(key: &str) -> bool {
-    ASKED.iter().any(|it| key.eq_ignore_ascii_case(it))
+    ASKED.iter().any(|name| key.eq_ignore_ascii_case(name))
 }
 
 /// Whether an object has the parts of a run, each under its name.
 fn holds_rows(key: &str, entries: &[Attribute]) -> bool {
-    entries.iter().all(|it| matches!(it.value, Value::Map(_))) && Words::of(key).has(PARTS)
+    entries.iter().all(|entry| matches!(entry.value, Value::Map(_))) && Words::new(key).has(PARTS)
 }

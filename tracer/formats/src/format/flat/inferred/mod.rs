@@ -1,8 +1,8 @@
-//! The last resort, for JSON and tables in which no known names find a span: what each field is follows from the
-//! words in its key and from its values in all rows, and that is said.
+//! Schema inference, the fallback for JSON and tables in which no known field names match. Each
+//! field's role is inferred from the words in its key and its values in all rows, and is reported.
 //!
-//! [`lists`] finds the rows, [`roles`] what their columns are, [`calls`] how they belong together. Each is then
-//! read in common words, as all other spans are.
+//! [`lists`] finds the rows, [`roles`] classifies their columns, and [`calls`] links them. Each row
+//! is then translated to the common field names and read like any other span.
 
 mod calls;
 mod common_words;
@@ -14,7 +14,7 @@ use std::collections::HashSet;
 use super::next_object;
 use super::{ColumnFormats, FlatSpans, take_span};
 use crate::format::builder::{Builder, Interner};
-use crate::format::detect::Beginning;
+use crate::format::detect::InputPrefix;
 use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::ids::fnv1a_128;
 use crate::format::parse::loose::Loose;
@@ -26,25 +26,25 @@ use lists::{Column, List, Lists};
 use raftlens_model::{Span, Value};
 use roles::Roles;
 
-/// So much of an input is looked at together, unless one object is longer.
+/// Number of bytes analysed together, unless a single object is longer.
 const PIECE_BYTES: usize = 16 << 20;
 
-/// Whether spans can be made out in an input. One alone is rather the summary of something.
-pub(in crate::format) fn is_it(it: &Beginning<'_>) -> bool {
-    !it.is_open() && trial(it.text).traces.spans.len() > 1
+/// Returns whether spans can be inferred from the input. A single one is more likely a summary.
+pub(in crate::format) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    !input.is_open() && trial(input.text).traces.spans.len() > 1
 }
 
-/// Whether much more is found so than by known names, which then only fit some rows by chance: twice the spans, or
-/// callers, where spans have their own ids under a name that no table lists.
-pub(in crate::format) fn finds_more(it: &Beginning<'_>) -> bool {
-    /// A longer document would be read too many times.
+/// Returns whether inference finds much more than the known field names, which then match some rows
+/// only by coincidence: twice the spans, or parents whose ids are in an unlisted field.
+pub(in crate::format) fn finds_more(input: &InputPrefix<'_>) -> bool {
+    /// Size limit in bytes; a longer document would be parsed too many times.
     const MAX_BYTES: usize = 4 << 20;
-    if it.text.len() > MAX_BYTES {
+    if input.text.len() > MAX_BYTES {
         return false;
     }
     let mut by_names = Builder::default();
     let _ = FlatSpans::default().advance(
-        Piece { bytes: it.text, before: 0 },
+        Piece { bytes: input.text, before: 0 },
         &mut by_names,
         usize::MAX,
     );
@@ -53,17 +53,17 @@ pub(in crate::format) fn finds_more(it: &Beginning<'_>) -> bool {
     if by_names.made_ids < known.len() as u64 || has_callers(known) {
         return false;
     }
-    let inferred = trial(it.text).traces.spans;
+    let inferred = trial(input.text).traces.spans;
     by_names.notices.no_spans > known.len() && inferred.len() > 2 * known.len()
         || inferred.len() == known.len() && has_callers(&inferred)
 }
 
 fn has_callers(spans: &[Span]) -> bool {
-    let known: HashSet<_> = spans.iter().map(|it| (it.trace_id, it.span_id)).collect();
+    let known: HashSet<_> = spans.iter().map(|span| (span.trace_id, span.span_id)).collect();
     spans
         .iter()
-        .filter_map(|it| Some((it.trace_id, it.parent_span_id?)))
-        .any(|it| known.contains(&it))
+        .filter_map(|span| Some((span.trace_id, span.parent_span_id?)))
+        .any(|ids| known.contains(&ids))
 }
 
 fn trial(text: &[u8]) -> Builder {
@@ -72,7 +72,7 @@ fn trial(text: &[u8]) -> Builder {
     builder
 }
 
-/// Reads much at once, since every row has a say.
+/// Reader that works on large chunks, because every row contributes to the inference.
 #[derive(Default)]
 pub(in crate::format) struct InferredSpans {
     /// Whether the input is JSON, once that is known.
@@ -105,7 +105,8 @@ impl Reader for InferredSpans {
 }
 
 impl InferredSpans {
-    /// Takes the spans of all that is whole in `text`; how long that is, and what stands in the way.
+    /// Adds the spans of all complete items in `text`. Returns the bytes consumed and the fault
+    /// that stopped parsing.
     fn read(&mut self, text: &[u8], builder: &mut Builder) -> (usize, Parsed<()>) {
         let begins_as_json = || matches!(text.trim_ascii_start().first(), Some(b'{' | b'['));
         let mut values = Vec::new();
@@ -121,7 +122,7 @@ impl InferredSpans {
             false => self.table.objects(text, &mut values, builder),
         };
         builder.notices.look_at(&text[..taken]);
-        // Other rows have the same numbers, and must get other ids.
+        // Other chunks have the same row numbers but need different ids.
         take(&values, fnv1a_128(&String::from_utf8_lossy(&text[..taken])), builder);
         (taken, outcome)
     }
@@ -140,31 +141,34 @@ fn objects(text: &[u8], values: &mut Vec<Value>, interner: &mut Interner) -> (us
     (at, Ok(()))
 }
 
-/// Takes the spans in `values`, with ids that follow from `seed`.
+/// Adds the spans in `values`, with ids derived from `seed`.
 fn take(values: &[Value], seed: u128, builder: &mut Builder) {
-    let all = Lists::of(values);
-    let roles: Vec<_> = all.lists.iter().map(Roles::of).collect();
+    let all = Lists::new(values);
+    let roles: Vec<_> = all.lists.iter().map(Roles::infer).collect();
     let calls = calls(&all, &roles);
     let holds_spans = |list: &List<'_>| list.rows.iter().any(|row| calls[*row].is_some());
     let of_spans: Vec<bool> = all.lists.iter().map(holds_spans).collect();
     for (at, (row, call)) in all.rows.iter().zip(&calls).enumerate() {
         let take = |call: &&Call<'_>| take_span(&in_common_words(at, row, call, seed), builder);
         match call.as_ref().filter(take) {
-            Some(call) => say_roles(call, builder),
+            Some(call) => report_roles(call, builder),
             None => builder.notices.no_spans += usize::from(of_spans[row.list]),
         }
     }
 }
 
-fn say_roles(call: &Call<'_>, builder: &mut Builder) {
+fn report_roles(call: &Call<'_>, builder: &mut Builder) {
     let Roles { trace, caller, place_of_caller, depth, .. } = call.roles;
-    let column = |cell: Option<Cell<'_>>| cell.map(|it| it.0.spelling());
+    let column = |cell: Option<Cell<'_>>| cell.map(|cell| cell.0.spelling());
     let roles = [
         (column(call.name), "name"),
         (column(call.start), "start"),
         (column(call.end), "end"),
         (column(call.duration.filter(|_| call.dates_ns().is_none())), "duration"),
-        (caller.map(|it| it.0).or(*place_of_caller).or(*depth).map(Column::spelling), "caller"),
+        (
+            caller.map(|columns| columns.0).or(*place_of_caller).or(*depth).map(Column::spelling),
+            "caller",
+        ),
         (trace.map(Column::spelling), "trace"),
     ];
     builder.notices.inferred(roles.into_iter().filter_map(|(field, role)| Some((field?, role))));

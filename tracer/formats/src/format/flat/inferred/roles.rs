@@ -1,4 +1,4 @@
-//! Which columns of a list have the names, the times and the ids of spans, by their words and their values.
+//! Infers which columns hold span names, times and ids, from their keys and values.
 
 use std::collections::HashSet;
 
@@ -12,31 +12,31 @@ use crate::format::flat::times::moment;
 use raftlens_model::Value;
 use raftlens_model::sorting::Order as _;
 
-/// Columns that can play one role, the surest first: lines of several kinds may each have their own.
+/// Candidate columns for one role, best first. Different kinds of line may each use their own.
 pub(super) type Ranked<'a> = Vec<&'a Column<'a>>;
 
-/// What the columns of a list are to its spans.
+/// The inferred roles of a list's columns.
 pub(super) struct Roles<'a> {
     pub(super) names: Ranked<'a>,
     pub(super) starts: Ranked<'a>,
     pub(super) ends: Ranked<'a>,
     pub(super) durations: Ranked<'a>,
     pub(super) trace: Option<&'a Column<'a>>,
-    /// A column that names callers, and the one that has what it says.
+    /// The column of parent references, and the id column that it refers to.
     pub(super) caller: Option<(&'a Column<'a>, &'a Column<'a>)>,
-    /// A column that names callers by their places in the list.
+    /// A column that references parents by row index.
     pub(super) place_of_caller: Option<&'a Column<'a>>,
-    /// How many calls are around a row, where each stands behind its caller.
+    /// A column with the nesting depth, for rows that follow their parent.
     pub(super) depth: Option<&'a Column<'a>>,
-    /// Whether it says something that songs, subtitles and meetings do not.
+    /// Whether the columns are specific to work, unlike those of songs, subtitles and meetings.
     pub(super) is_work: bool,
-    /// Whether it says what was done or when, which a column of measurements does not.
-    pub(super) tell_calls: bool,
+    /// Whether the rows have an operation or a timestamp, unlike a column of measurements.
+    pub(super) describes_calls: bool,
 }
 
-/// The time that a value is, if it is a date at which spans can have been recorded.
+/// Parses a value as a timestamp, if it is a plausible date for a span.
 pub(super) fn date_ns(value: &Value) -> Option<u64> {
-    moment(value).map(|it| it.0).filter(|it| (FIRST_NS..LAST_NS).contains(it))
+    moment(value).map(|moment| moment.0).filter(|time_ns| (FIRST_NS..LAST_NS).contains(time_ns))
 }
 
 fn is_date(value: &Value) -> bool {
@@ -44,69 +44,80 @@ fn is_date(value: &Value) -> bool {
 }
 
 fn is_amount(value: &Value) -> bool {
-    number(value).is_some_and(|it| it >= 0.0)
+    number(value).is_some_and(|number| number >= 0.0)
 }
 
 fn is_duration(value: &Value) -> bool {
-    /// In nanoseconds a quarter of an hour; from here on, numbers are dates in milliseconds.
+    /// A quarter of an hour in nanoseconds. Larger numbers are epoch timestamps in milliseconds.
     const MOST: f64 = 1e12;
-    number(value).is_some_and(|it| (0.0..MOST).contains(&it)) || stated(value).is_some()
+    number(value).is_some_and(|number| (0.0..MOST).contains(&number)) || stated(value).is_some()
 }
 
 fn ranked<'a>(list: &'a List<'a>, rank: impl Fn(&'a Column<'a>) -> Option<usize>) -> Ranked<'a> {
-    let mut found: Vec<_> = list.columns.iter().filter_map(|it| Some((rank(it)?, it))).collect();
+    let mut found: Vec<_> =
+        list.columns.iter().filter_map(|column| Some((rank(column)?, column))).collect();
     found.order_by_key(|(rank, it)| (it.outer.is_some(), *rank, usize::MAX - it.cells.len()));
-    found.into_iter().map(|it| it.1).collect()
+    found.into_iter().map(|ranked| ranked.1).collect()
 }
 
 impl<'a> Roles<'a> {
-    /// `None` if the rows of the list are no calls that took time.
-    pub(super) fn of(list: &'a List<'a>) -> Option<Self> {
-        let is_time = |it: &Column<'_>| it.mostly(|value| is_date(value) || is_amount(value));
-        let durations = ranked(list, |it| {
-            let is_it = it.words.is_duration() && !it.words.is_start() && it.mostly(is_duration);
-            let is_whole = it.words.has(&["total"]) || it.words.is(&["duration", "latency"]);
-            // What says its unit itself, as `25ms` does, is a duration under any name.
+    /// Infers the roles; returns `None` if the rows are not timed calls.
+    pub(super) fn infer(list: &'a List<'a>) -> Option<Self> {
+        let is_time =
+            |column: &Column<'_>| column.mostly(|value| is_date(value) || is_amount(value));
+        let durations = ranked(list, |column| {
+            let is_match = column.words.is_duration()
+                && !column.words.is_start()
+                && column.mostly(is_duration);
+            let is_whole =
+                column.words.has(&["total"]) || column.words.is(&["duration", "latency"]);
+            // A value with a unit, such as `25ms`, is a duration under any name.
             let is_stated = |value: &Value| {
-                value.as_str().is_some_and(|it| !it.contains(':')) && stated(value).is_some()
+                value.as_str().is_some_and(|text| !text.contains(':')) && stated(value).is_some()
             };
-            let is_told = || it.words.may_be_measured() && it.mostly(is_stated);
-            is_it.then_some(usize::from(!is_whole)).or_else(|| is_told().then_some(2))
+            let is_told = || column.words.may_be_measured() && column.mostly(is_stated);
+            is_match.then_some(usize::from(!is_whole)).or_else(|| is_told().then_some(2))
         });
-        let starts = ranked(list, |it| match &it.words {
-            words if words.is_start() => is_time(it).then_some(0),
-            words if words.is_end() || words.is_duration() && !it.mostly(is_date) => None,
-            words if words.is(&["t", "ts", "offset"]) => is_time(it).then_some(1),
-            words => (words.is_time() && it.mostly(is_date)).then_some(1),
+        let starts = ranked(list, |column| match &column.words {
+            words if words.is_start() => is_time(column).then_some(0),
+            words if words.is_end() || words.is_duration() && !column.mostly(is_date) => None,
+            words if words.is(&["t", "ts", "offset"]) => is_time(column).then_some(1),
+            words => (words.is_time() && column.mostly(is_date)).then_some(1),
         });
-        let has_start = starts.first().is_some_and(|it| it.words.is_start());
-        let ends = ranked(list, |it| {
-            let is_it = it.words.is_end() && !it.words.is_duration_of_work();
-            (is_it && (has_start && is_time(it) || it.mostly(is_date))).then_some(0)
+        let has_start = starts.first().is_some_and(|column| column.words.is_start());
+        let ends = ranked(list, |column| {
+            let is_match = column.words.is_end() && !column.words.is_duration_of_work();
+            (is_match && (has_start && is_time(column) || column.mostly(is_date))).then_some(0)
         });
         let is_of_sums =
-            list.columns.iter().any(|it| it.outer.is_none() && it.words.is_statistic());
+            list.columns.iter().any(|column| column.outer.is_none() && column.words.is_statistic());
         if is_of_sums || durations.is_empty() && (!has_start || ends.is_empty()) {
             return None;
         }
-        let names = ranked(list, |it| it.words.rank_as_name().filter(|_| it.mostly(is_name)));
+        let names =
+            ranked(list, |column| column.words.rank_as_name().filter(|_| column.mostly(is_name)));
         let caller = caller(list);
-        // The id by which callers are named is that of a span, whatever it is called.
-        let is_of_spans = |it: &Column<'a>| caller.is_some_and(|(_, ids)| std::ptr::eq(it, ids));
+        // The column that parent references point to is the span id, whatever its name.
+        let is_of_spans =
+            |column: &Column<'a>| caller.is_some_and(|(_, ids)| std::ptr::eq(column, ids));
         let is_text = |value: &Value| text_of(value).is_some();
-        let traces = ranked(list, |it| {
-            it.words.rank_as_trace().filter(|_| it.mostly(is_text) && !is_of_spans(it))
+        let traces = ranked(list, |column| {
+            column.words.rank_as_trace().filter(|_| column.mostly(is_text) && !is_of_spans(column))
         });
         let place_of_caller = caller.is_none().then(|| place_of_caller(list)).flatten();
         let (trace, depth) = (traces.first().copied(), depth(list));
-        let has_outcome =
-            list.columns.iter().any(|it| it.words.has(&["status", "error", "success", "ok"]));
-        let is_fine = |value: &Value| date_ns(value).is_some_and(|it| it % 1_000_000_000 != 0);
-        let is_work = durations.iter().any(|it| it.words.is_duration_of_work())
-            || starts.iter().chain(&ends).any(|it| it.mostly(is_fine))
+        let has_outcome = list
+            .columns
+            .iter()
+            .any(|column| column.words.has(&["status", "error", "success", "ok"]));
+        let is_fine =
+            |value: &Value| date_ns(value).is_some_and(|time_ns| time_ns % 1_000_000_000 != 0);
+        let is_work = durations.iter().any(|column| column.words.is_duration_of_work())
+            || starts.iter().chain(&ends).any(|column| column.mostly(is_fine))
             || trace.is_some() && !durations.is_empty()
-            || has_outcome && durations.iter().any(|it| it.words.unit().is_some());
-        let tell_calls = !names.is_empty() || starts.iter().any(|it| it.mostly(is_date));
+            || has_outcome && durations.iter().any(|column| column.words.unit().is_some());
+        let describes_calls =
+            !names.is_empty() || starts.iter().any(|column| column.mostly(is_date));
         Some(Roles {
             names,
             starts,
@@ -117,55 +128,61 @@ impl<'a> Roles<'a> {
             place_of_caller,
             depth,
             is_work,
-            tell_calls,
+            describes_calls,
         })
     }
 }
 
-/// The column that names callers, with that in which most of them are found.
+/// Finds the column of parent references, and the column that resolves most of them.
 fn caller<'a>(list: &'a List<'a>) -> Option<(&'a Column<'a>, &'a Column<'a>)> {
-    /// Few lists have more than one.
+    /// Maximum number of candidate columns tried; few lists have more than one.
     const MAX_TRIED: usize = 4;
-    let texts = |it: &'a Column<'a>| it.cells.iter().filter_map(|cell| text_of(cell.1));
+    let texts = |column: &'a Column<'a>| column.cells.iter().filter_map(|cell| text_of(cell.1));
     let is_id = |words: &Words| words.is_id() || words.has(&["name", "key", "index", "idx", "seq"]);
-    list.columns.iter().filter(|it| it.words.is_caller()).take(MAX_TRIED).find_map(|callers| {
-        let named: HashSet<String> = texts(callers).collect();
-        let ids = ranked(list, |it| {
-            let can_be =
-                !it.words.is_caller() && (is_id(&it.words) || it.words.rank_as_name().is_some());
-            let own: HashSet<String> = can_be.then(|| texts(it).collect())?;
-            let missing = named.difference(&own).count();
-            // The id of a trace may be that of its root, and is in more rows than one.
-            let repeated = it.cells.len() - own.len();
-            let is_of_trace = it.words.has(&["trace"]) && repeated > 0;
-            (missing < named.len() && !is_of_trace)
-                .then_some(missing.saturating_mul(list.rows.len()) + repeated)
-        });
-        Some((callers, *ids.first()?))
-    })
+    list.columns.iter().filter(|column| column.words.is_caller()).take(MAX_TRIED).find_map(
+        |callers| {
+            let named: HashSet<String> = texts(callers).collect();
+            let ids = ranked(list, |column| {
+                let can_be = !column.words.is_caller()
+                    && (is_id(&column.words) || column.words.rank_as_name().is_some());
+                let own: HashSet<String> = can_be.then(|| texts(column).collect())?;
+                let missing = named.difference(&own).count();
+                // A trace id may equal its root's id, but occurs in several rows.
+                let repeated = column.cells.len() - own.len();
+                let is_of_trace = column.words.has(&["trace"]) && repeated > 0;
+                (missing < named.len() && !is_of_trace)
+                    .then_some(missing.saturating_mul(list.rows.len()) + repeated)
+            });
+            Some((callers, *ids.first()?))
+        },
+    )
 }
 
-/// The column of callers in which each row has the place of an earlier one, where rows have no ids.
+/// Finds the column in which each row has the index of an earlier row, for rows without ids.
 fn place_of_caller<'a>(list: &'a List<'a>) -> Option<&'a Column<'a>> {
     let is_earlier = |(row, place): &(usize, &Value)| {
-        let own = list.rows.partition_point(|it| it < row);
-        integer(place).is_some_and(|it| it <= own as i64)
+        let own = list.rows.partition_point(|index| index < row);
+        integer(place).is_some_and(|index| index <= own as i64)
     };
-    let has_ids = list.columns.iter().any(|it| it.words.is_id() && !it.words.is_caller());
+    let has_ids =
+        list.columns.iter().any(|column| column.words.is_id() && !column.words.is_caller());
     list.columns
         .iter()
-        .find(|it| !has_ids && it.words.is_caller() && it.cells.iter().all(is_earlier))
+        .find(|column| !has_ids && column.words.is_caller() && column.cells.iter().all(is_earlier))
 }
 
-/// The column that counts up by one from a caller to what it called first.
+/// Finds the column that increases by one from a parent to its first child.
 fn depth<'a>(list: &'a List<'a>) -> Option<&'a Column<'a>> {
-    list.columns.iter().filter(|it| it.words.has(&["depth", "level", "indent"])).find(|it| {
-        let depths: Option<Vec<i64>> = it.cells.iter().map(|cell| integer(cell.1)).collect();
-        depths.is_some_and(|depths| {
-            let steps = || depths.windows(2).map(|it| it[1].saturating_sub(it[0]));
-            matches!(depths.first(), Some(0 | 1))
-                && depths.iter().min() == depths.first()
-                && steps().max() == Some(1)
-        })
-    })
+    list.columns.iter().filter(|column| column.words.has(&["depth", "level", "indent"])).find(
+        |column| {
+            let depths: Option<Vec<i64>> =
+                column.cells.iter().map(|cell| integer(cell.1)).collect();
+            depths.is_some_and(|depths| {
+                let steps = || depths.windows(2).map(|pair| pair[1].saturating_sub(pair[0]));
+                matches!(depths.first(), Some(0 | 1))
+                    && depths.iter().min() == depths.first()
+                    && steps().max() == Some(1)
+            })
+        },
+    )
 }

@@ -1,27 +1,26 @@
-//! Reads values as people print them: JSON, and what `console.log` of Node.js and `print` of Python
-//! make of objects, `inspect` of Ruby and `{:?}` of Rust.
-//! Keys may be without quotes, quotes may be single, and what has no value
-//! (`undefined`, `None`, `[Circular *1]`) is left out. Kibana has long texts in three quotes.
+//! A lenient parser for JSON and debug output: `console.log` of Node.js, `print` of Python,
+//! `inspect` of Ruby and `{:?}` of Rust. It accepts unquoted keys, single quotes and Kibana's
+//! triple-quoted strings, and omits placeholders (`undefined`, `None`, `[Circular *1]`).
 //!
-//! It takes whatever can be meant, so only inputs that are no format of their own are given to it.
+//! It accepts almost anything, so it is only used for inputs without a strict format.
 
 use super::fault::{Fault, Parsed};
 use crate::format::builder::Interner;
 use raftlens_model::{Attribute, Value};
 
-/// How deep objects and lists may stand in one another.
+/// Maximum nesting depth of objects and arrays.
 const MAX_DEPTH: usize = 128;
 
-/// What Node.js prints instead of an object that is too deep or has been printed.
+/// Placeholders that Node.js prints for an object that is too deep or was already printed.
 const MARKERS: [&[u8]; 6] = [b"Object", b"Array", b"Circular", b"Function", b"Getter", b"Symbol"];
 
-/// What Rust prints around a value: `String(Owned("a"))`.
+/// Wrappers in Rust's debug output: `String(Owned("a"))`.
 const OF_RUST: [&str; 9] =
     ["Some", "String", "Static", "Owned", "RefCounted", "I64", "F64", "Bool", "TraceState"];
 
 const THREE_QUOTES: &[u8] = b"\"\"\"";
 
-/// A place in a text, from which values are taken.
+/// A cursor of the lenient parser.
 pub(crate) struct Loose<'a, 'b> {
     bytes: &'a [u8],
     pub(crate) at: usize,
@@ -38,7 +37,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         while let Some(byte) = self.bytes.get(self.at) {
             match byte {
                 b' ' | b'\n' | b'\r' | b'\t' => self.at += 1,
-                // People leave out what they do not want to show: `// ...`
+                // A comment that marks omitted content: `// ...`
                 b'/' if self.bytes[self.at..].starts_with(b"//") => {
                     let rest = &self.bytes[self.at..];
                     let end = memchr::memchr(b'\n', rest);
@@ -50,14 +49,14 @@ impl<'a, 'b> Loose<'a, 'b> {
         Err(Fault::cut(self.bytes.len()))
     }
 
-    /// Takes the value that comes next; `None` if it says that there is none.
+    /// Parses the next value; returns `None` for a placeholder.
     pub(crate) fn value(&mut self) -> Parsed<Option<Value>> {
         match self.peek()? {
             b'{' => self.object().map(Some),
             b'[' => self.list(),
             quote @ (b'"' | b'\'' | b'`') => {
                 let mut text = self.string(quote)?;
-                // Node.js breaks long texts into several: 'a' + 'b'.
+                // Node.js splits long strings: 'a' + 'b'.
                 while let Ok(b'+') = self.peek() {
                     self.at += 1;
                     let quote = self.peek()?;
@@ -131,7 +130,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         Ok(entries.into())
     }
 
-    /// Takes `#<struct Span name="a">` or `#<Span:0x05 @name="a">`.
+    /// Parses `#<struct Span name="a">` or `#<Span:0x05 @name="a">`.
     fn object_of_ruby(&mut self) -> Parsed<Value> {
         let head = self.token(|byte| !matches!(byte, b' ' | b'\n' | b'\r' | b'>'))?;
         if head == "#<struct" {
@@ -164,7 +163,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         Ok(entries.into())
     }
 
-    /// Takes a key with what stands behind it: `:`, or `=>` in a printed map.
+    /// Parses a key and its separator: `:`, or `=>` in a printed map.
     fn key(&mut self) -> Parsed<String> {
         let key = match self.peek()? {
             quote @ (b'"' | b'\'') => self.string(quote)?,
@@ -177,7 +176,7 @@ impl<'a, 'b> Loose<'a, 'b> {
             // `Static("key"):`, as Rust prints it
             _ if [&b"Static("[..], b"Owned("]
                 .iter()
-                .any(|it| self.bytes[self.at..].starts_with(it)) =>
+                .any(|prefix| self.bytes[self.at..].starts_with(prefix)) =>
             {
                 self.word()?.as_ref().and_then(Value::as_str).unwrap_or_default().to_owned()
             }
@@ -209,7 +208,7 @@ impl<'a, 'b> Loose<'a, 'b> {
                 _ => {
                     let start = self.at;
                     let value = self.value()?;
-                    // What stands behind it must keep its place: lists may be rows of a table.
+                    // Later elements must keep their index, since arrays may be table rows.
                     let is_null = ["null", "None"]
                         .iter()
                         .any(|null| self.bytes[start..self.at].starts_with(null.as_bytes()));
@@ -223,7 +222,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         Ok(Some(values.into()))
     }
 
-    /// Takes what is between the byte at the place and `end`.
+    /// Consumes the text between the current byte and `end`.
     fn until(&mut self, end: u8) -> Parsed<String> {
         self.at += 1;
         let text = self.token(|byte| byte != end)?;
@@ -231,7 +230,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         Ok(text)
     }
 
-    /// Takes bytes for as long as they are of a kind. Where the text ends, more may follow.
+    /// Consumes bytes while they match `is_part`. At the end of the text, more may follow.
     fn token(&mut self, is_part: impl Fn(u8) -> bool) -> Parsed<String> {
         let rest = &self.bytes[self.at..];
         let length = rest.iter().position(|byte| !is_part(*byte));
@@ -262,7 +261,7 @@ impl<'a, 'b> Loose<'a, 'b> {
             .unwrap_or_else(|error| String::from_utf8_lossy(error.as_bytes()).into_owned()))
     }
 
-    /// Takes a text in which everything stands for itself.
+    /// Parses a triple-quoted string, which has no escapes.
     fn text_in_three_quotes(&mut self) -> Parsed<String> {
         let start = self.at + THREE_QUOTES.len();
         let length = memchr::memmem::find(&self.bytes[start..], THREE_QUOTES);
@@ -299,7 +298,7 @@ impl<'a, 'b> Loose<'a, 'b> {
                 }
             }
             byte => {
-                // Programs write paths of Windows as they are: `C:\Users`.
+                // Some producers write Windows paths unescaped: `C:\Users`.
                 if byte.is_ascii_alphanumeric() {
                     text.push(b'\\');
                 }
@@ -314,13 +313,14 @@ impl<'a, 'b> Loose<'a, 'b> {
     fn hexadecimal(&mut self, digits: usize) -> Parsed<u32> {
         let text = self.bytes.get(self.at..self.at + digits);
         let text = text.ok_or_else(|| Fault::cut(self.bytes.len()))?;
-        let number = std::str::from_utf8(text).ok().and_then(|it| u32::from_str_radix(it, 16).ok());
+        let number =
+            std::str::from_utf8(text).ok().and_then(|text| u32::from_str_radix(text, 16).ok());
         let number = number.ok_or_else(|| self.unexpected("hexadecimal digits"))?;
         self.at += digits;
         Ok(number)
     }
 
-    /// Takes a number, or a date without quotes.
+    /// Parses a number or an unquoted date.
     fn number(&mut self) -> Parsed<Value> {
         let text = self.token(|byte| {
             byte.is_ascii_alphanumeric() || matches!(byte, b'-' | b'+' | b'.' | b':' | b'_')
@@ -337,7 +337,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         }
     }
 
-    /// Takes `(value)`, or the first of several.
+    /// Parses `(value)`, or the first of several values.
     fn in_parentheses(&mut self) -> Parsed<Option<Value>> {
         self.at += 1;
         self.enter()?;
@@ -354,7 +354,7 @@ impl<'a, 'b> Loose<'a, 'b> {
         Ok(first)
     }
 
-    /// Takes a word that stands for a value, or the name of a type before one.
+    /// Parses a bare word: a value, or a type name before one.
     fn word(&mut self) -> Parsed<Option<Value>> {
         let text = self.token(|byte| {
             byte.is_ascii_alphanumeric() || matches!(byte, b'_' | b'$' | b'.' | b'-')
@@ -374,7 +374,7 @@ impl<'a, 'b> Loose<'a, 'b> {
                     self.until(b')')?;
                 }
                 return match self.peek() {
-                    // A status of Rust is told by its name alone.
+                    // A Rust status is identified by its variant name alone.
                     Ok(b'{') if text == "Error" => {
                         let Value::Map(said) = self.object()? else { return Ok(None) };
                         let code = Attribute { key: "code".into(), value: Value::Str(text.into()) };

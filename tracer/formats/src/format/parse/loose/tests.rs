@@ -1,4 +1,4 @@
-//! Printed values, whole and broken.
+//! Tests of the lenient parser on valid and malformed values.
 
 use super::*;
 use raftlens_model::find;
@@ -9,7 +9,7 @@ fn value(text: &str) -> Value {
 }
 
 #[test]
-fn what_programs_print_is_read() {
+fn debug_output_is_parsed() {
     let text = "<ref *1> Span {\n  a: 'it\\'s' +\n    ' long',\n  'b.c': [ 1, -2.5, [Object] ],\n  d: undefined, // none\n  \
                     e: Map(1) { 'k' => true },\n  f: 12345678901234567890n,\n  g: [Circular *1],\n  \
                     h: 2026-12-18T00:00:00.000Z,\n  i: [Object: null prototype] { j: None },\n  k: ,\n} ";
@@ -29,7 +29,7 @@ fn what_programs_print_is_read() {
 }
 
 #[test]
-fn what_is_cut_or_broken_says_so() {
+fn truncated_and_malformed_values_are_errors() {
     let mut interner = Interner::default();
     let text = b"{ a: [ 'b', { c: \"\\u00e4\" } ] }";
     for end in 1..text.len() {

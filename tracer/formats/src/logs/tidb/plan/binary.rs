@@ -1,19 +1,19 @@
-//! The plan in the field `Binary_plan`, which the slow log has from 6.2 on: `ExplainData` of `tipb`'s
-//! `explain.proto`, packed by Snappy and written as base64.
+//! Decodes the `Binary_plan` field, which the slow log has from 6.2 on: `ExplainData` from `tipb`'s
+//! `explain.proto`, Snappy-compressed and base64-encoded.
 
 use super::{OPERATORS_MAX, Operator};
 
-/// Operators deeper than this are left out.
+/// Maximum operator depth; deeper operators are omitted.
 const DEPTH_MAX: usize = 100;
-/// What `TaskType` calls an operator that runs in TiDB.
+/// The `TaskType` of an operator that runs in TiDB.
 const ROOT: u64 = 1;
 
-/// A value of a message in protobuf.
+/// A protobuf field value.
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Value<'a> {
-    /// An integer, or the bits of a number with a point.
+    /// An integer, or the bits of a float.
     Number(u64),
-    /// A text, or a message.
+    /// A string or a nested message.
     Bytes(&'a [u8]),
 }
 
@@ -37,7 +37,7 @@ impl<'a> Value<'a> {
     }
 }
 
-/// The fields of a message with their numbers, as far as it is one.
+/// Iterates over a message's field numbers and values, up to the first malformed one.
 struct Fields<'a>(&'a [u8]);
 
 impl Fields<'_> {
@@ -79,24 +79,24 @@ impl<'a> Iterator for Fields<'a> {
     }
 }
 
-/// The operators of a plan that is unpacked.
+/// Decodes the operators of a decompressed plan.
 pub(super) fn operators(bytes: &[u8]) -> Vec<Operator> {
-    // Whether it ran: otherwise what it counted is not there, and zeros are.
+    // Without runtime statistics, the counters are zeros rather than absent.
     let has_run = Fields(bytes).any(|(field, value)| field == 3 && value.number() != 0);
     let mut found = Vec::new();
-    // Expressions that several parts read stand behind the plan itself, and so do subqueries.
+    // Common table expressions and subqueries follow the main plan.
     for part in [1, 2, 5] {
         for (_, value) in Fields(bytes).filter(|(field, _)| *field == part) {
             take(value.bytes(), 0, &mut found);
         }
     }
     if !has_run {
-        found.iter_mut().for_each(|it| it.rows = None);
+        found.iter_mut().for_each(|operator| operator.rows = None);
     }
     found
 }
 
-/// Takes an operator and those that it calls.
+/// Decodes an operator and its children.
 fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
     if depth >= DEPTH_MAX || found.len() >= OPERATORS_MAX {
         return;
@@ -119,7 +119,7 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
             _ => {}
         }
     }
-    counted.retain(|it| !it.is_empty());
+    counted.retain(|text| !text.is_empty());
     operator.info = counted.join(", ");
     found.push(operator);
     for (_, child) in Fields(bytes).filter(|(field, _)| *field == 2) {
@@ -127,7 +127,7 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
     }
 }
 
-/// What an operator reads, in the words of `EXPLAIN`: `table:orders, index:by_day(day)`.
+/// Formats an operator's access object like `EXPLAIN`: `table:orders, index:by_day(day)`.
 fn object(bytes: &[u8]) -> String {
     let mut words = Vec::new();
     for (kind, value) in Fields(bytes) {
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn any_bytes_end() {
+    fn decoding_terminates_on_any_bytes() {
         let plan = plan();
         for end in 0..plan.len() {
             operators(&plan[..end]);

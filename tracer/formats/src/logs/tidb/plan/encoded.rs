@@ -1,14 +1,14 @@
-//! The plan as the slow log carries it: lines of cells, packed by Snappy and written as base64.
+//! Decodes the slow log's text plan: rows of cells, Snappy-compressed and base64-encoded.
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::{OPERATORS_MAX, Operator};
 
-/// A plan that needs more room than this is not unpacked.
+/// Maximum decompressed size of a plan in bytes; larger ones are not decoded.
 const UNPACKED_BYTES_MAX: usize = 16 << 20;
 
-/// The operators by their numbers, from 1 on. TiDB never changes these.
+/// Operator names by type id, starting at 1. TiDB never changes these.
 const NAMES: [&str; 62] = [
     "Selection",
     "Set",
@@ -74,7 +74,7 @@ const NAMES: [&str; 62] = [
     "IndexOnlyJoin",
 ];
 
-/// What was packed by Snappy and written as base64.
+/// Decodes base64 and decompresses Snappy.
 pub(super) fn unpacked(packed: &str) -> Option<Vec<u8>> {
     let bytes = STANDARD.decode(packed).ok()?;
     if snap::raw::decompress_len(&bytes).ok()? > UNPACKED_BYTES_MAX {
@@ -83,21 +83,22 @@ pub(super) fn unpacked(packed: &str) -> Option<Vec<u8>> {
     snap::raw::Decoder::new().decompress_vec(&bytes).ok()
 }
 
-/// The operators of a packed plan; none if it is no such plan, or was thrown away for its length.
+/// Decodes the operators of an encoded plan. Returns `None` if it is invalid or was discarded as
+/// too long.
 pub(super) fn operators(packed: &str) -> Option<Vec<Operator>> {
     let text = String::from_utf8(unpacked(packed)?).ok()?;
     Some(text.lines().take(OPERATORS_MAX).filter_map(operator).collect())
 }
 
-/// An operator with the cells depth, number and id, task, rows that were expected, what it does, and, if it
-/// ran, rows, what it counted, memory and disk.
+/// Parses an operator row: depth, type and id, task, estimated rows, operator info and, if it ran,
+/// actual rows, execution info, memory and disk.
 fn operator(line: &str) -> Option<Operator> {
     let mut cells = line.split('\t');
     let depth = cells.next()?.parse().ok()?;
     let (number, id) = cells.next()?.split_once('_')?;
     let name = NAMES.get(number.parse::<usize>().ok()?.checked_sub(1)?)?;
     let is_in_store = cells.next()? != "0";
-    let expected_rows = cells.next().and_then(|it| it.parse().ok()).unwrap_or(0.0);
+    let expected_rows = cells.next().and_then(|text| text.parse().ok()).unwrap_or(0.0);
     let what = cells.next().unwrap_or_default();
     Some(Operator {
         depth,
@@ -106,7 +107,7 @@ fn operator(line: &str) -> Option<Operator> {
         expected_rows,
         object: super::written::object_in(what).to_owned(),
         what: what.to_owned(),
-        rows: cells.next().and_then(|it| it.parse().ok()),
+        rows: cells.next().and_then(|text| text.parse().ok()),
         info: cells.next().unwrap_or_default().to_owned(),
         line: 0,
     })
@@ -116,7 +117,7 @@ fn operator(line: &str) -> Option<Operator> {
 pub(super) mod tests {
     use super::*;
 
-    /// Packs lines as TiDB does.
+    /// Encodes plan rows as TiDB does.
     pub(in super::super) fn pack(lines: &str) -> String {
         STANDARD.encode(snap::raw::Encoder::new().compress_vec(lines.as_bytes()).unwrap())
     }
@@ -136,9 +137,9 @@ pub(super) mod tests {
     }
 
     #[test]
-    fn what_is_no_plan_is_none() {
+    fn invalid_plans_are_rejected() {
         for text in ["[discard]", "", "AAAA", "////////", &"A".repeat(999)] {
-            assert!(operators(text).is_none_or(|it| it.is_empty()), "{text}");
+            assert!(operators(text).is_none_or(|operators| operators.is_empty()), "{text}");
         }
     }
 }

@@ -1,5 +1,5 @@
-//! What `EXPLAIN ANALYZE` answered, as an input: each table becomes a statement, with what stands before it as
-//! its text. It says no time, and is taken to be of today.
+//! Reads `EXPLAIN ANALYZE` output. Each table becomes a statement, with the preceding text as its
+//! SQL. The output has no timestamp, so it is dated today.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
@@ -13,13 +13,13 @@ use raftlens_model::TraceSet;
 
 const DAY_SECONDS: u64 = 86_400;
 
-/// Whether `prefix` has a plan that ran.
+/// Returns whether `prefix` has an executed plan.
 pub(crate) fn is_plan(prefix: &[u8]) -> bool {
     let has = |text: &str| memchr::memmem::find(prefix, text.as_bytes()).is_some();
     has("operator info") && has("execution info") && has("time:")
 }
 
-/// Reads plans, all at the end: they are small.
+/// Reader for plans. They are small, so all are parsed at the end of the input.
 pub(crate) struct PlanReader {
     statements: Statements,
     /// When the day began, in nanoseconds since the Unix epoch.
@@ -27,16 +27,16 @@ pub(crate) struct PlanReader {
 }
 
 impl PlanReader {
-    /// A reader of what was answered on the day of `now`.
+    /// Creates a reader that dates plans on the day of `now`.
     pub(crate) fn new(now: SystemTime) -> PlanReader {
         let days = now.duration_since(UNIX_EPOCH).unwrap_or_default().as_secs() / DAY_SECONDS;
         let day_ns = days.saturating_mul(DAY_SECONDS * 1_000_000_000);
         PlanReader { statements: Statements::default(), day_ns }
     }
 
-    /// Takes a plan that begins in this line, with what stood before it.
+    /// Adds the plan that starts at `first_line`; `before` is the preceding text.
     fn take(&mut self, text: &str, first_line: u64, before: &str, traces: &mut TraceSet) {
-        let Some(plan) = Plan::of_field(text) else { return };
+        let Some(plan) = Plan::from_field(text) else { return };
         let took_ns = plan.took_ns();
         let took = format!("{took_ns}ns");
         let mut record = Record::new(first_line);
@@ -47,7 +47,8 @@ impl PlanReader {
     }
 }
 
-/// The statement among lines of a console: behind the last `explain analyze`, without prompts.
+/// Extracts the statement from console output: the text after the last `explain analyze`, without
+/// prompts.
 fn sql(before: &str) -> String {
     let lines = before.lines().map(|line| line.trim().trim_start_matches("-> "));
     let text = lines.collect::<Vec<_>>().join(" ");
@@ -64,7 +65,7 @@ impl ReadStatements for PlanReader {
     fn finish(&mut self, rest: &[u8], traces: &mut TraceSet) {
         let text = String::from_utf8_lossy(rest);
         let (mut table, mut at, mut before) = (Table::default(), 0, 0);
-        // Where the table begins, and in which line.
+        // Offset and line number of the table's start.
         let mut begin: Option<(usize, u64)> = None;
         for (number, line) in (1..).zip(text.split_inclusive('\n')) {
             let belongs = table.take(line, number);
@@ -100,7 +101,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_statement_stands_before_its_plan() {
+    fn the_statement_precedes_its_plan() {
         let before =
             "mysql> use shop;\nmysql> EXPLAIN ANALYZE select *\n    -> from carts;\n+----+\n";
         assert_eq!(sql(before), "select * from carts; +----+");

@@ -1,8 +1,9 @@
-//! The plan of a statement that ran: its operators with how long each took, as `EXPLAIN ANALYZE` prints them
-//! (`written.rs`) and as the slow log carries them (`encoded.rs`, and from 6.2 on also `binary.rs`).
+//! The execution plan of a statement with its operator timings, from `EXPLAIN ANALYZE`
+//! (`written.rs`) or the slow log (`encoded.rs` and, from 6.2 on, `binary.rs`).
 //!
-//! An operator's time has that of the operators below it, so what is left is its own. Those that ask
-//! stores tell what they waited for there, in words that become fields of the slow log (`requests.rs`).
+//! An operator's time includes that of its children; the remainder is its self time. Operators that
+//! send store requests also report their waits, which are mapped to slow log fields
+//! (`requests.rs`).
 
 mod binary;
 mod encoded;
@@ -13,43 +14,44 @@ mod written;
 pub(crate) use input::{PlanReader, is_plan};
 
 use super::fields::Field;
-use super::statement::{Part, Says};
+use super::statement::{Evidence, Part};
 use crate::logs::time::parse_duration;
 use raftlens_model::StoreStep;
 use raftlens_model::duration::write_duration;
 
-/// Plans with more operators are cut off.
+/// Maximum number of operators; longer plans are truncated.
 const OPERATORS_MAX: usize = 2_000;
-/// So many times more rows than expected, and at least so many, are worth a word.
+/// A cardinality misestimate is reported from this ratio of actual to estimated rows, and this
+/// minimum number of rows.
 const ROWS_TIMES: f64 = 100.0;
 const ROWS_MIN: u64 = 10_000;
-/// So much of what an operator does is told.
-const TOLD_BYTES_MAX: usize = 160;
+/// Maximum length of the reported operator info, in bytes.
+const INFO_BYTES_MAX: usize = 160;
 
-/// An operator.
+/// An operator of an execution plan.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::logs) struct Operator {
-    /// How far it is below the first one.
+    /// Depth below the root operator.
     depth: usize,
-    /// What it is called, such as `HashJoin_23`.
+    /// The operator id, such as `HashJoin_23`.
     name: String,
-    /// It ran in a store, and not in TiDB.
+    /// Whether it ran in a store rather than in TiDB.
     is_in_store: bool,
-    /// Rows that TiDB had expected of it, and that it gave.
+    /// Estimated and actual row counts.
     expected_rows: f64,
     rows: Option<u64>,
-    /// What it reads, such as `table:orders, index:by_day(day)`.
+    /// The access object, such as `table:orders, index:by_day(day)`.
     object: String,
-    /// What it does.
+    /// The operator info.
     what: String,
-    /// What it counted while it ran.
+    /// The execution info: runtime statistics.
     info: String,
-    /// The line that tells it.
+    /// Its line number.
     line: u64,
 }
 
 impl Operator {
-    /// How long it took with all below it, if that was measured in TiDB.
+    /// Returns its duration including children, if TiDB measured it.
     fn took_ns(&self) -> Option<u64> {
         if self.is_in_store && !requests::asks_stores(&self.info) {
             return None;
@@ -58,7 +60,7 @@ impl Operator {
         parse_duration(behind.split(',').next()?)
     }
 
-    /// `HashJoin_23 (inner join, equal:[eq(a, b)])`.
+    /// Formats the operator as `HashJoin_23 (inner join, equal:[eq(a, b)])`.
     fn words(&self) -> String {
         let what = if self.object.is_empty() { &self.what } else { &self.object };
         match beginning(what) {
@@ -67,13 +69,13 @@ impl Operator {
         }
     }
 
-    /// The same with what it counted.
+    /// Formats the operator with its runtime statistics.
     pub(super) fn says(&self) -> String {
         format!("{}: {}", self.words(), beginning(&self.info))
     }
 }
 
-/// A plan with its operators, each before those that it calls.
+/// An execution plan, with its operators in pre-order.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(in crate::logs) struct Plan {
     operators: Vec<Operator>,
@@ -81,7 +83,7 @@ pub(in crate::logs) struct Plan {
 
 impl Plan {
     /// The plan in a field of the slow log, or in a column of `cluster_slow_query`.
-    pub(super) fn of_field(text: &str) -> Option<Plan> {
+    pub(super) fn from_field(text: &str) -> Option<Plan> {
         let packed = |function| text.strip_prefix(function)?.strip_prefix("('")?.split('\'').next();
         let operators = if let Some(packed) = packed("tidb_decode_plan") {
             encoded::operators(packed)?
@@ -93,26 +95,26 @@ impl Plan {
         Some(Plan { operators }).filter(|plan| !plan.operators.is_empty())
     }
 
-    /// How long all of it took.
+    /// Returns the total duration in nanoseconds.
     pub(super) fn took_ns(&self) -> u64 {
         self.operators.first().and_then(Operator::took_ns).unwrap_or(0)
     }
 
-    /// Whether it does nothing but to ask for single rows.
+    /// Returns whether the plan consists only of point gets.
     pub(super) fn only_gets(&self) -> bool {
-        self.operators.iter().all(|it| it.name.contains("Point_Get"))
+        self.operators.iter().all(|operator| operator.name.contains("Point_Get"))
     }
 
-    /// How long each operator took itself, if all of them together had `took_ns`.
+    /// Returns each operator's self time, scaled to a total of `took_ns`.
     fn own_ns(&self, took_ns: u64) -> Vec<u64> {
         let mut callers = Vec::with_capacity(self.operators.len());
         let mut below_ns = vec![0_u64; self.operators.len()];
         let mut path: Vec<usize> = Vec::new();
         for (at, operator) in self.operators.iter().enumerate() {
-            while path.last().is_some_and(|it| self.operators[*it].depth >= operator.depth) {
+            while path.last().is_some_and(|index| self.operators[*index].depth >= operator.depth) {
                 path.pop();
             }
-            // A common table expression stands behind the plan that reads it.
+            // A common table expression follows the plan that reads it.
             let reads_it = |it: &Operator| it.what.contains(&format!("data:{}", operator.name));
             let known = self.operators.get(..at).unwrap_or_default();
             let caller = path.last().copied().or_else(|| known.iter().position(reads_it));
@@ -131,7 +133,7 @@ impl Plan {
                 None if at == 0 => took_ns,
                 None => 0,
                 Some(caller) => {
-                    // What ran side by side shares the time that passed.
+                    // Concurrent operators share the wall time.
                     let (whole, sum) = (given_ns[caller], below_ns[caller].max(1));
                     let ns = operator.took_ns().unwrap_or(0);
                     if sum <= whole { ns } else { share(ns, whole, sum) }
@@ -143,7 +145,7 @@ impl Plan {
         own_ns
     }
 
-    /// The parts of the time of the statement that it was made for, which took `took_ns`.
+    /// Returns the phases of the plan's statement, whose duration is `took_ns`.
     pub(super) fn parts(&self, took_ns: u64, least_ns: u64) -> Vec<Part<'_>> {
         let mut parts = Vec::new();
         for (at, own_ns) in self.own_ns(took_ns).into_iter().enumerate() {
@@ -154,17 +156,18 @@ impl Plan {
                 parts.extend(requests::parts(self, at, own_ns));
                 continue;
             }
-            parts.push(Part::of_operator(StoreStep::Operator, own_ns, operator));
+            parts.push(Part::from_operator(StoreStep::Operator, own_ns, operator));
         }
         parts
     }
 
-    /// How much of one thing the stores counted for it.
+    /// Returns the total of a store counter.
     pub(super) fn count(&self, field: Field) -> u64 {
         requests::count(&self.operators, field)
     }
 
-    /// What of it took longest, and on which store: the slowest one is `store`, if the plan names none.
+    /// Describes the slowest operator and its store. `store` is the slowest store if the plan names
+    /// none.
     pub(super) fn longest(&self, store: &str) -> Option<String> {
         let took_ns = self.took_ns();
         let own = self.own_ns(took_ns);
@@ -181,12 +184,12 @@ impl Plan {
         (*ns > 0).then(|| format!("{own} of {took} were spent in {words}{on}{store}"))
     }
 
-    /// Where far more rows came than were expected.
+    /// Describes an operator that returned far more rows than estimated.
     pub(super) fn surprise(&self) -> Option<String> {
-        let surprises = self.operators.iter().filter_map(|it| {
-            let rows = it.rows.filter(|rows| *rows >= ROWS_MIN)?;
-            let times = rows as f64 / it.expected_rows.max(1.0);
-            (times >= ROWS_TIMES).then_some((times, rows, it))
+        let surprises = self.operators.iter().filter_map(|operator| {
+            let rows = operator.rows.filter(|rows| *rows >= ROWS_MIN)?;
+            let times = rows as f64 / operator.expected_rows.max(1.0);
+            (times >= ROWS_TIMES).then_some((times, rows, operator))
         });
         let (_, rows, it) = surprises.max_by(|one, two| one.0.total_cmp(&two.0))?;
         let (name, expected) = (it.words(), it.expected_rows.max(1.0));
@@ -194,23 +197,23 @@ impl Plan {
     }
 }
 
-/// As much of a text as is worth telling.
+/// Truncates `text` for display.
 fn beginning(text: &str) -> &str {
-    let mut end = text.len().min(TOLD_BYTES_MAX);
+    let mut end = text.len().min(INFO_BYTES_MAX);
     while !text.is_char_boundary(end) {
         end -= 1;
     }
     text.get(..end).unwrap_or_default()
 }
 
-/// The share that `ns` of `sum` has in `whole`.
+/// Returns the share of `whole` that corresponds to `ns` out of `sum`.
 fn share(ns: u64, whole: u64, sum: u64) -> u64 {
     u64::try_from(u128::from(ns) * u128::from(whole) / u128::from(sum.max(1))).unwrap_or(u64::MAX)
 }
 
 impl<'a> Part<'a> {
-    /// A part that an operator tells.
-    fn of_operator(step: StoreStep, ns: u64, operator: &'a Operator) -> Part<'a> {
+    /// Creates a phase with an operator as its evidence.
+    fn from_operator(step: StoreStep, ns: u64, operator: &'a Operator) -> Part<'a> {
         Part {
             step,
             ns,
@@ -218,7 +221,7 @@ impl<'a> Part<'a> {
             store: "",
             region: 0,
             line: operator.line,
-            says: Says::Operator(operator),
+            says: Evidence::Operator(operator),
             is_inside: false,
         }
     }

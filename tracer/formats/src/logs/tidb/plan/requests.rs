@@ -1,26 +1,25 @@
-//! What an operator says of its requests to stores, as fields of the slow log: the same things, in other
-//! words.
+//! Maps an operator's statistics on store requests to the equivalent slow log fields.
 
 use super::super::details;
 use super::super::fields::Field;
 use super::super::record::Record;
-use super::super::statement::{self, Part, Says};
+use super::super::statement::{self, Evidence, Part};
 use super::{Operator, Plan};
 use raftlens_model::StoreStep;
 
-/// What only operators have that ask stores.
+/// Statistics that only operators with store requests have.
 const OF_REQUESTS: [&str; 7] =
     ["cop_task:", "rpc num:", "rpc_info:", "Get:{", "Get_rpc:{", "lock_keys:", "commit_txn:"];
-/// Details that the slow log has as a whole.
+/// Detail groups that map to a single slow log field.
 const WHOLE: [(&str, Field); 2] =
     [("slowest_prewrite_rpc: ", Field::PrewriteRpc), ("commit_primary_rpc: ", Field::CommitRpc)];
 
-/// Whether an operator asks stores, by what it counted.
+/// Returns whether an operator's statistics show store requests.
 pub(super) fn asks_stores(info: &str) -> bool {
-    OF_REQUESTS.iter().any(|it| info.contains(it))
+    OF_REQUESTS.iter().any(|word| info.contains(word))
 }
 
-/// The field that a value has in the slow log, by its name and that of what it stands in.
+/// Maps a value's name and that of its enclosing group to a slow log field.
 fn field_of(around: &str, name: &str) -> Option<Field> {
     Some(match (around, name) {
         ("cop_task", "tot_proc") | ("time_detail", "total_process_time") => Field::Process,
@@ -43,7 +42,7 @@ fn field_of(around: &str, name: &str) -> Option<Field> {
     })
 }
 
-/// Takes what an operator counted; the first one that tells a field counts.
+/// Adds an operator's statistics to `record`. The first value of each field wins.
 fn take<'a>(operator: &'a Operator, record: &mut Record<'a>) {
     details::each(&operator.info, |around, name, value| {
         if let Some(field) = field_of(around, name) {
@@ -65,7 +64,7 @@ fn take<'a>(operator: &'a Operator, record: &mut Record<'a>) {
             record.set(field, behind.get(..end).unwrap_or_default(), 0);
         }
     }
-    // Stores say how long they worked also where nothing was counted of the requests.
+    // Stores report their processing time even without request statistics.
     if operator.is_in_store && record.text(Field::Process).is_empty() {
         let worked = ["proc max:", "time:"].into_iter().find_map(|name| {
             let (_, behind) = operator.info.split_once(name)?;
@@ -75,16 +74,16 @@ fn take<'a>(operator: &'a Operator, record: &mut Record<'a>) {
     }
 }
 
-/// The parts of the time that the operator at this place took itself.
+/// Breaks down the self time of the operator at index `at`.
 pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
     let Some((operator, behind)) = plan.operators.get(at..).and_then(<[_]>::split_first) else {
         return Vec::new();
     };
     let mut record = Record::new(operator.line);
     take(operator, &mut record);
-    // What the stores did for it stands below it, unless another one asked for that.
+    // Its store-side operators are its descendants, except those under another requesting operator.
     let mut other = usize::MAX;
-    for below in behind.iter().take_while(|it| it.depth > operator.depth) {
+    for below in behind.iter().take_while(|child| child.depth > operator.depth) {
         if below.depth <= other {
             other = if below.took_ns().is_some() { below.depth } else { usize::MAX };
         }
@@ -97,34 +96,35 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
         if !part.is_inside && part.reason.is_empty() {
             operator.name.clone_into(&mut part.reason);
         }
-        if matches!(part.says, Says::Fields(_)) {
-            part.says = Says::Operator(operator);
+        if matches!(part.says, Evidence::Fields(_)) {
+            part.says = Evidence::Operator(operator);
         }
     }
-    let told_ns: u64 = parts.iter().filter(|it| !it.is_inside).map(|it| it.ns).sum();
+    let told_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
     let mut left_ns = own_ns.saturating_sub(told_ns);
-    if let Some(longest) = record.backoffs.iter().max_by_key(|it| it.ns) {
-        let sum_ns: u64 = record.backoffs.iter().map(|it| it.ns).fold(0, u64::saturating_add);
-        let mut part = Part::of_operator(StoreStep::Backoff, sum_ns.min(left_ns), operator);
+    if let Some(longest) = record.backoffs.iter().max_by_key(|backoff| backoff.ns) {
+        let sum_ns: u64 =
+            record.backoffs.iter().map(|backoff| backoff.ns).fold(0, u64::saturating_add);
+        let mut part = Part::from_operator(StoreStep::Backoff, sum_ns.min(left_ns), operator);
         longest.kind.clone_into(&mut part.reason);
         left_ns -= part.ns;
         parts.push(part);
     }
-    // It waited for answers whose making took less.
+    // The wait for responses exceeds the time that the stores report.
     let is_told = !record.text(Field::Process).is_empty() || !record.text(Field::Wait).is_empty();
     let step = if is_told { StoreStep::OnTheWay } else { StoreStep::Requests };
-    parts.push(Part::of_operator(step, left_ns, operator));
+    parts.push(Part::from_operator(step, left_ns, operator));
     parts
 }
 
-/// How much of one thing the stores counted for all operators.
+/// Sums a store counter over all operators.
 pub(super) fn count(operators: &[Operator], field: Field) -> u64 {
     let mut sum = 0_u64;
     for operator in operators {
         details::each(&operator.info, |around, name, value| {
             if around == "scan_detail" || around == "rocksdb" || around == "commit_txn" {
-                let is_it = field_of(around, name) == Some(field);
-                sum = sum.saturating_add(value.parse().ok().filter(|_| is_it).unwrap_or(0));
+                let is_match = field_of(around, name) == Some(field);
+                sum = sum.saturating_add(value.parse().ok().filter(|_| is_match).unwrap_or(0));
             }
         });
     }

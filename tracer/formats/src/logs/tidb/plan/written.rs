@@ -1,9 +1,8 @@
-//! A plan as it is printed: a table drawn with lines, with tabs between the cells, or with a line for each
-//! column (`\G`).
+//! Parses a printed plan: a bordered table, tab-separated cells, or vertical format (`\G`).
 
 use super::{OPERATORS_MAX, Operator};
 
-/// What the names of the columns say.
+/// A column of a printed plan.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Column {
     Id,
@@ -17,7 +16,7 @@ enum Column {
 }
 
 impl Column {
-    fn of(name: &str) -> Column {
+    fn from_name(name: &str) -> Column {
         match name.trim().to_ascii_lowercase().replace('_', " ").as_str() {
             "id" => Column::Id,
             // 3.0 has expected rows as `count`.
@@ -32,9 +31,9 @@ impl Column {
     }
 }
 
-/// The columns, if a line has their names.
+/// Parses the columns, if the cells are a header.
 fn columns(cells: &[&str]) -> Option<Vec<Column>> {
-    let columns: Vec<Column> = cells.iter().map(|cell| Column::of(cell)).collect();
+    let columns: Vec<Column> = cells.iter().map(|cell| Column::from_name(cell)).collect();
     let has = |column| columns.contains(&column);
     (has(Column::Id) && has(Column::Task) && has(Column::What)).then_some(columns)
 }
@@ -48,19 +47,19 @@ fn cells(line: &str) -> Vec<&str> {
     }
 }
 
-/// Takes the lines of a printed plan, one after the other.
+/// Line-by-line parser for a printed plan.
 #[derive(Debug, Default)]
 pub(super) struct Table {
     columns: Vec<Column>,
     /// A row whose cells go on in the next line.
     open: String,
-    /// Cells that had a line each.
+    /// The operator being assembled from vertical format.
     vertical: Operator,
     pub(super) operators: Vec<Operator>,
 }
 
 impl Table {
-    /// Takes a line; gives whether it belongs to the table.
+    /// Parses a line and returns whether it belongs to the table.
     pub(super) fn take(&mut self, line: &str, number: u64) -> bool {
         if self.operators.len() >= OPERATORS_MAX {
             return true;
@@ -79,7 +78,7 @@ impl Table {
         if !is_row && self.open.is_empty() {
             return false;
         }
-        // Whoever copies from a narrow window has a row in several lines.
+        // Rows copied from a narrow window are wrapped over several lines.
         self.open.push_str(line.trim_end_matches(['\r', '\n']));
         let row = std::mem::take(&mut self.open);
         let found = cells(&row);
@@ -95,7 +94,7 @@ impl Table {
         true
     }
 
-    /// ` execution info: time:1.2s, loops:2`, of a plan that has a line for each column.
+    /// Parses a line of vertical format: ` execution info: time:1.2s, loops:2`.
     fn take_column(&mut self, line: &str, number: u64) -> bool {
         if line.starts_with("***") && line.contains(". row ***") {
             let operator = std::mem::take(&mut self.vertical);
@@ -103,7 +102,7 @@ impl Table {
             return true;
         }
         let Some((name, value)) = line.split_once(':') else { return false };
-        let column = Column::of(name);
+        let column = Column::from_name(name);
         if column == Column::Id {
             self.vertical.line = number;
         }
@@ -111,7 +110,7 @@ impl Table {
         column != Column::Other || matches!(name.trim(), "memory" | "disk")
     }
 
-    /// Nothing follows.
+    /// Returns the operators at the end of the table.
     pub(super) fn finish(&mut self) -> Vec<Operator> {
         let operator = std::mem::take(&mut self.vertical);
         self.push(operator);
@@ -127,11 +126,12 @@ impl Table {
 
 impl Operator {
     fn set(&mut self, column: Column, cell: &str) {
-        let is_branch = |it: char| matches!(it, ' ' | '│' | '├' | '└' | '─');
+        let is_branch = |character: char| matches!(character, ' ' | '│' | '├' | '└' | '─');
         let text = cell.trim();
         match column {
             Column::Id => {
-                let branches = cell.trim_end().chars().take_while(|it| is_branch(*it)).count();
+                let branches =
+                    cell.trim_end().chars().take_while(|character| is_branch(*character)).count();
                 // A cell between bars begins with a blank.
                 self.depth = branches / 2;
                 self.name = text.trim_start_matches(is_branch).to_owned();
@@ -142,7 +142,7 @@ impl Operator {
             Column::Object => text.clone_into(&mut self.object),
             Column::Info => {
                 text.clone_into(&mut self.info);
-                // Up to 3.1 the rows stand here.
+                // Up to 3.1 the row count is in this cell.
                 let rows = text.rsplit_once("rows:").and_then(|(_, rows)| rows.parse().ok());
                 self.rows = self.rows.or(rows);
             }
@@ -157,7 +157,7 @@ impl Operator {
     }
 }
 
-/// `table:orders, index:by_day(day)` at the beginning of what an operator does.
+/// Extracts `table:orders, index:by_day(day)` from the start of the operator info.
 pub(super) fn object_in(what: &str) -> &str {
     if !what.starts_with("table:") {
         return "";
@@ -207,7 +207,8 @@ mod tests {
     #[test]
     fn a_plan_is_read_in_each_form() {
         let drawn = operators(DRAWN);
-        let names: Vec<_> = drawn.iter().map(|it| (it.depth, &*it.name)).collect();
+        let names: Vec<_> =
+            drawn.iter().map(|operator| (operator.depth, &*operator.name)).collect();
         assert_eq!(names, [(0, "Limit_3"), (1, "TableReader_4"), (2, "TableScan_5")]);
         assert_eq!(drawn[1].info, "time:1.4s, loops:1, cop_task: {num: 1}");
         assert_eq!((drawn[2].is_in_store, &*drawn[2].object), (true, "table:carts"));
@@ -229,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_read_stands_first_in_what_is_done() {
+    fn access_object_is_the_prefix_of_operator_info() {
         assert_eq!(object_in("table:a, index:i(b, c), range:[1,1]"), "table:a, index:i(b, c)");
         assert_eq!(object_in("table:a, keep order:false"), "table:a");
         assert_eq!(object_in("inner join"), "");

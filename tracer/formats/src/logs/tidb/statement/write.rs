@@ -1,6 +1,7 @@
-//! The time of a statement that wrote: its prewrite and commit, and what their slowest requests waited for.
+//! Latency breakdown of a write statement: prewrite, commit, and the waits of their slowest
+//! requests.
 
-use super::{Parts, Says, reasons};
+use super::{Evidence, Parts, reasons};
 use crate::logs::tidb::details;
 use crate::logs::tidb::fields::Field;
 use crate::logs::time::parse_duration;
@@ -28,20 +29,20 @@ impl<'a> Parts<'a, '_> {
         if ns > 0 {
             let types = [Field::PrewriteBackoffTypes, Field::BackoffTypes];
             let has_failed = types.iter().any(|field| !record.text(*field).is_empty());
-            // Requests that failed are in no detail: those that are there were answered.
+            // The details cover only answered requests, not failed ones.
             let failed_ns = ns.saturating_sub(total_ns(prewrite_rpc).unwrap_or(ns));
             let backoff_ns = if has_failed { backoff_ns.max(failed_ns) } else { backoff_ns };
             self.backoff_inside(backoff_ns, types, &mut left_ns);
             let field = ("Slowest_prewrite_rpc_detail", Field::PrewriteRpc);
             self.request_inside(prewrite_rpc, field, &mut left_ns);
             let resolved_ns = record.ns(Field::ResolvedLocks);
-            let resolved = self.of_field(
+            let resolved = self.new_part(
                 StoreStep::ResolveLocks,
                 resolved_ns,
                 &[("Resolve_lock_time", Field::ResolvedLocks)],
             );
             self.add_inside(resolved, &mut left_ns);
-            let binlog = self.of_field(
+            let binlog = self.new_part(
                 StoreStep::Binlog,
                 if binlog_ns > ns / 2 { binlog_ns } else { 0 },
                 &[("Binlog_prewrite_time", Field::Binlog)],
@@ -60,7 +61,8 @@ impl<'a> Parts<'a, '_> {
             let mut left_ns = ns;
             let types = [Field::CommitBackoffTypes, Field::CommitBackoffTypes];
             self.backoff_inside(backoff_ns.saturating_sub(prewrite_ns), types, &mut left_ns);
-            // Some versions repeat the details of the prewrite here, which then took as long by chance at most.
+            // Some versions repeat the prewrite details here; a real commit would have the same
+            // duration only by coincidence.
             let commit_rpc = record.text(Field::CommitRpc);
             let is_as_long = |total_ns: u64| total_ns <= ns && total_ns > ns / 10 * 9;
             if commit_rpc != prewrite_rpc || total_ns(commit_rpc).is_some_and(is_as_long) {
@@ -82,12 +84,12 @@ impl<'a> Parts<'a, '_> {
             ("Backoff_types", Field::BackoffTypes),
         ];
         let types = types.map(|field| self.record.text(field));
-        let mut part = self.of_field(StoreStep::Backoff, ns, says);
-        part.reason = reasons(types.into_iter().find(|it| !it.is_empty()).unwrap_or_default());
+        let mut part = self.new_part(StoreStep::Backoff, ns, says);
+        part.reason = reasons(types.into_iter().find(|text| !text.is_empty()).unwrap_or_default());
         self.add_inside(part, left_ns);
     }
 
-    /// What the slowest request of a phase waited for on its store.
+    /// Adds the store-side waits of a phase's slowest request.
     fn request_inside(
         &mut self,
         details: &'a str,
@@ -121,30 +123,30 @@ impl<'a> Parts<'a, '_> {
             }
             found.push((step, ns, key, value));
         });
-        // They come in the order of the text, and that is nearly the order of time.
+        // Sort by step; the order in the text is only roughly chronological.
         found.sort_by_key(|(step, ..)| *step as u8);
-        // It slept behind a request that took this long, so what it waited for is less than all.
+        // It slept behind a request of this duration, so the wait is less than the total.
         *left_ns = (*left_ns).min(total_ns.max(wall_ns));
         let on_store_ns = found.iter().map(|(_, ns, ..)| *ns).sum::<u64>();
         for (step, ns, key, value) in found {
-            // The entry is written to the leader's disk while the others get it.
+            // The leader persists the entry while it replicates it.
             let ns = if step == StoreStep::Replicate { ns.saturating_sub(persist_ns) } else { ns };
-            let mut part = self.of_field(step, ns, &[]);
+            let mut part = self.new_part(step, ns, &[]);
             (part.store, part.region) = (store, region);
-            (part.line, part.says) = (self.record.line(field), Says::Detail(name, key, value));
+            (part.line, part.says) = (self.record.line(field), Evidence::Detail(name, key, value));
             self.add_inside(part, left_ns);
         }
         let outside_ns =
             if wall_ns > 0 { total_ns.saturating_sub(wall_ns.max(on_store_ns)) } else { 0 };
-        let mut part = self.of_field(StoreStep::OnTheWay, outside_ns, &[]);
+        let mut part = self.new_part(StoreStep::OnTheWay, outside_ns, &[]);
         (part.store, part.region) = (store, region);
         (part.line, part.says) =
-            (self.record.line(field), Says::Detail(name, "total", "more than tikv_wall_time"));
+            (self.record.line(field), Evidence::Detail(name, "total", "more than tikv_wall_time"));
         self.add_inside(part, left_ns);
     }
 }
 
-/// How long the request took whose details these are.
+/// Returns the total duration in a request's details.
 fn total_ns(details: &str) -> Option<u64> {
     let total = details.strip_prefix("{total:")?.split(',').next()?;
     parse_duration(total)
