@@ -238,6 +238,17 @@ pub(super) fn begins_record(line: &str) -> bool {
     STARTS.iter().any(|start| line.starts_with(start))
         || starts_with_time(behind_pid.map_or(line, |(_, rest)| rest))
         || has_source(line)
+        || is_metric_sample(line)
+}
+
+/// Returns whether `line` is a sample of a Prometheus dump: `name_with_unit{labels} 12`.
+fn is_metric_sample(line: &str) -> bool {
+    let Some((series, value)) = line.trim_end().rsplit_once(' ') else { return false };
+    let name = series.strip_suffix('}').and_then(|rest| rest.split_once('{'));
+    let name = name.map_or(series, |(name, _)| name);
+    name.contains('_')
+        && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
+        && value.parse::<f64>().is_ok()
 }
 
 fn starts_with_time(line: &str) -> bool {
@@ -302,6 +313,13 @@ mod tests {
             assert_eq!(whole.lines().nth(first.len()), Some(&*long), "{broken}");
             assert_eq!(whole.lines().nth(first.len() + second.len()), Some("next"));
         }
+    }
+
+    #[test]
+    fn the_samples_of_a_metrics_dump_are_not_continuation_lines() {
+        let sample =
+            |le| format!("etcd_disk_wal_fsync_duration_seconds_bucket{{le=\"0.00{le}\"}} 7\n");
+        assert!(!is_wrapped([1, 2, 4, 8].map(sample).concat().as_bytes()));
     }
 
     #[test]
