@@ -1,7 +1,7 @@
 //! Atomic file writes, and printing to stdout and stderr.
 
 use std::fmt::{Arguments, Display};
-use std::io::{ErrorKind, Write as _};
+use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
@@ -86,6 +86,10 @@ pub(crate) fn in_words(error: &anyhow::Error) -> String {
 pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
     if path == "-" {
         let mut out = std::io::stdout().lock();
+        // A DOT file is written as it was read, with any control characters that it has.
+        let text = str::from_utf8(content).ok().filter(|_| out.is_terminal());
+        let escaped = text.map(terminal::document);
+        let content = escaped.as_ref().map_or(content, String::as_bytes);
         out.write_all(content).and_then(|()| out.flush()).context("standard output")?;
         return Ok(());
     }

@@ -19,14 +19,23 @@ fn is_unsafe(character: char) -> bool {
 
 /// Returns `text` as one line of bounded length, with unsafe characters written as `\n` or `\u{1b}`.
 pub(crate) fn line(text: &str) -> String {
-    let mut line = String::new();
-    for character in truncate(text).chars() {
-        match is_unsafe(character) {
-            true => line.extend(character.escape_default()),
-            false => line.push(character),
+    escape(&truncate(text), is_unsafe)
+}
+
+/// Returns a whole document with its line breaks kept and other unsafe characters escaped.
+pub(crate) fn document(text: &str) -> String {
+    escape(text, |character| is_unsafe(character) && character != '\n')
+}
+
+fn escape(text: &str, is_escaped: impl Fn(char) -> bool) -> String {
+    let mut escaped = String::with_capacity(text.len());
+    for character in text.chars() {
+        match is_escaped(character) {
+            true => escaped.extend(character.escape_default()),
+            false => escaped.push(character),
         }
     }
-    line
+    escaped
 }
 
 /// Returns an error message with every line made safe and all but the first indented.
@@ -74,6 +83,11 @@ mod tests {
     fn control_characters_are_escaped_and_other_text_stays() {
         assert_eq!(line("a\x1b[2J\r\n\u{9b}\u{202e}b"), r"a\u{1b}[2J\r\n\u{9b}\u{202e}b");
         assert_eq!(line("µs\t线 \"a\" \\"), "µs\t线 \"a\" \\");
+    }
+
+    #[test]
+    fn a_document_keeps_its_lines() {
+        assert_eq!(document("digraph {\n  \"a\x1b[2J\"\n}"), "digraph {\n  \"a\\u{1b}[2J\"\n}");
     }
 
     #[test]

@@ -34,8 +34,8 @@ const IN_REQUESTS: [&str; 8] =
     ["sig", "signature", "auth", "jsessionid", "phpsessid", "sessionid", "awsaccesskeyid", "csrf"];
 /// Query parameters that hold either a secret or a short, ordinary value (`?code=US`).
 const AMBIGUOUS: [&str; 5] = ["key", "code", "sid", "session", "ticket"];
-/// An ambiguous parameter is a secret from this length on, in bytes: 64 bits in hexadecimal.
-const MIN_AMBIGUOUS_BYTES: usize = 16;
+/// An ambiguous parameter is a secret from this length on, in bytes: the usual minimum of a password.
+const MIN_AMBIGUOUS_BYTES: usize = 8;
 
 /// Classifies an attribute key, header name or option name.
 pub(super) fn classify(name: &str) -> Option<Secret> {

@@ -42,6 +42,7 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
         ("host=db password=% dbname=shop", " dbname=shop"),
         ("401 for Authorization: Bearer %\nHost: shop", "\nHost: shop"),
         ("Cookie: theme=dark; id=%", "Cookie: "),
+        ("unknown token: %", "unknown token: "),
         ("x-api-key: % was rejected", " was rejected"),
         ("rejected Bearer %, retrying", ", retrying"),
         (r#"{"user":"app","password":"a\"%","ttl":5}"#, r#"","ttl":5}"#),
@@ -61,6 +62,8 @@ fn secrets_in_text_are_replaced_and_their_context_stays() {
         assert_eq!(Redaction::SECRETS.text(&once), once, "{template}");
         assert_eq!(Redaction::NONE.text(&original), original);
     }
+    let nested = Redaction::SECRETS.text("/login?next=%2Fa%3Ftoken%3Dabc%26page%3D2");
+    assert!(nested.contains("token%3DREDACTED-") && nested.ends_with("%26page%3D2"), "{nested}");
     assert_eq!(Redaction::SECRETS.text("sent Basic YXBwOnB3"), "sent Basic REDACTED");
 }
 
@@ -188,7 +191,7 @@ proptest! {
     fn no_sequence_of_fragments_panics(fragments in prop::collection::vec(prop::sample::select(vec![
         "http", "://", ":", "@", "@tcp(", "/", "?", "&", ";", "=", "=>", " ", "\n", "\"", "'", "\\", "[",
         "é", "线", ".", "--", "token", "key", "password", "Cookie", "Bearer", "Basic", "AUTH", "eyJhbGciOi",
-        "identified", "by", "select", "from", "$", "`", "/*", "7",
+        "identified", "by", "select", "from", "$", "`", "/*", "7", "%3D", "%26",
     ]), 0..14)) {
         let original = fragments.concat();
         let redacted = Redaction::SECRETS.with_sql_literals().text(&original);

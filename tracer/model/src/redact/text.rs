@@ -185,6 +185,9 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     let bytes = text.as_bytes();
     let word = &text[name.clone()];
     let after_spaces = |from: usize| scan(text, from, |byte| *byte != b' ');
+    if bytes.get(name.end..name.end + 3).is_some_and(|sign| sign.eq_ignore_ascii_case(b"%3D")) {
+        return encoded_parameter(text, name);
+    }
     let name_end = scan(text, name.end, |byte| !b"\\\"']".contains(byte));
     let separator = after_spaces(name_end);
     let Some(&sign @ (b'=' | b':')) = bytes.get(separator) else {
@@ -204,7 +207,13 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
         return Some((value, secret));
     }
     // Prose (`invalid token: expired`), a path (`Token::parse`), a host and port, or SQL (`a.token = b.token`).
-    let is_label = secret != Secret::Token || word.contains(['-', '_']) || name_end > name.end;
+    let is_random = || {
+        let value =
+            bytes[start..].iter().take(MAX_NAME_BYTES).take_while(|byte| is_name_byte(byte));
+        value.clone().any(u8::is_ascii_digit) && value.clone().any(u8::is_ascii_alphabetic)
+    };
+    let is_label =
+        secret != Secret::Token || word.contains(['-', '_']) || name_end > name.end || is_random();
     let is_assignment = match sign {
         b':' => {
             is_label && bytes.get(start) != Some(&b':') && !matches!(previous, Some(b'/' | b'@'))
@@ -225,6 +234,17 @@ fn value_after(text: &str, name: Range<usize>) -> Option<Found> {
     let is_short = is_parameter && names::classify_parameter(word, value.len()).is_none();
     // An empty range makes the search skip what was scanned.
     Some((if is_short || is_placeholder(value) { end..end } else { start..end }, secret))
+}
+
+/// Finds the secret after `name%3D` in a percent-encoded URL, such as a `redirect_uri`.
+fn encoded_parameter(text: &str, name: Range<usize>) -> Option<Found> {
+    let secret = names::classify(&text[name.clone()])?;
+    let start = name.end + "%3D".len();
+    let is_end = |at: &usize| {
+        let rest = &text.as_bytes()[*at..];
+        rest.starts_with(b"%26") || b"&\" \t\r\n".contains(&rest[0])
+    };
+    Some((start..(start..text.len()).find(is_end).unwrap_or(text.len()), secret))
 }
 
 /// Finds the secret at `start`, which follows `word` and a space.
