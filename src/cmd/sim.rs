@@ -344,8 +344,9 @@ fn explain_all(
         let replay =
             format!("raftlens sim --seeds {}{turns}{} -o {folder}", path.seed, flags(args));
         // Draw all nodes, to match the diagram already written.
-        let draw =
-            format!("raftlens draw {folder}/trace.otlp.jsonl --most 500 -o {folder}/read_path.svg");
+        let draw = format!(
+            "raftlens draw {folder}/trace.otlp.jsonl --max-nodes 500 -o {folder}/read_path.svg"
+        );
         let draw = (!watched.traces.spans.is_empty()).then_some(draw);
         let (seed, violation) = (*seed, violation.clone());
         explained.push(Explained { seed, violation, replay, script, draw, written });

@@ -295,3 +295,18 @@ fn a_multibyte_character_anywhere_keeps_the_time() {
         assert_eq!(timings(&plain(&line.replace("[tag=select]", &tag)).0), expected);
     }
 }
+
+#[test]
+fn a_kubernetes_header_that_is_cut_inside_its_total_time_gives_no_request() {
+    let whole = text(&request(Store::Kubernetes, 1, 9_000_000, 1_097));
+    for rest in ["1097m", "1097", "10"] {
+        let (batches, notices) = plain(&whole.replace("1097ms):", rest));
+        assert_eq!((requests(&batches), notices), (0, vec![Notice::TruncatedLines(1)]), "{rest}");
+    }
+}
+
+#[test]
+fn a_log_is_recognized_when_every_known_message_is_wrapped() {
+    let original = text(&log(Store::Kine, 20, &mut SmallRng::seed_from_u64(9)));
+    assert_eq!(requests(&plain(&map_lines(&original, |line| wrap_words(line, 70))).0), 20);
+}

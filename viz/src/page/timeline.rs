@@ -5,11 +5,11 @@
 //! for waits. It is therefore shown in the reader's view, with one bar per wait, and the recorded
 //! spans are available alongside.
 
-use foldhash::HashSet;
+use foldhash::{HashMap, HashSet};
 use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::explain::{ReasonKind, WaitState, attribute, time_reasons};
-use raftlens_tracer::model::{Link, TraceSet, Value};
+use raftlens_tracer::model::{Link, Span, TraceSet, Value};
 use raftlens_tracer::reader_view::reader_view;
 
 use super::Page;
@@ -143,11 +143,18 @@ fn with_linked(batch: &Batch, request: &Request) -> Option<(TraceSet, usize)> {
     }
     let root = batch.traces.spans.get(request.root)?;
     let (mut spans, mut place) = (Vec::new(), None);
+    // Copying all resources for each request would take quadratic time with many services.
+    let (mut resources, mut copied) = (Vec::new(), HashMap::default());
     for span in wanted.iter().flat_map(|trace_id| batch.spans_of(*trace_id)) {
         if std::ptr::eq(span, root) {
             place = Some(spans.len());
         }
-        spans.push(span.clone());
+        let resource = *copied.entry(span.resource).or_insert_with(|| {
+            let resource = batch.traces.resources.get(span.resource as usize);
+            resources.push(resource.cloned().unwrap_or_default());
+            resources.len() as u32 - 1
+        });
+        spans.push(Span { resource, ..span.clone() });
     }
-    Some((TraceSet { resources: batch.traces.resources.clone(), spans }, place?))
+    Some((TraceSet { resources, spans }, place?))
 }

@@ -201,7 +201,9 @@ impl Traces {
         let rest = rest.trim();
         let quoted = between(rest, "\"", "\"").unwrap_or_default();
         if let Some(total) = between(rest, "(total time: ", ")") {
-            let Some(took_ns) = parse_duration(total) else { return };
+            // `1097m` is what truncation leaves of `1097ms)`.
+            let is_whole = rest.contains(&format!("(total time: {total})"));
+            let Some(took_ns) = parse_duration(total).filter(|_| is_whole) else { return };
             let Some(start_ns) = start_of(rest, year) else { return };
             self.year = year_of(start_ns);
             self.ended_ns = Some(start_ns.saturating_add(took_ns));

@@ -97,9 +97,24 @@ pub fn moment_ns(text: &str) -> Option<u64> {
 
 /// Returns whether `prefix` has log lines of a known store.
 pub(crate) fn is_log(prefix: &[u8]) -> bool {
+    let Some(tables) = Tables::get() else { return metrics::is_dump(prefix) };
+    let has_message = |text: &[u8]| tables.find(text).is_some() || tables.looks_known(text);
+    // Wrapping may have broken every known message, at a space or inside a word.
+    let has_wrapped_message = |separator: &[u8]| {
+        let lines: Vec<&[u8]> = prefix.split(|byte| *byte == b'\n').take(WRAPPED_LINES).collect();
+        has_message(&lines.join(separator))
+    };
     metrics::is_dump(prefix)
-        || Tables::get()
-            .is_some_and(|tables| tables.find(prefix).is_some() || tables.looks_known(prefix))
+        || has_message(prefix)
+        || prefix.split(|byte| *byte == b'\n').next().is_some_and(is_record_start)
+            && (has_wrapped_message(b" ") || has_wrapped_message(b""))
+}
+
+/// Lines at the start of a file in which a wrapped message is looked for: several records.
+const WRAPPED_LINES: usize = 100;
+
+fn is_record_start(line: &[u8]) -> bool {
+    str::from_utf8(line).is_ok_and(wrapped::begins_record)
 }
 
 /// Counts of the records that a reader could not use as they are.

@@ -409,7 +409,12 @@ impl Deduplicator {
         let near = self.kept.range_mut(from..=to).take(MAX_CANDIDATES);
         let near = near.filter(|(key, _)| key.2.abs_diff(record.end_ns) <= end_ns);
         let is_same_node = |other: usize| self.sources[other].node == self.sources[source].node;
-        let versions = near.flat_map(|(_, versions)| versions).take(MAX_CANDIDATES);
+        // Concurrent requests may all be within the tolerances, so the nearest one is tried first.
+        let mut near: Vec<_> = near.collect();
+        near.order_by_key(|(key, _)| {
+            key.1.abs_diff(record.start_ns) + key.2.abs_diff(record.end_ns)
+        });
+        let versions = near.into_iter().flat_map(|(_, versions)| versions).take(MAX_CANDIDATES);
         versions.filter(|version| version.shape != record.shape).find_map(|version| {
             let other = version.surplus(source, is_same_node)?;
             *version.count(source) += 1;
