@@ -28,6 +28,8 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let found = json_of(&raftlens(&["slow", trace, "--threshold", "2ms", "--json"], folder.path()));
     let alone = ["slow", trace, "--threshold", "2ms", "--json", "--threads", "1"];
     assert_eq!(json_of(&raftlens(&alone, folder.path())), found);
+    // All of it is the work of stores, so there is no second report.
+    assert!(found["requests"].is_null(), "{}", found["operations"]);
     let reads = found["reads"].as_u64().unwrap();
     let judged = found["judged"].as_u64().unwrap();
     assert!(reads > 100 && judged > 0 && judged < reads, "{judged} of {reads}");

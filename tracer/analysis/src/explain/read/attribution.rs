@@ -107,8 +107,7 @@ pub fn is_store_work<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> boo
 #[doc(hidden)]
 pub fn is_store_span<'a>(span: impl SpanView<'a>) -> bool {
     // The trace of a Ready round starts without a store id.
-    let is_ready_round =
-        || span.text(Key::Function).is_some_and(|name| name.starts_with("PeerFsmDelegate::"));
+    let is_ready_round = || **span.name() == *"collect_ready";
     is_read(span) || span.has(Key::Store) || span.has(Key::LogEvent) || is_ready_round()
 }
 
