@@ -72,6 +72,10 @@ fn is_of(pair: &Pair<'_>, moved: &Moved, workload: u32) -> bool {
 fn suspect(pair: &Pair<'_>, workload: u32, moved: &[Moved]) -> Option<Suspect> {
     let mut pieces: Vec<Moved> =
         moved.iter().filter(|it| is_of(pair, it, workload)).cloned().collect();
+    // Without extra time it is no suspect, and looking up every service takes quadratic time.
+    if pieces.is_empty() {
+        return None;
+    }
     // By direction, to it and from it.
     let mut neighbours: [BTreeMap<u32, Neighbour>; 2] = Default::default();
     let (mut own_ns, mut to_it_ns, mut from_it_ns) = (0.0, 0.0, 0.0);
