@@ -20,6 +20,7 @@ mod progress;
 mod propagation;
 mod record;
 mod redaction;
+mod report;
 mod score;
 mod sim;
 mod slow;

@@ -23,6 +23,7 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input::Inputs;
 use crate::output::{self, note, say};
+use crate::report::ReportArgs;
 use crate::score;
 use crate::slow::period::{Moment, parse_moment, period};
 use crate::slow::{charts, database, gate, json, logs, picture, text};
@@ -99,6 +100,8 @@ pub(crate) struct SlowArgs {
     /// its microseconds, for tools that draw flame graphs.
     #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::WRITTEN)]
     format: FormatArg,
+    #[command(flatten)]
+    report: ReportArgs,
     /// Draw who calls whom, with what changed marked (why.svg, .png, .pdf, .dot or .mmd). Of reads: a
     /// chart for each group into this folder, its slow arrows in warm colours.
     #[arg(short, long, value_name = "FILE|DIR", help_heading = help::WRITTEN)]
@@ -114,6 +117,7 @@ pub(crate) struct SlowArgs {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum FormatArg {
     Text,
+    Markdown,
     Json,
     Folded,
 }
@@ -167,6 +171,7 @@ impl SlowArgs {
 }
 
 pub(crate) fn run(args: &SlowArgs) -> Result<ExitCode> {
+    args.report.select(args.format() == FormatArg::Markdown);
     let inputs = args.inputs();
     if let Some(truth) = &args.score {
         let [folder] = inputs[..] else {
@@ -226,7 +231,7 @@ fn tell(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
             (_, true) => json::with_requests(json::reads(explained, args.top), explained, args.top),
             _ => json::requests(explained, args.top),
         }),
-        FormatArg::Text => print_text(args, explained, inputs),
+        FormatArg::Text | FormatArg::Markdown => print_text(args, explained, inputs),
     }
     match &args.out {
         Some(path) if has_requests(explained) && picture::is_picture(path) => {

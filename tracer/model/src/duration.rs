@@ -42,8 +42,9 @@ pub fn parse_duration(text: &str) -> Option<Duration> {
 pub fn write_duration(nanoseconds: u64) -> String {
     let (unit, size) = match nanoseconds {
         0..1_000 => return format!("{nanoseconds} ns"),
-        1_000..1_000_000 => ("µs", 1e3),
-        1_000_000..NS_PER_S => ("ms", 1e6),
+        // A value that rounds to 1000 takes the next unit.
+        1_000..999_500 => ("µs", 1e3),
+        999_500..999_500_000 => ("ms", 1e6),
         _ => ("s", 1e9),
     };
     let number = nanoseconds as f64 / size;
@@ -67,6 +68,7 @@ mod tests {
         let texts =
             ["0 ns", "999 ns", "1.00 µs", "12.3 µs", "999 µs", "1.04 ms", "17.5 ms", "2.00 s"];
         assert_eq!(written.map(write_duration), texts);
+        assert_eq!([999_600, 999_600_000].map(write_duration), ["1.00 ms", "1.00 s"]);
     }
 
     #[test]

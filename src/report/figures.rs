@@ -1,0 +1,142 @@
+//! Formats the figures of a report: counts, percentages, durations, times and trace IDs.
+
+use raftlens_tracer::model::TraceId;
+pub(crate) use raftlens_tracer::write_duration as duration;
+
+const NS_PER_S: u64 = 1_000_000_000;
+const S_PER_DAY: u64 = 86_400;
+/// Hexadecimal digits of an abbreviated trace ID.
+const SHORT_ID_DIGITS: usize = 8;
+
+/// A count with its noun: `1 read`, `2 reads`, `3 retries`, `4 processes`.
+pub(crate) fn count<N: TryInto<u64>>(count: N, noun: &str) -> String {
+    let count = count.try_into().unwrap_or(u64::MAX);
+    let is_consonant_y = |stem: &&str| !stem.ends_with(['a', 'e', 'o', 'u']);
+    match noun.strip_suffix('y').filter(is_consonant_y) {
+        _ if count == 1 => format!("1 {noun}"),
+        Some(stem) => format!("{count} {stem}ies"),
+        None if noun.ends_with(['s', 'x']) || noun.ends_with("ch") => format!("{count} {noun}es"),
+        None => format!("{count} {noun}s"),
+    }
+}
+
+/// A fraction as a whole percentage. Only none is `0%` and only all is `100%`.
+pub(crate) fn percent(fraction: f64) -> String {
+    match fraction * 100.0 {
+        percent if percent > 0.0 && percent < 0.5 => "<1%".to_owned(),
+        percent if (99.5..100.0).contains(&percent) => ">99%".to_owned(),
+        percent if percent.is_finite() => format!("{percent:.0}%"),
+        _ => "-".to_owned(),
+    }
+}
+
+/// `part` as a percentage of `whole`.
+pub(crate) fn share(part: impl Into<u128>, whole: impl Into<u128>) -> String {
+    percent(part.into() as f64 / whole.into().max(1) as f64)
+}
+
+/// Two durations and their relative change: `159 ms -> 247 ms (+55%)`.
+pub(crate) fn change(before_ns: u64, after_ns: u64) -> String {
+    let (before, after) = (duration(before_ns), duration(after_ns));
+    if before_ns == 0 {
+        return format!("{before} -> {after}");
+    }
+    let percent = (after_ns as f64 / before_ns as f64 - 1.0) * 100.0;
+    format!("{before} -> {after} ({percent:+.0}%)")
+}
+
+/// The time of day of a Unix time, in UTC: `19:53:27`.
+pub(crate) fn time_of_day(epoch_ns: u64) -> String {
+    let second = epoch_ns / NS_PER_S % S_PER_DAY;
+    format!("{:02}:{:02}:{:02}", second / 3_600, second / 60 % 60, second % 60)
+}
+
+/// The time of day with milliseconds: `02:15:45.974`.
+pub(crate) fn time_of_day_ms(epoch_ns: u64) -> String {
+    format!("{}.{:03}", time_of_day(epoch_ns), epoch_ns % NS_PER_S / 1_000_000)
+}
+
+/// The date of a Unix time, in UTC: `2026-08-09`.
+///
+/// This is `civil_from_days` of <https://howardhinnant.github.io/date_algorithms.html>.
+pub(crate) fn date(epoch_ns: u64) -> String {
+    let days = epoch_ns / NS_PER_S / S_PER_DAY + 719_468;
+    let (era, day_of_era) = (days / 146_097, days % 146_097);
+    let year_of_era =
+        (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
+    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
+    let month_from_march = (5 * day_of_year + 2) / 153;
+    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
+    let month = (month_from_march + 2) % 12 + 1;
+    format!("{}-{month:02}-{day:02}", era * 400 + year_of_era + u64::from(month <= 2))
+}
+
+/// A time range: `19:52:59-19:53:39 UTC`. It has dates only if it crosses midnight.
+pub(crate) fn time_range(from_ns: u64, to_ns: u64) -> String {
+    let (from, to) = (time_of_day(from_ns), time_of_day(to_ns));
+    match (date(from_ns), date(to_ns)) {
+        (first, last) if first != last => format!("{first} {from} to {last} {to} UTC"),
+        _ if from == to => format!("{from} UTC"),
+        _ => format!("{from}-{to} UTC"),
+    }
+}
+
+/// A time range that always has its date: `2026-08-09 02:14:00-02:15:46 UTC`.
+pub(crate) fn dated_time_range(from_ns: u64, to_ns: u64) -> String {
+    match date(from_ns) {
+        day if day == date(to_ns) => format!("{day} {}", time_range(from_ns, to_ns)),
+        _ => time_range(from_ns, to_ns),
+    }
+}
+
+/// The first 8 significant digits of a trace ID, which `explain` accepts.
+///
+/// Random IDs are told apart by them. IDs that look like a counter behind a fixed prefix are not, and
+/// are written in full.
+pub(crate) fn short_id(id: TraceId) -> String {
+    let digits = id.to_string();
+    let significant = if id.0 >> 64 == 0 { &digits[digits.len() / 2..] } else { &digits[..] };
+    match significant.contains("0000") {
+        true if id.0 >> 32 == 0 => format!("{:08x}", id.0),
+        true => significant.to_owned(),
+        false => significant[..SHORT_ID_DIGITS].to_owned(),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn plurals() {
+        let written = [(1, "read"), (0, "read"), (2, "retry"), (2, "delay"), (2, "process")];
+        let expected = ["1 read", "0 reads", "2 retries", "2 delays", "2 processes"];
+        assert_eq!(written.map(|(n, noun): (u64, _)| count(n, noun)), expected);
+    }
+
+    #[test]
+    fn percentages_do_not_round_to_none_or_all() {
+        assert_eq!(
+            [0.0, 0.001, 0.344, 0.999, 1.0].map(percent),
+            ["0%", "<1%", "34%", ">99%", "100%"]
+        );
+        assert_eq!(change(159_000_000, 247_000_000), "159 ms -> 247 ms (+55%)");
+    }
+
+    #[test]
+    fn time_ranges() {
+        let leap_day = 1_709_251_190 * NS_PER_S;
+        let range = |seconds: u64| dated_time_range(leap_day, leap_day + seconds * NS_PER_S);
+        assert_eq!(range(0), "2024-02-29 23:59:50 UTC");
+        assert_eq!(range(9), "2024-02-29 23:59:50-23:59:59 UTC");
+        assert_eq!(range(10), "2024-02-29 23:59:50 to 2024-03-01 00:00:00 UTC");
+    }
+
+    #[test]
+    fn only_random_ids_are_abbreviated() {
+        assert_eq!(short_id(TraceId(0x4bf9_2f35_77b3_4da6_a3ce_929d_0e0e_4736)), "4bf92f35");
+        assert_eq!(short_id(TraceId(0x0a1b_2c3d_4e5f_6071)), "0a1b2c3d");
+        assert_eq!(short_id(TraceId(0xde87)), "0000de87");
+        assert_eq!(short_id(TraceId(0xabcd_0000_0000_0007)), "abcd000000000007");
+    }
+}

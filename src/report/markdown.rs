@@ -1,0 +1,96 @@
+//! Renders a report as GitHub Flavored Markdown, for tickets and pull requests.
+
+use super::{Align, Block, Table};
+use crate::terminal;
+
+pub(super) fn render(blocks: &[Block]) -> String {
+    let mut text = String::new();
+    let mut was_item = false;
+    for block in blocks {
+        let rendered = match block {
+            Block::Summary(fields) => escape(&fields.join(" · ")),
+            Block::Finding { label, headline } => {
+                format!("### {}: {}", escape(label), escape(headline))
+            }
+            Block::Heading(text) => format!("### {}", escape(text.trim_end_matches(':'))),
+            Block::Paragraph(text) | Block::Detail(text) => escape(text),
+            Block::Item(text) => format!("- {}", escape(text)),
+            Block::Code(text) => code_block(&terminal::line(text)),
+            Block::Command { label, command } => {
+                format!("{}: {}", escape(label), code_span(&terminal::line(command)))
+            }
+            Block::Table(table) if table.is_preformatted || !table.has_header() => {
+                let (header, body) = table.lines(usize::MAX);
+                code_block(&[header, body].concat().join("\n"))
+            }
+            Block::Table(table) => pipe_table(table),
+            Block::Remark(level, text) => format!("**{}:** {}", level.label(), escape(text)),
+            Block::Blank => continue,
+        };
+        let is_item = matches!(block, Block::Item(_));
+        if !(text.is_empty() || is_item && was_item) {
+            text.push('\n');
+        }
+        was_item = is_item;
+        text.extend([&rendered, "\n"]);
+    }
+    text
+}
+
+/// Escapes whatever could start markup, HTML, math or an entity. An underscore within a word cannot.
+fn escape(text: &str) -> String {
+    let characters: Vec<char> = terminal::line(text.trim()).chars().collect();
+    let digits = characters.iter().take_while(|character| character.is_ascii_digit()).count();
+    let is_word = |at: Option<usize>| {
+        at.and_then(|at| characters.get(at)).is_some_and(|character| character.is_alphanumeric())
+    };
+    let mut escaped = String::new();
+    for (at, character) in characters.iter().enumerate() {
+        let is_markup = match character {
+            '\\' | '`' | '*' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '#' | '$' => true,
+            '_' => !(is_word(at.checked_sub(1)) && is_word(Some(at + 1))),
+            // List markers and thematic breaks.
+            '-' | '+' => at == 0 && !is_word(Some(1)),
+            '.' | ')' => at > 0 && at == digits && !is_word(Some(at + 1)),
+            _ => false,
+        };
+        if is_markup {
+            escaped.push('\\');
+        }
+        escaped.push(*character);
+    }
+    escaped
+}
+
+/// A run of at least `min` backticks that is longer than any in `text`.
+fn fence(text: &str, min: usize) -> String {
+    let longest = text.split(|character| character != '`').map(str::len).max().unwrap_or(0);
+    "`".repeat(min.max(longest + 1))
+}
+
+fn code_span(text: &str) -> String {
+    let (fence, space) = (fence(text, 1), if text.contains('`') { " " } else { "" });
+    format!("{fence}{space}{text}{space}{fence}")
+}
+
+fn code_block(text: &str) -> String {
+    let fence = fence(text, 3);
+    format!("{fence}text\n{text}\n{fence}")
+}
+
+/// A pipe table. It has one header row, so a group's title goes before that of each of its columns.
+fn pipe_table(table: &Table) -> String {
+    let row = |cells: &[String]| {
+        let cells: Vec<String> = cells.iter().map(|cell| escape(cell)).collect();
+        format!("| {} |", cells.join(" | "))
+    };
+    let title = |(at, (title, _)): (usize, &(String, Align))| {
+        let group = table.groups.iter().find(|(_, first, last)| (*first..=*last).contains(&at));
+        group.map_or_else(|| title.clone(), |(group, ..)| format!("{group} {title}"))
+    };
+    let titles: Vec<String> = table.columns.iter().enumerate().map(title).collect();
+    let rule = |(_, align): &(String, Align)| if *align == Align::Left { "|:--" } else { "|--:" };
+    let mut lines = vec![row(&titles), table.columns.iter().map(rule).chain(["|"]).collect()];
+    lines.extend(table.rows.iter().map(|cells| row(cells)));
+    lines.join("\n")
+}
