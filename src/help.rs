@@ -31,9 +31,9 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
         "Traces",
         &[("record", "-o traces.otlp.jsonl"), ("convert", "trace.json -o trace.chrome.json")],
     ),
-    ("Try it", &[("demo", "--out out"), ("sim", "--seeds 1..200 --rule-off T6 --first")]),
+    ("Try it", &[("demo", "--output out"), ("sim", "--seeds 1..200 --disable-rule T6 --first")]),
     (
-        "This command",
+        "Setup",
         &[
             ("completions", "bash > ~/.local/share/bash-completion/completions/raftlens"),
             ("man", "~/.local/share/man/man1"),
@@ -43,19 +43,19 @@ const SUBCOMMANDS: [(&str, &[(&str, &str)]); 5] = [
 
 /// Use cases of `draw` with their arguments, shown before its options.
 const DRAWN: [(&str, &str); 6] = [
-    ("what a request does", "traces.json -o chart.svg"),
-    ("how a source hangs together", "--source src -o parts.svg"),
-    ("who calls a function", "--source src --to Lease::renew -o callers.svg"),
-    ("what it calls", "--source src --root main --depth 3 -o calls.svg"),
-    ("how one leads to the other", "--source src --root main --to Lease::renew -o ways.svg"),
-    ("a chart as its author drew it", "chart.dot -o chart.svg"),
+    ("the calls of a request", "traces.json -o chart.svg"),
+    ("module dependencies", "--source src -o parts.svg"),
+    ("callers of a function", "--source src --to Lease::renew -o callers.svg"),
+    ("callees of a function", "--source src --root main --depth 3 -o calls.svg"),
+    ("paths between two", "--source src --root main --to Lease::renew -o paths.svg"),
+    ("a DOT file", "chart.dot -o chart.svg"),
 ];
 
 /// Help headings, assigned where each option is defined. The default is "Options".
-pub(crate) const READ: &str = "What is read";
-pub(crate) const WRITTEN: &str = "What is written";
-pub(crate) const LOOKS: &str = "How it looks";
-pub(crate) const PLANTED: &str = "Planted causes, questions and scripts";
+pub(crate) const READ: &str = "Input";
+pub(crate) const WRITTEN: &str = "Output";
+pub(crate) const LOOKS: &str = "Appearance";
+pub(crate) const PLANTED: &str = "Fault injection and scripts";
 pub(crate) const IN_TRACE: &str = "In a trace";
 pub(crate) const IN_SOURCE: &str = "In Rust source";
 pub(crate) const IN_BOTH: &str = "In both";
@@ -66,7 +66,7 @@ pub(crate) fn short(command: Command) -> Command {
         command.get_subcommands().map(|verb| verb.get_name().to_owned()).collect();
     let template = format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n{}\n{}\n{{options}}\n\n\
-         raftlens VERB --help says more, with an example; the man pages say all.\n",
+         See `raftlens COMMAND --help` for options and an example, or the man pages.\n",
         groups(&command),
         heading("Options")
     );

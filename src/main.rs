@@ -6,6 +6,7 @@
 #![allow(clippy::print_stdout, clippy::print_stderr)]
 
 mod backend;
+mod byte_size;
 mod charts;
 mod cmd;
 mod demo;
@@ -41,9 +42,9 @@ use redaction::Redacted;
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
-/// Makes every slow read explain itself: reads of a Raft store, their traces, their charts.
+/// Find out why requests are slow, from traces (OTLP, Jaeger, Zipkin) or logs (etcd, TiDB, ...).
 #[derive(Debug, Parser)]
-#[command(name = "raftlens", version, about, propagate_version = true)]
+#[command(name = "raftlens", version, propagate_version = true)]
 struct Cli {
     #[command(subcommand)]
     verb: Verb,
@@ -55,25 +56,25 @@ enum Verb {
     Check(Redacted<cmd::check::CheckArgs>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
-    /// Turn a trace file into another format, and say what the format cannot hold.
+    /// Convert traces to another format, and report what it cannot hold.
     Convert(cmd::convert::ConvertArgs),
-    /// Start a three-store cluster, read through every path, and draw what ran.
+    /// Inject faults into a three-node Raft cluster, and find them in its traces.
     Demo(cmd::demo::DemoArgs),
-    /// Compare two runs, or two versions of a chart: what is new, gone, slower, faster.
+    /// Compare two runs or two charts: added, removed, slower, faster.
     Diff(Redacted<cmd::diff::DiffArgs>),
-    /// Draw who calls whom: in a trace, in Rust source, or in a chart.
+    /// Draw a call-flow chart from traces, Rust source or DOT.
     Draw(Box<Redacted<cmd::draw::DrawArgs>>),
-    /// Explain one trace: where its time went, and why.
+    /// Show the cause and the span tree of one slow request.
     Explain(Redacted<cmd::explain::ExplainArgs>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
-    /// Receive the spans of any OpenTelemetry program, over gRPC and HTTP, into a file.
+    /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
     Record(Redacted<cmd::record::RecordArgs>),
-    /// Run simulated clusters through faults, seed by seed, and explain what goes wrong.
+    /// Run deterministic cluster simulations with faults, and explain violations.
     Sim(cmd::sim::SimArgs),
-    /// Find slow and failed reads, and say why they were.
+    /// Rank the causes of slow and failed requests, from traces or logs (etcd, TiDB).
     Slow(Redacted<cmd::slow::SlowArgs>),
-    /// Open requests as one page: latency, causes, call flow, timelines.
+    /// Explore requests in a browser: heatmap, causes, flame graph, waterfalls.
     View(Redacted<cmd::view::ViewArgs>),
 }
 

@@ -17,32 +17,32 @@ use crate::usage::Usage;
 /// Where a picture goes, and how it looks.
 #[derive(Debug, Args)]
 pub(crate) struct PictureArgs {
-    /// Where to write; `-` for standard output. The ending decides the format.
+    /// Output file; `-` for standard output. The extension selects the format.
     #[arg(short, long, default_value = "-", help_heading = help::WRITTEN)]
     pub(crate) output: String,
-    /// The format, if the ending of the output does not say it.
+    /// Output format, if the extension does not select it.
     #[arg(short, long, help_heading = help::WRITTEN)]
     format: Option<FormatArg>,
-    /// What places the boxes.
+    /// Layout engine.
     #[arg(long, default_value = "embedded", help_heading = help::LOOKS)]
     layout: LayoutArg,
-    /// Which way the picture is read, in words or as LR, TB, RL, BT. What fits a screen better is chosen if
-    /// nothing is said.
+    /// Direction of the edges, also as LR, TB, RL or BT. The default is whichever fits a screen
+    /// better.
     #[arg(long, value_name = "WAY", ignore_case = true, help_heading = help::LOOKS)]
     direction: Option<DirectionArg>,
-    /// Width over height that the picture should have, as far as its parts allow: 16:9, or 1.78.
+    /// Target aspect ratio, such as 16:9 or 1.78.
     #[arg(long, value_name = "W:H|RATIO", value_parser = parse_aspect, help_heading = help::LOOKS)]
     aspect: Option<f64>,
-    /// The title above the picture.
+    /// Title of the chart.
     #[arg(long, help_heading = help::LOOKS)]
     pub(crate) title: Option<String>,
-    /// Where links to the code lead, with {file} and {line}.
+    /// URL template for links to the code, with {file} and {line}.
     #[arg(long, value_name = "TEMPLATE", help_heading = help::WRITTEN)]
     source_url: Option<String>,
-    /// Write an SVG without search and zoom. It has them where a browser opens it by itself.
+    /// Write an SVG without the search and zoom script.
     #[arg(long, help_heading = help::WRITTEN)]
     no_script: bool,
-    /// How large a PNG or PDF gets: 2 is twice as wide and high as the SVG (PNG 2, PDF 1).
+    /// Scale of a PNG (default 2) or PDF (default 1) relative to the SVG.
     #[arg(long, value_name = "FACTOR", help_heading = help::WRITTEN)]
     scale: Option<f64>,
 }

@@ -65,7 +65,7 @@ pub(crate) fn run(
 
 fn parse(content: &Value) -> Result<Vec<Run<'_>>> {
     let Some(runs) = content.get("runs").and_then(Value::as_array) else {
-        bail!("there is no list `runs`: write truth.json with `raftlens sim --plant`");
+        bail!("there is no list `runs`: write truth.json with `raftlens sim --inject`");
     };
     runs.iter()
         .enumerate()

@@ -19,37 +19,37 @@ use crate::{charts, input, output, source};
 /// What `raftlens check` takes.
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
-    /// Charts as DOT, or folders of them; the folders in a folder are not looked into.
+    /// DOT charts, or directories of them (not searched recursively).
     #[arg(required_unless_present = "no_circles")]
     charts: Vec<PathBuf>,
-    /// The Rust source that they document: a crate, a folder of crates, or a file; may be repeated.
+    /// The Rust source that they document: a crate, a directory of crates, or a file. May be
+    /// repeated.
     #[arg(long, required = true, value_name = "PATH", help_heading = help::READ)]
     source: Vec<PathBuf>,
-    /// Correct the calls of the source by an index of it in the format SCIP, which
-    /// `rust-analyzer scip .` writes into `index.scip`: what syntax alone cannot tell is told then.
+    /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
+    /// alone cannot.
     #[arg(long, value_name = "INDEX.scip", help_heading = help::READ)]
     precise: Option<PathBuf>,
     /// List what could not be read or resolved in the source, instead of one summary line.
     #[arg(long)]
     verbose: bool,
-    /// What a run did, in any format that is read: every arrow that it took must be in the chart.
+    /// A trace of a run; every edge that it took must be in the chart.
     #[arg(long, value_name = "INPUT", help_heading = help::READ)]
     trace: Option<String>,
-    /// Most functions without a box between the ends of an arrow.
+    /// Maximum number of undrawn functions along an edge.
     #[arg(long, value_name = "FUNCTIONS", default_value_t = CheckOptions::default().through)]
     through: usize,
-    /// Do not ask for an arrow where the code has a call between two boxes.
+    /// Allow calls between two nodes that have no edge.
     #[arg(long)]
     allow_undrawn: bool,
-    /// Refuse parts of the source that use each other in a circle: modules, unless crates or files are
-    /// named. Needs no chart.
-    #[arg(long, value_name = "PART", num_args = 0..=1, default_missing_value = "module", require_equals = true)]
+    /// Fail on dependency cycles between modules, crates or files. Needs no chart.
+    #[arg(long = "deny-cycles", alias = "no-circles", value_name = "PART", num_args = 0..=1, default_missing_value = "module", require_equals = true)]
     no_circles: Option<PartArg>,
-    /// Print the outcome as JSON on standard output.
+    /// Print the results as JSON.
     #[arg(long, help_heading = help::WRITTEN)]
     json: bool,
-    /// Mend the charts in place: names, files and arrows, and nothing else of them.
-    #[arg(long)]
+    /// Fix names, files and edges of the charts in place.
+    #[arg(long = "fix", alias = "write")]
     write: bool,
 }
 
@@ -148,7 +148,7 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
         let Checked { boxes, arrows, not_checked, faults } = checked;
         let faults = match (faults.len(), is_fixed) {
             (0, _) => "nothing differs".to_owned(),
-            (count, false) => format!("{count} differ: --write mends what is plain"),
+            (count, false) => format!("{count} differ: --fix corrects the unambiguous ones"),
             (count, true) => format!("{count} differed"),
         };
         say!(

@@ -13,14 +13,15 @@ use crate::output;
 /// What `raftlens completions` takes.
 #[derive(Debug, Args)]
 pub(crate) struct CompletionsArgs {
-    /// The shell that is to complete the words of the command.
+    /// The shell to generate completions for.
     shell: Shell,
 }
 
 /// What `raftlens man` takes.
 #[derive(Debug, Args)]
 pub(crate) struct ManArgs {
-    /// The folder that gets a page for the command and one for each verb.
+    /// Directory for the man pages, one per subcommand.
+    #[arg(value_name = "DIR")]
     folder: PathBuf,
 }
 

@@ -27,22 +27,21 @@ use crate::progress::Busy;
 /// What `raftlens convert` takes.
 #[derive(Debug, Args)]
 pub(crate) struct ConvertArgs {
-    /// The trace file, in any format that is read; `-` for standard input; or a running Jaeger:
-    /// jaeger:http://HOST:16686?service=NAME. What a file contains decides the format.
+    /// A trace file or log, `-` for standard input, or a backend URL. The format is detected from
+    /// the content. Jaeger is given as jaeger:http://HOST:16686?service=NAME.
     #[arg(required_unless_present = "from", default_value = "", hide_default_value = true)]
     input: String,
     /// The input, given as an option.
     #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::READ)]
     from: Option<String>,
-    /// Where to write; `-` for standard output. The ending decides the format: .otlp.jsonl,
+    /// Output file; `-` for standard output. The extension selects the format: .otlp.jsonl,
     /// .otlp.json, .otlp.pb, .jaeger.json or .chrome.json.
     #[arg(short, long, default_value = "-", help_heading = help::WRITTEN)]
     output: String,
-    /// The format, if the ending of the output does not say it: otlp-jsonl, otlp-json, otlp-proto,
-    /// jaeger or chrome.
+    /// Output format: otlp-jsonl, otlp-json, otlp-proto, jaeger or chrome.
     #[arg(short, long, help_heading = help::WRITTEN)]
     format: Option<String>,
-    /// Take only slow and failed requests: what `raftlens slow` calls slow, or from TIME on.
+    /// Keep only slow and failed requests. Slow is as for `raftlens slow`, or at least TIME.
     #[arg(
         long,
         value_name = "TIME",
@@ -52,17 +51,17 @@ pub(crate) struct ConvertArgs {
         value_parser = parse_slow
     )]
     slow: Option<Slow>,
-    /// Take only this trace. May be repeated.
+    /// Keep only this trace. May be repeated.
     #[arg(long, value_name = "ID", value_parser = parse_trace_id, help_heading = help::READ)]
     trace_id: Vec<TraceId>,
-    /// Take only traces in which this service took part; store-2 is store 2. May be repeated.
+    /// Keep only traces that involve this service; store-2 is store 2. May be repeated.
     #[arg(long, value_name = "NAME")]
     service: Vec<String>,
-    /// Show every recorded function in Jaeger JSON. Without it a viewer shows what each request waited
-    /// for, and raftlens reads the functions back all the same.
+    /// Show every recorded function in Jaeger JSON. By default Jaeger shows what each request
+    /// waited for, and raftlens can still read the functions back.
     #[arg(long)]
     full_record: bool,
-    /// Take what is whole of a damaged file.
+    /// Read the intact part of a damaged file.
     #[arg(long, help_heading = help::READ)]
     partial: bool,
     /// Print a summary as JSON on standard output.

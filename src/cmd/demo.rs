@@ -23,22 +23,22 @@ use crate::picture::LayoutArg;
 /// What `raftlens demo` takes.
 #[derive(Debug, Args)]
 pub(crate) struct DemoArgs {
-    /// Where the charts and traces go.
-    #[arg(short, long, default_value = "out", help_heading = help::WRITTEN)]
+    /// Directory for the page, charts and traces.
+    #[arg(short, long = "output", alias = "out", value_name = "DIR", default_value = "out", help_heading = help::WRITTEN)]
     out: PathBuf,
-    /// Keep the stores' data in this folder, and read what an earlier run left there.
+    /// Keep the stores' data in this directory, and reuse what is there.
     #[arg(long, value_name = "DIR")]
     data: Option<PathBuf>,
     /// Also send the traces to a running Jaeger, e.g. http://127.0.0.1:4318.
     #[arg(long, value_name = "URL")]
     jaeger: Option<String>,
-    /// What places the boxes of the charts.
+    /// Layout engine for the charts.
     #[arg(long, default_value = "embedded", help_heading = help::LOOKS)]
     layout: LayoutArg,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::WRITTEN)]
     json: bool,
-    /// The seed of election timeouts and read ids.
+    /// Seed for election timeouts and read IDs.
     #[arg(long, default_value_t = 1)]
     seed: u64,
 }

@@ -36,14 +36,14 @@ const PARTS_MAX: usize = 10;
 /// What `raftlens diff` takes.
 #[derive(Debug, Args)]
 pub(crate) struct DiffArgs {
-    /// The run before, in any format that is read; or a chart as DOT (.dot or .gv).
+    /// The earlier traces, or a DOT chart (.dot or .gv).
     before: String,
-    /// The run after, or the later version of the chart.
+    /// The later traces or chart.
     after: String,
-    /// Only what starts at spans with this name, or at this function.
+    /// Compare only what starts at this span name or function.
     #[arg(long, value_name = "SPAN_NAME", help_heading = help::READ)]
     root: Option<String>,
-    /// Only the boxes of a documented chart, as with `raftlens draw`; may be repeated.
+    /// Compare only the nodes of a chart, as for `raftlens draw`. May be repeated.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::READ)]
     chart: Vec<String>,
     /// Print the changes as JSON on standard output.

@@ -25,57 +25,58 @@ use crate::redaction;
 /// What `raftlens record` takes.
 #[derive(Debug, Args)]
 pub(crate) struct RecordArgs {
-    /// Where to listen: for gRPC, and after a comma for HTTP; or grpc=HOST:PORT or http=HOST:PORT
-    /// alone. Port 0 is any free one. Either port takes either protocol.
+    /// Addresses for OTLP/gRPC and OTLP/HTTP. Also grpc=HOST:PORT or http=HOST:PORT alone. Port 0
+    /// picks a free port. Either port accepts either protocol.
     #[arg(long, value_name = "ADDRESSES", default_value = "127.0.0.1:4317,4318")]
     listen: String,
-    /// The file to write, as OTLP JSON lines. It ends in .part until it is complete; one that a recorder
-    /// has written before is continued.
+    /// Output file, as OTLP JSON lines. It has the extension .part until it is complete; an earlier
+    /// recording is appended to.
     #[arg(short, long, value_name = "FILE", required_unless_present = "forward", help_heading = help::WRITTEN)]
     output: Option<PathBuf>,
-    /// Send all that comes on to this backend, metrics and logs as well: http://HOST:4318, or
-    /// http://HOST:4317 for gRPC. Without URL, and for headers, timeout, compression and protocol, the
-    /// variables OTEL_EXPORTER_OTLP_* say it.
+    /// Forward traces, metrics and logs to this OTLP backend. Use http://HOST:4318, or
+    /// http://HOST:4317 for gRPC. The OTEL_EXPORTER_OTLP_* variables give the default URL, headers,
+    /// timeout, compression and protocol.
     #[arg(long, value_name = "URL", num_args = 0..=1, default_missing_value = "")]
     forward: Option<String>,
-    /// The folder in which requests wait until the backend has taken them; it outlives the recorder.
-    /// Without it, FILE.queue.
+    /// Directory of the persistent forwarding queue. The default is FILE.queue.
     #[arg(long, value_name = "DIR", requires = "forward")]
     queue: Option<PathBuf>,
-    /// How many bytes may wait there. When they do, senders are told to come again later.
+    /// Size limit of that queue, in bytes. When it is full, senders are told to retry.
     #[arg(long, value_name = "N", requires = "forward", default_value_t = 1 << 30)]
     queue_disk_bytes: u64,
-    /// End after this time, e.g. 10s.
+    /// Stop after this time, e.g. 10s.
     #[arg(long = "for", value_name = "TIME")]
     time: Option<String>,
-    /// End after so many spans, with the request that has the last of them.
+    /// Stop after the request that contains the Nth span.
     #[arg(long, value_name = "N")]
     spans: Option<u64>,
-    /// Begin a new file when one has so many bytes. Files are numbered then.
+    /// Rotate the file at N bytes. Rotated files are numbered.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     rotate_bytes: Option<u64>,
-    /// Begin a new file so many seconds after the first span of one. Files are numbered then.
+    /// Rotate the file N seconds after its first span. Rotated files are numbered.
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(1..))]
     rotate_seconds: Option<u64>,
-    /// With a number: keep only the last so many complete files. With --forward and words such as
-    /// slow,failed,5%: send these requests on, and that part of the others; what is let go is counted.
+    /// Keep the last N rotated files, or tail-sample what is forwarded. With --forward,
+    /// slow,failed,5% forwards slow and failed requests and 5% of the others; dropped requests are
+    /// counted.
     #[arg(long, value_name = "N|WORDS")]
     keep: Vec<Kept>,
-    /// Acknowledge a request only when it has reached the disk, so that it outlives a power cut.
+    /// Fsync before acknowledging a request, so that it survives a power failure.
     #[arg(long)]
     fsync: bool,
-    /// The largest request that is taken, in bytes, unpacked.
+    /// Maximum size of a decompressed request, in bytes.
     #[arg(long, value_name = "N", default_value_t = 64 << 20)]
     request_bytes: usize,
-    /// The memory that waiting requests may take, in bytes.
+    /// Memory limit for queued requests, in bytes.
     #[arg(long, value_name = "N", default_value_t = 64 << 20)]
     queue_bytes: usize,
-    /// Say in each slow or failed request that is forwarded why it was so: its first span gets the
-    /// attributes raftlens.cause, raftlens.cause.service and others. Spans go on some seconds later then.
+    /// Add the cause to each slow or failed request that is forwarded. Its root span gets
+    /// raftlens.cause, raftlens.cause.service and other attributes. This delays spans by a few
+    /// seconds.
     #[arg(long, requires = "forward")]
     explain: bool,
-    /// Run this command when a cause of slow requests begins or ends; RAFTLENS_CAUSE says it.
-    #[arg(long, value_name = "COMMAND", requires = "explain")]
+    /// Run this command when a cause of slow requests starts or ends. It is in RAFTLENS_CAUSE.
+    #[arg(long = "on-change", alias = "tell", value_name = "COMMAND", requires = "explain")]
     tell: Option<String>,
     /// Print the counts at the end as JSON.
     #[arg(long, help_heading = help::WRITTEN)]

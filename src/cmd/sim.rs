@@ -28,67 +28,66 @@ use crate::sim::{explain, parse, planted, planted_in_stores, proof, questions, s
 /// What `raftlens sim` takes.
 #[derive(Debug, Args)]
 pub(crate) struct SimArgs {
-    /// Which seeds: a number, a range with both its ends such as 1..2000, or several with commas.
-    /// 1..100 if it is not given, and 1..2000 with --operators.
+    /// Seeds to run: a number, an inclusive range such as 1..2000, or a list. The default is
+    /// 1..100, or 1..2000 with --operators.
     #[arg(long, value_name = "SEEDS")]
     seeds: Option<String>,
-    /// Do what operators do, by chance, instead of waiting for faults: split, merge and move regions,
-    /// replace, restart and upgrade nodes, while others are slow, away or down. In the end every region has
-    /// to answer. A run is short, so there can be many.
+    /// Run random admin operations instead of faults. It splits, merges and moves regions and
+    /// replaces, restarts and upgrades nodes while others are slow, partitioned or down. Every
+    /// region must serve reads at the end.
     #[arg(long, conflicts_with_all = ["faults", "time", "consistency", "voters", "learners", "steer", "turns", "question", "plant", "script"])]
     operators: bool,
-    /// Which faults: all, none, or names with commas between.
+    /// Faults to inject: all, none, or a comma-separated list.
     #[arg(long, value_name = "LIST", default_value = "all")]
     faults: String,
-    /// How long each seed runs with faults, in simulated time.
+    /// Simulated duration of the faults in each run.
     #[arg(long, value_name = "TIME", default_value = "10s")]
     time: String,
-    /// Take a safety rule away, to see what it is for; may be given several times.
-    #[arg(long, value_name = "ID")]
+    /// Disable a safety rule to see what it prevents. May be repeated.
+    #[arg(long = "disable-rule", alias = "rule-off", value_name = "ID")]
     rule_off: Vec<String>,
-    /// Whether reads of the leader and of replicas fit together: strict unless it says otherwise. Without a
-    /// rule that strict consistency covers, leaders alone are read, as TiKV reads them.
+    /// Consistency between leader and replica reads. The default is strict. If a rule that it
+    /// relies on is disabled, only leaders are read, as in TiKV.
     #[arg(long)]
     consistency: Option<ConsistencyArg>,
-    /// How many nodes vote.
+    /// Number of voters.
     #[arg(long, default_value_t = 3)]
     voters: u64,
-    /// How many nodes behind them only learn.
+    /// Number of learners.
     #[arg(long, default_value_t = 0)]
     learners: u64,
-    /// How many seeds run at a time; as many as there are processors if it is not given.
-    #[arg(long)]
+    /// Number of seeds to run in parallel. The default is one per CPU.
+    #[arg(short, long, value_name = "N")]
     jobs: Option<usize>,
-    /// End with the first seed that has a violation.
+    /// Stop at the first seed with a violation.
     #[arg(long)]
     first: bool,
-    /// Steer every other run towards situations that few runs have met.
+    /// Steer every other run towards rarely covered states.
     #[arg(long)]
     steer: bool,
-    /// Moments at which chance takes another turn than its seed says, as a violation of --steer prints
-    /// them: 3204117ns:17, several with commas.
+    /// Reseed the random generator at these times. A violation under --steer prints them, as
+    /// 3204117ns:17, separated by commas.
     #[arg(long, value_name = "AT:SEED", conflicts_with = "steer")]
     turns: Option<String>,
-    /// Where what explains a violation goes: into it for one seed, into sim-SEED below it for
-    /// several. Without it, into out/sim-SEED.
-    #[arg(short, long, value_name = "DIR", help_heading = help::WRITTEN)]
+    /// Directory for the explanation of a violation. With several seeds, each gets a subdirectory
+    /// sim-SEED. The default is out/sim-SEED.
+    #[arg(short, long = "output", alias = "out", value_name = "DIR", help_heading = help::WRITTEN)]
     out: Option<PathBuf>,
-    /// Draw the answer to one of the open questions of dot/QUESTIONS.md, or to all of them, into
-    /// the folder of -o, instead of running seeds.
+    /// Draw the answer to a question of dot/QUESTIONS.md instead of running seeds.
     #[arg(long, value_name = "NAME|all", conflicts_with_all = ["seeds", "faults", "time", "rule_off"], help_heading = help::PLANTED)]
     question: Option<String>,
-    /// Plant causes of slow reads instead of looking for violations: random, none, or one or two
-    /// causes with a comma between. The folder of -o, or out/planted, gets the traces of each seed
-    /// and truth.json, which says what was planted; `raftlens slow --score` compares.
-    #[arg(long, value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::PLANTED)]
+    /// Inject causes of slow reads: random, none, or one or two causes. The output directory
+    /// (out/planted by default) gets the traces of each seed and truth.json for `raftlens slow
+    /// --score`.
+    #[arg(long = "inject", alias = "plant", value_name = "CAUSE|random", conflicts_with_all = ["faults", "time", "rule_off", "consistency", "question", "script", "first", "voters", "learners"], help_heading = help::PLANTED)]
     plant: Option<String>,
-    /// Plant on real clusters in this process, with threads, RocksDB and this machine's clock,
-    /// instead of simulated ones; they run one after the other, and never twice the same. Not every
-    /// cause can be planted so.
+    /// Inject into real in-process clusters instead of simulated ones. They use threads, RocksDB
+    /// and the system clock, run sequentially and are not deterministic. Not every cause is
+    /// supported.
     #[arg(long, requires = "plant", conflicts_with = "jobs", help_heading = help::PLANTED)]
     real: bool,
-    /// Play the script in this file instead of running seeds, and put what it does, as a picture and
-    /// as traces for `slow` and `explain`, into the folder of -o, or into out/script.
+    /// Run this script instead of seeds. Its diagram and traces go to the output directory,
+    /// out/script by default.
     #[arg(long, value_name = "FILE", conflicts_with_all = ["seeds", "faults", "time", "question"], help_heading = help::PLANTED)]
     script: Option<PathBuf>,
     /// Print the results as JSON.
@@ -98,9 +97,9 @@ pub(crate) struct SimArgs {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum ConsistencyArg {
-    /// They do (rule X1).
+    /// Linearizable across leader and replica reads (rule X1).
     Strict,
-    /// They do not, as in TiKV.
+    /// TiKV's behaviour, which is not.
     Tikv,
 }
 
@@ -195,7 +194,7 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     if args.real && !IS_ON_DISK {
         return Err(Usage(format!("--real cannot be had: {NEEDS_ROCKSDB}")).into());
     }
-    let plant = Plant::parse(what).map_err(|error| Usage(format!("--plant: {error}")))?;
+    let plant = Plant::parse(what).map_err(|error| Usage(format!("--inject: {error}")))?;
     let seeds = args.seeds()?;
     let folder = args.out.clone().unwrap_or_else(|| PathBuf::from("out/planted"));
     let total = seeds.iter().map(parse::count).sum();
@@ -205,7 +204,7 @@ fn plant(what: &str, args: &SimArgs) -> Result<ExitCode> {
     let seeds =
         planted::Seeds { seeds: &seeds, jobs, stop: &stop, done: &|count| bar.set_position(count) };
     let ran = if args.real {
-        planted_in_stores::check(&plant).map_err(|error| Usage(format!("--plant: {error}")))?;
+        planted_in_stores::check(&plant).map_err(|error| Usage(format!("--inject: {error}")))?;
         let recording = planted_in_stores::record()?;
         let run = |seed| planted_in_stores::run(seed, &plant, &recording);
         planted::write(&seeds, &folder, &run)?
@@ -264,7 +263,7 @@ fn play(script: &Path, args: &SimArgs) -> Result<ExitCode> {
 fn rules_off(args: &SimArgs) -> Result<Vec<Rule>> {
     let parse = |id: &String| {
         let rule: Result<Rule, _> = id.parse();
-        rule.map_err(|error| Usage(format!("--rule-off: {error}")).into())
+        rule.map_err(|error| Usage(format!("--disable-rule: {error}")).into())
     };
     args.rule_off.iter().map(parse).collect()
 }
@@ -371,7 +370,7 @@ fn flags(args: &SimArgs) -> String {
         false => format!(" --faults {} --time {}", args.faults.replace(' ', ""), args.time),
     };
     for rule in &args.rule_off {
-        flags.push_str(&format!(" --rule-off {rule}"));
+        flags.push_str(&format!(" --disable-rule {rule}"));
     }
     match args.consistency {
         Some(ConsistencyArg::Strict) => flags.push_str(" --consistency strict"),

@@ -19,6 +19,7 @@ use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::{Threads, parse_duration};
 
+use crate::byte_size::ByteSize;
 use crate::cmd::Usage;
 use crate::help;
 use crate::input::Inputs;
@@ -34,22 +35,22 @@ const MIN_WINDOW: usize = 1 << 20;
 /// What `raftlens slow` takes.
 #[derive(Debug, Args)]
 pub(crate) struct SlowArgs {
-    /// The traces, as for `raftlens draw`; several inputs are read side by side, by the times in them.
-    /// With --score, the folder of planted runs.
+    /// Traces (OTLP, Jaeger, Zipkin, ...), logs (etcd, TiDB, TiKV, ...) or a backend URL. Several
+    /// inputs are merged by time. With --score, the directory of runs with injected faults.
     #[arg(required_unless_present = "from", value_name = "INPUT")]
     inputs: Vec<String>,
     /// The input, given as an option.
     #[arg(long, value_name = "INPUT", conflicts_with = "inputs", help_heading = help::READ)]
     from: Option<String>,
-    /// The same service in ordinary time: says first what changed. May be repeated. Without it, the
-    /// moment at which something changed is looked for in the input.
+    /// Compare with traces from a healthy period. May be repeated. By default, raftlens looks for a
+    /// change point within the input.
     #[arg(long, value_name = "INPUT", conflicts_with = "score")]
     baseline: Vec<String>,
-    /// As --baseline, for CI and cron: ends with code 3 if requests take longer than there, or fail more
-    /// often, and says which and by how much. May be repeated.
+    /// Like --baseline, but exit with status 3 on a regression. That is a significant rise in p50,
+    /// p95 or the error rate. May be repeated.
     #[arg(long, value_name = "INPUT", conflicts_with_all = ["score", "baseline"])]
     fail_if_slower_than: Vec<String>,
-    /// How much longer requests may take before that is a failure.
+    /// Latency increase that is not yet a regression.
     #[arg(
         long,
         value_name = "PERCENT",
@@ -58,55 +59,54 @@ pub(crate) struct SlowArgs {
         value_parser = parse_percent
     )]
     tolerance: f64,
-    /// Explain requests from this time on, such as 14:02 or 2026-03-01T14:02:10Z (UTC). What came before
-    /// is ordinary time, unless --baseline says another one.
+    /// Analyze requests from this time on (UTC), e.g. 14:02. Also 2026-03-01T14:02:10Z. Earlier
+    /// requests are the baseline, unless --baseline is given.
     #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "score")]
     since: Option<Moment>,
-    /// Explain requests before this time.
+    /// Analyze requests before this time.
     #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "score")]
     until: Option<Moment>,
-    /// What is slow, such as 5ms. Without it: three times the median of the same kind (of leaders,
-    /// with a quorum, of replicas, scans), and 1 ms.
+    /// Latency from which a request is slow, e.g. 5ms. By default it is chosen for each operation;
+    /// for Raft reads it is 3 times the p50 of the read mode, and at least 1 ms.
     #[arg(long, value_name = "TIME", value_parser = parse_threshold)]
     threshold: Option<Duration>,
-    /// Show so many groups, and so many differences.
-    #[arg(long, default_value_t = 10)]
+    /// Show at most N causes.
+    #[arg(long, value_name = "N", default_value_t = 10)]
     top: usize,
-    /// What slow reads are grouped by.
+    /// How slow requests of a store are grouped.
     #[arg(long, default_value = "cause")]
     group_by: GroupBy,
-    /// Say also where the time of all reads went.
+    /// Also show the time of all reads by wait state.
     #[arg(long)]
     totals: bool,
-    /// Say also how durations would change if something took another time: a wait state of reads
-    /// such as quorum=-2ms, an operation of other requests such as "GET /cart=-50%". May be repeated.
+    /// Estimate latency if a wait state or operation were faster. Examples: quorum=-2ms, "GET
+    /// /cart=-50%". May be repeated.
     #[arg(long, value_name = "NAME=-TIME")]
     what_if: Vec<WhatIf>,
-    /// How many bytes of spans may lie between those that belong together. Traces whose spans are
-    /// further apart, and reads further from those that they waited with, are explained in part.
-    #[arg(long, value_name = "BYTES", default_value_t = Settings::default().window_bytes, help_heading = help::READ)]
-    window_bytes: usize,
-    /// How many threads may work, for whoever shares a machine. Without it, one for each processor; the
-    /// results are the same.
-    #[arg(long, value_name = "COUNT")]
+    /// Buffer for assembling traces, e.g. 200MiB. A trace whose spans are further apart in the
+    /// input is analyzed in part.
+    #[arg(long = "window", alias = "window-bytes", value_name = "SIZE", default_value_t = ByteSize(Settings::default().window_bytes), help_heading = help::READ)]
+    window_bytes: ByteSize,
+    /// Number of threads. The default is one per CPU; the results are the same.
+    #[arg(short = 'j', long = "jobs", alias = "threads", value_name = "N")]
     threads: Option<NonZeroUsize>,
-    /// Print the queries to a ClickHouse, and send none.
+    /// Print the ClickHouse queries without sending them.
     #[arg(long, conflicts_with_all = ["score", "baseline", "fail_if_slower_than"])]
     dry_run: bool,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::WRITTEN)]
     json: bool,
-    /// How the results are printed. `folded` gives the critical paths as stacks, a line each with
-    /// its microseconds, for tools that draw flame graphs.
+    /// Output format. `markdown` is for tickets and pull requests; `folded` prints critical paths
+    /// as folded stacks in microseconds, for flame graph tools.
     #[arg(short, long, default_value = "text", conflicts_with_all = ["json", "score"], help_heading = help::WRITTEN)]
     format: FormatArg,
     #[command(flatten)]
     report: ReportArgs,
-    /// Draw who calls whom, with what changed marked (why.svg, .png, .pdf, .dot or .mmd). Of reads: a
-    /// chart for each group into this folder, its slow arrows in warm colours.
-    #[arg(short, long, value_name = "FILE|DIR", help_heading = help::WRITTEN)]
+    /// Draw the call graph with the regression marked (.svg, .png, .pdf, .dot, .mmd). For Raft
+    /// reads, a directory that gets one chart per cause.
+    #[arg(short, long = "output", alias = "out", value_name = "FILE|DIR", help_heading = help::WRITTEN)]
     out: Option<PathBuf>,
-    /// Compare the verdicts with what was planted, as this file says.
+    /// Score the findings against the injected faults in this file.
     #[arg(
         long,
         value_name = "truth.json",
@@ -156,7 +156,7 @@ impl SlowArgs {
 
     fn settings(&self) -> Settings {
         Settings {
-            window_bytes: self.window_bytes.max(MIN_WINDOW),
+            window_bytes: self.window_bytes.0.max(MIN_WINDOW),
             threshold_ns: self.threshold_ns(),
             group_by: match self.group_by {
                 GroupBy::Cause => explain::GroupBy::Cause,
@@ -282,7 +282,7 @@ fn explain(
     if args.format() == FormatArg::Folded {
         explainer.keep_stacks();
     }
-    let mut open = Inputs::open(inputs, args.window_bytes / 2, threads)?;
+    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
     let mut is_first = between != (None, None);
     while let Some(batch) = open.next_batch()? {
         if std::mem::take(&mut is_first) {
@@ -303,7 +303,7 @@ fn read_baseline(
 ) -> Result<(Explained, Inputs)> {
     let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
     explainer.be_baseline();
-    let mut open = Inputs::open(inputs, args.window_bytes / 2, threads)?;
+    let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
     while let Some(batch) = open.next_batch()? {
         explainer.add(batch);
     }

@@ -22,14 +22,13 @@ use crate::view::{self, MAX_PAGE_BYTES, Place};
 /// What `raftlens view` takes.
 #[derive(Debug, Args)]
 pub(crate) struct ViewArgs {
-    /// The traces, as for `raftlens slow`.
+    /// Traces or logs, as for `raftlens slow`.
     #[arg(required_unless_present = "listen", value_name = "INPUT")]
     inputs: Vec<String>,
-    /// Write the page to this file, which needs no network and no server, and end.
+    /// Write the page to a self-contained HTML file and exit.
     #[arg(short, long, value_name = "FILE.html", conflicts_with = "listen", help_heading = help::WRITTEN)]
     output: Option<String>,
-    /// Show what programs send by OpenTelemetry, while it comes; --listen=ADDRESSES as for
-    /// `raftlens record`.
+    /// Receive OTLP and show it live. The addresses are as for `raftlens record`.
     #[arg(
         long,
         value_name = "ADDRESSES",
@@ -39,19 +38,18 @@ pub(crate) struct ViewArgs {
         conflicts_with = "inputs"
     )]
     listen: Option<String>,
-    /// Ask why requests are slow from this time on, such as 14:02 or 2026-03-01T14:02:10Z (UTC), as for
-    /// `raftlens slow`. What came before is ordinary time.
+    /// Analyze requests from this time on (UTC), e.g. 14:02. Earlier requests are the baseline.
     #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "listen")]
     since: Option<Moment>,
-    /// Ask why requests are slow before this time.
+    /// Analyze requests before this time.
     #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "listen")]
     until: Option<Moment>,
-    /// Lead from each request to its logs, such as `https://logs.example.org/?q={trace_id}`; {span_id}
-    /// and {service} work as well.
+    /// Link each request to its logs. Example: `https://logs.example.org/?q={trace_id}`; {span_id}
+    /// and {service} also work.
     #[arg(long, value_name = "URL", value_parser = parse_log_url)]
     log_url: Option<String>,
-    /// Where the page is served. Beyond this machine it asks for a token, which is in the address that
-    /// is printed.
+    /// Address to serve the page on. Other than on loopback it requires a token, which is in the
+    /// printed URL.
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:7238")]
     serve: SocketAddr,
     /// Do not open the browser.

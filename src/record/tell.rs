@@ -18,6 +18,6 @@ pub(crate) fn tell(command: &str, words: &str) {
     match child {
         // Reap the child without blocking.
         Ok(mut child) => drop(thread::spawn(move || child.wait())),
-        Err(error) => note!("--tell: {shell}: {error}"),
+        Err(error) => note!("--on-change: {shell}: {error}"),
     }
 }

@@ -1,4 +1,4 @@
-//! Fault injection in real in-process stores, for `raftlens sim --plant CAUSE --real`.
+//! Fault injection in real in-process stores, for `raftlens sim --inject CAUSE --real`.
 
 use anyhow::{Context as _, Result, ensure};
 use raftlens_core::Tracer;

@@ -299,15 +299,12 @@ pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
         }
     };
     let count = explained.missing_carriers;
-    let place = if is_whole { "in the input" } else { "within the window (--window-bytes)" };
+    let place = if is_whole { "in the input" } else { "within the window (--window)" };
     add(count, format!("{count} reads joined a carrier that was not {place}"));
     let count = unfit.late_spans;
-    add(count, format!("{count} spans came after their trace was explained (--window-bytes)"));
+    add(count, format!("{count} spans came after their trace was explained (--window)"));
     let count = unfit.cut_traces;
-    add(
-        count,
-        format!("{count} traces outgrew the window and were explained in part (--window-bytes)"),
-    );
+    add(count, format!("{count} traces outgrew the window and were explained in part (--window)"));
     let count = unfit.left_out_spans;
     add(count, format!("{count} spans of such traces were left out"));
     let count = explained.paths.without_root() as u64;

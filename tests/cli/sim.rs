@@ -54,7 +54,7 @@ const FILES: [&str; 6] = [
 #[test]
 fn a_broken_rule_leads_by_the_printed_commands_alone_to_the_wrong_arrow() {
     let folder = tempfile::tempdir().unwrap();
-    let output = run(folder.path(), "sim --seeds 1..3 --time 2s --rule-off T6");
+    let output = run(folder.path(), "sim --seeds 1..3 --time 2s --disable-rule T6");
     assert_eq!(output.status.code(), Some(1), "{}", text(&output.stderr));
     let told = text(&output.stdout);
     assert!(told.contains("violation of linearizability, seed 1"), "{told}");
@@ -93,7 +93,7 @@ fn each_kind_of_violation_has_its_picture() {
     ];
     for (rule, faults, says) in rows {
         let line = format!(
-            "sim --seeds 1..400 --first --time 2s --faults {faults} --rule-off {rule} --json -o {rule}"
+            "sim --seeds 1..400 --first --time 2s --faults {faults} --disable-rule {rule} --json -o {rule}"
         );
         let output = run(folder.path(), &line);
         assert_eq!(output.status.code(), Some(1), "{line}: {}", text(&output.stderr));
@@ -130,7 +130,7 @@ fn a_script_is_played_and_drawn_and_shows_what_a_rule_is_for() {
         text(&output.stderr)
     );
 
-    let output = run(folder.path(), "sim --script replica_waits --rule-off T6 -o broken");
+    let output = run(folder.path(), "sim --script replica_waits --disable-rule T6 -o broken");
     let told = text(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "{told}{}", text(&output.stderr));
     assert!(told.contains("violation of linearizability"), "{told}");
@@ -159,7 +159,7 @@ fn what_makes_no_sense_is_refused_with_what_there_is() {
         ("sim --seeds many", &["many", "1..2000"]),
         ("sim --seeds 1..99999999999", &["100000000"]),
         ("sim --faults partition,wind", &["wind", "pause-reader"]),
-        ("sim --rule-off L99", &["L99", "X1"]),
+        ("sim --disable-rule L99", &["L99", "X1"]),
         ("sim --time 10", &["\"10\"", "10s"]),
         ("sim --time 2000m", &["2000m", "60m"]),
         ("sim --voters 0 --seeds 1", &["voters", "from 1 to 9"]),
@@ -205,7 +205,7 @@ fn an_interruption_ends_it_with_what_was_found_so_far() {
 #[test]
 fn an_interruption_ends_the_way_to_a_short_script() {
     let folder = tempfile::tempdir().unwrap();
-    let mut child = raftlens(folder.path(), "sim --seeds 1 --time 4s --rule-off T6 -o found")
+    let mut child = raftlens(folder.path(), "sim --seeds 1 --time 4s --disable-rule T6 -o found")
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
         .spawn()

@@ -29,9 +29,9 @@ const DOT_BOXES_MAX: usize = 400;
 /// What `raftlens draw` takes.
 #[derive(Debug, Args)]
 pub(crate) struct DrawArgs {
-    /// A trace file, a chart (.dot or .gv), `-` for standard input, or a running Jaeger. Traces may be OTLP,
-    /// Jaeger JSON, Zipkin JSON, Chrome trace events and others, packed or not; a Jaeger is given as
-    /// jaeger:http://HOST:16686?service=NAME&lookback=1h.
+    /// A trace file, a log, a DOT chart, `-` for standard input, or a backend URL. Traces may be
+    /// OTLP, Jaeger JSON, Zipkin JSON, Chrome trace events and others, compressed or not; Jaeger is
+    /// given as jaeger:http://HOST:16686?service=NAME&lookback=1h.
     #[arg(required_unless_present_any = ["from", "source", "trace"], default_value = "", hide_default_value = true)]
     input: String,
     /// More inputs, drawn together with the first one, such as the logs of the other nodes.
@@ -40,11 +40,11 @@ pub(crate) struct DrawArgs {
     /// The input, given as an option.
     #[arg(long, value_name = "INPUT", conflicts_with = "input", help_heading = help::IN_TRACE)]
     from: Option<String>,
-    /// A crate, a folder of crates, or a file to draw; may be repeated.
+    /// A crate, a directory of crates, or a file; may be repeated.
     #[arg(long, value_name = "PATH", help_heading = help::IN_SOURCE)]
     source: Vec<PathBuf>,
-    /// Correct the calls by a SCIP index. `rust-analyzer scip .` writes one. What syntax alone
-    /// cannot tell is told then.
+    /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
+    /// alone cannot.
     #[arg(long, value_name = "INDEX.scip", requires = "source", help_heading = help::IN_SOURCE)]
     precise: Option<PathBuf>,
     /// Maximum number of calls between the root and a node.
@@ -70,7 +70,7 @@ pub(crate) struct DrawArgs {
     /// List what could not be read or resolved. The default is one summary line.
     #[arg(long, help_heading = help::IN_SOURCE)]
     verbose: bool,
-    /// A folder in which files that a DOT file includes are looked for, after its own.
+    /// Additional search directory for files that a DOT file includes.
     #[arg(short = 'I', value_name = "DIR", help_heading = help::READ)]
     include: Vec<PathBuf>,
     /// Draw only this trace; the first digits of its id are enough.
@@ -82,8 +82,8 @@ pub(crate) struct DrawArgs {
     /// Draw the callers of this function, or the paths from --root to it.
     #[arg(long, value_name = "FUNCTION", requires = "source", conflicts_with_all = ["by", "chart"], help_heading = help::IN_SOURCE)]
     to: Option<String>,
-    /// Draw which parts of the source use which, and where they do so in a circle. Of a source
-    /// with too many functions for one picture, modules are drawn if nothing is said.
+    /// Draw dependencies and cycles between modules, crates or files. Modules are the default for a
+    /// source with too many functions for one chart.
     #[arg(long, value_name = "PART", requires = "source", conflicts_with_all = ["root", "chart"], help_heading = help::IN_SOURCE)]
     by: Option<source_parts::PartArg>,
     /// Print these parts as JSON, with files and lines.
@@ -95,13 +95,13 @@ pub(crate) struct DrawArgs {
     /// --source or --trace, the chart itself is drawn, and what the others say of it.
     #[arg(long, value_name = "NAME|PATH", help_heading = help::IN_TRACE)]
     chart: Vec<String>,
-    /// A trace whose times are laid over the source or the charts.
+    /// Overlay the latencies of this trace on the source or charts.
     #[arg(long, value_name = "INPUT", conflicts_with_all = ["input", "from"], help_heading = help::IN_TRACE)]
     trace: Option<String>,
-    /// An earlier picture, whose boxes stay about where they were. It is written with `-f layout-json`.
+    /// Keep nodes near their positions in an earlier layout. Write it with `-f layout-json`.
     #[arg(long, value_name = "OLD.json", help_heading = help::LOOKS)]
     previous: Option<PathBuf>,
-    /// What the colours of boxes and arrows tell: how often, p50, p99, or the share of the time. Nodes are coloured by self time.
+    /// Colour nodes and edges by this measure. Nodes are coloured by self time.
     #[arg(long, value_name = "MEASURE", default_value = "none", help_heading = help::IN_TRACE)]
     heat: HeatArg,
     #[command(flatten)]

@@ -1,5 +1,5 @@
 //! Dependency graph of modules, crates or files, for `raftlens draw --by` and
-//! `raftlens check --no-circles`.
+//! `raftlens check --deny-cycles`.
 
 use std::process::ExitCode;
 
@@ -76,7 +76,7 @@ pub(super) fn draw(args: &DrawArgs, parts: &Parts) -> Result<ExitCode> {
         note!("a circle: {}", parts.describe(circle));
     }
     if let Some(more @ 1..) = parts.circles.len().checked_sub(CYCLES_MAX) {
-        note!("{more} more circles are of fewer calls: raftlens check --no-circles names all");
+        note!("{more} more circles are of fewer calls: raftlens check --deny-cycles names all");
     }
     let title = args.picture.title.clone();
     let title = title.unwrap_or_else(|| source::short_name(&args.source));
