@@ -22,6 +22,7 @@
 
 mod change;
 pub mod clocks;
+mod confidence;
 pub mod critical_path;
 pub mod logged;
 mod read;
@@ -31,6 +32,7 @@ mod totals;
 
 pub use change::{CallsBetween, Changed, ChangedPart};
 pub use clocks::{ClockPair, Clocks, Interval};
+pub use confidence::Confidence;
 pub use critical_path::{
     CriticalPath, Doing, Step, critical_path, last_end_ns, request_path, whole_path,
 };

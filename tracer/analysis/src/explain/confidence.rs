@@ -1,0 +1,34 @@
+//! How sure a finding or a verdict is.
+
+use std::fmt;
+
+use serde::Serialize;
+
+/// The strength of the evidence for a finding. Variants are ordered from weakest to strongest.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Confidence {
+    /// Consistent with the input, which cannot tell it from other explanations.
+    Possible,
+    /// Inferred from strong evidence.
+    Likely,
+    /// Measured directly.
+    Confirmed,
+}
+
+impl Confidence {
+    /// Returns the name used in reports and JSON.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Confidence::Possible => "possible",
+            Confidence::Likely => "likely",
+            Confidence::Confirmed => "confirmed",
+        }
+    }
+}
+
+impl fmt::Display for Confidence {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
