@@ -36,6 +36,7 @@ pub(crate) fn read(input: &str) -> Result<TraceSet> {
 }
 
 fn redacted(mut traces: TraceSet) -> TraceSet {
+    crate::span_mapping::apply(&mut traces);
     redaction::selected().apply(&mut traces);
     traces
 }

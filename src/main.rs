@@ -26,6 +26,7 @@ mod score;
 mod sim;
 mod slow;
 mod source;
+mod span_mapping;
 mod terminal;
 mod trace_id;
 mod two_reads;
@@ -37,6 +38,7 @@ use std::process::ExitCode;
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use redaction::Redacted;
+use span_mapping::Mapped;
 
 /// Spans are allocated on one thread and freed on another, which is slow with the system allocator.
 #[global_allocator]
@@ -53,7 +55,7 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Verb {
     /// Check charts against the source that they document, and against a run.
-    Check(Redacted<cmd::check::CheckArgs>),
+    Check(Redacted<Mapped<cmd::check::CheckArgs>>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
     /// Convert traces to another format, and report what it cannot hold.
@@ -65,7 +67,7 @@ enum Verb {
     /// Draw a call-flow chart from traces, Rust source or DOT.
     Draw(Box<Redacted<cmd::draw::DrawArgs>>),
     /// Show the cause and the span tree of one slow request.
-    Explain(Redacted<cmd::explain::ExplainArgs>),
+    Explain(Redacted<Mapped<cmd::explain::ExplainArgs>>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
     /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
@@ -73,9 +75,9 @@ enum Verb {
     /// Run deterministic cluster simulations with faults, and explain violations.
     Sim(cmd::sim::SimArgs),
     /// Rank the causes of slow and failed requests, from traces or logs (etcd, TiDB).
-    Slow(Redacted<cmd::slow::SlowArgs>),
+    Slow(Redacted<Mapped<cmd::slow::SlowArgs>>),
     /// Explore requests in a browser: heatmap, causes, flame graph, waterfalls.
-    View(Redacted<cmd::view::ViewArgs>),
+    View(Redacted<Mapped<cmd::view::ViewArgs>>),
 }
 
 fn main() -> ExitCode {
@@ -83,18 +85,18 @@ fn main() -> ExitCode {
         help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
     let cli = Cli::from_arg_matches(&words).unwrap_or_else(|error| error.exit());
     let result = match cli.verb {
-        Verb::Check(args) => cmd::check::run(args.select()),
+        Verb::Check(args) => cmd::check::run(args.select().select()),
         Verb::Completions(args) => cmd::completions::completions(&args, Cli::command()),
         Verb::Convert(args) => cmd::convert::run(&args),
         Verb::Demo(args) => cmd::demo::run(&args),
         Verb::Diff(args) => cmd::diff::run(args.select()),
         Verb::Draw(args) => cmd::draw::run(args.select()),
-        Verb::Explain(args) => cmd::explain::run(args.select()),
+        Verb::Explain(args) => cmd::explain::run(args.select().select()),
         Verb::Man(args) => cmd::completions::man(&args, Cli::command()),
         Verb::Record(args) => cmd::record::run(args.select()),
         Verb::Sim(args) => cmd::sim::run(&args),
-        Verb::Slow(args) => cmd::slow::run(args.select()),
-        Verb::View(args) => cmd::view::run(args.select()),
+        Verb::Slow(args) => cmd::slow::run(args.select().select()),
+        Verb::View(args) => cmd::view::run(args.select().select()),
     };
     match result {
         Ok(code) => code,

@@ -117,6 +117,7 @@ impl Filling {
     }
 
     fn take(&mut self, mut traces: TraceSet) {
+        crate::span_mapping::apply(&mut traces);
         redaction::selected().apply(&mut traces);
         self.live.received += traces.spans.len() as u64;
         self.live.dropped += self.open.take(traces, Instant::now());

@@ -85,7 +85,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
             others.remove(0).id
         }
     };
-    let usual = Usual::of(&all).with_logs(Logs::of(&traces));
+    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&traces));
     let own: Vec<&Attribution> = all.iter().filter(|read| read.trace_id == trace_id).collect();
     let stories: Vec<_> = own.iter().map(|read| (*read, judge(read, &usual))).collect();
     let spans = &traces.spans;

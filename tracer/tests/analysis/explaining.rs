@@ -201,7 +201,7 @@ fn a_read_that_joined_another_says_so_and_has_its_acknowledgements() {
     let read = attributed(spans);
     assert_eq!(read.facts.carrier, Some((TraceId(2), SpanId(3))));
     assert_eq!(read.facts.acks.iter().map(|ack| ack.store).collect::<Vec<_>>(), [3]);
-    assert!(verdict(&read).evidence.iter().any(|line| line.contains("carrier")));
+    assert!(verdict(&read).evidence.iter().any(|line| line.contains("batch leader")));
 }
 
 #[test]
@@ -217,7 +217,7 @@ fn a_heartbeat_that_its_leader_kept_back_is_no_question_of_a_replica() {
     };
     assert_eq!(kept(600).cause, Cause::DiskSync);
     assert_eq!(kept(0).cause, Cause::QuorumSlow);
-    assert!(kept(0).sentence.contains("kept its heartbeat back"), "{:?}", kept(0));
+    assert!(kept(0).sentence.contains("sent its heartbeat late"), "{:?}", kept(0));
 }
 
 #[test]
@@ -252,7 +252,7 @@ fn a_slow_engine_says_what_it_had_to_do() {
     assert_eq!(times(&read), expected);
     let fetched = verdict(&read);
     assert_eq!((fetched.cause, fetched.state_ns), (Cause::EngineBlocks, 900));
-    assert!(fetched.sentence.contains("store 2 fetched 12 blocks"), "{fetched:?}");
+    assert!(fetched.sentence.contains("on store 2: 12 blocks read"), "{fetched:?}");
 
     let scan = |read: Span, found, passed| {
         let read = read.int("engine.keys", found).int("engine.tombstones", passed);
@@ -260,7 +260,7 @@ fn a_slow_engine_says_what_it_had_to_do() {
     };
     let passed = scan(engine_read(), 3, 9_000);
     assert_eq!(passed.cause, Cause::EngineTombstones);
-    assert!(passed.sentence.contains("passed 9000 deleted keys"), "{passed:?}");
+    assert!(passed.sentence.contains("skipped 9000 tombstones"), "{passed:?}");
     // A scan fetches blocks whatever it looks for; their time says which of the two it was.
     let fetching = |took| {
         let blocks = engine_read().int("engine.block_reads", 40);
@@ -273,10 +273,10 @@ fn a_slow_engine_says_what_it_had_to_do() {
     assert_eq!(scan(large, 853, 0).cause, Cause::EngineBlocks);
     let small = engine_read().int("engine.block_reads", 10).int("engine.block_read_ns", 200);
     assert_eq!(scan(small, 853, 0).cause, Cause::Engine);
-    assert!(fetching(100).evidence.iter().any(|line| line.contains("fetched 40 blocks")));
+    assert!(fetching(100).evidence.iter().any(|line| line.contains("read 40 blocks")));
     // A scan that only found much, and a get that found its key at once.
     assert_eq!(scan(engine_read(), 9_000, 3).cause, Cause::Engine);
-    assert!(scan(engine_read(), 9_000, 3).sentence.contains("found 9000 keys"));
+    assert!(scan(engine_read(), 9_000, 3).sentence.contains("large scan on store 2: 9000 keys"));
     assert_eq!(verdict(&attributed(vec![engine_read()])).cause, Cause::Engine);
 }
 

@@ -11,6 +11,7 @@ mod explaining_streams;
 mod made_reads;
 #[path = "../made_services/mod.rs"]
 mod made_services;
+mod own_store;
 mod path_totals;
 mod reader_view;
 mod services;

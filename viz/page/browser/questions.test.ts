@@ -39,7 +39,7 @@ const CLUSTER: Expected = {
   what: /^Quorum network/,
   when: /\d\d:\d\d:\d\d/,
   whom: /store \d/,
-  why: /messages from store \d to store \d were long on their way|the acknowledgement of store \d/,
+  why: /network delay store \d -> store \d/,
   one: /quorum/,
 };
 

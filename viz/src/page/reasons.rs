@@ -105,7 +105,7 @@ fn verdicts_of_reads(
     let assembly = Assembly::new(&batch.traces);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|read| attribute(&assembly, read)).collect();
-    let usual = UsualReads::of(&all).with_logs(logs);
+    let usual = UsualReads::of(&all).with_spans(&assembly).with_logs(logs);
     let reason = |read: &Attribution| {
         // A store logs a request because it was slow.
         let logged = read.facts.logged.as_deref();

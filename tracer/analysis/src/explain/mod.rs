@@ -44,7 +44,9 @@ pub use read::attribution::{self, Attribution, Share, attribute, is_store_work, 
 pub use read::attribution::{is_read, is_store_span};
 pub use read::facts::{self, Ack, Asked, Facts, Held, Stay};
 pub use read::verdict::{self, Verdict, judge};
-pub use read::{Cause, EngineUse, Leaders, Surroundings};
+pub use read::{
+    Capability, Cause, Coverage, EngineUse, Leaders, SpanMapping, SpanMappingError, Surroundings,
+};
 pub use requests::{
     ComparedPart, Comparison, PartChange, Pattern, Reason, ReasonKind, Reasons, RequestLimit,
     TimeReason, compare_requests, time_reasons,

@@ -8,6 +8,8 @@
 mod failure;
 mod keys;
 mod messages;
+#[doc(hidden)]
+pub mod recorded;
 
 #[doc(hidden)]
 pub use failure::failure_of;
@@ -15,6 +17,8 @@ pub use keys::Key;
 pub use messages::Gap;
 #[doc(hidden)]
 pub use messages::longest_gap;
+#[doc(hidden)]
+pub use recorded::Sampling;
 
 use crate::called_names::called_name;
 use crate::conventions::LINK_KIND;
@@ -92,6 +96,18 @@ pub trait SpanView<'a>: Copy {
     #[doc(hidden)]
     fn attribute_ids(self) -> &'a [u32] {
         &[]
+    }
+
+    /// Why the flight recorder kept the span's trace; `None` unless it is a local root in a dump.
+    #[doc(hidden)]
+    fn sampling(self) -> Option<Sampling> {
+        None
+    }
+
+    /// The percentage of its time in which the span was entered, from `busy_ns` and `idle_ns`.
+    #[doc(hidden)]
+    fn busy_percent(self) -> Option<u8> {
+        None
     }
 
     /// The longest gap between the span's log events; `None` if it has none.
@@ -187,6 +203,14 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn longest_gap(self) -> Option<Gap> {
         longest_gap(self)
+    }
+
+    fn sampling(self) -> Option<Sampling> {
+        self.attribute(recorded::KEPT).and_then(Sampling::parse)
+    }
+
+    fn busy_percent(self) -> Option<u8> {
+        recorded::busy_percent(self)
     }
 
     fn failure(self) -> Option<ArcStr> {

@@ -1,47 +1,51 @@
-//! Gives each nanosecond of a read to exactly one wait state.
+//! Attributes each nanosecond of a read to exactly one wait state.
 //!
-//! A read is a span `async_snapshot`. The moments at which it passed from one wait to the next are in
-//! the spans that it led to, through children and hand-overs, on whatever node. They are laid along the
-//! read's time, each cut to what the earlier ones left, so the shares always sum to the read's time.
-//! A moment that is missing leaves its stretch `unattributed`, unless the read's own `wait.*_ns`
-//! attributes say how long it was.
+//! A read is a span `raft.read` or `async_snapshot`; `docs/own-store.md` has the span convention.
+//! The spans that it caused, through children and links on any node, give the timestamps at which it
+//! passed from one wait to the next. Each timestamp is clamped to the time that earlier ones left, so
+//! the shares always sum to the read's latency. Time that no span or `wait.*_ns` attribute covers is
+//! `unattributed`.
 //!
-//! A read that joined an earlier one, its carrier, waited for the carrier's quorum: acknowledgements
-//! are then looked for in the carrier's trace, and [`Facts::carrier`] says so.
+//! A batched read waited for the quorum of its batch leader, so its acks come from that trace; see
+//! [`Facts::carrier`].
+
+use std::ops::Range;
 
 use crate::explain::logged;
 use crate::explain::read::facts::{Facts, acks};
+use crate::explain::read::roles::{MessageKind, Role, neutral_role};
+use crate::explain::read::sampling::Selection;
 use crate::explain::read::stages::Stages;
 use raftlens_model::TraceId;
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
-/// One stretch of a read's time, in nanoseconds since the Unix epoch.
+/// One interval of a read, in nanoseconds since the Unix epoch.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Share {
-    /// What the read waited for.
+    /// The wait state.
     pub state: WaitState,
-    /// When the stretch begins.
+    /// The start.
     pub from_ns: u64,
-    /// When it ends.
+    /// The end.
     pub to_ns: u64,
 }
 
-/// Where the time of one read went.
+/// The latency breakdown of one read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Attribution {
     /// The read's span, as an index into the set's spans.
     pub root: usize,
     /// The read's trace.
     pub trace_id: TraceId,
-    /// When it began, in nanoseconds since the Unix epoch.
+    /// The start, in nanoseconds since the Unix epoch.
     pub start_ns: u64,
-    /// How long it took, in nanoseconds.
+    /// The latency, in nanoseconds.
     pub duration_ns: u64,
-    /// Its time, cut into waits, earliest first, without gaps.
+    /// The wait intervals, in time order and without gaps.
     pub shares: Vec<Share>,
-    /// What its spans say.
+    /// The recorded facts.
     pub facts: Facts,
 }
 
@@ -76,7 +80,19 @@ impl Attribution {
         shares.find(|share| share.state == WaitState::Quorum).map(|share| share.from_ns)
     }
 
-    /// The state that most of the time went to, with its nanoseconds.
+    /// Returns the end, in nanoseconds since the Unix epoch.
+    pub(crate) fn end_ns(&self) -> u64 {
+        self.start_ns.saturating_add(self.duration_ns)
+    }
+
+    /// Returns the longest interval in `state`.
+    pub(crate) fn longest_interval(&self, state: WaitState) -> Option<Range<u64>> {
+        let shares = self.shares.iter().filter(|share| share.state == state);
+        let longest = shares.max_by_key(|share| share.to_ns - share.from_ns)?;
+        Some(longest.from_ns..longest.to_ns)
+    }
+
+    /// The dominant wait state, with its nanoseconds.
     pub fn largest(&self) -> Option<(WaitState, u64)> {
         self.by_state()
             .filter(|(_, sum)| *sum > 0)
@@ -84,7 +100,7 @@ impl Attribution {
     }
 }
 
-/// The reads of a set: its spans `async_snapshot`, in the order of the set.
+/// The reads of a set: its spans `raft.read` and `async_snapshot`, in the order of the set.
 pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
     let spans = assembly.traces().views().enumerate();
     spans.filter(|(_, it)| is_read(*it)).map(|(index, _)| index).collect()
@@ -93,7 +109,7 @@ pub fn reads<S: SpanSet>(assembly: &Assembly<'_, S>) -> Vec<usize> {
 /// Whether a span stands for a read.
 #[doc(hidden)]
 pub fn is_read<'a>(span: impl SpanView<'a>) -> bool {
-    **span.name() == *"async_snapshot" || logged::is_request(span)
+    Role::from_span(span) == Some(Role::Read) || logged::is_request(span)
 }
 
 /// Whether the span at index `root` is the work of a Raft store: a read, a write, background work of
@@ -106,56 +122,62 @@ pub fn is_store_work<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> boo
 /// Whether a span was recorded by a Raft store or read from its log.
 #[doc(hidden)]
 pub fn is_store_span<'a>(span: impl SpanView<'a>) -> bool {
-    // The trace of a Ready round starts without a store id.
-    let is_ready_round = || **span.name() == *"collect_ready";
-    is_read(span) || span.has(Key::Store) || span.has(Key::LogEvent) || is_ready_round()
+    // Released versions of `raftlens-core` recorded a Ready round without a store id.
+    let has_role =
+        || neutral_role(span.name()).is_some() || Role::from_span(span) == Some(Role::ReadyRound);
+    span.has(Key::Store) || span.has(Key::LogEvent) || is_read(span) || has_role()
 }
 
-/// Where the time of the read at span `root` went. Takes time proportional to the spans of the read
-/// and of its carrier.
+/// Computes the latency breakdown of the read at span `root`, in time proportional to the spans of
+/// the read and of its batch leader.
 pub fn attribute<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> Option<Attribution> {
     let span = assembly.traces().view(root)?;
     if logged::is_request(span) {
         return logged::attribute(assembly, root);
     }
-    let led_to = Stages::of(assembly, root);
-    let mut facts = Facts::of(span, &led_to);
-    if let Some(carrier) = led_to.carrier(assembly) {
-        let carried = assembly.traces().view(carrier)?;
-        facts.carrier = Some((carried.trace_id(), carried.span_id()));
-        let round = Stages::of(assembly, carrier);
+    let stages = Stages::new(assembly, root);
+    let mut facts = Facts::new(span, &stages);
+    if let Some(leader) = stages.batch_leader(assembly) {
+        let first = assembly.traces().view(leader)?;
+        facts.carrier = Some((first.trace_id(), first.span_id()));
+        let round = Stages::new(assembly, leader);
         facts.acks = acks(assembly, &round);
         facts.batch = 1 + round.joined_by.len();
     } else {
-        facts.acks = acks(assembly, &led_to);
-        let waited = led_to.apply_reads.is_some_and(|(_, it)| it.has(Key::Quorum));
-        facts.batch = usize::from(waited) + led_to.joined_by.len();
+        facts.acks = acks(assembly, &stages);
+        let waited = stages.apply_reads.is_some_and(|(_, it)| it.has(Key::Quorum));
+        facts.batch = usize::from(waited) + stages.joined_by.len();
     }
     let (now, end) = (span.start_ns(), span.end_ns().max(span.start_ns()));
-    let mut cut = Cut { now, end, shares: Vec::with_capacity(USUAL_SHARES) };
-    cut_time(&mut cut, span, &led_to, &facts);
+    let mut timeline = Timeline { now, end, shares: Vec::with_capacity(TYPICAL_SHARES) };
+    if stages.propose.is_none() && !stages.phases.is_empty() {
+        attribute_phases(&mut timeline, &stages, &facts);
+    } else {
+        let is_complete = facts.asked_leader() && Selection::new(assembly, root).is_none();
+        attribute_stages(&mut timeline, span, &stages, &facts, is_complete);
+    }
     Some(Attribution {
         root,
         trace_id: span.trace_id(),
         start_ns: span.start_ns(),
         duration_ns: span.duration_ns(),
-        shares: cut.shares,
+        shares: timeline.shares,
         facts,
     })
 }
 
-/// Few reads wait for more things than so many.
-const USUAL_SHARES: usize = 8;
+/// The initial capacity for the intervals of a read; few have more.
+const TYPICAL_SHARES: usize = 8;
 
-/// The read's time, cut from its start.
-struct Cut {
+/// Splits a read's time into intervals, from its start.
+struct Timeline {
     now: u64,
     end: u64,
     shares: Vec<Share>,
 }
 
-impl Cut {
-    /// Gives the time until `until` to `state`; what is given stays given.
+impl Timeline {
+    /// Attributes the unattributed time before `until` to `state`.
     fn until(&mut self, until: u64, state: WaitState) {
         let until = until.clamp(self.now, self.end);
         if until > self.now {
@@ -164,7 +186,7 @@ impl Cut {
         }
     }
 
-    /// Gives the last of the time until `until` to the engine, and what is before that to `state`.
+    /// Attributes the last part of the time before `until` to the engine, and the rest to `state`.
     fn with_engine(&mut self, until: u64, engine: EngineTimes, state: WaitState) {
         let EngineTimes { snapshot_ns, read_ns, .. } = engine;
         let read_at = until.saturating_sub(read_ns);
@@ -178,8 +200,8 @@ impl Cut {
     }
 }
 
-/// The time of the thread that answered in the engine, snapshot and then read, and that of the caller's
-/// thread if it scanned the snapshot that it was given.
+/// Engine time in nanoseconds: the snapshot and the read on the serving thread, and a scan of that
+/// snapshot on the caller's thread.
 #[derive(Clone, Copy, Default)]
 struct EngineTimes {
     snapshot_ns: u64,
@@ -188,7 +210,7 @@ struct EngineTimes {
 }
 
 impl EngineTimes {
-    fn of_caller(self) -> EngineTimes {
+    fn on_caller(self) -> EngineTimes {
         EngineTimes { read_ns: self.by_caller_ns, ..EngineTimes::default() }
     }
 }
@@ -202,21 +224,30 @@ fn engine_times<'a>(root: impl SpanView<'a>, facts: &Facts) -> EngineTimes {
     }
 }
 
-fn cut_time<'a, V: SpanView<'a>>(cut: &mut Cut, root: V, stages: &Stages<'a, V>, facts: &Facts) {
-    let Some(propose) = stages.propose else { return cut_without_raft(cut, root, stages, facts) };
+/// Attributes a read with TiKV's stages. See [`attribute_hop`] for `is_complete`.
+fn attribute_stages<'a, V: SpanView<'a>>(
+    timeline: &mut Timeline,
+    root: V,
+    stages: &Stages<V>,
+    facts: &Facts,
+    is_complete: bool,
+) {
+    let Some(propose) = stages.propose else {
+        return attribute_from_root(timeline, root, stages, facts);
+    };
     let engine = engine_times(root, facts);
     let mailbox = propose.nanoseconds(Key::Mailbox).unwrap_or(0);
     let sent = propose.start_ns().saturating_sub(mailbox);
     let sent = stages.route.map_or(sent, |route| route.start_ns().min(sent));
-    // The reader's thread may have taken a snapshot that no lease covered, right before it sent it on.
-    let in_vain = root.nanoseconds(Key::ReaderSnapshot).unwrap_or(0);
-    cut.until(sent.saturating_sub(in_vain), WaitState::LocalReader);
-    cut.until(sent, WaitState::EngineSnapshot);
-    cut.until(sent.saturating_add(mailbox), WaitState::Mailbox);
-    cut.until(propose.start_ns(), WaitState::PollBatch);
+    // Just before forwarding, the local reader may have taken a snapshot that no lease covered.
+    let wasted = root.nanoseconds(Key::ReaderSnapshot).unwrap_or(0);
+    timeline.until(sent.saturating_sub(wasted), WaitState::LocalReader);
+    timeline.until(sent, WaitState::EngineSnapshot);
+    timeline.until(sent.saturating_add(mailbox), WaitState::Mailbox);
+    timeline.until(propose.start_ns(), WaitState::PollBatch);
     let Some((_, apply_reads)) = stages.apply_reads else {
         let engine = if facts.mode.is_some() { engine } else { EngineTimes::default() };
-        cut.with_engine(propose.end_ns(), engine, WaitState::Propose);
+        timeline.with_engine(propose.end_ns(), engine, WaitState::Propose);
         let rest = if facts.error.is_some() {
             WaitState::NoAnswer
         } else if facts.mode.as_deref() == Some("read_local") {
@@ -224,62 +255,111 @@ fn cut_time<'a, V: SpanView<'a>>(cut: &mut Cut, root: V, stages: &Stages<'a, V>,
         } else {
             WaitState::Unattributed
         };
-        return cut.with_engine(cut.end, engine.of_caller(), rest);
+        return timeline.with_engine(timeline.end, engine.on_caller(), rest);
     };
     let apply = apply_reads.nanoseconds(Key::Apply);
     let confirmed = apply_reads.start_ns().saturating_sub(apply.unwrap_or(0));
-    cut.until(propose.end_ns().min(confirmed.max(propose.start_ns())), WaitState::Propose);
+    timeline.until(propose.end_ns().min(confirmed.max(propose.start_ns())), WaitState::Propose);
     if facts.asked_leader() && apply_reads.nanoseconds(Key::Quorum).is_some() {
-        cut_hop(cut, stages, confirmed);
+        attribute_hop(timeline, stages, confirmed, is_complete);
     }
     let waited = if apply_reads.nanoseconds(Key::Quorum).is_some() {
         WaitState::Quorum
     } else {
-        // A local read that waits for the apply loop asks no quorum.
+        // A lease read that waits for apply needs no quorum.
         WaitState::ApplyLag
     };
-    cut.until(confirmed, waited);
+    timeline.until(confirmed, waited);
     let install = apply_reads.nanoseconds(Key::Install).unwrap_or(0);
     let installing = apply_reads.start_ns().saturating_sub(install);
-    cut.until(installing, after_confirmed(apply_reads, facts));
+    timeline.until(installing, after_confirmed(apply_reads, facts));
     if install > 0 {
-        cut.until(apply_reads.start_ns(), WaitState::Install);
+        timeline.until(apply_reads.start_ns(), WaitState::Install);
     }
-    cut.with_engine(apply_reads.end_ns(), engine, WaitState::Answer);
-    cut.with_engine(cut.end, engine.of_caller(), WaitState::Wake);
+    timeline.with_engine(apply_reads.end_ns(), engine, WaitState::Answer);
+    timeline.with_engine(timeline.end, engine.on_caller(), WaitState::Wake);
 }
 
-/// The way of a replica's question to its leader, and of the answer. While a message is kept by its
-/// sender or lies in a mailbox, it is not on its way. An answer that never came was lost: a later one
-/// has confirmed the read.
-fn cut_hop<'a, V: SpanView<'a>>(cut: &mut Cut, stages: &Stages<'a, V>, confirmed: u64) {
+/// Attributes a read of the neutral convention, whose child spans are its waits.
+fn attribute_phases<'a, V: SpanView<'a>>(
+    timeline: &mut Timeline,
+    stages: &Stages<V>,
+    facts: &Facts,
+) {
+    let mut gap = WaitState::Unattributed;
+    for (role, span) in &stages.phases {
+        timeline.until(span.start_ns(), gap);
+        gap = WaitState::Unattributed;
+        let state = match role {
+            Role::ApplyWait => WaitState::ApplyLag,
+            Role::StorageRead => WaitState::EngineRead,
+            _ => {
+                let queued_ns = span.nanoseconds(Key::Mailbox).unwrap_or(0);
+                timeline.until(span.start_ns().saturating_add(queued_ns), WaitState::Mailbox);
+                if span.has(Key::ErrorType) {
+                    gap = WaitState::Backoff;
+                    WaitState::NoAnswer
+                } else {
+                    if facts.asked_leader() {
+                        attribute_hop(timeline, stages, span.end_ns(), false);
+                    }
+                    WaitState::Quorum
+                }
+            }
+        };
+        timeline.until(span.end_ns(), state);
+    }
+    timeline.until(timeline.end, if gap == WaitState::Backoff { WaitState::NoAnswer } else { gap });
+}
+
+/// Attributes a follower's ReadIndex request and its response, up to `confirmed`. Time on a sender or
+/// in a mailbox is not transit time.
+///
+/// If the trace `is_complete`, a message without a span was lost, and a later request confirmed the
+/// read. Otherwise the time that the recorded spans cannot split is left to the caller.
+fn attribute_hop<'a, V: SpanView<'a>>(
+    timeline: &mut Timeline,
+    stages: &Stages<V>,
+    confirmed: u64,
+    is_complete: bool,
+) {
     let time = |step: V, key: Key| step.nanoseconds(key).unwrap_or(0);
-    let arrived = |step: V| step.start_ns().saturating_sub(time(step, Key::Mailbox));
-    let Some(question) = stages.steps_of("MsgReadIndex").next() else {
-        return cut.until(confirmed, WaitState::AskLeader);
+    let deliver = |timeline: &mut Timeline, step: V, transit: WaitState| {
+        let sent = timeline.now.saturating_add(time(step, Key::MessageKept));
+        let arrived = step.start_ns().saturating_sub(time(step, Key::Mailbox));
+        timeline.until(sent.min(confirmed), WaitState::HopMailbox);
+        timeline.until(arrived.min(confirmed), transit);
+        timeline.until(step.start_ns().min(confirmed), WaitState::HopMailbox);
     };
-    let left = cut.now.saturating_add(time(question, Key::MessageKept));
-    cut.until(left.min(confirmed), WaitState::HopMailbox);
-    cut.until(arrived(question).min(confirmed), WaitState::AskLeader);
-    cut.until(question.start_ns().min(confirmed), WaitState::HopMailbox);
-    let answer = stages.steps_of("MsgReadIndexResp").next();
-    let leader = question.number(Key::Store);
-    let answered = answer.map_or(u64::MAX, |answer| answer.start_ns());
-    let by_leader = stages
-        .steps_of("MsgHeartbeatResponse")
-        .filter(|span| span.number(Key::Store) == leader && span.start_ns() <= answered);
-    // The leader answers as soon as the quorum is there: what it handles later changes nothing.
-    let acknowledged = by_leader.map(|span| span.end_ns()).min();
-    cut.until(acknowledged.unwrap_or(question.end_ns()).min(confirmed), WaitState::Quorum);
-    let Some(answer) = answer else { return cut.until(confirmed, WaitState::LeaderAnswer) };
-    let left = cut.now.saturating_add(time(answer, Key::MessageKept));
-    cut.until(left.min(confirmed), WaitState::HopMailbox);
-    cut.until(arrived(answer).min(confirmed), WaitState::LeaderAnswer);
-    cut.until(answer.start_ns().min(confirmed), WaitState::HopMailbox);
-    cut.until(confirmed, WaitState::Answer);
+    // Skip the messages of earlier attempts.
+    let since = if is_complete { 0 } else { timeline.now };
+    let steps = |kind| stages.steps_of(kind).filter(move |step| step.end_ns() >= since);
+    let Some(request) = steps(MessageKind::ReadIndex).next() else {
+        if is_complete {
+            timeline.until(confirmed, WaitState::AskLeader);
+        }
+        return;
+    };
+    deliver(timeline, request, WaitState::AskLeader);
+    let response = steps(MessageKind::ReadIndexResponse).next();
+    let responded = response.map_or(u64::MAX, |response| response.start_ns());
+    let acks = steps(MessageKind::HeartbeatResponse).filter(|ack| {
+        ack.number(Key::Store) == request.number(Key::Store) && ack.start_ns() <= responded
+    });
+    // The leader responds as soon as it has a quorum; later acks change nothing.
+    let acknowledged = acks.map(|ack| ack.end_ns()).min();
+    if !is_complete && (acknowledged.is_none() || response.is_none()) {
+        return;
+    }
+    timeline.until(acknowledged.unwrap_or(request.end_ns()).min(confirmed), WaitState::Quorum);
+    let Some(response) = response else {
+        return timeline.until(confirmed, WaitState::LeaderAnswer);
+    };
+    deliver(timeline, response, WaitState::LeaderAnswer);
+    timeline.until(confirmed, WaitState::Answer);
 }
 
-/// What a confirmed read still waited for.
+/// Returns the wait state of a read after its index was confirmed.
 fn after_confirmed<'a>(apply_reads: impl SpanView<'a>, facts: &Facts) -> WaitState {
     if facts.in_front.is_some() {
         return WaitState::HeadOfLine;
@@ -287,41 +367,45 @@ fn after_confirmed<'a>(apply_reads: impl SpanView<'a>, facts: &Facts) -> WaitSta
     let waited = apply_reads.links().any(|link| link.kind == Some("apply"));
     match (facts.read_index, facts.applied_index) {
         (Some(index), Some(applied)) if waited && applied < index => WaitState::ApplyLag,
+        // A store that records no links cannot say whether the read waited.
+        (Some(index), Some(applied)) if applied < index && apply_reads.links().next().is_none() => {
+            WaitState::ApplyLag
+        }
         (Some(_), Some(_)) if waited => WaitState::HeadOfLine,
         _ => WaitState::Answer,
     }
 }
 
-/// A read that no raft thread is known to have taken on.
-fn cut_without_raft<'a, V: SpanView<'a>>(
-    cut: &mut Cut,
+/// Attributes a read without spans from a Raft thread.
+fn attribute_from_root<'a, V: SpanView<'a>>(
+    timeline: &mut Timeline,
     root: V,
-    stages: &Stages<'a, V>,
+    stages: &Stages<V>,
     facts: &Facts,
 ) {
     let is_local = matches!(facts.mode.as_deref(), Some("lease_local" | "lease_shared"));
     let engine = engine_times(root, facts);
     if is_local {
         let engine = EngineTimes { read_ns: engine.by_caller_ns, ..engine };
-        return cut.with_engine(cut.end, engine, WaitState::LocalReader);
+        return timeline.with_engine(timeline.end, engine, WaitState::LocalReader);
     }
     if let (Some(route), Some(_)) = (stages.route, &facts.error) {
-        cut.until(route.start_ns(), WaitState::LocalReader);
-        return cut.until(cut.end, WaitState::Mailbox);
+        timeline.until(route.start_ns(), WaitState::LocalReader);
+        return timeline.until(timeline.end, WaitState::Mailbox);
     }
     if facts.error.is_some() {
-        return cut.until(cut.end, WaitState::LocalReader);
+        return timeline.until(timeline.end, WaitState::LocalReader);
     }
-    // Its raft thread's spans are lost, but what it waited for may stand on the read itself.
+    // The read's own attributes may still give its waits.
     let waits = [
         (Key::Mailbox, WaitState::Mailbox),
         (Key::Quorum, WaitState::Quorum),
-        (Key::Apply, WaitState::Answer),
+        (Key::Apply, WaitState::ApplyLag),
         (Key::Snapshot, WaitState::EngineSnapshot),
         (Key::Engine, WaitState::EngineRead),
     ];
     for (key, state) in waits {
-        cut.lasting(root.nanoseconds(key).unwrap_or(0), state);
+        timeline.lasting(root.nanoseconds(key).unwrap_or(0), state);
     }
-    cut.until(cut.end, WaitState::Unattributed);
+    timeline.until(timeline.end, WaitState::Unattributed);
 }

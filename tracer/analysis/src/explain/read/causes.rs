@@ -1,8 +1,8 @@
-//! Why a read took its time or failed, as a table: the cause, the word for it, and what to do next.
+//! The table of causes of slow and failed reads, with their labels and advice.
 
 macro_rules! causes {
     ($($(#[$doc:meta])* $variant:ident = $word:literal, $next:literal;)*) => {
-        /// Why a read took its time, or failed.
+        /// The cause of a slow or failed read.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
         pub enum Cause {
             $($(#[$doc])* $variant,)*
@@ -12,12 +12,12 @@ macro_rules! causes {
             /// Every cause.
             pub const ALL: &[Cause] = &[$(Cause::$variant,)*];
 
-            /// The word for it in tables, in JSON and in truth files.
+            /// Returns the label used in tables, JSON and truth files.
             pub fn as_str(self) -> &'static str {
                 match self { $(Cause::$variant => $word,)* }
             }
 
-            /// What to do next.
+            /// Returns the advice.
             pub fn next_step(self) -> &'static str {
                 match self { $(Cause::$variant => $next,)* }
             }
@@ -26,114 +26,114 @@ macro_rules! causes {
 }
 
 causes! {
-    /// Taking a snapshot of the engine was slow.
-    EngineSnapshot = "engine_snapshot", "see what holds the engine's lock: write stalls, flushes, other snapshots";
-    /// The engine fetched blocks that were in no cache.
-    EngineBlocks = "engine_blocks", "give the block cache of the store more memory, and see who else reads its disk";
-    /// A scan of the engine passed many deleted keys.
-    EngineTombstones = "engine_tombstones", "compact the range that was read, and delete ranges rather than keys";
-    /// Reading the engine was slow for another reason.
-    Engine = "engine", "see how many keys such reads find, and whether their thread ran";
-    /// The raft thread served another region.
-    PollerBusy = "poller_busy", "see what keeps the named region's rounds long; more pollers, or smaller batches";
-    /// A raft thread waited for its disk.
-    DiskSync = "disk_sync", "check the named store's disk: the latency of its syncs, and who else writes to it";
-    /// The mailbox took no more.
-    MailboxFull = "mailbox_full", "spread the load over more regions, or let clients back off";
-    /// The lease had run out, so the read needed a quorum.
-    LeaseExpired = "lease_expired", "renew the lease in advance, or read more often than it lasts";
-    /// The lease was under suspicion.
-    LeaseSuspect = "lease_suspect", "see which transfer, split or merge was under way";
-    /// A leader that had not applied an entry of its term.
-    NewLeader = "new_leader", "see why the leader changed; the read may be asked again at once";
-    /// The leader or its term changed while the read waited.
-    LeaderChange = "leader_change", "see why there was an election";
+    /// Slow engine snapshot.
+    EngineSnapshot = "engine_snapshot", "check the engine for write stalls, flushes and lock contention";
+    /// Block cache misses.
+    EngineBlocks = "engine_blocks", "enlarge the block cache, and check the disk for other readers";
+    /// A scan skipped many tombstones.
+    EngineTombstones = "engine_tombstones", "compact the key range, and use range deletes";
+    /// A slow engine read with another cause.
+    Engine = "engine", "check how many keys these reads return, and the store's CPU";
+    /// The Raft thread was busy with other work.
+    PollerBusy = "poller_busy", "profile the Raft thread; add pollers, or use smaller batches";
+    /// A slow Raft log fsync.
+    DiskSync = "disk_sync", "check the fsync latency of that store's disk, and what else writes to it";
+    /// The region's mailbox was full.
+    MailboxFull = "mailbox_full", "spread the load over more regions, or add client backoff";
+    /// The lease had expired, so the read needed a quorum.
+    LeaseExpired = "lease_expired", "renew the lease in advance";
+    /// The lease was suspect.
+    LeaseSuspect = "lease_suspect", "check for a leader transfer, split or merge at that time";
+    /// A new leader had not applied an entry of its term.
+    NewLeader = "new_leader", "find out why the leader changed; the read can be retried at once";
+    /// The leader or term changed during the read.
+    LeaderChange = "leader_change", "find out what triggered the election";
     /// The replica knew no leader.
-    NoLeader = "no_leader", "check whether a majority of the voters is up and connected";
-    /// One split or merge refused it.
-    SplitOrMerge = "split_or_merge", "ask again when the region has changed";
-    /// The quorum was slow: messages to and from the voter.
-    QuorumNetwork = "quorum_network", "check the network between the leader and the named voter";
-    /// The quorum was slow: the voter's raft thread.
-    QuorumVoter = "quorum_voter", "check the named voter's load, and why no nearer voter answered";
-    /// The quorum was slow, and the trace does not say through whom.
-    QuorumSlow = "quorum_slow", "record the `step` spans of all voters, in one file with the leader's";
-    /// The leader had not applied what the read had to see.
-    ApplyLagLeader = "apply_lag_leader", "check the leader's apply threads and its disk";
-    /// The replica had not applied what the read had to see.
-    ApplyLagReplica = "apply_lag_replica", "check the replica's apply threads and whether it gets its log in time";
-    /// The replica was getting a snapshot.
-    SnapshotInstall = "snapshot_install", "see why the replica had fallen so far behind; let it catch up before it is read";
-    /// It was confirmed and had its data, but waited behind another one.
-    HeadOfLine = "head_of_line", "look at the read in front: raftlens explain shows what that waited for";
-    /// A message of a replica's read index was lost or late.
-    ReadIndexLate = "read_index_late", "check the network between the replica and its leader";
-    /// The region had changed.
-    EpochChange = "epoch_change", "let the client refresh its regions";
-    /// The caller did not wait as long as such reads take.
-    Deadline = "deadline", "raise the deadline above what such reads usually take";
-    /// The code ran where it waits for nothing, or rather did not run.
-    RuntimeStall = "runtime_stall", "check the named store for too few processors, a blocked runtime, or a stopped process";
-    /// The request itself was wrong.
-    Refused = "refused", "correct the request as the error says";
-    /// It gave back many keys or much data.
-    LargeRange = "large_range", "ask for less at a time";
-    /// It went through many old revisions.
-    ManyRevisions = "many_revisions", "remove old revisions more often";
-    /// Old revisions were being removed.
-    Compaction = "compaction", "remove fewer old revisions at a time";
-    /// The file of the database was being rewritten.
-    Defragmentation = "defragmentation", "defragment one node at a time, when little is asked";
-    /// Passwords were being checked, which is slow on purpose.
-    Authentication = "authentication", "let clients keep their connections, or identify them by certificates";
-    /// A voter had been added that did not run yet.
-    NewVoter = "new_voter", "start the new member, or remove it again; let new members learn first";
-    /// It lay in a queue of the store, whose threads had too much to do.
-    StoreQueue = "store_queue", "see what keeps the store's threads busy, and whether it has processor time left";
-    /// The store was slow to get the snapshot, and the log does not say which part of that was.
-    AsyncSnapshot = "async_snapshot", "see whether the lease had run out, and whether the raft threads of the store were busy";
-    /// Another transaction had locked what it needed.
-    LockWait = "lock_wait", "find the transaction that held the lock, and make it shorter";
-    /// The store refused work, since it had too much of it.
-    StoreBusy = "store_busy", "see what the store is busy with, and write more slowly";
-    /// A store did not answer.
-    StoreUnreachable = "store_unreachable", "see whether the store runs and can be reached";
-    /// The engine held writes up until it had caught up with its own work.
-    WriteStall = "write_stall", "see why the engine cannot flush and compact as fast as is written";
-    /// Whoever orders transactions was slow to answer.
-    TimestampOracle = "timestamp_oracle", "check whoever gives out timestamps, and the way to it";
-    /// Another program, which is asked before, took long to answer.
-    Admission = "admission", "see why the program that is asked before answers late";
-    /// A server that answers for a part of the interface did not answer.
-    ExtensionApi = "extension_api", "see whether the server behind that part of the interface runs and can be reached";
-    /// It had been started as a member of another cluster.
-    ForeignMember = "foreign_member", "remove its data, and add it to the cluster again";
-    /// A certificate was not accepted, as when it has run out.
-    Certificate = "certificate", "see which certificate has run out or is of another authority, and renew it";
-    /// Clocks are apart.
-    ClockDrift = "clock_drift", "set all clocks by the same source";
-    /// It has no room for more data.
-    OutOfSpace = "out_of_space", "make room: remove what nobody needs, or allow more";
-    /// Part of its data is damaged or gone.
-    DamagedData = "damaged_data", "get its data back: from the other members, or from a backup";
-    /// Making the plan took long.
-    Planning = "planning", "prepare the statement, or make it simpler";
-    /// The database worked on the result itself.
-    Computing = "computing", "look at the plan of the statement";
-    /// The client was slow to take the result.
-    SlowClient = "slow_client", "ask for less, or take the result faster";
-    /// A limit that somebody had set held it up.
-    ResourceLimit = "resource_limit", "raise the limit, or use less";
-    /// It wrote much at once.
-    LargeWrite = "large_write", "write less at a time";
-    /// Writing took long, and the log does not say which part of it.
-    SlowWrite = "slow_write", "see how long the store takes to write its log and to apply it";
-    /// Requests to a store, or their answers, were on the way for long.
-    Network = "network", "check the network between the database and the named store";
-    /// It was done again, since another transaction had written the same.
-    WriteConflict = "write_conflict", "let fewer transactions write the same keys";
-    /// It had not ended yet, and nothing it had recorded so far took long.
-    StillWaits = "still_waits", "see what the named store does now; once the read has ended, its trace says what it waited for";
-    /// Nothing recorded says why.
-    Unknown = "unknown", "record all stages of the read path";
+    NoLeader = "no_leader", "check that a majority of the voters is up and connected";
+    /// A split or merge was in progress.
+    SplitOrMerge = "split_or_merge", "retry after the split or merge";
+    /// Network delay between the leader and a voter.
+    QuorumNetwork = "quorum_network", "check RTT and packet loss between those stores";
+    /// A voter's Raft thread was slow to ack.
+    QuorumVoter = "quorum_voter", "check the load of that store, and why no other voter acked sooner";
+    /// A slow quorum that the spans cannot break down.
+    QuorumSlow = "quorum_slow", "record the Raft messages on all voters; `raftlens check --trace` lists what is missing";
+    /// The leader's applied index was behind the read index.
+    ApplyLagLeader = "apply_lag_leader", "check the leader's apply threads and disk";
+    /// A follower's applied index was behind the read index.
+    ApplyLagReplica = "apply_lag_replica", "check the follower's apply threads and replication lag";
+    /// The replica was installing a Raft snapshot.
+    SnapshotInstall = "snapshot_install", "find out why the replica fell behind; route reads to it only after it has caught up";
+    /// Head-of-line blocking behind another read.
+    HeadOfLine = "head_of_line", "run `raftlens explain` on the read ahead of it";
+    /// A follower's ReadIndex request or its response was lost or late.
+    ReadIndexLate = "read_index_late", "check the network between the follower and its leader";
+    /// The client's region epoch was stale.
+    EpochChange = "epoch_change", "refresh the client's region cache";
+    /// The timeout was below the normal latency.
+    Deadline = "deadline", "raise the timeout above the normal latency of these reads";
+    /// A thread was blocked or off-CPU.
+    RuntimeStall = "runtime_stall", "move blocking work off the async workers (spawn_blocking); check for CPU starvation and process pauses";
+    /// The request was invalid.
+    Refused = "refused", "fix the request according to the error";
+    /// The response had many keys or bytes.
+    LargeRange = "large_range", "paginate the request";
+    /// The read scanned many old revisions.
+    ManyRevisions = "many_revisions", "compact more often";
+    /// A compaction was running.
+    Compaction = "compaction", "compact in smaller batches";
+    /// A defragmentation was running.
+    Defragmentation = "defragmentation", "defragment one node at a time, off-peak";
+    /// Password hashing, which is slow by design.
+    Authentication = "authentication", "reuse client connections, or authenticate with certificates";
+    /// A newly added voter was not running yet.
+    NewVoter = "new_voter", "start or remove the new member; add members as learners first";
+    /// Queue wait in a saturated thread pool of the store.
+    StoreQueue = "store_queue", "check the store's thread pool and CPU usage";
+    /// A slow `async_snapshot` that the log does not break down.
+    AsyncSnapshot = "async_snapshot", "check for expired leases and busy Raft threads on the store";
+    /// Another transaction held a lock.
+    LockWait = "lock_wait", "find the transaction that held the lock, and shorten it";
+    /// The store rejected work because it was overloaded.
+    StoreBusy = "store_busy", "check the store's load, and throttle writes";
+    /// A store did not respond.
+    StoreUnreachable = "store_unreachable", "check that the store is up and reachable";
+    /// The engine stalled writes.
+    WriteStall = "write_stall", "find out why flushes and compactions cannot keep up";
+    /// The timestamp oracle was slow.
+    TimestampOracle = "timestamp_oracle", "check the timestamp oracle and the network to it";
+    /// An admission webhook was slow.
+    Admission = "admission", "check the latency of the admission webhook";
+    /// An aggregated API server did not respond.
+    ExtensionApi = "extension_api", "check that the aggregated API server is up and reachable";
+    /// The member belongs to another cluster.
+    ForeignMember = "foreign_member", "delete its data, and add it to the cluster again";
+    /// A certificate was rejected.
+    Certificate = "certificate", "renew the certificate that has expired or is from another CA";
+    /// Clock skew between nodes.
+    ClockDrift = "clock_drift", "synchronize all clocks with NTP";
+    /// The disk or the quota is full.
+    OutOfSpace = "out_of_space", "free space, or raise the quota";
+    /// Data is corrupt or missing.
+    DamagedData = "damaged_data", "restore the data from another member or a backup";
+    /// Slow query planning.
+    Planning = "planning", "use a prepared statement, or simplify the query";
+    /// The database spent the time executing the query.
+    Computing = "computing", "check the query plan";
+    /// The client was slow to read the result.
+    SlowClient = "slow_client", "fetch fewer rows, or read the result faster";
+    /// A configured resource limit throttled the request.
+    ResourceLimit = "resource_limit", "raise the limit, or reduce usage";
+    /// A large write.
+    LargeWrite = "large_write", "write in smaller batches";
+    /// A slow write that the log does not break down.
+    SlowWrite = "slow_write", "check the store's log append and apply latency";
+    /// Network delay between the database and a store.
+    Network = "network", "check the network between the database and that store";
+    /// A retry after a write conflict.
+    WriteConflict = "write_conflict", "reduce contention on the same keys";
+    /// The read was unfinished, with no long wait so far.
+    StillWaits = "still_waits", "check what that store is doing now; the finished trace will show the wait";
+    /// No recorded span accounts for the time.
+    Unknown = "unknown", "add spans for the missing stages; `raftlens check --trace` lists them";
 }

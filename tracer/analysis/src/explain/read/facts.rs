@@ -1,29 +1,32 @@
-//! What the spans of a read say, as recorded; the verdict takes its evidence from here.
+//! The facts recorded in the spans of a read, from which the verdict takes its evidence.
 
 use crate::explain::Cause;
 use crate::explain::logged::{Logged, LoggedWaits, next_step_of};
 use crate::explain::read::engine::EngineUse;
+use crate::explain::read::evidence::RETRIED;
+use crate::explain::read::failures::known_error;
+use crate::explain::read::roles::{MessageKind, Role, neutral_role};
 use crate::explain::read::stages::{Stages, Step};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, SpanId, TraceId};
 
-/// What a caller asked for, whichever way it was then served: reads of one kind are compared.
+/// The kind of read that the caller requested, however it was served. Each has its own baseline.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Asked {
-    /// A read of the leader, from its lease if it has one.
+    /// A leader read, served under the lease if possible.
     #[default]
     Leader,
-    /// A read that asks a quorum in any case.
+    /// A read that always uses ReadIndex.
     Quorum,
-    /// A read that any replica may answer.
+    /// A follower read.
     Replica,
-    /// A scan, of whomever.
+    /// A scan on any replica.
     Scan,
 }
 
 impl Asked {
-    /// The word for it.
+    /// Returns the label used in tables and JSON.
     pub fn as_str(self) -> &'static str {
         match self {
             Asked::Leader => "leader",
@@ -34,40 +37,38 @@ impl Asked {
     }
 }
 
-/// A stay in the mailbox of a raft thread, and what the threads of that store did meanwhile, in
-/// nanoseconds.
+/// A mailbox wait, and what the store's Raft threads did during it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Stay {
     /// The store.
     pub store: Option<i64>,
-    /// How long it was.
+    /// The wait, in nanoseconds.
     pub wait_ns: u64,
-    /// How much of it the threads waited for the disk; none if that was not recorded.
+    /// The part that the threads spent on disk I/O, in nanoseconds, if recorded.
     pub disk_ns: Option<u64>,
-    /// How much of it they served regions; none if that was not recorded.
+    /// The part that they spent polling regions, in nanoseconds, if recorded.
     pub poller_ns: Option<u64>,
-    /// The region that kept them longest.
+    /// The region that took most of that time.
     pub region: Option<i64>,
-    /// Whether it was with the sender, who may have waited for something else, and not in a mailbox,
-    /// where only the threads are waited for.
+    /// Whether the message waited on its sender instead of in the receiver's mailbox.
     pub with_sender: bool,
 }
 
-/// What a raft thread did while something lay in its mailbox.
+/// The activity of a Raft thread during a mailbox wait.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Held {
-    /// It waited for the disk.
+    /// Disk I/O.
     Disk,
-    /// It served regions.
+    /// Polling regions.
     Poller,
-    /// It did not run.
+    /// Off-CPU.
     Nobody,
-    /// That was not recorded.
+    /// Not recorded.
     Unknown,
 }
 
 impl Stay {
-    fn of<'a>(span: impl SpanView<'a>) -> Option<Stay> {
+    fn in_mailbox<'a>(span: impl SpanView<'a>) -> Option<Stay> {
         Some(Stay {
             store: span.number(Key::Store),
             wait_ns: span.nanoseconds(Key::Mailbox)?,
@@ -78,8 +79,8 @@ impl Stay {
         })
     }
 
-    /// How long its sender kept a message before it left, as its receiver's span says.
-    fn kept<'a>(span: impl SpanView<'a>) -> Option<Stay> {
+    /// Reads the delay of a message on its sender from the receiver's span.
+    fn on_sender<'a>(span: impl SpanView<'a>) -> Option<Stay> {
         Some(Stay {
             store: span.number(Key::MessageFrom),
             wait_ns: span.nanoseconds(Key::MessageKept)?,
@@ -90,38 +91,38 @@ impl Stay {
         })
     }
 
-    /// What the thread did for most of the time, with its nanoseconds.
+    /// Returns the thread's dominant activity and its time in nanoseconds.
     pub fn largest(&self) -> (Held, u64) {
         let (Some(disk), Some(poller)) = (self.disk_ns, self.poller_ns) else {
             return (Held::Unknown, self.wait_ns);
         };
-        let nobody = self.wait_ns.saturating_sub(disk).saturating_sub(poller);
-        let parts = [(Held::Disk, disk), (Held::Poller, poller), (Held::Nobody, nobody)];
+        let off_cpu = self.wait_ns.saturating_sub(disk).saturating_sub(poller);
+        let parts = [(Held::Disk, disk), (Held::Poller, poller), (Held::Nobody, off_cpu)];
         parts.into_iter().max_by_key(|(_, ns)| *ns).unwrap_or((Held::Unknown, 0))
     }
 }
 
-/// An acknowledgement of the round that confirmed a read.
+/// A voter's ack in the heartbeat round of a read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Ack {
     /// The voter's store.
     pub store: i64,
     /// When the voter handled the leader's heartbeat, if its span is there.
     pub asked_ns: Option<u64>,
-    /// How long the leader had kept the heartbeat.
+    /// The heartbeat's delay on the leader.
     pub kept_by_leader: Option<Stay>,
-    /// How long the heartbeat had lain in the voter's mailbox.
+    /// The heartbeat's wait in the voter's mailbox.
     pub at_voter: Option<Stay>,
-    /// How long the voter had kept the acknowledgement.
+    /// The ack's delay on the voter.
     pub kept_by_voter: Option<Stay>,
-    /// When the leader handled the acknowledgement.
+    /// When the leader handled the ack.
     pub at_ns: u64,
-    /// How long the acknowledgement had lain in the leader's mailbox.
+    /// The ack's wait in the leader's mailbox.
     pub at_leader: Option<Stay>,
 }
 
 impl Ack {
-    /// The stays of the heartbeat and of the acknowledgement, in the order of time.
+    /// Iterates over the waits of the heartbeat and the ack, in time order.
     pub fn stays(&self) -> impl Iterator<Item = &Stay> {
         [&self.kept_by_leader, &self.at_voter, &self.kept_by_voter, &self.at_leader]
             .into_iter()
@@ -129,92 +130,91 @@ impl Ack {
     }
 }
 
-/// What the spans of a read say, as recorded.
+/// The facts recorded in the spans of a read.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Facts {
-    /// The store that was asked.
+    /// The store that served the read.
     pub store: Option<i64>,
     /// The region.
     pub region: Option<i64>,
-    /// What was asked for.
+    /// The kind of read.
     pub asked: Asked,
     /// How the read was served, `read.mode`.
     pub mode: Option<ArcStr>,
-    /// Why the reader's thread did not answer, `reject.reason`.
+    /// Why the local reader rejected it (`reject.reason`), or its first ReadIndex attempt failed.
     pub reject: Option<ArcStr>,
-    /// The replica's role when the raft thread took the read on.
+    /// The replica's Raft role when it received the read.
     pub role: Option<ArcStr>,
-    /// The read's stay in the mailbox of its region.
+    /// The read's wait in the mailbox of its region.
     pub stay: Option<Stay>,
-    /// The stays of a replica's question and of its leader's answer, with their senders and in their
-    /// receivers' mailboxes.
+    /// The sender and mailbox waits of a follower's ReadIndex request and its response.
     pub hop_stays: Vec<Stay>,
-    /// Of the wait for the apply loop, how long the raft thread waited for its disk, in nanoseconds.
+    /// The part of the apply wait that the Raft thread spent on disk I/O, in nanoseconds.
     pub apply_disk_ns: Option<u64>,
-    /// The lease as the raft thread, or the replica's leader, saw it.
+    /// The lease state on the Raft thread, or on a follower's leader.
     pub lease: Option<ArcStr>,
-    /// What was left of the lease then, in nanoseconds.
+    /// The remaining lease time, in nanoseconds.
     pub lease_remaining_ns: Option<i64>,
-    /// What had renewed the lease last.
+    /// The source of the last lease renewal.
     pub lease_renewed_by: Option<ArcStr>,
-    /// The read whose read index this one joined.
+    /// The batch leader: the read whose ReadIndex round this one joined.
     pub carrier: Option<(TraceId, SpanId)>,
-    /// It joined a round that was on its way and that no read had begun: a renewal of the lease.
+    /// Whether it was batched with an in-flight lease renewal.
     pub joined_renewal: bool,
-    /// How many reads shared its round of acknowledgements, itself among them, as far as their spans
-    /// are there; zero if it waited for none.
+    /// The number of recorded reads in its ReadIndex batch; zero if it needed no quorum.
     pub batch: usize,
-    /// The read in front, which this one had to wait for.
+    /// The read that it was queued behind.
     pub in_front: Option<(TraceId, SpanId)>,
-    /// The acknowledgements that the leader handled for it, earliest first.
+    /// The acks that the leader handled for it, earliest first.
     pub acks: Vec<Ack>,
-    /// When the leader handled each question of the replica for this read.
+    /// When the leader handled each ReadIndex request of the follower for this read.
     pub questions_ns: Vec<u64>,
-    /// The leader that a replica has asked.
+    /// The leader that handled a follower's ReadIndex request.
     pub leader: Option<i64>,
-    /// The index that it had to see.
+    /// The read index.
     pub read_index: Option<i64>,
-    /// What was applied when the raft thread took it on.
+    /// The applied index when the Raft thread received the read.
     pub applied_index: Option<i64>,
-    /// What it made the engine do, if it read one.
+    /// The engine's work, if any.
     pub engine: Option<EngineUse>,
-    /// The error that it ended with.
+    /// The error message.
     pub error: Option<ArcStr>,
     /// The kind of that error, `error.type`.
     pub error_type: Option<ArcStr>,
-    /// It had not ended when it was recorded: the span that was open then and had begun last.
+    /// For a read that was recorded unfinished: its most recently started open span.
     pub waits_in: Option<ArcStr>,
-    /// The last stage that is known of it, and on which store.
+    /// The last recorded stage, and its store.
     pub last: Option<(ArcStr, Option<i64>)>,
-    /// What the log of a store says of it, if it was read from one.
+    /// The log entry, for a read from a log.
     pub logged: Option<Box<Logged>>,
-    /// What it waited for, if that log says it step by step.
+    /// The waits, if that log itemizes them.
     pub waits: Option<Box<LoggedWaits>>,
-    /// The version of the store whose log it is, if that says so.
+    /// The version of the store that wrote the log, if known.
     pub version: Option<ArcStr>,
 }
 
 impl Facts {
-    /// What to do next about the cause of this read, in the terms of the store whose log told it, if one did,
-    /// and of its version.
+    /// Returns the advice for `cause`. For a read from a log, it is specific to the store and its version.
     pub fn next_step(&self, cause: Cause) -> &'static str {
         let version = self.version.as_deref().unwrap_or_default();
         let logged = self.logged.as_deref();
         logged.map_or(cause.next_step(), |it| next_step_of(&it.store, version, cause))
     }
 
-    pub(crate) fn of<'a, V: SpanView<'a>>(root: V, stages: &Stages<'a, V>) -> Facts {
+    pub(crate) fn new<'a, V: SpanView<'a>>(root: V, stages: &Stages<V>) -> Facts {
         let text = |span: Option<V>, key: Key| span?.text(key).cloned();
         let lease = stages.inspect.or(stages.lease_of_leader);
         let state = text(lease, Key::LeaseState);
         let reject = text(Some(root), Key::RejectReason);
-        let hops = stages.steps_of("MsgReadIndex").chain(stages.steps_of("MsgReadIndexResp"));
+        let requests = || stages.steps_of(MessageKind::ReadIndex);
+        let hops = requests().chain(stages.steps_of(MessageKind::ReadIndexResponse));
         let applied = stages.apply_reads.map(|(_, span)| span);
-        let engine = EngineUse::of(root);
+        let engine = EngineUse::from_span(root);
         let mode = text(Some(root), Key::Mode);
         let has_joined = mode.as_deref() == Some("read_index_batched");
-        let names_carrier = applied.is_some_and(|it| it.links().any(|it| it.kind == Some("batch")));
-        Facts {
+        let has_batch_leader =
+            applied.is_some_and(|it| it.links().any(|it| it.kind == Some("batch")));
+        let facts = Facts {
             store: root.number(Key::Store),
             region: root.number(Key::Region),
             asked: match reject.as_deref() {
@@ -226,19 +226,22 @@ impl Facts {
             mode,
             reject,
             role: text(stages.propose, Key::Role),
-            stay: stages.propose.and_then(Stay::of),
-            hop_stays: hops.flat_map(|it| [Stay::kept(it), Stay::of(it)]).flatten().collect(),
+            stay: stages.propose.and_then(Stay::in_mailbox),
+            hop_stays: hops
+                .flat_map(|it| [Stay::on_sender(it), Stay::in_mailbox(it)])
+                .flatten()
+                .collect(),
             apply_disk_ns: applied.and_then(|it| it.nanoseconds(Key::ApplyDisk)),
-            lease: state.as_deref().map(lease_word),
+            lease: state.as_deref().map(lease_label),
             lease_remaining_ns: lease.and_then(|it| it.number(Key::LeaseRemaining)),
             lease_renewed_by: text(lease, Key::LeaseRenewedBy),
             carrier: None,
-            joined_renewal: has_joined && !names_carrier && applied.is_some(),
+            joined_renewal: has_joined && !has_batch_leader && applied.is_some(),
             batch: 0,
             in_front: stages.apply_reads.and_then(|(_, span)| in_front(span)),
             acks: Vec::new(),
-            questions_ns: stages.steps_of("MsgReadIndex").map(V::start_ns).collect(),
-            leader: stages.steps_of("MsgReadIndex").find_map(|it| it.number(Key::Store)),
+            questions_ns: requests().map(V::start_ns).collect(),
+            leader: requests().find_map(|it| it.number(Key::Store)),
             read_index: stages.apply_reads.and_then(|(_, span)| span.number(Key::ReadIndex)),
             applied_index: stages.propose.and_then(|span| span.number(Key::AppliedIndex)),
             engine,
@@ -249,22 +252,57 @@ impl Facts {
             waits: None,
             version: None,
             last: stages.last.map(|it| (ArcStr::clone(it.name()), it.number(Key::Store))),
+        };
+        match neutral_role(root.name()) {
+            Some(_) => facts.with_phases(root, stages),
+            None => facts,
         }
     }
 
-    /// Whether the raft thread was a replica's, which asks its leader.
+    /// Adds the facts of the neutral convention, which may be on `raft.read` or its children.
+    fn with_phases<'a, V: SpanView<'a>>(mut self, root: V, stages: &Stages<V>) -> Facts {
+        let attempt = stages.phase(Role::ReadIndex);
+        let spans = || attempt.into_iter().chain(stages.phase(Role::ApplyWait)).chain([root]);
+        let number = |key| spans().find_map(|span| span.number(key));
+        self.store = self.store.or_else(|| number(Key::Store));
+        self.region = self.region.or_else(|| number(Key::Region));
+        self.role = spans().find_map(|span| span.text(Key::Role).cloned());
+        self.read_index = number(Key::ReadIndex);
+        self.applied_index = number(Key::AppliedIndex);
+        self.stay = attempt.and_then(Stay::in_mailbox);
+        if self.asked_leader() {
+            self.asked = Asked::Replica;
+        }
+        if let Some(failed) = stages.failed_attempt() {
+            self.reject = failed.text(Key::ErrorType).cloned();
+            self.mode = Some(RETRIED.into());
+        }
+        self.mode = self.mode.or_else(|| attempt.map(|_| "read_index".into()));
+        // A read fails with its last attempt, unless that was one of several concurrent ones.
+        let mut attempts = stages.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
+        let is_confirmed = attempts.any(|(_, span)| !span.has(Key::ErrorType));
+        let last_error = attempt.filter(|_| !is_confirmed).and_then(|it| it.text(Key::ErrorType));
+        let is_specific = |error: &&ArcStr| known_error(Some(error), "").is_some();
+        self.error_type =
+            last_error.filter(is_specific).or(self.error_type.as_ref()).or(last_error).cloned();
+        let failed = root.has_failed().then(|| ArcStr::from("error status"));
+        self.error = self.error.or_else(|| self.error_type.clone()).or(failed);
+        self
+    }
+
+    /// Whether a follower served the read, through a ReadIndex request to its leader.
     pub fn asked_leader(&self) -> bool {
         self.role.as_deref().is_some_and(|role| role != "leader")
     }
 
-    /// All stays in mailboxes, of the read and of the messages of its hop.
+    /// Iterates over the mailbox waits of the read and of its ReadIndex messages.
     pub fn stays(&self) -> impl Iterator<Item = &Stay> {
         self.stay.iter().chain(&self.hop_stays)
     }
 }
 
-/// The lease's state in small letters, without the name of its type.
-fn lease_word(state: &str) -> ArcStr {
+/// Returns the lease state in lower case, without its type name.
+fn lease_label(state: &str) -> ArcStr {
     state.trim_start_matches("LeaseState::").to_lowercase().into()
 }
 
@@ -273,26 +311,39 @@ fn in_front<'a>(apply_reads: impl SpanView<'a>) -> Option<(TraceId, SpanId)> {
     Some((link.trace_id, link.span_id))
 }
 
-/// The acknowledgements of the round that a read's stages belong to.
+/// Returns the acks of the heartbeat round in `stages`, earliest first.
 pub(crate) fn acks<'a, S: SpanSet>(
     assembly: &Assembly<'a, S>,
-    stages: &Stages<'a, S::View<'a>>,
+    stages: &Stages<S::View<'a>>,
 ) -> Vec<Ack> {
-    let of_voters = stages.steps.iter().filter(|it| it.message == "MsgHeartbeatResponse");
+    let responses =
+        stages.steps.iter().filter(|it| it.message == Some(MessageKind::HeartbeatResponse));
     let is_heartbeat =
-        |it: &S::View<'a>| it.text(Key::MessageType).is_some_and(|kind| **kind == *"MsgHeartbeat");
-    let ack = |Step { at, span, .. }: &Step<'a, S::View<'a>>| {
-        let asked = assembly.follows(*at).iter().find(|it| it.kind == Some("message"));
-        let asked = asked.and_then(|it| assembly.traces().view(it.from)).filter(is_heartbeat);
+        |it: &S::View<'a>| MessageKind::from_span(*it) == Some(MessageKind::Heartbeat);
+    let ack = |Step { at, span, .. }: &Step<S::View<'a>>| {
+        let store = span.number(Key::MessageFrom)?;
+        let link = assembly.follows(*at).iter().find(|it| it.kind == Some("message"));
+        let cause = link.map(|link| link.from).or_else(|| assembly.parent(*at));
+        let heartbeat = cause.and_then(|at| assembly.traces().view(at)).filter(is_heartbeat);
+        // A store that passes on the read's own context links no ack to its heartbeat.
+        let heartbeat = heartbeat.or_else(|| {
+            let mut heartbeats = stages.steps_of(MessageKind::Heartbeat).take(MAX_SEARCHED);
+            heartbeats.find(|it| it.number(Key::Store) == Some(store))
+        });
         Some(Ack {
-            store: span.number(Key::MessageFrom)?,
-            asked_ns: asked.map(|it| it.start_ns()),
-            kept_by_leader: asked.and_then(Stay::kept),
-            at_voter: asked.and_then(Stay::of),
-            kept_by_voter: Stay::kept(*span),
+            store,
+            asked_ns: heartbeat.map(|it| it.start_ns()),
+            kept_by_leader: heartbeat.and_then(Stay::on_sender),
+            at_voter: heartbeat.and_then(Stay::in_mailbox),
+            kept_by_voter: Stay::on_sender(*span),
             at_ns: span.start_ns(),
-            at_leader: Stay::of(*span),
+            at_leader: Stay::in_mailbox(*span),
         })
     };
-    of_voters.filter_map(ack).collect()
+    responses.take(MAX_ACKS).filter_map(ack).collect()
 }
+
+/// Maximum number of heartbeats searched for that of a voter: several rounds of any real group.
+const MAX_SEARCHED: usize = 64;
+/// Maximum number of acks per read. The earliest ones complete the quorum.
+const MAX_ACKS: usize = 1_000;

@@ -1,14 +1,24 @@
-//! Explains one read: what its spans say, what it waited for, and the cause in words.
+//! Explains one Raft read: the facts in its spans, its wait states, and the verdict.
 
 pub mod attribution;
 mod causes;
+mod coverage;
 mod engine;
+mod evidence;
 pub mod facts;
-mod mailbox_waits;
-mod other_reads;
+mod failures;
+mod mapping;
+mod node_activity;
+mod quorum;
+mod roles;
+mod sampling;
 mod stages;
+mod surroundings;
 pub mod verdict;
 
 pub use causes::Cause;
+pub use coverage::{Capability, Coverage};
 pub use engine::EngineUse;
-pub use other_reads::{Leaders, Surroundings};
+pub use mapping::{SpanMapping, SpanMappingError};
+pub(crate) use surroundings::SpanContext;
+pub use surroundings::{Leaders, Surroundings};

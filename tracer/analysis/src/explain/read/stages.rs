@@ -1,44 +1,45 @@
-//! The spans that one read led to, through children and hand-overs, on whatever node, by the stages
-//! that they are. `facts` and `attribution` read them.
+//! Collects the spans that one read caused, through children and links on any node, by their roles.
 
 use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
 
+use crate::explain::read::roles::{MessageKind, Role};
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
-/// The stages that a read led to.
-pub(crate) struct Stages<'a, V> {
+/// The spans of one read.
+pub(crate) struct Stages<V> {
     pub(crate) route: Option<V>,
     pub(crate) propose: Option<V>,
     pub(crate) inspect: Option<V>,
     pub(crate) apply_reads: Option<(usize, V)>,
-    /// Handled messages, in time order.
-    pub(crate) steps: Vec<Step<'a, V>>,
+    /// The `raft.read_index`, `raft.apply_wait` and `raft.storage_read` spans, by start time.
+    pub(crate) phases: Vec<(Role, V)>,
+    /// Handled messages, by start time.
+    pub(crate) steps: Vec<Step<V>>,
     pub(crate) read_index: Option<usize>,
     pub(crate) lease_of_leader: Option<V>,
     pub(crate) last: Option<V>,
-    /// The traces of reads that joined its read index, each once.
+    /// The distinct traces of the reads that joined its ReadIndex batch.
     pub(crate) joined_by: Vec<TraceId>,
 }
 
-/// A message that a raft thread handled.
-pub(crate) struct Step<'a, V> {
+/// A message that a Raft thread handled.
+pub(crate) struct Step<V> {
     /// The index of its span.
     pub(crate) at: usize,
     pub(crate) span: V,
-    /// Its type; empty if it is not stated.
-    pub(crate) message: &'a str,
+    pub(crate) message: Option<MessageKind>,
 }
 
-/// More spans than this that joined a read are not counted: each of them is asked for its carrier.
+/// Maximum counted batch size. Every read of a batch walks the batch, so the cost is quadratic.
 const MAX_JOINED: usize = 1_000;
-/// So many spans that were met are looked through; more are looked up.
+/// The number of visited spans up to which a linear search replaces a hash set.
 const FEW: usize = 32;
 
-/// Indices that were met.
+/// A set of visited span indices.
 #[derive(Default)]
 struct Seen {
     few: [usize; FEW],
@@ -47,7 +48,7 @@ struct Seen {
 }
 
 impl Seen {
-    /// Whether it is met for the first time.
+    /// Returns whether the index is new.
     fn insert(&mut self, at: usize) -> bool {
         let few = self.few.get(..self.count).unwrap_or(&self.few);
         if few.contains(&at) {
@@ -62,14 +63,15 @@ impl Seen {
     }
 }
 
-impl<'a, V: SpanView<'a>> Stages<'a, V> {
-    pub(crate) fn of<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
+impl<'a, V: SpanView<'a>> Stages<V> {
+    pub(crate) fn new<S: SpanSet<View<'a> = V>>(assembly: &Assembly<'a, S>, root: usize) -> Self {
         let spans = assembly.traces();
         let mut stages = Stages {
             route: None,
             propose: None,
             inspect: None,
             apply_reads: None,
+            phases: Vec::new(),
             steps: Vec::new(),
             read_index: None,
             lease_of_leader: None,
@@ -79,7 +81,7 @@ impl<'a, V: SpanView<'a>> Stages<'a, V> {
         let trace = spans.view(root).map(V::trace_id);
         let mut seen = Seen::default();
         seen.insert(root);
-        // Most spans lead to one other: it is looked at next, and never put into the list.
+        // Most spans have one successor, which bypasses the stack.
         let (mut open, mut next_up) = (Vec::new(), Some(root));
         while let Some(at) = next_up.take().or_else(|| open.pop()) {
             let Some(span) = spans.view(at) else { continue };
@@ -96,30 +98,37 @@ impl<'a, V: SpanView<'a>> Stages<'a, V> {
                 }
             }
         }
-        // Several spans of a read may say that it joined.
+        // Several spans of one read may link to the batch.
         stages.joined_by.sort_unstable();
         stages.joined_by.dedup();
         stages.steps.sort_by_key(|step| (step.span.start_ns(), step.at));
+        stages.phases.sort_by_key(|(role, span)| (span.start_ns(), *role, span.span_id()));
         stages
     }
 
     fn take(&mut self, at: usize, span: V) {
-        let is_stage = match &**span.name() {
-            "route" => keep_first(&mut self.route, span),
-            "propose" => keep_first(&mut self.propose, span),
-            "step" => {
-                let message = span.text(Key::MessageType).map_or("", |it| it);
-                self.steps.push(Step { at, span, message });
+        let is_stage = match Role::from_span(span) {
+            Some(Role::Route) => keep_first(&mut self.route, span),
+            Some(Role::Propose) => keep_first(&mut self.propose, span),
+            Some(Role::Step) => {
+                self.steps.push(Step { at, span, message: MessageKind::from_span(span) });
                 true
             }
-            // The function of this name, which serves many reads at once, has no read index.
-            "apply_reads" if span.has(Key::AppliedIndex) => {
+            Some(role @ (Role::ReadIndex | Role::ApplyWait | Role::StorageRead)) => {
+                self.phases.push((role, span));
+                true
+            }
+            Some(Role::ApplyReads) => {
                 self.apply_reads = self.apply_reads.or(Some((at, span)));
                 true
             }
-            "inspect" if span.has(Key::LeaseRenewedBy) => keep_first(&mut self.inspect, span),
-            "inspect" if span.has(Key::LeaseState) => keep_first(&mut self.lease_of_leader, span),
-            "read_index" => {
+            Some(Role::Inspect) if span.has(Key::LeaseRenewedBy) => {
+                keep_first(&mut self.inspect, span)
+            }
+            Some(Role::Inspect) if span.has(Key::LeaseState) => {
+                keep_first(&mut self.lease_of_leader, span)
+            }
+            None if **span.name() == *"read_index" => {
                 let is_stage =
                     span.text(Key::Function).is_some_and(|it| **it == *"Peer::read_index");
                 if is_stage {
@@ -134,15 +143,26 @@ impl<'a, V: SpanView<'a>> Stages<'a, V> {
         }
     }
 
-    /// The span of the read that this one joined.
-    pub(crate) fn carrier<S: SpanSet>(&self, assembly: &Assembly<'_, S>) -> Option<usize> {
+    /// Returns the last span with this role.
+    pub(crate) fn phase(&self, role: Role) -> Option<V> {
+        self.phases.iter().rfind(|(found, _)| *found == role).map(|(_, span)| *span)
+    }
+
+    /// Returns the first ReadIndex attempt that failed.
+    pub(crate) fn failed_attempt(&self) -> Option<V> {
+        let attempts = self.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
+        attempts.map(|(_, span)| *span).find(|span| span.has(Key::ErrorType))
+    }
+
+    /// Returns the span of the batch leader: the read whose ReadIndex round this one joined.
+    pub(crate) fn batch_leader<S: SpanSet>(&self, assembly: &Assembly<'_, S>) -> Option<usize> {
         let ends = self.apply_reads.map(|(at, _)| at).into_iter().chain(self.read_index);
         let mut links = ends.flat_map(|at| assembly.follows(at));
         links.find(|it| it.kind == Some("batch")).map(|it| it.from)
     }
 
-    pub(crate) fn steps_of(&self, kind: &'static str) -> impl Iterator<Item = V> {
-        self.steps.iter().filter(move |step| step.message == kind).map(|step| step.span)
+    pub(crate) fn steps_of(&self, kind: MessageKind) -> impl Iterator<Item = V> {
+        self.steps.iter().filter(move |step| step.message == Some(kind)).map(|step| step.span)
     }
 }
 

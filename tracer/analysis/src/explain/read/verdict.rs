@@ -1,90 +1,103 @@
-//! The cause of a read's time in one sentence, with evidence and a next step.
+//! The verdict on a read: its cause in one sentence, with evidence.
 //!
-//! The state with the most time says where to look; what the spans record there says why. A cause is
-//! given only with something that was recorded and shows it; else the verdict is
-//! [`Cause::Unknown`]. A lost message leaves no span, so it cannot be told from a late one.
+//! The dominant wait state says where to look, and the spans recorded there say why. Every cause
+//! rests on recorded evidence; without any, the verdict is [`Cause::Unknown`]. A lost message leaves
+//! no span, so it is indistinguishable from a late one.
 
 use std::collections::BTreeMap;
 
 use crate::explain::logged::{self, Logs};
 use crate::explain::read::attribution::Attribution;
 use crate::explain::read::causes::Cause;
-use crate::explain::read::engine::{EngineUse, of_engine};
-use crate::explain::read::facts::{Ack, Asked, Facts, Held, Stay};
-use crate::explain::read::mailbox_waits::{of_quorum, of_stay};
-use crate::explain::read::other_reads::{Leaders, Surroundings};
+use crate::explain::read::engine::engine_cause;
+use crate::explain::read::evidence::{
+    add_facts, network_delay, on_store, store_or, the_leader, time_in_state,
+};
+use crate::explain::read::facts::{Asked, Facts};
+use crate::explain::read::failures::{failure_cause, is_timeout, known_error};
+use crate::explain::read::node_activity::{Activity, ActivityKind};
+use crate::explain::read::quorum::{completing_voter, mailbox_cause, quorum_cause};
+use crate::explain::read::surroundings::Surroundings;
 use raftlens_model::WaitState;
+use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
 use raftlens_model::remembered::Remembered;
+use raftlens_model::view::SpanSet;
 
 /// The verdict on one read.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Verdict {
-    /// Why.
+    /// The cause.
     pub cause: Cause,
-    /// The state that most of the time went to; none if no time passed.
+    /// The dominant wait state; `None` if the read took no time.
     pub state: Option<WaitState>,
-    /// Nanoseconds in that state.
+    /// Time in that state, in nanoseconds.
     pub state_ns: u64,
     /// The cause in words.
     pub sentence: String,
-    /// What was recorded that shows it; never empty but for [`Cause::Unknown`].
+    /// The recorded evidence; empty only for [`Cause::Unknown`].
     pub evidence: Vec<String>,
 }
 
 impl Verdict {
-    /// The same as it was told by whoever knew more of the time of the read.
-    pub(crate) fn told_as(self, told: Remembered) -> Verdict {
-        let Remembered { cause, sentence, evidence, .. } = told;
-        match Cause::ALL.iter().find(|it| it.as_str() == cause) {
+    /// Replaces the verdict with one that was stored when more context was available.
+    pub(crate) fn replaced_by(self, stored: Remembered) -> Verdict {
+        let Remembered { cause, sentence, evidence, .. } = stored;
+        match Cause::ALL.iter().find(|known| known.as_str() == cause) {
             Some(cause) => Verdict { cause: *cause, sentence, evidence, ..self },
-            // Of a later version.
+            // A later version wrote it.
             None => self,
         }
     }
 }
 
-/// What is usual among the reads of the same set.
+/// The baseline and context that the reads of one input are judged against.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Usual {
-    /// The median wait for a quorum, in nanoseconds, of the reads that waited for one.
+    /// The median quorum wait of the reads that had one, in nanoseconds.
     pub quorum_ns: Option<u64>,
-    /// The median duration, in nanoseconds, of the answered reads of each kind.
+    /// The median latency of the successful reads of each kind, in nanoseconds.
     pub answered_ns: BTreeMap<Asked, u64>,
-    /// Who led when, and which ways between stores were slow.
+    /// Leaders, slow links and node activity over time.
     pub around: Surroundings,
 }
 
-/// So many reads must have waited for a quorum before a median says what is usual.
-const ENOUGH: usize = 8;
-/// A quorum that takes so many times the usual is itself slow.
-pub(crate) const SLOW_QUORUM: u64 = 3;
+/// Minimum number of quorum waits for their median to serve as a baseline.
+const MIN_QUORUM_WAITS: usize = 8;
 
 impl Usual {
-    /// What is usual among `reads`.
+    /// Computes the baseline of `reads`.
     pub fn of(reads: &[Attribution]) -> Usual {
-        let mut gathered = Gathered::default();
-        reads.iter().for_each(|read| gathered.add(read));
-        gathered.usual()
+        let mut baseline = BaselineBuilder::default();
+        reads.iter().for_each(|read| baseline.add(read));
+        baseline.build()
     }
 
-    /// The same with what the logs of the nodes say of their time.
+    /// Adds the events in the nodes' logs.
     pub fn with_logs(mut self, logs: Logs) -> Usual {
         self.around.take_logs(logs);
         self
     }
+
+    /// Adds what the spans outside the reads show: slow disks, blocked workers, stalls, and whether
+    /// the input was tail-sampled.
+    #[must_use]
+    pub fn with_spans<S: SpanSet>(mut self, assembly: &Assembly<'_, S>) -> Usual {
+        self.around.spans.observe(std::slice::from_ref(assembly));
+        self
+    }
 }
 
-/// What is needed of reads to say what is usual among them; taken from each while it is at hand.
+/// Accumulates a [`Usual`] one read at a time.
 #[derive(Debug, Default)]
-pub(crate) struct Gathered {
+pub(crate) struct BaselineBuilder {
     quorum_waits_ns: Vec<u64>,
-    /// How long the reads took that were answered.
+    /// The latencies of the successful reads.
     answered_ns: BTreeMap<Asked, Vec<u64>>,
     around: Surroundings,
 }
 
-impl Gathered {
+impl BaselineBuilder {
     pub(crate) fn add(&mut self, read: &Attribution) {
         let wait_ns = read.in_state_ns(WaitState::Quorum);
         if wait_ns > 0 {
@@ -96,8 +109,13 @@ impl Gathered {
         self.around.add(read);
     }
 
-    pub(crate) fn usual(self) -> Usual {
-        let is_enough = self.quorum_waits_ns.len() >= ENOUGH;
+    /// Adds a read that does not represent the others: it is context, but not part of the medians.
+    pub(crate) fn add_context(&mut self, read: &Attribution) {
+        self.around.add(read);
+    }
+
+    pub(crate) fn build(self) -> Usual {
+        let is_enough = self.quorum_waits_ns.len() >= MIN_QUORUM_WAITS;
         let answered = self.answered_ns.into_iter();
         Usual {
             quorum_ns: median(self.quorum_waits_ns).filter(|_| is_enough),
@@ -106,367 +124,213 @@ impl Gathered {
         }
     }
 
-    /// What the reads say of each other, alone.
-    pub(crate) fn around(self) -> Surroundings {
+    /// Returns the context without the medians.
+    pub(crate) fn into_surroundings(self) -> Surroundings {
         self.around.sorted()
     }
 }
 
-/// The one in the middle, the larger one of two.
+/// Returns the median; of two middle values, the larger.
 pub fn median(mut values: Vec<u64>) -> Option<u64> {
     let middle = values.len() / 2;
     (!values.is_empty()).then(|| *values.select_nth_unstable(middle).1)
 }
 
-/// Why the read took its time, or failed.
+/// Explains the latency or the failure of a read.
 pub fn judge(read: &Attribution, usual: &Usual) -> Verdict {
     if let Some(logged) = &read.facts.logged {
         return logged::judge(read, logged, &usual.around.logs);
     }
+    let extended = usual.around.spans.with_socket_wait(read);
+    let read = extended.as_ref().unwrap_or(read);
+    let facts = &read.facts;
     let largest = read.largest();
     let (state, state_ns) = largest.map_or((None, 0), |(state, ns)| (Some(state), ns));
-    let mut evidence = Vec::new();
-    if let Some((state, ns)) = largest {
-        let (part, whole) = (write_duration(ns), write_duration(read.duration_ns));
-        evidence.push(format!("{part} of {whole} went to {state} ({})", state.shown_by()));
-    }
-    let (cause, sentence) = match &read.facts.error {
-        Some(error) => {
-            evidence.push(format!("it ended with: {error}"));
-            of_error(read, error, usual)
-        }
-        None => match (state, &read.facts.waits_in) {
-            (Some(WaitState::Unattributed) | None, Some(span)) => still_waits(&read.facts, span),
-            (Some(state), _) => of_state(read, state, usual),
-            (None, None) => unknown(),
-        },
+    let mut evidence: Vec<_> =
+        largest.map(|(state, ns)| time_in_state(read, state, ns)).into_iter().collect();
+    evidence.extend(facts.error.iter().map(|error| format!("failed with: {error}")));
+    let activity = state.and_then(|state| blocking_activity(read, state, usual));
+    let (cause, sentence) = match (activity, &facts.error, state, &facts.waits_in) {
+        (Some(activity), ..) => activity_cause(read, activity, &mut evidence),
+        (_, Some(error), ..) => failure_cause(read, error, usual),
+        (.., Some(WaitState::Unattributed) | None, Some(span)) => still_waiting(facts, span),
+        (.., Some(state), _) => state_cause(read, state, usual),
+        (.., None, None) => unknown(),
     };
-    if let Some(span) = &read.facts.waits_in {
-        evidence.push(format!("it had not ended when this was recorded: `{span}` was open"));
-    }
-    add_evidence(&read.facts, &mut evidence);
+    add_facts(facts, &mut evidence);
     if cause == Cause::Unknown {
         evidence.clear();
     }
     Verdict { cause, state, state_ns, sentence, evidence }
 }
 
-/// What comes after the last stage that is there has not come.
-fn still_waits(facts: &Facts, open: &str) -> (Cause, String) {
+/// Finds an activity, on a node that the read depended on, that explains its time in `state`.
+fn blocking_activity<'a>(
+    read: &Attribution,
+    state: WaitState,
+    usual: &'a Usual,
+) -> Option<&'a Activity> {
+    let facts = &read.facts;
+    if facts.error.as_deref().is_some_and(|error| !is_timeout(facts.error_type.as_deref(), error)) {
+        return None;
+    }
+    let wait = read.longest_interval(state)?;
+    let is_own = |store| Some(store) == facts.store;
+    let is_own_or_leader = |store| is_own(store) || Some(store) == facts.leader;
+    let activity = &usual.around.spans.activity;
+    match state {
+        WaitState::Quorum => {
+            let voter = completing_voter(read, usual);
+            activity.explain(&wait, is_own_or_leader).or_else(|| {
+                activity.explain(&wait, |store| voter.is_none_or(|voter| voter == store))
+            })
+        }
+        WaitState::AskLeader | WaitState::HopMailbox | WaitState::LeaderAnswer => {
+            activity.explain(&wait, is_own_or_leader)
+        }
+        // Whatever span the state machine runs in, the verdict is apply lag, unless the disk
+        // delayed the entries.
+        WaitState::ApplyLag => {
+            activity.explain(&wait, is_own).filter(|found| found.kind == ActivityKind::Persist)
+        }
+        WaitState::EngineRead | WaitState::EngineSnapshot | WaitState::Backoff => None,
+        _ => activity.explain(&wait, is_own),
+    }
+}
+
+fn activity_cause(
+    read: &Attribution,
+    activity: &Activity,
+    evidence: &mut Vec<String>,
+) -> (Cause, String) {
+    let (store, length) = (activity.store, write_duration(activity.length_ns()));
+    let (cause, sentence, line) = match &activity.kind {
+        ActivityKind::Persist => (
+            Cause::DiskSync,
+            format!("slow Raft log fsync on store {store}"),
+            format!("raft.persist on store {store} took {length} during the wait"),
+        ),
+        ActivityKind::Apply => (
+            match read.facts.store == Some(store) {
+                true => apply_lag(&read.facts).0,
+                false => Cause::QuorumVoter,
+            },
+            format!("slow apply blocked the Raft thread on store {store}"),
+            format!("raft.apply took {length}; store {store} handled no Raft message meanwhile"),
+        ),
+        ActivityKind::Blocked(span) => (
+            Cause::RuntimeStall,
+            format!("worker on store {store} blocked by `{span}`"),
+            format!("`{span}` ran for {length}; store {store} handled no Raft message meanwhile"),
+        ),
+        ActivityKind::Stall => (
+            Cause::RuntimeStall,
+            format!("store {store} stalled (blocked worker, GC pause or CPU starvation)"),
+            format!("store {store} handled no Raft message for {length}"),
+        ),
+    };
+    evidence.push(line);
+    (cause, sentence)
+}
+
+/// Names the last recorded stage of an unfinished read.
+fn still_waiting(facts: &Facts, open_span: &str) -> (Cause, String) {
     let (stage, store) = match &facts.last {
         Some((stage, store)) => (&**stage, store.or(facts.store)),
-        None => (open, facts.store),
+        None => (open_span, facts.store),
     };
-    let on = store.map(|store| format!(" on store {store}")).unwrap_or_default();
-    (Cause::StillWaits, format!("it still waited; the last that is known of it is `{stage}`{on}"))
+    (Cause::StillWaits, format!("still waiting; last seen in `{stage}`{}", on_store(store)))
 }
 
 fn unknown() -> (Cause, String) {
-    (Cause::Unknown, "nothing that was recorded says where its time went".to_owned())
+    (Cause::Unknown, "no recorded span accounts for the time".to_owned())
 }
 
-/// What an error means: its `error.type`; parts of its text, for traces that record no type; the cause;
-/// and the cause in words.
-const ERRORS: &[(&str, &[&str], Cause, &str)] = &[
-    (
-        "new_leader",
-        &["has not committed an entry of its term"],
-        Cause::NewLeader,
-        "its leader was new",
-    ),
-    ("no_leader", &["none is known"], Cause::NoLeader, "the replica knew no leader"),
-    (
-        "leader_changed",
-        &["leader or term changed", "led when the read arrived"],
-        Cause::LeaderChange,
-        "the leader changed while it waited",
-    ),
-    ("not_leader", &["not the leader"], Cause::LeaderChange, "the client asked a former leader"),
-    ("region_splitting", &["being split"], Cause::SplitOrMerge, "its region was being split"),
-    ("region_merging", &["being merged"], Cause::SplitOrMerge, "its region was being merged"),
-    ("epoch_not_match", &["is at epoch"], Cause::EpochChange, "its region had changed"),
-    ("server_is_busy", &["busy"], Cause::MailboxFull, "its region's mailbox was full"),
-    (
-        "waits_for_snapshot",
-        &["waits for a snapshot"],
-        Cause::SnapshotInstall,
-        "the replica was getting a snapshot",
-    ),
-    (
-        "waits_for_data",
-        &["waits for its data"],
-        Cause::SnapshotInstall,
-        "the replica had no data yet",
-    ),
-    (
-        "replica_lags",
-        &["lags too far behind"],
-        Cause::ApplyLagReplica,
-        "the replica lagged too far behind",
-    ),
-];
-
-/// The `error.type` of a request whose time was up, and how such an error begins in words.
-const DEADLINE_EXCEEDED: (&str, &str) = ("deadline_exceeded", "no answer within");
-
-fn of_error(read: &Attribution, error: &str, usual: &Usual) -> (Cause, String) {
-    let error_type = read.facts.error_type.as_deref();
-    let is_known = |(known, parts, ..): &&(&str, &[&str], Cause, &str)| match error_type {
-        Some(error_type) => error_type == *known,
-        None => parts.iter().any(|part| error.contains(part)),
-    };
-    if let Some((.., cause, words)) = ERRORS.iter().find(is_known) {
-        let around = match cause {
-            Cause::NoLeader | Cause::LeaderChange => of_leaderless(read, usual),
-            _ => None,
-        };
-        return around.unwrap_or((*cause, (*words).to_owned()));
-    }
-    let is_deadline = match error_type {
-        Some(error_type) => error_type == DEADLINE_EXCEEDED.0,
-        None => error.contains(DEADLINE_EXCEEDED.1),
-    };
-    if !is_deadline {
-        return (Cause::Refused, "the request was refused".to_owned());
-    }
+/// Explains a late ReadIndex message between a follower and its leader: either the link was slow for
+/// all messages, or this one was lost or delayed.
+fn hop_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
     let facts = &read.facts;
-    if let Some(median) = usual.answered_ns.get(&facts.asked)
-        && read.duration_ns < *median
+    let is_request = state == WaitState::AskLeader;
+    if let (Some(follower), Some(leader), Some(wait)) =
+        (facts.store, facts.leader, read.longest_interval(state))
     {
-        let (waited, median) = (write_duration(read.duration_ns), write_duration(*median));
-        let words = format!("its caller waited for {waited}; such reads usually take {median}");
-        return (Cause::Deadline, words);
-    }
-    if read.in_state_ns(WaitState::Mailbox) > read.duration_ns / 2 {
-        return of_stay(facts.stay.as_ref());
-    }
-    let asked_leader = facts.asked_leader();
-    let ended_ns = read.start_ns.saturating_add(read.duration_ns);
-    let led = facts.region.and_then(|it| usual.around.leaders(it, ended_ns).before);
-    let known = facts.leader.or(led).filter(|leader| Some(*leader) != facts.store);
-    let (leader, replica) = (the_leader(known), store_or(facts.store, "the replica"));
-    if asked_leader && facts.questions_ns.is_empty() {
-        let words =
-            format!("{leader} never saw the question of {replica}, or recorded nothing of it");
-        return (Cause::ReadIndexLate, words);
-    }
-    if asked_leader {
-        return (
-            Cause::ReadIndexLate,
-            format!("{replica} never saw the answer of {}", leader.trim_end_matches(',')),
-        );
-    }
-    if facts.role.is_some() && facts.acks.is_empty() {
-        return (Cause::QuorumSlow, "no voter acknowledged its round".to_owned());
-    }
-    (Cause::Deadline, "its time was up".to_owned())
-}
-
-/// Whether there was no leader for long, or an election: a read that met nobody who led, or whose leader
-/// stepped down, cannot tell.
-fn of_leaderless(read: &Attribution, usual: &Usual) -> Option<(Cause, String)> {
-    let (region, store) = (read.facts.region?, read.facts.store?);
-    let ended = read.start_ns.saturating_add(read.duration_ns);
-    let Leaders { before, after, gap_ns, was_long } = usual.around.leaders(region, ended);
-    let took = write_duration(gap_ns);
-    if was_long && after.is_none() {
-        return Some((Cause::NoLeader, "nobody led its region from then on".to_owned()));
-    }
-    if was_long {
-        // A read that gave up early met a part of that time.
-        let all = if gap_ns > read.duration_ns { " in all" } else { "" };
-        return Some((Cause::NoLeader, format!("nobody led its region for {took}{all}")));
-    }
-    let after = after?;
-    if before.is_some_and(|before| before != after) {
-        let words = format!("store {after} was being elected, {took} after the last answer before");
-        return Some((Cause::LeaderChange, words));
-    }
-    (after != store).then(|| {
-        let words = format!("store {store} knew no leader, while store {after} led");
-        (Cause::LeaderChange, words)
-    })
-}
-
-/// A message of a replica's read index that came late: whether all messages did on that way.
-fn of_hop(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
-    let facts = &read.facts;
-    let is_question = state == WaitState::AskLeader;
-    let share = read.shares.iter().find(|share| share.state == state);
-    if let (Some(replica), Some(leader), Some(share)) = (facts.store, facts.leader, share) {
-        let way = if is_question { (replica, leader) } else { (leader, replica) };
-        if usual.around.is_slow_way(way, share.from_ns..share.to_ns) {
-            let (from, to) = way;
-            let words = format!("messages from store {from} to store {to} were long on their way");
-            return (Cause::QuorumNetwork, words);
+        let link = if is_request { (follower, leader) } else { (leader, follower) };
+        if usual.around.is_slow_way(link, wait) {
+            return (Cause::QuorumNetwork, network_delay(link));
         }
     }
-    let leader = the_leader(facts.leader);
-    let words = match (is_question, facts.questions_ns.len()) {
-        (true, 0) => {
-            format!("{leader} never saw its question, and it was confirmed by a later one")
+    let (follower, leader) = (store_or(facts.store, "a follower"), the_leader(facts.leader));
+    let sentence = match (is_request, facts.questions_ns.len()) {
+        (true, 0) if usual.around.may_lack_steps(read) => {
+            return (Cause::QuorumSlow, format!("slow ReadIndex on {follower} (link or quorum)"));
         }
-        (true, 1) => format!("its question reached {leader} late"),
-        (true, _) => format!("its question to {leader} was lost, and asked again"),
-        (false, _) => format!("the answer of {leader} was lost or late"),
+        (true, 0) => format!("ReadIndex from {follower} lost; a later one confirmed the read"),
+        (true, 1) => format!("ReadIndex from {follower} reached {leader} late"),
+        (true, _) => format!("ReadIndex from {follower} to {leader} was retried"),
+        (false, _) => format!("ReadIndex response from {leader} to {follower} lost or late"),
     };
-    (Cause::ReadIndexLate, words)
+    (Cause::ReadIndexLate, sentence)
 }
 
-/// `store 2`, or what it is called where nobody recorded which one it was.
-fn store_or(store: Option<i64>, other: &str) -> String {
-    store.map_or_else(|| other.to_owned(), |it| format!("store {it}"))
+fn apply_lag(facts: &Facts) -> (Cause, String) {
+    let is_replica = facts.asked_leader()
+        || facts.role.is_none()
+            && facts.mode.as_deref().is_some_and(|it| it.starts_with("replica"));
+    let cause = if is_replica { Cause::ApplyLagReplica } else { Cause::ApplyLagLeader };
+    (cause, format!("apply lag{}", on_store(facts.store)))
 }
 
-fn the_leader(store: Option<i64>) -> String {
-    match store {
-        Some(store) => format!("store {store}, the leader,"),
-        None => "the leader".to_owned(),
-    }
-}
-
-fn of_state(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
+fn state_cause(read: &Attribution, state: WaitState, usual: &Usual) -> (Cause, String) {
     let facts = &read.facts;
-    let of = facts.store.map(|it| format!(" of store {it}")).unwrap_or_default();
-    let on = facts.store.map(|it| format!(" on store {it}")).unwrap_or_default();
-    let (cause, words) = match state {
-        WaitState::EngineSnapshot => {
-            (Cause::EngineSnapshot, format!("taking the snapshot was slow{on}"))
-        }
-        WaitState::EngineRead => return of_engine(read),
-        WaitState::Mailbox => return of_stay(facts.stay.as_ref()),
-        WaitState::HopMailbox => {
-            return of_stay(facts.hop_stays.iter().max_by_key(|stay| stay.wait_ns));
-        }
+    let on = on_store(facts.store);
+    match state {
+        WaitState::EngineSnapshot => (Cause::EngineSnapshot, format!("slow engine snapshot{on}")),
+        WaitState::EngineRead => engine_cause(read),
+        WaitState::Mailbox => mailbox_cause(facts.stay.as_ref()),
+        WaitState::HopMailbox => mailbox_cause(facts.hop_stays.iter().max_by_key(|it| it.wait_ns)),
         WaitState::PollBatch => {
-            (Cause::PollerBusy, format!("the raft thread{of} served other messages first"))
+            (Cause::PollerBusy, format!("Raft thread{on} busy with earlier messages"))
         }
-        WaitState::AskLeader | WaitState::LeaderAnswer => return of_hop(read, state, usual),
-        WaitState::Quorum => return of_quorum(read, usual),
+        WaitState::AskLeader | WaitState::LeaderAnswer => hop_cause(read, state, usual),
+        WaitState::Quorum => quorum_cause(read, usual),
         WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer
             if facts.apply_disk_ns.is_some_and(|disk| disk > read.in_state_ns(state) / 2) =>
         {
-            let words =
-                format!("what it had to see was handed on{on} only after a sync of the disk");
-            (Cause::DiskSync, words)
+            (Cause::DiskSync, format!("apply delayed by a Raft log fsync{on}"))
         }
-        WaitState::ApplyLag if facts.asked_leader() => {
-            let replica = store_or(facts.store, "the replica");
-            (Cause::ApplyLagReplica, format!("{replica} had not yet applied earlier writes"))
-        }
-        WaitState::ApplyLag => {
-            let leader = the_leader(facts.store);
-            (Cause::ApplyLagLeader, format!("{leader} had not yet applied earlier writes"))
-        }
+        WaitState::ApplyLag => apply_lag(facts),
         WaitState::Install => {
             let replica = store_or(facts.store, "the replica");
-            (Cause::SnapshotInstall, format!("{replica} was getting a snapshot"))
+            (Cause::SnapshotInstall, format!("{replica} was installing a snapshot"))
         }
-        WaitState::HeadOfLine => {
-            (Cause::HeadOfLine, format!("it was confirmed and waited in line{on}"))
+        WaitState::HeadOfLine => (Cause::HeadOfLine, format!("head-of-line blocking{on}")),
+        WaitState::LocalReader | WaitState::Wake => {
+            (Cause::RuntimeStall, format!("caller thread{on} off-CPU"))
         }
-        WaitState::LocalReader => {
-            (Cause::RuntimeStall, format!("the caller's thread{on} did not run"))
+        WaitState::Propose | WaitState::Answer => {
+            (Cause::RuntimeStall, format!("Raft thread{on} off-CPU"))
         }
-        WaitState::Propose => {
-            (Cause::RuntimeStall, format!("the raft thread{of} was held up deciding on it"))
+        // A failed ReadIndex attempt, and the pause before the next one.
+        WaitState::NoAnswer | WaitState::Backoff => {
+            match facts.reject.as_deref().and_then(|reason| known_error(Some(reason), "")) {
+                Some((cause, sentence)) => (cause, sentence.to_owned()),
+                None if facts.reject.is_some() => {
+                    (Cause::QuorumSlow, format!("ReadIndex{on} failed and was retried"))
+                }
+                None => unknown(),
+            }
         }
-        WaitState::Answer => {
-            (Cause::RuntimeStall, format!("the raft thread{of} was held up answering it"))
-        }
-        WaitState::Wake => {
-            (Cause::RuntimeStall, format!("it was answered, but its caller{on} did not run"))
-        }
-        // Only logs tell these, and their requests are judged by `logged`.
+        // Only logs yield these states, and `logged` judges their requests.
         WaitState::Agreement
         | WaitState::Queue
         | WaitState::AsyncSnapshot
         | WaitState::RaftLog
         | WaitState::Applying
         | WaitState::Lock
-        | WaitState::Backoff
         | WaitState::Timestamp
         | WaitState::Planning
         | WaitState::Admission
-        | WaitState::Client => return unknown(),
-        WaitState::NoAnswer | WaitState::Unattributed => return unknown(),
-    };
-    (cause, words)
-}
-
-fn add_evidence(facts: &Facts, evidence: &mut Vec<String>) {
-    if let Some(reject) = &facts.reject {
-        evidence.push(format!("the reader's thread sent it on: {reject}"));
-    }
-    if let Some(lease) = &facts.lease {
-        let by = facts.lease_renewed_by.as_deref().map(|by| format!(", last renewed by {by}"));
-        evidence.push(format!("the lease was {lease}{}", by.unwrap_or_default()));
-    }
-    evidence.extend(told_stays(facts));
-    evidence.extend(facts.engine.map(EngineUse::told).unwrap_or_default());
-    if let Some((trace, span)) = facts.in_front {
-        evidence.push(format!("the read in front was that of span {span} of trace {trace}"));
-    }
-    if let Some((trace, span)) = facts.carrier {
-        let reads = facts.batch;
-        evidence.push(format!(
-            "it shared the round of its carrier, span {span} of trace {trace}, as one of {reads} reads"
-        ));
-    }
-    if facts.joined_renewal {
-        evidence.push(
-            "it joined a round on its way that no read had begun: a renewal of the lease".into(),
-        );
-    }
-    if let (Some(index), Some(applied)) = (facts.read_index, facts.applied_index) {
-        evidence.push(format!("it had to see index {index}; {applied} was applied when it came"));
+        | WaitState::Client
+        | WaitState::Unattributed => unknown(),
     }
 }
-
-/// The stays in mailboxes that matter; of those that were alike, the longest.
-fn told_stays(facts: &Facts) -> Vec<String> {
-    let mut longest: Vec<(&Stay, String, usize)> = Vec::new();
-    for stay in facts.stays().chain(facts.acks.iter().flat_map(Ack::stays)) {
-        let Some(line) = told_stay(stay) else { continue };
-        let alike = |it: &Stay| (it.store, it.region, it.largest().0);
-        match longest.iter_mut().find(|(known, ..)| alike(known) == alike(stay)) {
-            Some((known, told, count)) => {
-                *count += 1;
-                if stay.wait_ns > known.wait_ns {
-                    (*known, *told) = (stay, line);
-                }
-            }
-            None => longest.push((stay, line, 1)),
-        }
-    }
-    let told = longest.into_iter().map(|(_, line, count)| match count {
-        1 => line,
-        _ => format!("{line} (the longest of {count} such stays)"),
-    });
-    told.collect()
-}
-
-/// A stay in a mailbox as evidence, if it was long enough to matter.
-fn told_stay(stay: &Stay) -> Option<String> {
-    let (held, ns) = stay.largest();
-    let store = stay.store?;
-    if stay.wait_ns < STAY_MIN_NS {
-        return None;
-    }
-    let waited = write_duration(stay.wait_ns);
-    let part = write_duration(ns);
-    let during = match (held, stay.region) {
-        (Held::Disk, _) => format!("for {part} of it the raft thread waited for its disk"),
-        (Held::Poller, Some(region)) => {
-            format!("for {part} of it the raft thread served region {region}")
-        }
-        (Held::Poller, None) => format!("for {part} of it the raft thread served others"),
-        (Held::Nobody, _) if stay.with_sender => return None,
-        (Held::Nobody, _) => format!("for {part} of it no raft thread ran"),
-        (Held::Unknown, _) => return None,
-    };
-    Some(format!("{waited} in a mailbox of store {store}; {during}"))
-}
-
-/// A shorter stay in a mailbox is no evidence of anything.
-const STAY_MIN_NS: u64 = 500_000;

@@ -10,6 +10,7 @@ use crate::explain::clocks::Shifts;
 use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
 use crate::explain::stream::key_cache::KnownKeys;
 use raftlens_model::called_names::CalledNames;
+use raftlens_model::view::recorded::{self, Sampling};
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
 
@@ -43,6 +44,8 @@ struct Brief {
     noted: u8,
     kind: SpanKind,
     has_failed: bool,
+    sampling: Option<Sampling>,
+    busy_percent: Option<u8>,
 }
 
 /// An attribute that is looked at.
@@ -121,8 +124,16 @@ impl Briefs {
         let first_id = self.ids.len();
         let mut text_bytes = 0;
         let mut seen = 0_u64;
-        for Attribute { key, value } in &span.attributes {
-            let Some(key) = self.keys.key(key) else { continue };
+        let (mut sampling, mut busy_percent) = (None, None);
+        for Attribute { key: name, value } in &span.attributes {
+            let Some(key) = self.keys.key(name) else {
+                match &**name {
+                    recorded::KEPT => sampling = Sampling::parse(value),
+                    recorded::BUSY => busy_percent = recorded::busy_percent(span),
+                    _ => {}
+                }
+                continue;
+            };
             let is_asked = key != Key::Function || *span.name == *WITH_FUNCTION;
             // Of a key that occurs twice the first counts.
             if is_asked && seen & 1 << key as u8 == 0 {
@@ -178,6 +189,8 @@ impl Briefs {
                 noted: noted as u8,
                 kind: span.kind,
                 has_failed: span.has_failed(),
+                sampling,
+                busy_percent,
             },
         );
         size_of::<Brief>()
@@ -359,6 +372,14 @@ impl<'a> SpanView<'a> for BriefView<'a> {
     fn attribute_ids(self) -> &'a [u32] {
         let first = self.brief.first_id as usize;
         self.all.ids.get(first..first + self.brief.ids as usize).unwrap_or_default()
+    }
+
+    fn sampling(self) -> Option<Sampling> {
+        self.brief.sampling
+    }
+
+    fn busy_percent(self) -> Option<u8> {
+        self.brief.busy_percent
     }
 
     fn longest_gap(self) -> Option<Gap> {

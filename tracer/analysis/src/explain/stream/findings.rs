@@ -179,6 +179,7 @@ impl Findings {
 
     fn explain(&mut self, assemblies: &[Assembly<'_, Part<'_>>], round: &Round) {
         let Round { due, threads, .. } = round;
+        self.reads.observe(assemblies);
         let has_logs = round.briefs.resources.iter().any(is_of_log);
         for (assembly, reads) in
             threads.map_ahead(assemblies, PARTS_A_THREAD, |it| attribute_due(it, due))

@@ -1,11 +1,12 @@
 //! Judges the reads of a stream: which were slow, and why.
 //!
-//! Reads come one by one and are kept whole in blocks of a bounded size. At the end of a block it is
-//! known, of all reads so far, what is usual for each kind; the reads of the block are judged by
-//! that, counted, and forgotten but for the slowest of each group. An input of a single block, some
-//! ten thousand reads, is so judged exactly, by its own medians; of a longer one the first block is
-//! judged by its medians, the second by those of both, and so on. [`Limit`] says by how much that
-//! moved.
+//! Reads are buffered in blocks of bounded size. Each block is judged against the medians of all
+//! reads so far, counted, and dropped except for the slowest reads of each group. An input of one
+//! block, some ten thousand reads, is judged against its exact medians. [`Limit`] reports how far the
+//! threshold moved in a longer one.
+//!
+//! A flight recorder keeps mostly slow reads. In its dumps only the baseline samples enter the
+//! medians, and a read that it kept for exceeding a latency threshold is slow.
 
 use std::collections::{BTreeMap, HashMap};
 use std::mem;
@@ -13,115 +14,156 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
+use crate::explain::read::SpanContext;
 use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::facts::Asked;
-use crate::explain::read::verdict::{Gathered, Usual, judge, median};
+use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
 use raftlens_model::Resource;
+use raftlens_model::assemble::Assembly;
 use raftlens_model::remembered::Remembered;
-use raftlens_model::view::SpanView;
+use raftlens_model::view::{SpanSet, SpanView};
 
-/// How many bytes of reads are kept whole.
+/// The size of a block of buffered reads, in bytes.
 const BLOCK_BYTES: usize = 32 << 20;
-/// A read is slow if it took so many times the median of its kind, and at least [`MIN_NS`].
+/// A read is slow from this multiple of the median of its kind.
 const SLOW: u64 = 3;
-/// Below this nobody calls a read slow who has not said what slow is.
+/// The minimum automatic threshold, in nanoseconds.
 const MIN_NS: u64 = 1_000_000;
 
-/// The reads of a stream, on their way to a verdict.
+/// Buffers, judges and counts the reads of a stream.
 #[derive(Debug)]
 pub(crate) struct JudgeReads {
     threshold_ns: Option<u64>,
     totals: ReadTotals,
     block: Vec<Attribution>,
     block_bytes: usize,
-    /// What was said of reads of the block by whoever knew more of them, by their places in it.
-    told: HashMap<usize, Remembered, RandomState>,
-    /// Of the reads of the block.
-    gathered: Gathered,
+    /// Verdicts that were stored with reads of the block, by index.
+    stored: HashMap<usize, Remembered, RandomState>,
+    /// The baseline of the block.
+    baseline: BaselineBuilder,
     usual: Option<Usual>,
-    /// How long the reads of each kind took.
-    kinds: BTreeMap<Asked, Sketch>,
+    kinds: BTreeMap<Asked, KindLatencies>,
+    spans: SpanContext,
+}
+
+/// The latencies of one kind of read.
+#[derive(Debug, Default)]
+struct KindLatencies {
+    all: Sketch,
+    /// Those of the reads that were not selected by their latency or outcome.
+    representative: Sketch,
+    /// The lowest latency of a read that a flight recorder kept as slow, in nanoseconds.
+    min_kept_slow_ns: Option<u64>,
+}
+
+impl KindLatencies {
+    /// Returns the automatic threshold in nanoseconds, given the exact median if it is known.
+    fn threshold_ns(&self, exact_median_ns: Option<u64>) -> u64 {
+        let median_ns = exact_median_ns.or_else(|| self.representative.quantile_ns(0.5));
+        match median_ns.map(usual_limit_ns).into_iter().chain(self.min_kept_slow_ns).min() {
+            Some(threshold_ns) => threshold_ns,
+            None => usual_limit_ns(self.all.quantile_ns(0.5).unwrap_or(0)),
+        }
+    }
 }
 
 impl JudgeReads {
-    /// Counts them in `totals`.
+    /// Creates a judge that counts reads in `totals`.
     pub(crate) fn new(threshold_ns: Option<u64>, totals: ReadTotals) -> Self {
         JudgeReads {
             threshold_ns,
             totals,
             block: Vec::new(),
             block_bytes: 0,
-            told: HashMap::default(),
-            gathered: Gathered::default(),
+            stored: HashMap::default(),
+            baseline: BaselineBuilder::default(),
             usual: None,
             kinds: BTreeMap::new(),
+            spans: SpanContext::default(),
         }
     }
 
-    /// How many have come.
+    /// Returns the number of reads so far.
     pub(crate) fn count(&self) -> usize {
         self.totals.count()
     }
 
-    /// What the logs of the nodes say so far.
+    /// Returns the events of the nodes' logs so far.
     pub(crate) fn logs(&self) -> &Logs {
         &self.totals.logs
     }
 
-    /// Takes what a span says that happened to a node whose log was read.
+    /// Adds an event from a node's log.
     pub(crate) fn add_happening<'a>(&mut self, span: impl SpanView<'a>, resources: &[Resource]) {
         self.totals.logs.add(span, resources);
     }
 
-    /// Takes a read of which somebody may have said why it took its time, and whether that was long.
+    /// Adds the context from the spans of a round. Call it before adding the round's reads.
+    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+        self.spans.observe(parts);
+    }
+
+    /// Adds a read, with the verdict that was stored with it, if any.
     pub(crate) fn add_told(&mut self, read: Attribution, told: Option<Remembered>) {
         if let Some(told) = told {
-            self.told.insert(self.block.len(), told);
+            self.stored.insert(self.block.len(), told);
         }
         self.add(read);
     }
 
     pub(crate) fn add(&mut self, read: Attribution) {
+        let selection = self.spans.selection(&read);
+        let latencies = self.kinds.entry(read.facts.asked).or_default();
+        if selection.is_some_and(|selection| selection.is_slow) {
+            let min_ns = latencies.min_kept_slow_ns.get_or_insert(read.duration_ns);
+            *min_ns = read.duration_ns.min(*min_ns);
+        }
+        let read = self.spans.with_socket_wait(&read).unwrap_or(read);
         self.totals.add(&read);
-        self.kinds.entry(read.facts.asked).or_default().add(read.duration_ns);
+        latencies.all.add(read.duration_ns);
+        if is_representative(&self.spans, &read) {
+            latencies.representative.add(read.duration_ns);
+            self.baseline.add(&read);
+        } else {
+            self.baseline.add_context(&read);
+        }
         self.block_bytes += bytes_of(&read);
-        self.gathered.add(&read);
         self.block.push(read);
         if self.block_bytes >= BLOCK_BYTES {
             self.judge_block();
         }
     }
 
-    /// Judges the rest.
+    /// Judges the remaining reads.
     pub(crate) fn finish(mut self) -> ReadTotals {
         self.judge_block();
         self.totals
     }
 
-    /// Judges what was kept.
+    /// Judges and clears the block.
     fn judge_block(&mut self) {
         let mut block = mem::take(&mut self.block);
-        let mut told = mem::take(&mut self.told);
-        let gathered = mem::take(&mut self.gathered);
+        let mut stored = mem::take(&mut self.stored);
+        let baseline = mem::take(&mut self.baseline);
         let is_full = mem::take(&mut self.block_bytes) >= BLOCK_BYTES;
-        // What little comes last says less of what is usual than what came before, but all that can be
-        // said of its own time.
+        // A short last block keeps the previous medians, but has its own context.
         let mut usual = match self.usual.take().filter(|_| !is_full) {
-            Some(usual) => Usual { around: gathered.around(), ..usual },
-            None => gathered.usual(),
+            Some(usual) => Usual { around: baseline.into_surroundings(), ..usual },
+            None => baseline.build(),
         };
         self.totals.logs.settle();
         usual.around.take_logs(mem::take(&mut self.totals.logs));
         self.set_limits(&block);
+        usual.around.spans = mem::take(&mut self.spans);
         let first = self.totals.count() - block.len();
         for (place, read) in block.drain(..).enumerate() {
             let limit_ns =
                 self.totals.limits.get(&read.facts.asked).map_or(MIN_NS, |it| it.last_ns);
             // A store logs a request because it was slow.
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
-            let told = told.remove(&place);
+            let told = stored.remove(&place);
             let is_slow = match &told {
                 Some(told) if self.threshold_ns.is_none() => told.is_slow,
                 _ => is_logged || read.duration_ns >= limit_ns,
@@ -135,48 +177,56 @@ impl JudgeReads {
                     judged = judge(&read, &usual);
                 }
                 let verdict = match told {
-                    Some(told) => judged.told_as(told),
+                    Some(told) => judged.replaced_by(told),
                     None => judged,
                 };
+                usual.around.spans.forget(&read);
                 self.totals.add_slow(first + place, Told { read, verdict });
             } else {
+                usual.around.spans.forget(&read);
                 self.totals.add_ordinary(&read);
             }
         }
         usual.around.logs.is_brief = false;
         self.totals.logs = mem::take(&mut usual.around.logs);
+        self.spans = mem::take(&mut usual.around.spans);
         self.usual = Some(usual);
-        // Its room serves the next one.
+        // Reuse the allocation.
         self.block = block;
     }
 
     fn set_limits(&mut self, block: &[Attribution]) {
         let is_first = self.totals.limits.is_empty();
-        let exact = if is_first { exact_medians(block) } else { BTreeMap::new() };
-        for (asked, times) in &self.kinds {
-            let sketched = || times.quantile_ns(0.5).unwrap_or(0);
-            let median = exact.get(asked).copied().unwrap_or_else(sketched);
-            let last_ns = self.threshold_ns.unwrap_or(usual_limit_ns(median));
+        let representative = block.iter().filter(|read| is_representative(&self.spans, read));
+        let exact = if is_first { exact_medians(representative) } else { BTreeMap::new() };
+        for (asked, latencies) in &self.kinds {
+            let automatic = || latencies.threshold_ns(exact.get(asked).copied());
+            let last_ns = self.threshold_ns.unwrap_or_else(automatic);
             let new = Limit { asked: *asked, reads: 0, first_ns: last_ns, last_ns };
             let limit = self.totals.limits.entry(*asked).or_insert(new);
-            (limit.last_ns, limit.reads) = (last_ns, times.count());
+            (limit.last_ns, limit.reads) = (last_ns, latencies.all.count());
         }
     }
 }
 
-/// From when on a request is slow, by the median of its kind.
+/// Whether a read is in the input regardless of its latency and outcome.
+fn is_representative(spans: &SpanContext, read: &Attribution) -> bool {
+    spans.selection(read).is_none_or(|selection| selection.is_baseline)
+}
+
+/// Returns the automatic threshold for a median latency, both in nanoseconds.
 pub(crate) fn usual_limit_ns(median: u64) -> u64 {
     median.saturating_mul(SLOW).max(MIN_NS)
 }
 
-/// From when on a read of each kind is slow.
+/// Returns the automatic threshold of each kind of read, in nanoseconds.
 #[doc(hidden)]
 pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
-    exact_medians(reads).into_iter().map(|(asked, it)| (asked, usual_limit_ns(it))).collect()
+    exact_medians(reads.iter()).into_iter().map(|(asked, it)| (asked, usual_limit_ns(it))).collect()
 }
 
 /// The median duration of the reads of each kind.
-fn exact_medians(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
+fn exact_medians<'a>(reads: impl Iterator<Item = &'a Attribution>) -> BTreeMap<Asked, u64> {
     let mut durations: BTreeMap<Asked, Vec<u64>> = BTreeMap::new();
     for read in reads {
         durations.entry(read.facts.asked).or_default().push(read.duration_ns);
@@ -184,7 +234,7 @@ fn exact_medians(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
     durations.into_iter().filter_map(|(asked, all)| Some((asked, median(all)?))).collect()
 }
 
-/// About how many bytes a read takes in memory, with room for its texts.
+/// Estimates the memory of a read in bytes, including its strings.
 fn bytes_of(read: &Attribution) -> usize {
     const TEXTS: usize = 200;
     let shares = read.shares.capacity() * size_of::<Share>();

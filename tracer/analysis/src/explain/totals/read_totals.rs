@@ -1,5 +1,5 @@
-//! Many reads as one: which were slow and why, what sets them apart, where all their time went. Which are slow
-//! is judged by `stream/judge_reads.rs`.
+//! Aggregates reads: slow ones by cause, their correlated attributes, and the total time per wait
+//! state. `stream/judge_reads.rs` decides which are slow.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BinaryHeap};
@@ -15,38 +15,38 @@ use crate::explain::totals::{Went, WorseThan};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
-/// More sentences and places of one group than this are not counted.
+/// Maximum number of distinct sentences and locations counted per group.
 const MAX_KINDS: usize = 256;
-/// More groups than this are not told one by one.
+/// Maximum number of groups.
 const MAX_GROUPS: usize = 1_000;
-/// Of each group, the ids of so many of its slowest reads are kept.
+/// Maximum number of trace ids retained per group, for its slowest reads.
 const MAX_IDS: usize = 2_000;
 
 /// What slow reads are grouped by.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GroupBy {
-    /// Why they were slow.
+    /// The cause.
     #[default]
     Cause,
     /// The region that was read.
     Region,
-    /// The store that was asked.
+    /// The store that served the read.
     Store,
-    /// How they were served.
+    /// The read mode.
     Mode,
 }
 
 /// A read with its verdict.
 #[derive(Clone, Debug)]
 pub struct Told {
-    /// Where its time went. Its `root` is of no use any more.
+    /// The latency breakdown. Its `root` index is no longer valid.
     pub read: Attribution,
-    /// Why.
+    /// The verdict.
     pub verdict: Verdict,
 }
 
 impl Told {
-    /// What to do next, in the terms of the store whose log told the read, if one did.
+    /// Returns the advice, specific to the store for a read from a log.
     pub fn next_step(&self) -> &'static str {
         self.read.facts.next_step(self.verdict.cause)
     }
@@ -55,34 +55,34 @@ impl Told {
 /// Slow or failed reads that have something in common.
 #[derive(Clone, Debug, Default)]
 pub struct Group {
-    /// How many they are.
+    /// The number of reads.
     pub count: usize,
-    /// How long they took together, in nanoseconds.
+    /// Their total latency, in nanoseconds.
     pub total_ns: u64,
-    /// The slowest, the slowest first.
+    /// The slowest reads, in descending order.
     pub slowest: Vec<Told>,
-    /// How many have each verdict, by its sentence.
+    /// The number of reads per verdict sentence.
     sentences: BTreeMap<String, usize>,
-    /// How many asked each region on each store.
+    /// The number of reads per region and store.
     places: BTreeMap<String, usize>,
     ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
 }
 
-/// From when on a read of one kind is slow. What was asked for counts, not the way in which it was
-/// served: a read that should have needed no quorum is slow for having needed one.
+/// The latency threshold for one kind of read. The kind is what the caller requested, so a lease read
+/// that fell back to ReadIndex is compared with other lease reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
     /// The kind.
     pub asked: Asked,
-    /// Reads of it.
+    /// The number of reads.
     pub reads: u64,
-    /// The limit for the first reads, in nanoseconds.
+    /// The threshold for the first reads, in nanoseconds.
     pub first_ns: u64,
-    /// The limit for the last ones, in nanoseconds.
+    /// The threshold for the last ones, in nanoseconds.
     pub last_ns: u64,
 }
 
-/// Where the time of all reads went: one state.
+/// The time of all reads in one wait state.
 #[derive(Clone, Debug)]
 pub struct StateTotal {
     /// The state.
@@ -91,14 +91,14 @@ pub struct StateTotal {
     pub times: Sketch,
 }
 
-/// What is known of all reads.
+/// The aggregates over all reads.
 #[derive(Debug, Default)]
 pub struct ReadTotals {
     group_by: GroupBy,
     keep: usize,
-    /// What the logs of the nodes say, if the reads are from logs.
+    /// The events of the nodes' logs, if the reads are from logs.
     pub(crate) logs: Logs,
-    /// How the reads of each kind went.
+    /// The latencies and failures per kind.
     kinds: BTreeMap<Asked, Went>,
     pub(crate) limits: BTreeMap<Asked, Limit>,
     slow: Sums,
@@ -106,7 +106,7 @@ pub struct ReadTotals {
     count: usize,
     failed: usize,
     groups: BTreeMap<String, Group>,
-    /// Reads of groups that are not told.
+    /// The number of reads beyond the group limit.
     ungrouped: usize,
     states: Vec<Sketch>,
     durations: Sketch,
@@ -124,7 +124,7 @@ impl ReadTotals {
         }
     }
 
-    /// Counts a read of which nobody knows yet whether it is slow.
+    /// Counts a read before it is judged.
     pub(crate) fn add(&mut self, read: &Attribution) {
         self.count += 1;
         self.failed += usize::from(read.facts.error.is_some());
@@ -144,18 +144,18 @@ impl ReadTotals {
         }
     }
 
-    /// Counts an ordinary read among those with which slow ones are compared.
+    /// Adds a read to the baseline that slow ones are compared with.
     pub(crate) fn add_ordinary(&mut self, read: &Attribution) {
         self.normal.add(read);
     }
 
-    /// Counts a slow or failed read among its like; `number` says when it came.
+    /// Adds a slow or failed read to its group. `number` is its position in the input.
     pub(crate) fn add_slow(&mut self, number: usize, told: Told) {
         self.slow.add(&told.read);
         self.group(number, told);
     }
 
-    /// Whether a slow read would be told as one of the slowest of its group.
+    /// Whether a slow read would be reported as one of the slowest of its group.
     pub(crate) fn is_among_slowest(&self, read: &Attribution, verdict: &Verdict) -> bool {
         let group = match self.group_by {
             GroupBy::Cause => self.groups.get(verdict.cause.as_str()),
@@ -167,7 +167,7 @@ impl ReadTotals {
         })
     }
 
-    /// What the logs of the nodes say, if the reads are from logs.
+    /// The events of the nodes' logs, if the reads are from logs.
     pub fn logs(&self) -> &Logs {
         &self.logs
     }
@@ -192,49 +192,49 @@ impl ReadTotals {
         group.add(number, told, self.keep);
     }
 
-    /// How many reads there were.
+    /// Returns the number of reads.
     pub fn count(&self) -> usize {
         self.count
     }
 
-    /// How many of them failed.
+    /// Returns the number of failed reads.
     pub fn failed(&self) -> usize {
         self.failed
     }
 
-    /// How many were slow or failed.
+    /// Returns the number of slow or failed reads.
     pub fn judged(&self) -> usize {
         self.slow.count()
     }
 
-    /// How long they took.
+    /// Returns the latency distribution.
     pub fn durations(&self) -> &Sketch {
         &self.durations
     }
 
-    /// Slow and failed reads in groups, those that took longest together first.
+    /// Slow and failed reads in groups, by descending total latency.
     pub fn groups(&self) -> Vec<(&str, &Group)> {
         let mut groups: Vec<_> = self.groups.iter().map(|(name, it)| (&**name, it)).collect();
         groups.order_by_key(|(_, group)| Reverse(group.total_ns));
         groups
     }
 
-    /// Slow and failed reads that are in none of the groups, since there are too many groups.
+    /// Returns the number of slow and failed reads beyond the group limit.
     pub fn ungrouped(&self) -> usize {
         self.ungrouped
     }
 
-    /// What sets slow and failed reads apart from the others.
+    /// Returns the attributes and wait states that correlate with slow and failed reads.
     pub fn differences(&self) -> Vec<Difference> {
         contrast_sums(&self.slow, &self.normal)
     }
 
-    /// What counted as slow, by kind.
+    /// Returns the threshold of each kind.
     pub fn limits(&self) -> impl Iterator<Item = &Limit> {
         self.limits.values()
     }
 
-    /// Where the time of all reads went, what took most first.
+    /// Returns the time per wait state, largest first.
     pub fn states(&self) -> Vec<StateTotal> {
         let all = WaitState::ALL.iter().zip(&self.states);
         let total = |(state, times): (&WaitState, &Sketch)| StateTotal {
@@ -246,12 +246,12 @@ impl ReadTotals {
         states
     }
 
-    /// What would have been, in the order in which it was asked.
+    /// Returns the what-if results, in the order requested.
     pub fn outcomes(&self) -> &[Outcome] {
         &self.outcomes
     }
 
-    /// Compares the reads of each kind with those of ordinary time.
+    /// Compares the reads of each kind with those of a baseline.
     pub(crate) fn compare(&self, before: &ReadTotals, tolerance: f64, into: &mut WorseThan) {
         for (asked, now) in &self.kinds {
             if let Some(before) = before.kinds.get(asked) {
@@ -267,7 +267,7 @@ impl Group {
         by_count(&self.sentences)
     }
 
-    /// Where the reads were asked, such as "region 4 on store 2", the most frequent first.
+    /// Where the reads were served, such as "region 4 on store 2", the most frequent first.
     pub fn places(&self) -> Vec<(&str, usize)> {
         by_count(&self.places)
     }
@@ -304,8 +304,7 @@ impl Group {
         }
     }
 
-    /// The traces of its slowest reads, the slowest first: no more than `most`, and no more than a few
-    /// thousand.
+    /// Returns up to `most` traces of its slowest reads, slowest first; 2,000 are retained.
     pub fn slowest_traces(&self, most: usize) -> Vec<TraceId> {
         let mut ids: Vec<_> = self.ids.iter().map(|Reverse(it)| *it).collect();
         ids.order_by(|a, b| b.cmp(a));
@@ -313,7 +312,7 @@ impl Group {
     }
 }
 
-/// What there is most of first.
+/// Sorts by descending count.
 fn by_count(counts: &BTreeMap<String, usize>) -> Vec<(&str, usize)> {
     let mut all: Vec<_> = counts.iter().map(|(what, count)| (&**what, *count)).collect();
     all.order_by_key(|(_, count)| Reverse(*count));

@@ -93,7 +93,7 @@ pub fn reader_view(recorded: &TraceSet) -> ReaderView {
     let assembly = Assembly::new(&corrected);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let usual = Usual::of(&all).with_logs(Logs::of(&corrected));
+    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&corrected));
     let limits = slow_from_ns(&all);
     let roots: Vec<usize> = all.iter().map(|read| read.root).collect();
     let owners = Owners::new(&assembly, &roots);

@@ -64,7 +64,7 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     let assembly = Assembly::new(&stores);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|root| attribute(&assembly, root)).collect();
-    let usual = Usual::of(&all).with_logs(Logs::of(&stores));
+    let usual = Usual::of(&all).with_spans(&assembly).with_logs(Logs::of(&stores));
     let limits_ns = slow_from_ns(&all);
     let mut common = Common::default();
     for read in &all {

@@ -1,5 +1,7 @@
 //! `raftlens check`: verifies charts against the source that they document and against a trace.
 
+mod raft_spans;
+
 use std::fs;
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -10,6 +12,7 @@ use raftlens_viz::check::{CheckOptions, Checked, Fault, check, mend};
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
+use crate::cmd::Usage;
 use crate::cmd::draw::source_parts::PartArg;
 use crate::help;
 use crate::input_names::source_name;
@@ -20,11 +23,11 @@ use crate::{charts, input, output, source};
 #[derive(Debug, Args)]
 pub(crate) struct CheckArgs {
     /// DOT charts, or directories of them (not searched recursively).
-    #[arg(required_unless_present = "no_circles")]
+    #[arg(required_unless_present_any = ["no_circles", "trace"])]
     charts: Vec<PathBuf>,
     /// The Rust source that they document: a crate, a directory of crates, or a file. May be
     /// repeated.
-    #[arg(long, required = true, value_name = "PATH", help_heading = help::READ)]
+    #[arg(long, required_unless_present = "trace", value_name = "PATH", help_heading = help::READ)]
     source: Vec<PathBuf>,
     /// Resolve calls with a SCIP index. `rust-analyzer scip .` writes one; it resolves what syntax
     /// alone cannot.
@@ -33,7 +36,8 @@ pub(crate) struct CheckArgs {
     /// List what could not be read or resolved in the source, instead of one summary line.
     #[arg(long)]
     verbose: bool,
-    /// A trace of a run; every edge that it took must be in the chart.
+    /// A trace of a run; every edge that it took must be in the chart. Without charts: list the Raft
+    /// verdicts that its spans support.
     #[arg(long, value_name = "INPUT", help_heading = help::READ)]
     trace: Option<String>,
     /// Maximum number of undrawn functions along an edge.
@@ -62,6 +66,12 @@ struct Outcome {
 }
 
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
+    if let (Some(trace), [], None) = (&args.trace, &args.charts[..], args.no_circles) {
+        return raft_spans::run(trace, args.json);
+    }
+    if args.source.is_empty() {
+        return Err(Usage("--source is required to check charts or cycles".to_owned()).into());
+    }
     let paths = files(&args.charts)?;
     let source = source::read(&args.source, args.precise.as_deref(), args.verbose)?;
     let run = args.trace.as_deref().map(measured).transpose()?;

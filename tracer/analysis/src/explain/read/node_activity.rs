@@ -1,0 +1,341 @@
+//! What each node was doing outside the trace of a read: syncing its log, applying entries, or not
+//! running at all.
+//!
+//! A blocked node looks like a slow link from inside one trace, because a message waits in the
+//! socket in both cases. The two differ in the node's other spans. An activity explains a wait if it
+//! covers at least half of the wait and ends before the wait does.
+//!
+//! `raft.persist` and `raft.stall` spans are measured activities. A blocked worker is inferred for
+//! any other span if all of these hold:
+//!
+//! - Its process finished no Raft work during the span, and resumed right after it.
+//! - Spans of that name do not usually overlap Raft work. One that does is waiting, not blocking.
+//! - It was not idle for most of its time, where `busy_ns` and `idle_ns` are recorded.
+//!
+//! A stall without a span is inferred where requests that were sent at different times reach a
+//! silent process in one burst; a slow link would preserve their spacing.
+
+use std::collections::{BTreeMap, BTreeSet, HashSet};
+use std::ops::Range;
+
+use crate::explain::read::attribution::is_store_span;
+use crate::explain::read::roles::Role;
+use crate::explain::read::sampling::ancestors;
+use raftlens_model::assemble::Assembly;
+use raftlens_model::view::{Key, SpanSet, SpanView};
+use raftlens_model::{ArcStr, Resource, SpanKind, TraceId, find};
+
+/// Minimum length of a measured activity, in nanoseconds: the minimum latency of a slow read.
+const MIN_MEASURED_NS: u64 = 1_000_000;
+/// Minimum length of an inferred activity, in nanoseconds. A few scheduler time slices: shorter
+/// silences occur on any node.
+const MIN_INFERRED_NS: u64 = 10_000_000;
+/// Maximum number of activities and of socket waits retained; the oldest activities are evicted.
+const MAX_RETAINED: usize = 100_000;
+/// Maximum number of activities compared with one wait.
+const MAX_COMPARED: usize = 1_000;
+/// Resource attributes that identify a process.
+const PROCESS_KEYS: [&str; 3] = ["service.name", "service.instance.id", "host.name"];
+
+/// The kind of an activity, the most specific first.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ActivityKind {
+    /// The node appended to its Raft log.
+    Persist,
+    /// The node applied entries on its Raft thread.
+    Apply,
+    /// The span of this name blocked the node's worker thread.
+    Blocked(ArcStr),
+    /// The node did not run, for an unknown reason.
+    Stall,
+}
+
+/// A period in which a node handled no Raft messages. Sorts by end time.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct Activity {
+    pub(crate) end_ns: u64,
+    pub(crate) start_ns: u64,
+    pub(crate) store: i64,
+    pub(crate) kind: ActivityKind,
+    /// Whether the node is known to have resumed Raft work right after the end.
+    has_resumed: bool,
+}
+
+/// The activities of all nodes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct NodeActivity {
+    activities: BTreeSet<Activity>,
+    /// When the client sent a request that was slow to reach the node, by the trace and the start of
+    /// its read.
+    sent_ns: BTreeMap<(TraceId, u64), u64>,
+}
+
+/// The Raft work of one process.
+#[derive(Default)]
+struct Process {
+    stores: BTreeSet<i64>,
+    /// The end times of spans on its Raft loop, or else of its reads; sorted.
+    progress_ns: Vec<u64>,
+    read_ends_ns: Vec<u64>,
+    /// The intervals from a client's call to the start of the server span, where they were long.
+    inbound: Vec<Range<u64>>,
+}
+
+impl Process {
+    /// Whether no Raft work ended during `period`, ignoring 5% at either end.
+    fn is_silent(&self, period: &Range<u64>) -> bool {
+        let margin = period.end.saturating_sub(period.start) / 20;
+        let next = self.next_progress(period.start.saturating_add(margin));
+        next.is_none_or(|at_ns| at_ns >= period.end - margin)
+    }
+
+    fn next_progress(&self, after_ns: u64) -> Option<u64> {
+        self.progress_ns.get(self.progress_ns.partition_point(|at| *at <= after_ns)).copied()
+    }
+
+    /// Returns the silent periods that ended with a burst of delayed requests.
+    fn stalls(&self) -> impl Iterator<Item = Range<u64>> {
+        let bursts = self.inbound.chunk_by(|first, next| next.start < first.end);
+        bursts.filter_map(|burst| {
+            let (first, last) = (burst.first()?, burst.last()?);
+            let sent = || burst.iter().map(|request| request.start);
+            let period = sent().min()?..first.end;
+            let is_burst = last.end - first.end < (sent().max()? - period.start) / 2;
+            (is_burst && self.is_silent(&period)).then_some(period)
+        })
+    }
+}
+
+impl NodeActivity {
+    /// Adds the activities in `parts`, which must share their resources and cover one time range.
+    pub(crate) fn observe<S: SpanSet>(&mut self, parts: &[Assembly<'_, S>]) {
+        let Some(first) = parts.first() else { return };
+        let process_ids = process_ids(first.traces().resources());
+        let process_of = |resource: u32| process_ids.get(resource as usize).copied().unwrap_or(0);
+        let mut processes: BTreeMap<usize, Process> = BTreeMap::new();
+        let mut suspects = Vec::new();
+        for assembly in parts {
+            for (at, span) in assembly.traces().views().enumerate() {
+                let role = Role::from_span(span);
+                if may_block(assembly, at, span, role) {
+                    suspects.push(span);
+                }
+                let Some(role) = role else { continue };
+                let process = processes.entry(process_of(span.resource())).or_default();
+                process.stores.extend(span.number(Key::Store));
+                match role {
+                    Role::Read => {
+                        process.read_ends_ns.push(span.end_ns());
+                        if let Some(inbound) = inbound_wait(assembly, at, process_of) {
+                            self.add_inbound((span.trace_id(), span.start_ns()), inbound.start);
+                            process.inbound.push(inbound);
+                        }
+                    }
+                    Role::Step | Role::Propose | Role::ApplyReads | Role::ReadIndex => {
+                        process.progress_ns.push(span.end_ns());
+                    }
+                    _ => self.add_measured(span, role),
+                }
+            }
+        }
+        let has_store = |span: &S::View<'_>| {
+            processes.get(&process_of(span.resource())).is_some_and(|it| !it.stores.is_empty())
+        };
+        suspects.retain(has_store);
+        if !suspects.is_empty() || processes.values().any(|process| !process.inbound.is_empty()) {
+            self.add_stalls(&mut processes);
+            self.add_blockers(parts, suspects, |resource| {
+                let id = process_of(resource);
+                processes.get(&id).map(|process| (id, process))
+            });
+        }
+        while self.activities.len() > MAX_RETAINED {
+            self.activities.pop_first();
+        }
+    }
+
+    fn add_inbound(&mut self, read: (TraceId, u64), sent_ns: u64) {
+        if self.sent_ns.len() < MAX_RETAINED {
+            self.sent_ns.insert(read, sent_ns);
+        }
+    }
+
+    fn add_measured<'a>(&mut self, span: impl SpanView<'a>, role: Role) {
+        let (kind, start_ns, end_ns) = match (role, span.nanoseconds(Key::Mailbox)) {
+            (Role::Persist, _) => (ActivityKind::Persist, span.start_ns(), span.end_ns()),
+            (Role::Stall, Some(lag_ns)) => {
+                (ActivityKind::Stall, span.start_ns().saturating_sub(lag_ns), span.start_ns())
+            }
+            _ => return,
+        };
+        if let Some(store) = span.number(Key::Store)
+            && end_ns.saturating_sub(start_ns) >= MIN_MEASURED_NS
+        {
+            self.activities.insert(Activity { end_ns, start_ns, store, kind, has_resumed: true });
+        }
+    }
+
+    fn add_inferred(&mut self, process: &Process, period: &Range<u64>, kind: &ActivityKind) {
+        let length = period.end - period.start;
+        let next_ns = process.next_progress(period.end - length / 20);
+        let has_resumed = next_ns.is_some_and(|at| at <= period.end.saturating_add(length / 10));
+        self.activities.extend(process.stores.iter().map(|store| Activity {
+            end_ns: period.end,
+            start_ns: period.start,
+            store: *store,
+            kind: kind.clone(),
+            has_resumed,
+        }));
+    }
+
+    /// Sorts the timestamps of each process, and adds its stalls.
+    fn add_stalls(&mut self, processes: &mut BTreeMap<usize, Process>) {
+        for process in processes.values_mut() {
+            if process.progress_ns.is_empty() {
+                process.progress_ns = std::mem::take(&mut process.read_ends_ns);
+            }
+            process.progress_ns.sort_unstable();
+            process.inbound.sort_unstable_by_key(|request| (request.end, request.start));
+            for period in process.stalls() {
+                self.add_inferred(process, &period, &ActivityKind::Stall);
+            }
+        }
+    }
+
+    /// Adds the suspects that blocked their process.
+    fn add_blockers<'a, 'p, S: SpanSet>(
+        &mut self,
+        parts: &[Assembly<'a, S>],
+        mut suspects: Vec<S::View<'a>>,
+        process_of: impl Fn(u32) -> Option<(usize, &'p Process)>,
+    ) {
+        let period = |span: S::View<'a>| span.start_ns()..span.end_ns().max(span.start_ns());
+        let is_silent = |span: S::View<'a>| {
+            process_of(span.resource()).is_some_and(|(_, process)| process.is_silent(&period(span)))
+        };
+        suspects.retain(|span| is_silent(*span));
+        if suspects.is_empty() {
+            return;
+        }
+        let key = |span: S::View<'a>| (process_of(span.resource()).map(|(id, _)| id), span.name());
+        // For each suspect name: its spans, and those of them that overlap Raft work.
+        let mut counts: BTreeMap<_, (usize, usize)> =
+            suspects.iter().map(|span| (key(*span), (0, 0))).collect();
+        // Spans in the trace of a read or write wait for Raft; they do not block it.
+        let mut background: HashSet<TraceId> = suspects.iter().map(|it| it.trace_id()).collect();
+        for span in parts.iter().flat_map(|assembly| assembly.traces().views()) {
+            if let Some((all, overlapping)) = counts.get_mut(&key(span)) {
+                *all += 1;
+                *overlapping += usize::from(!is_silent(span));
+            }
+            if is_store_span(span) && Role::from_span(span) != Some(Role::Apply) {
+                background.remove(&span.trace_id());
+            }
+        }
+        for span in suspects {
+            let yields = counts.get(&key(span)).is_some_and(|(all, overlapping)| {
+                span.busy_percent().is_none() && overlapping * 10 > *all
+            });
+            let Some((_, process)) = process_of(span.resource()) else { continue };
+            if !yields && background.contains(&span.trace_id()) {
+                let kind = match Role::from_span(span) {
+                    Some(Role::Apply) => ActivityKind::Apply,
+                    _ => ActivityKind::Blocked(span.name().clone()),
+                };
+                self.add_inferred(process, &period(span), &kind);
+            }
+        }
+    }
+
+    /// Returns when the client sent the request of a read, if it was slow to reach the node.
+    pub(crate) fn sent_ns(&self, trace: TraceId, start_ns: u64) -> Option<u64> {
+        self.sent_ns.get(&(trace, start_ns)).copied()
+    }
+
+    /// Returns the most specific activity that explains `wait` on a store that `is_involved`
+    /// accepts. Of consecutive activities of one kind it returns the longest.
+    pub(crate) fn explain(
+        &self,
+        wait: &Range<u64>,
+        is_involved: impl Fn(i64) -> bool,
+    ) -> Option<&Activity> {
+        let length = wait.end.saturating_sub(wait.start);
+        // The slack allows for residual clock error between nodes.
+        let latest_ns = wait.end.saturating_add(length / 20);
+        let from = Activity {
+            end_ns: wait.start,
+            start_ns: 0,
+            store: i64::MIN,
+            kind: ActivityKind::Persist,
+            has_resumed: false,
+        };
+        let overlapping = self.activities.range(from..).take_while(|it| it.end_ns <= latest_ns);
+        let mut covered: BTreeMap<(&ActivityKind, i64), (u64, &Activity)> = BTreeMap::new();
+        for activity in overlapping.take(MAX_COMPARED).filter(|it| is_involved(it.store)) {
+            let ends_wait = wait.end.saturating_sub(activity.end_ns) <= activity.length_ns() / 10;
+            if !activity.has_resumed && !ends_wait {
+                continue;
+            }
+            let overlap =
+                activity.end_ns.min(wait.end).saturating_sub(activity.start_ns.max(wait.start));
+            let (sum, longest) =
+                covered.entry((&activity.kind, activity.store)).or_insert((0, activity));
+            *sum = sum.saturating_add(overlap);
+            if activity.length_ns() > longest.length_ns() {
+                *longest = activity;
+            }
+        }
+        covered.into_values().find(|(sum, _)| *sum > length / 2).map(|(_, activity)| activity)
+    }
+}
+
+impl Activity {
+    pub(crate) fn length_ns(&self) -> u64 {
+        self.end_ns.saturating_sub(self.start_ns)
+    }
+}
+
+/// Numbers the processes: returns, for each resource, the index of the first one of its process.
+fn process_ids(resources: &[Resource]) -> Vec<usize> {
+    let mut ids = BTreeMap::new();
+    let id = |(at, resource): (usize, &Resource)| {
+        let text =
+            |key| find(&resource.attributes, key).and_then(|it| it.as_str().map(str::to_owned));
+        *ids.entry(PROCESS_KEYS.map(text)).or_insert(at)
+    };
+    resources.iter().enumerate().map(id).collect()
+}
+
+/// Whether a span is long, local work that no child span accounts for.
+fn may_block<'a, S: SpanSet>(
+    assembly: &Assembly<'a, S>,
+    at: usize,
+    span: S::View<'a>,
+    role: Option<Role>,
+) -> bool {
+    let length = span.duration_ns();
+    let is_same_work = |child: &usize| {
+        assembly.traces().view(*child).is_some_and(|it| it.duration_ns() >= length - length / 10)
+    };
+    length >= MIN_INFERRED_NS
+        && !matches!(span.kind(), SpanKind::Client | SpanKind::Producer)
+        && span.busy_percent().is_none_or(|percent| percent >= 50)
+        && (role == Some(Role::Apply)
+            || !is_store_span(span) && !assembly.children(at).iter().any(is_same_work))
+}
+
+/// Returns the interval from a remote client's call to the server span around the read at `root`,
+/// if it is long.
+fn inbound_wait<S: SpanSet>(
+    assembly: &Assembly<'_, S>,
+    root: usize,
+    process_of: impl Fn(u32) -> usize,
+) -> Option<Range<u64>> {
+    let spans = assembly.traces();
+    let (client, server) = ancestors(assembly, root).find_map(|at| {
+        let (parent, span) = (spans.view(assembly.parent(at)?)?, spans.view(at)?);
+        (process_of(parent.resource()) != process_of(span.resource())).then_some((parent, span))
+    })?;
+    let is_long = server.start_ns().saturating_sub(client.start_ns()) >= MIN_INFERRED_NS;
+    (is_long && client.kind() == SpanKind::Client).then(|| client.start_ns()..server.start_ns())
+}

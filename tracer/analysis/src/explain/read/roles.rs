@@ -1,0 +1,100 @@
+//! The span convention for Raft reads: the role that a span name stands for.
+//!
+//! `docs/own-store.md` documents it. Besides the neutral `raft.*` names, the stage names of TiKV's
+//! read path, which `raftlens-core` records, are valid.
+
+use raftlens_model::view::{Key, SpanView};
+
+/// The role of a span in a Raft store.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub(crate) enum Role {
+    /// A whole read on the node that serves it.
+    Read,
+    /// One ReadIndex attempt, from the request to the confirmed index.
+    ReadIndex,
+    /// The wait until the applied index reaches the read index.
+    ApplyWait,
+    /// Reading the state machine.
+    StorageRead,
+    /// Handling one Raft message.
+    Step,
+    /// One heartbeat RPC from the leader to a voter, in libraries without one-way messages.
+    Heartbeat,
+    /// Appending to the Raft log, with its fsync.
+    Persist,
+    /// Applying committed entries.
+    Apply,
+    /// Marks the end of a period in which the Raft loop was not scheduled.
+    Stall,
+    /// TiKV: the local reader forwards the read.
+    Route,
+    /// TiKV: the Raft thread takes the read from its mailbox.
+    Propose,
+    /// TiKV: the lease is inspected.
+    Inspect,
+    /// TiKV: the confirmed read is served.
+    ApplyReads,
+    /// TiKV: a Ready round that reads are waiting for.
+    ReadyRound,
+}
+
+/// The neutral span names.
+pub(crate) const NEUTRAL_NAMES: [(&str, Role); 9] = [
+    ("raft.read", Role::Read),
+    ("raft.read_index", Role::ReadIndex),
+    ("raft.apply_wait", Role::ApplyWait),
+    ("raft.storage_read", Role::StorageRead),
+    ("raft.step", Role::Step),
+    ("raft.heartbeat", Role::Heartbeat),
+    ("raft.persist", Role::Persist),
+    ("raft.apply", Role::Apply),
+    ("raft.stall", Role::Stall),
+];
+
+impl Role {
+    /// Returns the role of a span. TiKV's names are common words, so they count only inside a read
+    /// or together with `raft.store_id`.
+    pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<Role> {
+        match &**span.name() {
+            "async_snapshot" => Some(Role::Read),
+            "route" => Some(Role::Route),
+            "propose" => Some(Role::Propose),
+            "step" => Some(Role::Step),
+            "inspect" => Some(Role::Inspect),
+            // The function of the same name, which serves a batch of reads, has no applied index.
+            "apply_reads" if span.has(Key::AppliedIndex) => Some(Role::ApplyReads),
+            "collect_ready" => Some(Role::ReadyRound),
+            name => neutral_role(name),
+        }
+    }
+}
+
+/// Returns the role of a neutral span name.
+pub(crate) fn neutral_role(name: &str) -> Option<Role> {
+    name.strip_prefix("raft.")?;
+    NEUTRAL_NAMES.iter().find(|(known, _)| *known == name).map(|(_, role)| *role)
+}
+
+/// The Raft messages that a read causes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum MessageKind {
+    Heartbeat,
+    HeartbeatResponse,
+    ReadIndex,
+    ReadIndexResponse,
+}
+
+impl MessageKind {
+    /// Parses `message.type`: a neutral name, or the name in raft-rs or etcd-io/raft.
+    pub(crate) fn from_span<'a>(span: impl SpanView<'a>) -> Option<MessageKind> {
+        match &**span.text(Key::MessageType)? {
+            "heartbeat" | "MsgHeartbeat" => Some(MessageKind::Heartbeat),
+            "heartbeat_response" | "MsgHeartbeatResponse" | "MsgHeartbeatResp" => {
+                Some(MessageKind::HeartbeatResponse)
+            }
+            "read_index" | "MsgReadIndex" => Some(MessageKind::ReadIndex),
+            "read_index_response" | "MsgReadIndexResp" => Some(MessageKind::ReadIndexResponse),
+            _ => None,
+        }
+    }
+}
