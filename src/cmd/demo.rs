@@ -1,4 +1,4 @@
-//! `raftlens demo`: runs reads through every path of a real cluster and charts the traces.
+//! `raftlens demo`: injects faults into a real cluster, finds them in its traces, and draws charts.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -14,11 +14,13 @@ use tokio::runtime::Runtime;
 use tracing::level_filters::LevelFilter;
 
 use crate::cmd::{NEEDS_ROCKSDB, Usage};
+use crate::demo::faults::{self, Fault};
 use crate::demo::{Drive, Progress, report, results};
 use crate::help;
 use crate::interrupt::Interrupt;
 use crate::output::note;
 use crate::picture::LayoutArg;
+use crate::report::ReportArgs;
 
 /// What `raftlens demo` takes.
 #[derive(Debug, Args)]
@@ -38,6 +40,8 @@ pub(crate) struct DemoArgs {
     /// Print the results as JSON.
     #[arg(long, help_heading = help::WRITTEN)]
     json: bool,
+    #[command(flatten)]
+    report: ReportArgs,
     /// Seed for election timeouts and read IDs.
     #[arg(long, default_value_t = 1)]
     seed: u64,
@@ -50,17 +54,19 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     if args.data.is_some() && !IS_ON_DISK {
         return Err(Usage(format!("--data cannot be had: {NEEDS_ROCKSDB}")).into());
     }
+    args.report.select(false);
     let started = Instant::now();
     let progress = Progress::start(!args.json);
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-        .context("no threads can be had")?;
+        .context("cannot start threads")?;
     // Install the signal handler before creating anything that needs cleanup.
-    let interrupt = runtime.block_on(async { Interrupt::listen() }).context("no signals")?;
+    let interrupt =
+        runtime.block_on(async { Interrupt::listen() }).context("cannot handle signals")?;
     let temporary = match args.data {
         Some(_) => None,
-        None => Some(tempfile::tempdir().context("no temporary folder can be made")?),
+        None => Some(tempfile::tempdir().context("cannot create a temporary directory")?),
     };
     let data = match (&args.data, &temporary) {
         (Some(data), _) => data.clone(),
@@ -69,11 +75,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     };
     for folder in [&data, &args.out] {
         std::fs::create_dir_all(folder)
-            .with_context(|| format!("cannot make {}", folder.display()))?;
+            .with_context(|| format!("cannot create {}", folder.display()))?;
     }
     // Fail fast on an invalid URL.
     let jaeger = Destination::find(args.jaeger.as_deref()).context("tracing cannot be set up")?;
-    let Some(traces) = drive(args, data, runtime, interrupt, &progress)? else {
+    let Some((traces, faults)) = drive(args, data, runtime, interrupt, &progress)? else {
         progress.finish();
         note!("interrupted; nothing was written");
         return Ok(ExitCode::from(130));
@@ -85,9 +91,11 @@ pub(crate) fn run(args: &DemoArgs) -> Result<ExitCode> {
     progress.finish();
     let table = report::Table::from_traces(&traces);
     if args.json {
-        crate::output::json(table.json(&written, started.elapsed()));
+        let mut json = table.json(&written, started.elapsed());
+        json["faults"] = faults::json(&faults, &view.traces);
+        crate::output::json(json);
     } else {
-        crate::output::text(&table.text(&written, started.elapsed()));
+        table.report(&faults, &view.traces, &args.out, &written).print();
         if !IS_ON_DISK {
             eprintln!("\nThe stores ran in memory: {NEEDS_ROCKSDB}.");
         }
@@ -106,7 +114,7 @@ fn drive(
     runtime: Runtime,
     interrupt: Interrupt,
     progress: &Progress,
-) -> Result<Option<TraceSet>> {
+) -> Result<Option<(TraceSet, Vec<Fault>)>> {
     let recording = init()
         .service_name("raftlens")
         .level(LevelFilter::TRACE)
@@ -117,14 +125,12 @@ fn drive(
     let finished = runtime.block_on(Drive::run(data, args.seed, progress, interrupt));
     // Stop all tasks so that no more spans are recorded.
     runtime.shutdown_timeout(Duration::from_secs(5));
-    if !finished? {
-        return Ok(None);
-    }
+    let Some(faults) = finished? else { return Ok(None) };
     let traces = guard.memory().snapshot();
     // The in-memory sink cannot fail.
     let counts = guard.shutdown()?;
     if counts.dropped > 0 {
-        note!("{} spans were dropped for want of room", counts.dropped);
+        note!("{} spans were dropped: the buffer was full", counts.dropped);
     }
-    Ok(Some(traces))
+    Ok(Some((traces, faults)))
 }

@@ -27,7 +27,7 @@ use crate::output::{self, note, say};
 use crate::report::ReportArgs;
 use crate::score;
 use crate::slow::period::{Moment, parse_moment, period};
-use crate::slow::{charts, database, gate, json, logs, picture, text};
+use crate::slow::{charts, database, gate, json, logs, picture, text, warnings};
 
 /// Minimum window size in bytes, enough for several typical traces.
 const MIN_WINDOW: usize = 1 << 20;
@@ -263,11 +263,11 @@ fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
         print_store();
     } else if explained.reads.judged() + explained.writes.judged() > 0 {
         print_store();
-        say!("\nservice requests:");
+        say!("");
         print_requests();
     } else {
         print_requests();
-        say!("\nRaft store:");
+        say!("");
         print_store();
     }
 }
@@ -312,8 +312,8 @@ fn read_baseline(
 
 /// Warns on stderr about gaps in the analysis and their reasons.
 fn warn(args: &SlowArgs, explained: &Explained) {
-    for line in text::unfit(explained) {
-        note!("{line}");
+    for line in warnings::data_quality(explained) {
+        note!("warning: {line}");
     }
     let is_read = explained.reads.count() > 0;
     for what_if in &args.what_if {

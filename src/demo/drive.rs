@@ -1,13 +1,15 @@
 //! Starts the cluster and drives reads through every mode, then through every condition.
 
 use std::path::PathBuf;
-use std::time::Duration;
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context as _, Result, bail};
 use raftlens_core::{
     Client, Cluster, ClusterConfig, Config, Error, ReadFrom, RegionId, StoreId, Tracer,
 };
+use raftlens_tracer::explain::Cause;
 
+use crate::demo::faults::{Fault, Symptom};
 use crate::demo::{Progress, conditions};
 use crate::interrupt::Interrupt;
 use crate::propagation::OtelPropagator;
@@ -30,13 +32,13 @@ pub(crate) const OTHER_KEY: &[u8] = b"user-007";
 pub(crate) const REGION: RegionId = RegionId(1);
 
 impl Drive {
-    /// Runs the demo in `data`. Returns `false` if it was interrupted.
+    /// Runs the demo in `data`. Returns the injected faults, or `None` if it was interrupted.
     pub(crate) async fn run(
         data: PathBuf,
         seed: u64,
         progress: &Progress,
         interrupt: Interrupt,
-    ) -> Result<bool> {
+    ) -> Result<Option<Vec<Fault>>> {
         progress.step("starting three stores");
         let mut config = ClusterConfig::new(data, vec![b"m".to_vec(), b"t".to_vec()]);
         config.config = Config::fast();
@@ -47,18 +49,18 @@ impl Drive {
         let client = cluster.client();
         let mut drive = Drive { cluster, client, config: fast };
         let driven = tokio::select! {
-            driven = drive.drive(progress) => driven.map(|()| true),
-            () = interrupt.wait() => Ok(false),
+            driven = drive.drive(progress) => driven.map(Some),
+            () = interrupt.wait() => Ok(None),
         };
         // Always stop the cluster, so that nothing still writes to the directory.
         drive.cluster.stop().await;
         driven
     }
 
-    async fn drive(&mut self, progress: &Progress) -> Result<()> {
+    async fn drive(&mut self, progress: &Progress) -> Result<Vec<Fault>> {
         for id in (1..=3).map(StoreId) {
             if self.cluster.store(id).is_none() {
-                let needs = "the demonstration needs all three stores: give it an empty folder";
+                let needs = "the demo needs all three stores: give it an empty directory";
                 self.cluster.start_store(id).context(needs)?;
             }
         }
@@ -71,19 +73,60 @@ impl Drive {
         conditions::modes::quorum(self).await?;
         conditions::modes::read_index_only(self).await?;
         conditions::modes::replica(self).await?;
-        progress.step("reading while the lease cannot be renewed");
-        conditions::lease::expired(self).await?;
-        conditions::lease::suspect(self).await?;
-        progress.step("reading while the apply loop lags");
-        conditions::lag::leader_behind(self).await?;
-        conditions::lag::replica_behind(self).await?;
-        progress.step("reading while leaders change");
-        conditions::leader::before_its_no_op(self).await?;
-        conditions::leader::none_known(self).await?;
-        progress.step("asking for what cannot be had");
-        conditions::refused::wrong_addressee(self).await?;
-        conditions::refused::flashback(self).await?;
-        Ok(())
+        self.inject_faults(progress).await
+    }
+
+    async fn inject_faults(&self, progress: &Progress) -> Result<Vec<Fault>> {
+        use conditions::{lag, leader, lease, refused};
+        type Scenario<'a> = std::pin::Pin<Box<dyn Future<Output = Result<()>> + 'a>>;
+        let scenarios: [(&str, Symptom, Scenario<'_>); 7] = [
+            (
+                "heartbeat acks delayed until the lease expires",
+                Symptom::Cause(&[Cause::QuorumNetwork]),
+                Box::pin(lease::expired(self)),
+            ),
+            ("leader transfer stuck", Symptom::Fallback("suspect"), Box::pin(lease::suspect(self))),
+            (
+                "apply paused on the leader",
+                Symptom::Cause(&[Cause::ApplyLagLeader]),
+                Box::pin(lag::leader_behind(self)),
+            ),
+            (
+                "apply paused on a follower",
+                Symptom::Cause(&[Cause::ApplyLagReplica]),
+                Box::pin(lag::replica_behind(self)),
+            ),
+            (
+                "new leader cannot commit its first entry",
+                Symptom::Cause(&[Cause::NewLeader]),
+                Box::pin(leader::before_its_no_op(self)),
+            ),
+            (
+                "follower partitioned",
+                Symptom::Cause(&[Cause::ReadIndexLate, Cause::NoLeader]),
+                Box::pin(leader::none_known(self)),
+            ),
+            (
+                "requests with a wrong store, epoch or term",
+                Symptom::Cause(&[Cause::Refused, Cause::EpochChange]),
+                Box::pin(async {
+                    refused::wrong_addressee(self).await?;
+                    refused::flashback(self).await
+                }),
+            ),
+        ];
+        // The clock of the spans.
+        let now_ns = || {
+            SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_nanos() as u64)
+        };
+        let mut faults = Vec::new();
+        for (what, symptom, scenario) in scenarios {
+            progress.step(what);
+            let from_ns = now_ns();
+            scenario.await?;
+            faults.push(Fault { what, symptom, active_ns: from_ns..now_ns() });
+        }
+        Ok(faults)
     }
 
     async fn write_keys(&self) -> Result<()> {

@@ -3,6 +3,7 @@
 mod charts;
 mod conditions;
 mod drive;
+pub(crate) mod faults;
 pub(crate) mod report;
 pub(crate) mod results;
 

@@ -1,16 +1,18 @@
-//! The demo's summary table: read count, latency and time breakdown per mode, all derived from the
-//! traces.
+//! The demo's report: the injected faults, what to open next, and latency by read mode.
 
 use std::collections::BTreeMap;
-use std::fmt::Write as _;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use raftlens_tracer::model::{Span, TraceSet, Value};
-use raftlens_tracer::sorting::Order as _;
 use serde_json::json;
 
-use crate::demo::results;
+use super::faults::{self, Fault};
+use super::results;
+use crate::input_names::to_paste;
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{count, duration};
+use crate::report::{self, Report, is_verbose};
 
 /// Wait categories: the span attribute with the duration, and its label.
 const WAITS: [(&str, &str); 5] = [
@@ -51,42 +53,59 @@ impl Table {
         table
     }
 
-    pub(crate) fn text(&self, written: &[PathBuf], elapsed: Duration) -> String {
-        let mut text = String::new();
-        let mut line = |args: std::fmt::Arguments<'_>| {
-            // Writing into a string cannot fail.
-            let _ = writeln!(text, "{args}");
-        };
-        line(format_args!(
-            "{:<34} {:>6} {:>10} {:>10}  where the time went",
-            "mode", "reads", "p50", "p99"
-        ));
+    /// Builds the report. `view` is the reader's view, and `out` the directory of `written`.
+    pub(crate) fn report(
+        &self,
+        faults: &[Fault],
+        view: &TraceSet,
+        out: &Path,
+        written: &[PathBuf],
+    ) -> Report {
+        let mut all = Row::default();
+        all.durations_ns.extend(self.rows.values().flat_map(|row| &row.durations_ns));
+        all.durations_ns.sort_unstable();
+        let mut report = Report::new();
+        report.summary([
+            format!("{} on a Raft cluster of 3 stores", count(all.durations_ns.len(), "read")),
+            format!("p50 {}", duration(all.percentile(0.5))),
+            format!("p99 {}", duration(all.percentile(0.99))),
+        ]);
+        faults::render(&mut report, faults, view);
+        let path = |name: &str| out.join(name).display().to_string();
+        let mut next = report::Table::new([("", Left), ("", Left), ("", Left)]);
+        next.row([
+            "page",
+            &path(results::PAGE),
+            "heatmap, causes and waterfalls; open it in a browser",
+        ]);
+        next.row([
+            "chart",
+            &path("read_path.svg"),
+            "call flow of a read; click a stage for its chart",
+        ]);
+        next.row(["Jaeger", &path(results::SLOW_READS), "the slow reads; Search > Upload"]);
+        report.heading("open next:").table(next).blank();
+        let traces = to_paste(&[path(results::TRACES)]);
+        report.command("full report", format!("raftlens slow {traces}"));
+        if is_verbose() {
+            report.heading("latency by read mode:").table(self.modes());
+            report.note("every function was traced, which slows the fast reads down");
+            report.heading("files:");
+            for path in written {
+                report.code(path.display().to_string());
+            }
+        }
+        report
+    }
+
+    fn modes(&self) -> report::Table {
+        let mut table =
+            report::Table::new([("mode", Left), ("reads", Right), ("p50", Right), ("p99", Right)]);
         for (name, row) in &self.rows {
-            let (p50, p99) = (row.percentile(0.5), row.percentile(0.99));
-            let (reads, shares) = (row.durations_ns.len(), row.shares_text());
-            line(format_args!(
-                "{name:<34} {reads:>6} {:>10} {:>10}  {shares}",
-                show(p50),
-                show(p99)
-            ));
+            let [p50, p99] = [0.5, 0.99].map(|quantile| duration(row.percentile(quantile)));
+            table.row([name.clone(), row.durations_ns.len().to_string(), p50, p99]);
         }
-        line(format_args!(
-            "\nEvery function was recorded, which makes the fast reads slower than they are."
-        ));
-        line(format_args!("Written in {:.1} s:", elapsed.as_secs_f64()));
-        for path in written {
-            line(format_args!("  {}", path.display()));
-        }
-        if let Some(slow) = written.iter().find(|path| path.ends_with(results::SLOW_READS)) {
-            line(format_args!(
-                "\nTo see what slow reads waited for, open {} in Jaeger (Search, Upload).",
-                slow.display()
-            ));
-        }
-        if let Some(page) = written.iter().find(|path| path.ends_with(results::PAGE)) {
-            line(format_args!("All of it on one page, for a browser: {}", page.display()));
-        }
-        text
+        table
     }
 
     pub(crate) fn json(&self, written: &[PathBuf], elapsed: Duration) -> serde_json::Value {
@@ -138,28 +157,6 @@ impl Row {
         shares.push(("rest".to_owned(), json!(share(total.saturating_sub(waited)))));
         shares
     }
-
-    fn shares_text(&self) -> String {
-        let mut shares: Vec<_> = self
-            .shares()
-            .into_iter()
-            .filter_map(|(name, share)| Some((name, share.as_f64()?)))
-            .filter(|(_, share)| *share >= 0.005)
-            .collect();
-        shares.order_by(|left, right| right.1.total_cmp(&left.1));
-        let parts = shares.iter().map(|(name, share)| format!("{name} {:.0} %", share * 100.0));
-        parts.collect::<Vec<_>>().join(", ")
-    }
-}
-
-/// Formats nanoseconds in a suitable unit.
-fn show(ns: u64) -> String {
-    match ns {
-        0..1_000 => format!("{ns} ns"),
-        1_000..1_000_000 => format!("{:.1} us", ns as f64 / 1e3),
-        1_000_000..1_000_000_000 => format!("{:.1} ms", ns as f64 / 1e6),
-        _ => format!("{:.2} s", ns as f64 / 1e9),
-    }
 }
 
 #[cfg(test)]
@@ -178,6 +175,5 @@ mod tests {
         let row = Row { durations_ns: vec![60, 40], waits_ns: [10, 20, 30, 0, 0] };
         let sum: f64 = row.shares().iter().filter_map(|(_, share)| share.as_f64()).sum();
         assert!((sum - 1.0).abs() < 1e-9);
-        assert_eq!(row.shares_text(), "rest 40 %, apply 30 %, quorum 20 %, mailbox 10 %");
     }
 }

@@ -18,6 +18,8 @@ use crate::view::MAX_PAGE_BYTES;
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";
+/// File name of the recorded spans.
+pub(crate) const TRACES: &str = "traces.otlp.jsonl";
 /// File name of the slow reads, in the reader view.
 pub(crate) const SLOW_READS: &str = "slow_reads.jaeger.json";
 /// Number of slowest reads that are always included.
@@ -47,7 +49,7 @@ pub(crate) fn write(
     }
     let requests = view.clone().without_background().traces;
     for (name, traces, form) in [
-        ("traces.otlp.jsonl", traces, format::Format::OtlpJsonLines),
+        (TRACES, traces, format::Format::OtlpJsonLines),
         ("traces.jaeger.json", &requests, format::Format::JaegerJson),
         (SLOW_READS, &slow, format::Format::JaegerJson),
     ] {

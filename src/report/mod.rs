@@ -15,6 +15,9 @@ mod text;
 pub(crate) use style::{ReportArgs, Style, is_verbose};
 pub(crate) use table::{Align, Table};
 
+use raftlens_tracer::model::TraceId;
+
+use crate::input_names::{backend, to_paste};
 use crate::output;
 
 /// The kind of a remark, which is also its label.
@@ -114,6 +117,14 @@ impl Report {
         command: impl Into<String>,
     ) -> &mut Self {
         self.push(Block::Command { label: label.into(), command: command.into() })
+    }
+
+    /// Adds the `raftlens explain` command for one trace of `inputs`.
+    pub(crate) fn example(&mut self, inputs: &[&str], id: TraceId) -> &mut Self {
+        // Jaeger and Tempo cannot look a trace up by a prefix.
+        let has_backend = inputs.iter().any(|input| backend(input).is_some());
+        let id = if has_backend { id.to_string() } else { figures::short_id(id) };
+        self.command("example", format!("raftlens explain {} {id}", to_paste(inputs)))
     }
 
     /// Adds an indented table, unless it has no rows.

@@ -3,9 +3,11 @@
 
 pub(crate) mod charts;
 pub(crate) mod database;
+mod findings;
 pub(crate) mod gate;
 pub(crate) mod json;
 pub(crate) mod logs;
 pub(crate) mod period;
 pub(crate) mod picture;
 pub(crate) mod text;
+pub(crate) mod warnings;

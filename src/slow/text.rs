@@ -1,343 +1,282 @@
-//! Text output of `raftlens slow`.
+//! The report of `raftlens slow` on traces: a summary line, the causes, and totals on request.
 
 use raftlens_tracer::explain::{
-    ClockPair, Clocks, Explained, Group, Operation, Outcome, PathTotals, Reasons, Sketch,
+    Explained, Group, Outcome, PathTotals, ReadTotals, Reasons, Sketch, Told,
 };
 use raftlens_tracer::operation_names::NAMES_MAX;
-use raftlens_tracer::write_duration;
+use raftlens_tracer::reader_view::wait_label;
 
-use crate::input_names::to_paste;
-use crate::output::say;
+use super::{findings, warnings};
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{change, count, duration, percent, share, time_range};
+use crate::report::{Report, Table, is_verbose};
 
-/// A threshold that drifts by more than this factor during the input is reported.
-const MOVED: f64 = 1.1;
-/// Async work after the response is reported if it is at least 1/N of the total request time.
-const OUTLASTED_PARTS: u128 = 10;
-/// Minimum share of total time for an operation to be reported as dominant.
-const MOST: f64 = 0.3;
-/// Maximum number of verdicts and locations listed per group.
-const MAX_KINDS: usize = 3;
-/// Maximum number of clock pairs listed.
-const MAX_PAIRS: usize = 10;
+/// Rows of a table without `--verbose`, so that the report fits a terminal of 24 lines.
+const BRIEF_ROWS: usize = 6;
+/// Causes that get a block of their own without `--verbose`.
+const BRIEF_BLOCKS: usize = 2;
+/// Maximum number of verdicts, locations and thresholds in a list.
+const MAX_LISTED: usize = 3;
 
-/// Prints the report on Raft reads: slow counts, causes and correlated attributes.
+/// Prints the report on Raft reads: a table of causes, and the slowest read of the main ones.
 pub(crate) fn reads(explained: &Explained, inputs: &[&str], top: usize, has_totals: bool) {
     let reads = &explained.reads;
-    let (all, failed) = (reads.count(), reads.failed());
-    say!("{all} reads: {} slow, {failed} failed", reads.judged() - failed);
-    clocks(explained);
+    let mut report = Report::new();
+    report.summary(summary(
+        count(reads.count(), "read"),
+        reads.time_range_ns(),
+        Some(reads.durations()),
+        (reads.judged() - reads.failed()) as u64,
+        Some(reads.failed() as u64),
+    ));
+    report.blank();
     if reads.judged() == 0 {
-        say!("no slow or failed reads");
+        report.paragraph("no slow or failed reads");
     }
     let groups = reads.groups();
-    for (name, group) in groups.iter().take(top) {
-        print_group(name, group, inputs);
+    report.table(causes(&groups, if is_verbose() { top } else { top.min(BRIEF_ROWS) }));
+    for (name, group) in groups.iter().take(if is_verbose() { top } else { top.min(BRIEF_BLOCKS) })
+    {
+        cause(&mut report, name, group, inputs);
     }
-    if groups.len() > top {
-        say!("\n{} more groups: --top {}", groups.len() - top, groups.len());
+    if is_verbose() {
+        correlated_attributes(&mut report, reads, top);
     }
+    if has_totals || is_verbose() {
+        wait_states(&mut report, reads);
+    }
+    what_if(&mut report, reads.outcomes());
+    report.blank();
     if reads.ungrouped() > 0 {
-        say!("\n{} reads are in groups beyond the first {}", reads.ungrouped(), groups.len());
+        let omitted = count(reads.ungrouped(), "read");
+        report.warning(format!("{omitted} omitted: there are more than {} groups", groups.len()));
     }
+    warnings::clock_skew(&mut report, &explained.clocks);
+    report.print();
+}
+
+/// The fields of the summary line. Figures that are not known for all requests are omitted.
+fn summary(
+    what: String,
+    range_ns: Option<(u64, u64)>,
+    durations: Option<&Sketch>,
+    slow: u64,
+    failed: Option<u64>,
+) -> [String; 5] {
+    let range = range_ns.map(|(from, to)| format!(", {}", time_range(from, to)));
+    let percentile = |name: &str, quantile: f64| {
+        let ns = durations.and_then(|durations| durations.quantile_ns(quantile));
+        ns.map(|ns| format!("{name} {}", duration(ns))).unwrap_or_default()
+    };
+    [
+        what + &range.unwrap_or_default(),
+        percentile("p50", 0.5),
+        percentile("p99", 0.99),
+        format!("{slow} slow"),
+        failed.map(|failed| format!("{failed} failed")).unwrap_or_default(),
+    ]
+}
+
+/// One row for each of the first `rows` groups, and one for all others.
+fn causes(groups: &[(&str, &Group)], rows: usize) -> Table {
+    let is_by_cause = groups.iter().all(|(name, group)| {
+        group.slowest.first().is_some_and(|slowest| slowest.verdict.cause.as_str() == *name)
+    });
+    let mut table = Table::new([
+        (if is_by_cause { "cause" } else { "group" }, Left),
+        ("reads", Right),
+        ("total", Right),
+        ("share", Right),
+        ("max", Right),
+        ("what happened", Left),
+    ]);
+    let total_ns = |groups: &[(&str, &Group)]| {
+        groups.iter().fold(0_u64, |sum, (_, group)| sum.saturating_add(group.total_ns))
+    };
+    let mut row = |name: String, members: &[(&str, &Group)], what: String| {
+        let reads: usize = members.iter().map(|(_, group)| group.count).sum();
+        let slowest = members.iter().filter_map(|(_, group)| group.slowest.first());
+        let max_ns = slowest.map(|slowest| slowest.read.duration_ns).max().unwrap_or(0);
+        let ns = total_ns(members);
+        let share = share(ns, total_ns(groups));
+        table.row([name, reads.to_string(), duration(ns), share, duration(max_ns), what]);
+    };
+    let (shown, rest) = groups.split_at(rows.min(groups.len()));
+    for member @ (name, group) in shown {
+        let most_frequent = group.sentences().first().map(|(text, _)| (*text).to_owned());
+        row((*name).to_owned(), &[*member], most_frequent.unwrap_or_default());
+    }
+    if !rest.is_empty() {
+        row(format!("{} more", rest.len()), rest, format!("--verbose --top {}", groups.len()));
+    }
+    table
+}
+
+/// Adds the block of one group: its slowest read, and what to do.
+fn cause(report: &mut Report, name: &str, group: &Group, inputs: &[&str]) {
+    let Some(slowest) = group.slowest.first() else { return };
+    let Told { read, verdict } = slowest;
+    let cause = verdict.cause.as_str();
+    let label = if name == cause { format!("cause[{cause}]") } else { format!("{name} [{cause}]") };
+    report.finding(label, &verdict.sentence);
+    let region = read.facts.region.map(|region| format!(" of region {region}"));
+    let wait = read.largest().map(|(state, ns)| {
+        format!(", {} ({}) in {}", duration(ns), share(ns, read.duration_ns), wait_label(state))
+    });
+    report.detail(format!(
+        "slowest read{}: {}{}",
+        region.unwrap_or_default(),
+        duration(read.duration_ns),
+        wait.unwrap_or_default()
+    ));
+    if is_verbose() {
+        for line in &verdict.evidence {
+            report.item(line);
+        }
+        let places = group.places();
+        let listed = places.iter().take(MAX_LISTED).map(|(place, n)| format!("{place} ({n})"));
+        let more = if places.len() > MAX_LISTED { ", ..." } else { "" };
+        if !places.is_empty() {
+            report.detail(format!("served by: {}{more}", listed.collect::<Vec<_>>().join(", ")));
+        }
+        for (sentence, reads) in group.sentences().iter().take(MAX_LISTED) {
+            if *reads < group.count {
+                report.detail(format!("{reads} of {}: {sentence}", group.count));
+            }
+        }
+    }
+    report.example(inputs, read.trace_id).help(slowest.next_step());
+}
+
+fn correlated_attributes(report: &mut Report, reads: &ReadTotals, top: usize) {
     let differences = reads.differences();
+    let mut table =
+        Table::new([("excess", Right), ("slow", Right), ("normal", Right), ("attribute", Left)]);
+    for found in differences.iter().take(top) {
+        table.row([
+            percent(found.share),
+            format!("{}/{}", found.slow_with, found.slow),
+            format!("{}/{}", found.normal_with, found.normal),
+            found.what.to_string(),
+        ]);
+    }
     if !differences.is_empty() {
-        say!("\nwhat sets them apart, by the part of their extra time:");
+        report.heading("correlated attributes, by share of excess latency:").table(table);
     }
-    for it in differences.iter().take(top) {
-        say!(
-            "  {:5.1} %  {}: {} of {} slow, {} of {} others",
-            it.share * 100.0,
-            it.what,
-            it.slow_with,
-            it.slow,
-            it.normal_with,
-            it.normal
-        );
-    }
-    if has_totals {
-        totals(explained);
-    }
-    outcomes(reads.outcomes());
 }
 
-fn print_group(name: &str, group: &Group, inputs: &[&str]) {
-    let Some(first) = group.slowest.first() else { return };
-    let time = write_duration(group.total_ns);
-    say!("\n{name}: {} reads, {time} together", group.count);
-    for (sentence, count) in group.sentences().iter().take(MAX_KINDS) {
-        say!("  {count} of {}: {sentence}", group.count);
+/// Adds the time of all reads by wait state, and the slow thresholds.
+fn wait_states(report: &mut Report, reads: &ReadTotals) {
+    let mut table = Table::new([
+        ("share", Right),
+        ("reads", Right),
+        ("p50", Right),
+        ("p99", Right),
+        ("wait state", Left),
+        ("name for --what-if", Left),
+    ]);
+    for total in reads.states() {
+        let [p50, p99] = percentiles(&total.times);
+        let share = share(total.times.sum_ns(), reads.durations().sum_ns());
+        let (label, name) = (wait_label(total.state).to_owned(), total.state.to_string());
+        table.row([share, total.times.count().to_string(), p50, p99, label, name]);
     }
-    let places = group.places();
-    let shown = places.iter().take(MAX_KINDS).map(|(place, count)| format!("{place} ({count})"));
-    let more = if places.len() > MAX_KINDS { ", ..." } else { "" };
-    say!("  where: {}{more}", shown.collect::<Vec<_>>().join(", "));
-    let slowest = write_duration(first.read.duration_ns);
-    say!("  the slowest, {slowest}: {}", first.verdict.sentence);
-    for line in &first.verdict.evidence {
-        say!("    - {line}");
-    }
-    say!("  next: {}", first.next_step());
-    say!("  see:  raftlens explain {} {}", to_paste(inputs), first.read.trace_id);
-}
-
-/// Prints the time breakdown of all reads.
-fn totals(explained: &Explained) {
-    let reads = &explained.reads;
-    let whole = reads.durations();
-    say!("\nwhere the time of all reads went ({}):", quantiles(whole));
-    for it in reads.states() {
-        let share = it.times.sum_ns() as f64 / whole.sum_ns().max(1) as f64 * 100.0;
-        let (state, count) = (it.state, it.times.count());
-        say!("  {share:5.1} %  {state:<15} of {count} reads, {}", quantiles(&it.times));
-    }
-    say!("what was slow:");
+    report.heading("time of all reads, by wait state:").table(table);
+    let mut table = Table::new([("threshold", Right), ("reads", Right), ("read mode", Left)]);
     for limit in reads.limits() {
-        let (asked, from) = (limit.asked.as_str(), write_duration(limit.last_ns));
-        say!("  {asked} reads: from {from} on, of {}", limit.reads);
+        table.row([&duration(limit.last_ns), &limit.reads.to_string(), limit.asked.as_str()]);
     }
+    report.heading("slow thresholds:").table(table);
 }
 
-/// Prints the report on other requests: findings and critical path totals.
+/// Prints the report on other requests: the findings, and critical path totals if there are none.
 pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_compared: bool) {
     let paths = &explained.paths;
     let found = paths.reasons();
-    let whole = paths.durations();
-    let slow = if found.slow > 0 { format!(", {} slow", found.slow) } else { String::new() };
-    let many = if found.requests == 1 { "" } else { "s" };
-    // The strongest finding is the answer, so it comes first.
-    reasons(found, inputs, top);
+    let mut report = Report::new();
+    // A backend counts all requests but returns a sample that favours slow ones.
+    let durations = Some(paths.durations()).filter(|times| times.count() >= found.requests);
+    report.summary(summary(count(found.requests, "request"), None, durations, found.slow, None));
+    findings::render(&mut report, explained, inputs, top);
+    if is_verbose() || durations.is_none() {
+        thresholds(&mut report, found);
+    }
+    // One request has nothing to be compared with, so its profile is part of the answer.
+    if is_verbose() || found.reasons.is_empty() || found.requests == 1 {
+        critical_path(&mut report, paths, top);
+    }
+    what_if(&mut report, paths.outcomes());
+    report.blank();
     if found.reasons.is_empty() && !is_compared {
-        paths
-            .operations()
-            .first()
-            .into_iter()
-            .for_each(|operation| print_dominant_operation(operation, paths));
+        report.help("if all requests are slow, compare with a healthy period: --baseline FILE");
     }
-    say!("{} request{many}{slow}", found.requests);
     if explained.reads.count() == 0 {
-        clocks(explained);
+        warnings::clock_skew(&mut report, &explained.clocks);
     }
-    print_thresholds(found);
-    let together = u64::try_from(whole.sum_ns()).unwrap_or(u64::MAX);
-    say!("\ncritical path of {} requests, {} together:", whole.count(), write_duration(together));
-    if whole.count() > 1 {
-        say!("  each: {}", quantiles(whole));
-    }
-    let operations = paths.operations();
-    let shown = operations.iter().filter(|operation| operation.spans > 0);
-    for operation in shown.take(top) {
-        print_operation(operation, &operations, whole.sum_ns());
-    }
-    renamed(paths);
-    outcomes(paths.outcomes());
+    report.print();
 }
 
-/// Prints the findings, strongest first.
-fn reasons(found: &Reasons, inputs: &[&str], top: usize) {
-    for reason in found.reasons.iter().take(top) {
-        say!("{}", reason.sentence);
-        for line in &reason.evidence {
-            say!("  - {line}");
-        }
-        if let Some(trace) = reason.traces.first() {
-            say!("  see:  raftlens explain {} {trace}", to_paste(inputs));
-        }
-        say!("");
+fn thresholds(report: &mut Report, found: &Reasons) {
+    let mut table =
+        Table::new([("threshold", Right), ("p50", Right), ("slow", Right), ("operation", Left)]);
+    for limit in found.limits.iter().filter(|limit| limit.slow > 0).take(MAX_LISTED) {
+        let slow = format!("{}/{}", limit.slow, limit.requests);
+        table.row([&duration(limit.limit_ns), &duration(limit.median_ns), &slow, &limit.operation]);
     }
-    if found.reasons.is_empty() && found.requests > 1 {
-        say!("nothing sets slow requests apart beyond what chance explains");
-    }
-}
-
-/// Prints the latency threshold of each operation.
-fn print_thresholds(found: &Reasons) {
     if found.slow > 0 {
-        say!("\nwhat was slow:");
-        for limit in found.limits.iter().filter(|limit| limit.slow > 0).take(MAX_KINDS) {
-            say!(
-                "  {}: from {} on, {} of {} (median {})",
-                limit.operation,
-                write_duration(limit.limit_ns),
-                limit.slow,
-                limit.requests,
-                write_duration(limit.median_ns)
-            );
+        report.heading("slow thresholds:").table(table);
+    }
+}
+
+/// Adds each operation's self time on the critical path, with percentiles per request.
+fn critical_path(report: &mut Report, paths: &PathTotals, top: usize) {
+    let all = paths.durations();
+    let total = |sketch: &Sketch| duration(u64::try_from(sketch.sum_ns()).unwrap_or(u64::MAX));
+    let mut columns = vec![("share", Right), ("self", Right), ("spans", Right)];
+    columns.extend([("p50", Right), ("p99", Right)].into_iter().filter(|_| all.count() > 1));
+    columns
+        .extend([("off path", Right), ("slack p50", Right)].into_iter().filter(|_| is_verbose()));
+    let mut table = Table::new(columns.into_iter().chain([("operation", Left)]));
+    for operation in paths.operations().iter().filter(|operation| operation.spans > 0).take(top) {
+        let times = &operation.on_path;
+        let mut row =
+            vec![share(times.sum_ns(), all.sum_ns()), total(times), operation.spans.to_string()];
+        row.extend(percentiles(times).into_iter().filter(|_| all.count() > 1));
+        if is_verbose() {
+            let [slack, _] = percentiles(&operation.slack);
+            row.extend([operation.slack.count().to_string(), slack]);
         }
+        row.push(format!("{} {}", operation.service, operation.name).trim().to_owned());
+        table.row(row);
     }
-}
-
-/// Prints the dominant operation when no request stands out. Only a baseline can show whether its
-/// time is abnormal.
-fn print_dominant_operation(operation: &Operation, paths: &PathTotals) {
-    let share = operation.on_path.sum_ns() as f64 / paths.durations().sum_ns().max(1) as f64;
-    if let Some(each_ns) = operation.on_path.quantile_ns(0.5).filter(|_| share >= MOST) {
-        say!(
-            "  {:.0} % of all time is in {} {} itself, {} in each of {} requests; traces of an ordinary time \
-             tell whether that is more than usual: --baseline FILE",
-            share * 100.0,
-            operation.service,
-            operation.name,
-            write_duration(each_ns),
-            operation.on_path.count()
-        );
-    }
-}
-
-/// Prints the operation names in which IDs were replaced by a wildcard.
-fn renamed(paths: &PathTotals) {
+    let requests = count(all.count(), "request");
+    report.heading(format!("critical path of {requests}, {} total:", total(all))).table(table);
     let renamed = paths.renamed();
-    for (name, names) in renamed.iter().take(MAX_KINDS) {
-        let more = if *names >= NAMES_MAX { "at least " } else { "" };
-        say!("  * in {name} stands for ids: {more}{names} names");
+    for (name, names) in renamed.iter().take(MAX_LISTED) {
+        let at_least = if *names >= NAMES_MAX { "at least " } else { "" };
+        report.note(format!("* in {name} replaces IDs ({at_least}{})", count(*names, "span name")));
     }
-    if renamed.len() > MAX_KINDS {
-        say!("  and in {} more operations", renamed.len() - MAX_KINDS);
+    if let more @ 1.. = renamed.len().saturating_sub(MAX_LISTED) {
+        report.note(format!("IDs were replaced in {}", count(more, "more operation")));
     }
 }
 
-fn print_operation(it: &Operation, all: &[&Operation], whole_ns: u128) {
-    let share = it.on_path.sum_ns() as f64 / whole_ns.max(1) as f64 * 100.0;
-    let time = write_duration(u64::try_from(it.on_path.sum_ns()).unwrap_or(u64::MAX));
-    let is_alone = all.iter().filter(|other| other.name == it.name).count() == 1;
-    let service = if is_alone { String::new() } else { format!("[{}] ", it.service) };
-    let mut details = format!("{} spans", it.spans);
-    if it.on_path.count() > 1 {
-        details += &format!("; {} in each request", quantiles(&it.on_path));
-    }
-    if let Some(slack) = it.slack.quantile_ns(0.5) {
-        let count = it.slack.count();
-        details += &format!("; {count} more beside it, slack p50 {}", write_duration(slack));
-    }
-    say!("  {share:5.1} %  {time:>9}  {service}{} ({details})", it.name);
+/// p50 and p99.
+fn percentiles(times: &Sketch) -> [String; 2] {
+    [0.5, 0.99].map(|quantile| times.quantile_ns(quantile).map_or_else(|| "-".to_owned(), duration))
 }
 
-fn quantiles(times: &Sketch) -> String {
-    let at = |share| times.quantile_ns(share).map_or_else(|| "none".to_owned(), write_duration);
-    format!("p50 {}, p99 {}", at(0.5), at(0.99))
-}
-
-fn outcomes(outcomes: &[Outcome]) {
-    for it in outcomes {
-        say!("\nif {}: {} of {} requests change", it.what_if, it.with, it.before.count());
-        for (name, share) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
-            let (Some(before), Some(after)) =
-                (it.before.quantile_ns(share), it.after.quantile_ns(share))
-            else {
-                continue;
-            };
-            let change = match before.cmp(&after) {
-                std::cmp::Ordering::Equal => "stays".to_owned(),
-                std::cmp::Ordering::Greater => {
-                    format!("falls by {}", write_duration(before - after))
-                }
-                std::cmp::Ordering::Less => format!("rises by {}", write_duration(after - before)),
-            };
-            let (before, after) = (write_duration(before), write_duration(after));
-            say!("  {name} {change}: {before} -> {after}");
+fn what_if(report: &mut Report, outcomes: &[Outcome]) {
+    for outcome in outcomes {
+        let requests = count(outcome.before.count(), "request");
+        report
+            .heading(format!("if {} ({} of {requests} affected):", outcome.what_if, outcome.with));
+        for (name, quantile) in [("p50", 0.5), ("p90", 0.9), ("p99", 0.99)] {
+            let [before, after] =
+                [&outcome.before, &outcome.after].map(|times| times.quantile_ns(quantile));
+            if let Some((before, after)) = before.zip(after) {
+                report.detail(format!("{name} {}", change(before, after)));
+            }
         }
     }
-}
-
-fn clocks(explained: &Explained) {
-    for line in clock_lines(&explained.clocks) {
-        say!("{line}");
-    }
-}
-
-/// One line per pair of skewed clocks; pairs that may be in sync are omitted.
-pub(crate) fn clock_lines(clocks: &Clocks) -> Vec<String> {
-    let pairs = clocks.pairs();
-    let differ: Vec<_> =
-        pairs.iter().filter(|pair| pair.ahead_ns != Some(0) || pair.has_moved).collect();
-    let told =
-        differ.iter().take(MAX_PAIRS).map(|pair| format!("clocks: {}", describe_clock_pair(pair)));
-    let mut lines: Vec<String> = told.collect();
-    if differ.len() > MAX_PAIRS {
-        lines.push(format!("clocks: {} more pairs differ", differ.len() - MAX_PAIRS));
-    }
-    if clocks.has_left_out() {
-        lines.push("clocks: there are so many nodes that some were not compared".to_owned());
-    }
-    lines
-}
-
-fn describe_clock_pair(pair: &ClockPair) -> String {
-    let ClockPair { node, against, interval, .. } = pair;
-    let signed = |ns: i64| {
-        let sign = if ns < 0 { "-" } else { "" };
-        format!("{sign}{}", write_duration(ns.unsigned_abs()))
-    };
-    let moved = if pair.has_moved { "; it changed during the input" } else { "" };
-    let Some(ahead_ns) = pair.ahead_ns else {
-        return format!(
-            "messages between {node} and {against} contradict each other, as when a clock is set: \
-             each trace was moved on its own{moved}"
-        );
-    };
-    let bounds = match (interval.at_least_ns, interval.at_most_ns) {
-        (Some(least), Some(most)) => format!("{} to {}", signed(least), signed(most)),
-        (Some(least), None) => format!("at least {}", signed(least)),
-        (None, Some(most)) => format!("at most {}", signed(most)),
-        (None, None) => "unbounded".to_owned(),
-    };
-    let direction = if ahead_ns < 0 { "behind" } else { "ahead of" };
-    format!(
-        "{node} is {} {direction} {against} ({bounds}, from {} messages), corrected{moved}",
-        write_duration(ahead_ns.unsigned_abs()),
-        interval.messages
-    )
-}
-
-/// Data quality warnings, one line each.
-pub(crate) fn unfit(explained: &Explained) -> Vec<String> {
-    let unfit = &explained.unfit;
-    let is_whole = explained.whole.is_some();
-    let mut lines = Vec::new();
-    let mut add = |count: u64, words: String| {
-        if count > 0 {
-            lines.push(words);
-        }
-    };
-    let count = explained.missing_carriers;
-    let place = if is_whole { "in the input" } else { "within the window (--window)" };
-    add(count, format!("{count} reads joined a carrier that was not {place}"));
-    let count = unfit.late_spans;
-    add(count, format!("{count} spans came after their trace was explained (--window)"));
-    let count = unfit.cut_traces;
-    add(count, format!("{count} traces outgrew the window and were explained in part (--window)"));
-    let count = unfit.left_out_spans;
-    add(count, format!("{count} spans of such traces were left out"));
-    let count = explained.paths.without_root() as u64;
-    add(
-        count,
-        format!("{count} requests begin with a span whose caller is not there: they may be parts"),
-    );
-    let (count, ns) = explained.paths.outlasted();
-    // Any service that cleans up after responding has a little of this.
-    let is_much = u128::from(ns) * OUTLASTED_PARTS >= explained.paths.durations().sum_ns();
-    let time = write_duration(ns);
-    add(
-        if is_much { count } else { 0 },
-        format!(
-            "{count} requests caused work that went on when they had ended, for {time} together: it \
-             is on no critical path here, `raftlens explain` shows it"
-        ),
-    );
-    add(
-        explained.sent_again,
-        format!("{} spans sent more than once, taken once", explained.sent_again),
-    );
-    for limit in explained.reads.limits() {
-        let (first, last) = (limit.first_ns.max(1) as f64, limit.last_ns.max(1) as f64);
-        if (first / last).max(last / first) > MOVED {
-            let asked = limit.asked.as_str();
-            lines.push(format!(
-                "what counts as slow ({asked} reads) went from {} to {} while the input was read: \
-                 --threshold fixes it",
-                write_duration(limit.first_ns),
-                write_duration(limit.last_ns)
-            ));
-        }
-    }
-    lines
 }

@@ -33,7 +33,7 @@ fn demo() -> &'static Demo {
         let temporary = folder.path().join("tmp");
         fs::create_dir(&temporary).unwrap();
         let out = folder.path().join("out");
-        let output = raftlens(&temporary).arg("demo").arg("--out").arg(out).output().unwrap();
+        let output = raftlens(&temporary).args(["demo", "-v", "--out"]).arg(out).output().unwrap();
         Demo { folder, output }
     })
 }
@@ -77,7 +77,16 @@ fn a_demonstration_writes_charts_and_traces_and_cleans_up() {
         "refused: epoch",
         "refused: peer_id_mismatch",
     ] {
-        assert!(table.lines().any(|line| line.starts_with(mode)), "no row {mode} in\n{table}");
+        assert!(
+            table.lines().any(|line| line.trim_start().starts_with(mode)),
+            "no row {mode} in\n{table}"
+        );
+    }
+    // These faults dominate their reads even on a busy machine.
+    for (fault, cause) in
+        [("apply paused on the leader", "apply_lag_leader"), ("cannot commit", "new_leader")]
+    {
+        assert!(table.lines().any(|line| line.contains(fault) && line.contains(cause)), "{table}");
     }
 }
 

@@ -47,10 +47,11 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     let lost = groups.iter().find(|group| group["name"] == "read_index_late").unwrap();
     let id = lost["slowest"][0]["trace_id"].as_str().unwrap();
     let story = text(&raftlens(&["explain", trace, id], folder.path()));
-    for number in 1..=12 {
-        assert!(story.contains(&format!("\n{number:2}. ")), "{number} is not in\n{story}");
-    }
-    assert!(story.contains("no answer"), "{story}");
+    assert!(
+        story.contains("cause[read_index_late]") && story.contains("─ wait without response"),
+        "{story}"
+    );
+    assert!(!story.contains("none recorded"), "{story}");
     let story = json_of(&raftlens(&["explain", trace, id, "--json"], folder.path()));
     let told = story.to_string();
     assert!(told.contains(id) && told.contains("read_index_late"), "{told}");
@@ -66,7 +67,7 @@ fn the_slow_reads_of_the_demonstration_say_why() {
     assert_eq!(json_of(&raftlens(&halves, folder.path())), story);
 
     let drawn = raftlens(&["slow", trace, "--threshold", "2ms", "-o", "charts"], folder.path());
-    assert!(text(&drawn).contains("what sets them apart"));
+    assert!(text(&drawn).contains("cause["));
     let chart = fs::read_to_string(folder.path().join("charts/read_index_late.svg")).unwrap();
     assert!(chart.contains("heat4"));
 }
@@ -91,14 +92,14 @@ fn a_service_without_raft_gets_its_critical_path() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
     let told = text(&raftlens(&["slow", "stages.json"], folder.path()));
+    assert!(told.starts_with("1 request"), "{told}");
     // One request alone is explained by its own spans.
-    assert!(told.starts_with("shop request makes 4 calls one after another: "), "{told}");
-    assert!(told.contains("\n1 request\n"), "{told}");
-    for line in ["50.0 %    50.0 µs  two", "30.0 %    30.0 µs  three", "10.0 %    10.0 µs  one"]
-    {
+    let found = json_of(&raftlens(&["slow", "stages.json", "--json"], folder.path()));
+    assert_eq!(found["reasons"][0]["kind"], "calls_in_sequence");
+    for line in ["50%  50.0 µs      1  shop two", "30%  30.0 µs      1  shop three"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
-    assert!(!told.contains("request ("), "its stages leave it no time of its own:\n{told}");
+    assert!(!told.contains("  shop request\n"), "it has no self time:\n{told}");
 }
 
 #[test]
@@ -133,13 +134,13 @@ fn two_files_in_two_formats_are_one_input() {
     let output = raftlens(&["slow", "front.json", "back.json"], folder.path());
     let told = text(&output);
     // The stage called `three` waited 10 of its 30 microseconds for the server.
-    for line in ["critical path of 1 requests, 100 µs together", "10.0 %    10.0 µs  work"] {
+    for line in ["critical path of 1 request, 100 µs total", "10%  10.0 µs      1  back work"] {
         assert!(told.contains(line), "{line} is not in\n{told}");
     }
     assert_eq!(warnings(&output), "");
     // One half alone says that it is one.
     let output = raftlens(&["slow", "back.json"], folder.path());
-    assert!(warnings(&output).contains("1 requests begin with a span whose caller is not there"));
+    assert!(warnings(&output).contains("the input may be incomplete"));
     assert!(text(&output).contains("work"));
 }
 
@@ -148,8 +149,8 @@ fn what_if_says_what_would_be() {
     let folder = tempfile::tempdir().unwrap();
     fs::write(folder.path().join("stages.json"), STAGES).unwrap();
     let told = text(&raftlens(&["slow", "stages.json", "--what-if", "two=-20us"], folder.path()));
-    assert!(told.contains("if two took 20.0 µs less: 1 of 1 requests change"), "{told}");
-    assert!(told.contains("p99 falls by 20.0 µs: 100 µs -> 80.0 µs"), "{told}");
+    assert!(told.contains("if two took 20.0 µs less (1 of 1 request affected)"), "{told}");
+    assert!(told.contains("p99 100 µs -> 80.0 µs (-20%)"), "{told}");
     let asked = ["slow", "stages.json", "--what-if", "two=-20us", "--json"];
     let found = json_of(&raftlens(&asked, folder.path()));
     assert_eq!(found["what_if"][0]["after"]["p99_ns"], 80_000);
@@ -181,7 +182,7 @@ fn the_time_of_all_reads_is_told_when_asked() {
     text(&raftlens(&["demo", "--out", "."], folder.path()));
     let arguments = ["slow", "traces.otlp.jsonl", "--totals", "--what-if", "quorum=-100%"];
     let told = text(&raftlens(&arguments, folder.path()));
-    assert!(told.contains("where the time of all reads went"), "{told}");
+    assert!(told.contains("time of all reads, by wait state"), "{told}");
     assert!(told.contains("if quorum took 100 % less"), "{told}");
 }
 
@@ -255,10 +256,10 @@ fn a_trace_need_not_be_named_in_full() {
     let spans = [(one, 1, 0, "GET /cart", 0, 300), (other, 1, 0, "POST /order", 0, 900)];
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
     let alone = text(&raftlens(&["explain", "trace.json"], folder.path()));
-    assert!(alone.starts_with("request POST /order"), "{alone}");
+    assert!(alone.starts_with("trace 4bff"), "{alone}");
     assert!(alone.contains("the slowest of 2 traces") && alone.contains("GET /cart"), "{alone}");
     let short = text(&raftlens(&["explain", "trace.json", "4bf92f35"], folder.path()));
-    assert!(short.starts_with("request GET /cart") && !short.contains("slowest of"), "{short}");
+    assert!(short.starts_with("trace 4bf92f35") && !short.contains("slowest of"), "{short}");
     let output = raftlens(&["explain", "trace.json", "4bf"], folder.path());
     let said = String::from_utf8(output.stderr).unwrap();
     assert!(output.status.code() == Some(2) && said.contains("2 traces begin so"), "{said}");
@@ -273,10 +274,10 @@ fn a_trace_with_two_beginnings_is_told_whole() {
     fs::write(folder.path().join("trace.json"), zipkin(&spans)).unwrap();
     let told = text(&raftlens(&["explain", "trace.json"], folder.path()));
     for words in [
-        "the trace took 900 ms and has 2 beginnings",
-        "POST bank, after 6.00 ms, for 894 ms, whose caller was not recorded",
-        "request POST bank of trace",
-        "request GET /cart of trace",
+        "the trace took 900 ms and has 2 root spans",
+        "POST bank is an orphan span",
+        "shop POST bank   894 ms",
+        "shop GET /cart   5.00 ms",
     ] {
         assert!(told.contains(words), "{words} is not in\n{told}");
     }
@@ -288,16 +289,16 @@ fn work_behind_the_end_of_its_root_is_followed_or_said() {
     let begun = [(7, 1, 0, "accept", 0, 1), (7, 2, 1, "process", 10, 3_000_000)];
     fs::write(folder.path().join("begun.json"), zipkin(&begun)).unwrap();
     let told = text(&raftlens(&["explain", "begun.json"], folder.path()));
-    assert!(told.contains(": 3.00 s\n") && told.contains("followed to its end"), "{told}");
+    assert!(told.contains("accept   3.00 s") && told.contains("it started is included"), "{told}");
     let told = text(&raftlens(&["slow", "begun.json"], folder.path()));
-    assert!(told.contains("1 requests, 3.00 s together"), "{told}");
+    assert!(told.contains("1 request, 3.00 s total"), "{told}");
 
     let outlasted = [(7, 1, 0, "GET /", 0, 5_000), (7, 2, 1, "mail", 4_000, 41_000)];
     fs::write(folder.path().join("outlasted.json"), zipkin(&outlasted)).unwrap();
     let told = text(&raftlens(&["explain", "outlasted.json"], folder.path()));
-    assert!(told.contains(": 5.00 ms\n") && told.contains("went on for 40.0 ms"), "{told}");
+    assert!(told.contains("GET /   5.00 ms") && told.contains("continued for 40.0 ms"), "{told}");
     let output = raftlens(&["slow", "outlasted.json"], folder.path());
-    assert!(warnings(&output).contains("went on when they had ended, for 40.0 ms"));
+    assert!(warnings(&output).contains("async work after the response (40.0 ms total"));
 }
 
 /// Requests of a shop, each a little longer than `micros`.
@@ -359,7 +360,7 @@ fn jaeger(spans: &[Row<'_>]) -> String {
 
 /// Who has a single trace asks of it what it says alone.
 #[test]
-fn the_first_line_of_a_single_trace_says_where_its_time_went() {
+fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
     let client = "span.kind=client";
     let traces = [
         (
@@ -395,8 +396,8 @@ fn the_first_line_of_a_single_trace_says_where_its_time_went() {
     let folder = tempfile::tempdir().unwrap();
     for (trace, expected) in traces {
         fs::write(folder.path().join("one.json"), trace).unwrap();
-        let told = text(&raftlens(&["slow", "one.json"], folder.path()));
-        let first = told.lines().next().unwrap_or_default();
-        assert!(first.contains(expected), "{told}");
+        let found = json_of(&raftlens(&["slow", "one.json", "--json"], folder.path()));
+        let first = found["reasons"][0]["sentence"].as_str().unwrap();
+        assert!(first.contains(expected), "{first}");
     }
 }

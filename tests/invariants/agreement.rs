@@ -158,7 +158,7 @@ fn every_subcommand_reports_requests_beside_a_raft_read() {
     assert_eq!(mixed["reasons"], alone["reasons"]);
     assert_eq!(mixed["other_requests"]["p99_ns"], alone["p99_ns"]);
     let text = sandbox.stdout(&["slow", "mixed"]);
-    assert!(text.contains("tenant=amber") && text.contains("1 reads"), "{text}");
+    assert!(text.contains("tenant=amber") && text.contains("1 read,"), "{text}");
     let slowest = |input| sandbox.json(&["explain", input])["trace_id"].take();
     assert_eq!(slowest("mixed"), slowest("requests"));
     let overview = sandbox.page(&["mixed"]).remove(0);

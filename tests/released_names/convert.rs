@@ -14,9 +14,14 @@ use std::process::Command;
 
 const GOLDEN: &str = "tests/released_names/convert.txt";
 
-/// The arguments of each conversion: all spans as read, then the default view in each viewer format.
-const OUTPUTS: [&str; 4] =
-    ["-f otlp-jsonl --full-record", "-f otlp-proto", "-f jaeger", "-f chrome"];
+/// The arguments of each conversion: all spans as read, in each format. The default view of the viewer
+/// formats is not pinned, because its span names and verdicts are human-readable text.
+const OUTPUTS: [&str; 4] = [
+    "-f otlp-jsonl --full-record",
+    "-f otlp-proto",
+    "-f jaeger --full-record",
+    "-f chrome --full-record",
+];
 
 /// Fixtures without a year or date, which the readers take from the clock. Only their first
 /// conversion is compared, without timestamps and IDs.

@@ -1,14 +1,16 @@
-//! `raftlens explain`: explains one trace step by step, with its time breakdown and cause.
+//! `raftlens explain`: the cause and the span tree of one trace.
 
+mod findings;
 mod others;
 mod read;
 mod request;
+mod tree;
 
 use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use clap::Args;
+use clap::{Args, ValueEnum};
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
     Attribution, Verdict, WaitState, attribute, clocks, critical_path, is_store_work, judge,
@@ -22,23 +24,36 @@ use crate::backend::is_live;
 use crate::help;
 use crate::input::read_to_explain;
 use crate::input_names::source_names;
-use crate::output::{self, say};
-use crate::slow::text;
+use crate::output;
+use crate::report::{Report, ReportArgs};
+use crate::slow::warnings;
 use crate::trace_id;
+use findings::Context;
 use others::Listed;
 use request::Requests;
 
 /// What `raftlens explain` takes.
 #[derive(Debug, Args)]
 pub(crate) struct ExplainArgs {
-    /// The traces, as for `raftlens draw`, from one input or several, and the id of the one to explain,
-    /// before or behind them; its first digits are enough. Without an id, the slowest trace is
-    /// explained and the next ones are listed.
+    /// Traces or logs, and a trace ID or its first digits. The ID may come first or last. Without one,
+    /// the slowest trace is explained and the next slowest are listed.
     #[arg(required = true, num_args = 1.., value_names = ["INPUT", "TRACE_ID"])]
     words: Vec<String>,
     /// Print the results as JSON.
     #[arg(long, help_heading = help::WRITTEN)]
     json: bool,
+    /// Output format. `markdown` is for tickets and pull requests.
+    #[arg(short, long, default_value = "text", conflicts_with = "json", help_heading = help::WRITTEN)]
+    format: FormatArg,
+    #[command(flatten)]
+    report: ReportArgs,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum FormatArg {
+    Text,
+    Markdown,
+    Json,
 }
 
 impl ExplainArgs {
@@ -65,6 +80,7 @@ impl ExplainArgs {
 }
 
 pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
+    args.report.select(args.format == FormatArg::Markdown);
     let (asked, inputs) = args.parse();
     let mut traces = read_to_explain(inputs, asked)?;
     let asked = asked.map(|asked| trace_id::find(&traces, asked)).transpose()?;
@@ -95,21 +111,21 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     if stories.is_empty() && requests.longest().is_none() {
         bail!("{}: there is no trace {trace_id}", source_names(inputs));
     }
-    if args.json {
+    if args.json || args.format == FormatArg::Json {
         output::pretty_json(&as_json(trace_id, &assembly, &stories, &requests, &others));
         return Ok(ExitCode::SUCCESS);
     }
-    requests.print();
-    for (read, verdict) in &stories {
-        read::print(read, verdict);
+    let mut report = Report::new();
+    if requests.longest().is_some() {
+        requests.render(&mut report, &Context::new(traces.clone()));
     }
-    if let Some((read, _)) = stories.first() {
-        request::print_path(&assembly, &critical_path(&assembly, read.root));
+    for story @ (read, _) in &stories {
+        let p50_ns = usual.answered_ns.get(&read.facts.asked).copied().filter(|_| all.len() > 1);
+        read::render(&mut report, &assembly, story, p50_ns);
     }
-    for line in text::clock_lines(&clocks) {
-        say!("{line}");
-    }
-    others::print(&others);
+    warnings::clock_skew(&mut report, &clocks);
+    others::render(&mut report, &others);
+    report.print();
     Ok(ExitCode::SUCCESS)
 }
 

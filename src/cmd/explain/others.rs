@@ -6,10 +6,11 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Attribution, is_store_work, last_end_ns};
 use raftlens_tracer::model::TraceId;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
-use crate::output::say;
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{duration, short_id};
+use crate::report::{Report, Table};
 
 /// Maximum number of other traces listed.
 const LISTED: usize = 5;
@@ -51,16 +52,14 @@ pub(super) fn by_duration(assembly: &Assembly<'_>, reads: &[Attribution]) -> Vec
 }
 
 /// Lists the traces that were not explained.
-pub(super) fn print(others: &[Listed]) {
-    if others.is_empty() {
-        return;
-    }
-    say!("\nthis was the slowest of {} traces; the next ones:", others.len() + 1);
+pub(super) fn render(report: &mut Report, others: &[Listed]) {
+    let mut table = Table::new([("trace", Left), ("duration", Right), ("operation", Left)]);
     for Listed { id, name, duration_ns } in others.iter().take(LISTED) {
-        say!("  {:>9}  {id}  {name}", write_duration(*duration_ns));
+        table.row([&short_id(*id), &duration(*duration_ns), name]);
     }
-    if others.len() > LISTED {
-        say!("  and {} more", others.len() - LISTED);
+    if !others.is_empty() {
+        report.heading(format!("this was the slowest of {} traces; next:", others.len() + 1));
+        report.table(table);
     }
 }
 

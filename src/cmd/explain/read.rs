@@ -1,29 +1,86 @@
-//! Explains one read: its verdict, the facts from its trace, and its time breakdown.
+//! Explains one Raft read or logged request: its cause, the evidence, and its waits as a tree.
 
-use raftlens_tracer::explain::{Attribution, Held, Verdict, WaitState};
-use raftlens_tracer::model::ArcStr;
+use std::collections::HashSet;
+
+use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::explain::{Attribution, Held, Verdict, WaitState, critical_path};
+use raftlens_tracer::model::{ArcStr, TraceId, TraceSet};
+use raftlens_tracer::reader_view::reader_view;
 use raftlens_tracer::write_duration;
 
-use crate::output::say;
+use super::{request, tree};
+use crate::report::Align::Left;
+use crate::report::figures::{dated_time_range, short_id, time_range};
+use crate::report::{Report, Table, is_verbose};
 
-pub(super) fn print(read: &Attribution, verdict: &Verdict) {
-    say!("read of trace {}: {}", read.trace_id, write_duration(read.duration_ns));
-    say!("verdict: {} ({})", verdict.sentence, verdict.cause.as_str());
+/// Adds one read. `p50_ns` is the median of the reads of its mode.
+pub(super) fn render(
+    report: &mut Report,
+    assembly: &Assembly<'_>,
+    (read, verdict): &(&Attribution, Verdict),
+    p50_ns: Option<u64>,
+) {
+    let facts = &read.facts;
+    let mode = facts.mode.as_deref();
+    let what = match &facts.logged {
+        Some(logged) => {
+            let root = assembly.traces().spans.get(read.root);
+            format!("{} on {}", root.map_or("request", |span| &span.name), logged.node.name)
+        }
+        None => {
+            let region = facts.region.map(|region| format!(" of region {region}"));
+            let store = facts.store.map(|store| format!(" on store {store}"));
+            let mode = mode.map(|mode| format!(" ({mode})"));
+            ["read".to_owned()].into_iter().chain(region).chain(store).chain(mode).collect()
+        }
+    };
+    // A log has only slow requests, so its median is no baseline.
+    let p50 = p50_ns.filter(|_| facts.logged.is_none());
+    let p50 = p50.map(|ns| format!(" (p50 {})", write_duration(ns))).unwrap_or_default();
+    let time = match facts.logged {
+        Some(_) => dated_time_range(read.start_ns, read.start_ns),
+        None => time_range(read.start_ns, read.start_ns),
+    };
+    let id = format!("trace {}", short_id(read.trace_id));
+    report.summary([id, what, write_duration(read.duration_ns) + &p50, time]);
+    report.finding(format!("cause[{}]", verdict.cause.as_str()), &verdict.sentence);
     for line in &verdict.evidence {
-        say!("  - {line}");
+        report.item(line);
     }
-    say!("next: {}\n", read.facts.next_step(verdict.cause));
-    // A log does not contain these facts.
-    let answers = if read.facts.logged.is_some() { Vec::new() } else { answers(read) };
-    for (at, (question, answer)) in answers.iter().enumerate() {
-        say!("{:2}. {question}: {answer}", at + 1);
+    report.blank().table(waits(assembly, read));
+    if is_verbose() && facts.logged.is_none() {
+        let mut table = Table::new([("", Left), ("", Left)]);
+        for (question, answer) in answers(read) {
+            table.row([question, &answer]);
+        }
+        report.heading("read path:").table(table);
+        request::render_path(report, assembly, &critical_path(assembly, read.root));
     }
-    say!("\nwhere its time went:");
-    for (state, time) in shares(read) {
-        let share = time as f64 / read.duration_ns.max(1) as f64 * 100.0;
-        say!("  {share:5.1} %  {:>9}  {state}", write_duration(time));
-    }
-    say!("");
+    report.blank().help(facts.next_step(verdict.cause));
+}
+
+/// The waits of a read, as Jaeger and the page show them.
+fn waits(assembly: &Assembly<'_>, read: &Attribution) -> Table {
+    let end_ns = read.start_ns.saturating_add(read.duration_ns);
+    let recorded = || tree::table(assembly, read.root, end_ns);
+    let TraceSet { resources, spans } = assembly.traces();
+    // The spans of a logged request are its waits already.
+    let Some(root) = spans.get(read.root).filter(|_| read.facts.logged.is_none()) else {
+        return recorded();
+    };
+    // A batched read has the acks in the trace that it links to.
+    let own = spans.iter().filter(|span| span.trace_id == read.trace_id);
+    let linked = own.flat_map(|span| &span.links).map(|link| link.trace_id);
+    let wanted: HashSet<TraceId> = linked.chain([read.trace_id]).collect();
+    let spans = spans.iter().filter(|span| wanted.contains(&span.trace_id)).cloned().collect();
+    let mut view = reader_view(&TraceSet { resources: resources.clone(), spans }).traces;
+    let id = (root.trace_id, root.span_id);
+    let Some(at) = view.spans.iter().position(|span| (span.trace_id, span.span_id) == id) else {
+        return recorded();
+    };
+    // Its name has a cause that was found without the rest of the input.
+    view.spans[at].name = "read".into();
+    tree::table(&Assembly::new(&view), at, view.spans[at].end_ns)
 }
 
 /// Time in each wait state, in nanoseconds, omitting zeros.

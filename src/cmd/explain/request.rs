@@ -1,22 +1,22 @@
-//! Explains requests of any service: latency causes and critical path.
+//! Explains requests of any service: a summary line, the findings and the span tree.
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    CriticalPath, Doing, Step, last_end_ns, request_path, time_reasons, whole_path,
+    CriticalPath, Doing, Step, last_end_ns, request_path, time_reasons,
 };
-use raftlens_tracer::model::Span;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_tracer::write_duration;
 use serde_json::{Value, json};
 
-use crate::output::say;
+use super::findings::Context;
+use super::tree;
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{count, duration, short_id, time_range};
+use crate::report::{Report, Table, is_verbose};
 
 /// Maximum number of critical path steps shown; the shortest are omitted.
-const STEPS: usize = 30;
+const MAX_STEPS: usize = 30;
 /// Maximum number of root spans reported per trace, longest first.
-const ROOTS_MAX: usize = 5;
-/// Maximum number of operations listed for async work after the response.
-const LATE_PARTS: usize = 2;
+const MAX_ROOTS: usize = 5;
 
 /// The requests of one trace: usually one, plus one for each orphan span.
 pub(super) struct Requests<'a> {
@@ -38,67 +38,73 @@ impl<'a> Requests<'a> {
         self.all.first().map(|(path, _)| path)
     }
 
-    /// Prints each request with its findings and critical path.
-    pub(super) fn print(&self) {
-        let spans = &self.assembly.traces().spans;
-        if self.all.len() > 1 {
-            let roots = || self.all.iter().filter_map(|(path, _)| spans.get(path.root));
-            let start_ns = roots().map(|span| span.start_ns).min().unwrap_or(0);
-            let ends = self.all.iter().map(|(path, _)| last_end_ns(self.assembly, path.root));
-            let time = write_duration(ends.max().unwrap_or(0).saturating_sub(start_ns));
-            say!("the trace took {time} and has {} beginnings:", self.all.len());
-            for span in roots().take(ROOTS_MAX) {
-                let after = write_duration(span.start_ns.saturating_sub(start_ns));
-                let why = match span.parent_span_id {
-                    Some(_) => ", whose caller was not recorded",
-                    None => "",
-                };
-                let time = write_duration(span.duration_ns());
-                say!("  {}, after {after}, for {time}{why}", span.name);
-            }
-            let more = self.all.len().saturating_sub(ROOTS_MAX);
-            if more > 0 {
-                say!("  and {more} that took less");
-            }
-            say!("");
+    /// Adds each request with its findings and span tree.
+    pub(super) fn render(&self, report: &mut Report, context: &Context) {
+        for (path, outlasted_ns) in self.all.iter().take(MAX_ROOTS) {
+            self.render_request(report, context, path, *outlasted_ns);
         }
-        for (path, outlasted_ns) in self.all.iter().take(ROOTS_MAX) {
-            self.print_request(path, *outlasted_ns);
+        if self.all.len() > 1 {
+            let spans = &self.assembly.traces().spans;
+            let roots = self.all.iter().filter_map(|(path, _)| spans.get(path.root));
+            let start_ns = roots.map(|span| span.start_ns).min().unwrap_or(0);
+            let ends = self.all.iter().map(|(path, _)| last_end_ns(self.assembly, path.root));
+            let time = duration(ends.max().unwrap_or(0).saturating_sub(start_ns));
+            let (roots, shown) = (self.all.len(), self.all.len().min(MAX_ROOTS));
+            let omitted = if shown < roots {
+                format!("; the longest {shown} are shown")
+            } else {
+                String::new()
+            };
+            report
+                .blank()
+                .note(format!("the trace took {time} and has {roots} root spans{omitted}"));
         }
     }
 
-    /// Prints one request, largest time contributor first.
-    fn print_request(&self, path: &CriticalPath, outlasted_ns: u64) {
+    fn render_request(
+        &self,
+        report: &mut Report,
+        context: &Context,
+        path: &CriticalPath,
+        outlasted_ns: u64,
+    ) {
         let Some(span) = self.assembly.traces().spans.get(path.root) else { return };
-        let time = write_duration(path.duration_ns());
-        say!("request {} of trace {}: {time}", span.name, span.trace_id);
+        let operation = tree::label(self.assembly, span);
+        let p50 = context.p50_ns(&operation).map(|ns| format!(" (p50 {})", duration(ns)));
+        report.summary([
+            format!("trace {}", short_id(span.trace_id)),
+            operation,
+            duration(path.duration_ns()) + &p50.unwrap_or_default(),
+            time_range(span.start_ns, span.start_ns),
+        ]);
+        let advice = context.render(report, self.assembly, path.root);
+        let end_ns = span.start_ns.saturating_add(path.duration_ns()).saturating_add(outlasted_ns);
+        report.blank().table(tree::table(self.assembly, path.root, end_ns));
+        if is_verbose() {
+            render_path(report, self.assembly, path);
+        }
+        report.blank();
+        if span.parent_span_id.is_some() {
+            report.warning(format!(
+                "{} is an orphan span: its parent is not in the input",
+                span.name
+            ));
+        }
         if path.duration_ns() > span.duration_ns() {
-            let own = write_duration(span.duration_ns());
-            say!("  {} itself ended after {own}; what it began is followed to its end", span.name);
+            let own = duration(span.duration_ns());
+            report.note(format!(
+                "{} returned after {own}; the async work that it started is included",
+                span.name
+            ));
         }
-        let reasons = time_reasons(self.assembly, path.root);
-        for reason in &reasons {
-            say!("{:5.1} %  {}", reason.share * 100.0, reason.sentence);
-            for line in &reason.evidence {
-                say!("         - {line}");
-            }
-        }
-        if reasons.is_empty() {
-            say!(
-                "its time is spread over many operations: no pattern, and none with a third of it"
-            );
-        }
-        say!("");
-        print_path(self.assembly, path);
         if outlasted_ns > 0 {
-            let more = write_duration(outlasted_ns);
-            let mut behind = whole_path(self.assembly, path.root);
-            behind.steps.retain(|step| step.to_ns > span.end_ns);
-            let what = late_work(self.assembly, &behind);
-            say!("\nwork that it caused went on for {more} when it had ended{what}:");
-            print_path(self.assembly, &behind);
+            let time = duration(outlasted_ns);
+            report
+                .note(format!("async work continued for {time} after the response (not counted)"));
         }
-        say!("");
+        for help in advice {
+            report.help(help);
+        }
     }
 
     /// All requests as JSON.
@@ -119,64 +125,30 @@ impl<'a> Requests<'a> {
     }
 }
 
-/// Describes async work after the response: its first operation and the longest ones within it.
-fn late_work(assembly: &Assembly<'_>, behind: &CriticalPath) -> String {
-    let traces = assembly.traces();
-    let ran = || behind.steps.iter().filter(|step| step.doing == Doing::Running);
-    let first = ran().find(|step| step.span != behind.root).map(|step| step.span);
-    let Some((at, first)) = first.and_then(|at| Some((at, traces.spans.get(at)?))) else {
-        return String::new();
-    };
-    let mut inside: Vec<(u64, &str)> = Vec::new();
-    for step in ran().filter(|step| step.span != at && step.span != behind.root) {
-        let name = traces.spans.get(step.span).map_or("", |span| &*span.name);
-        match inside.iter_mut().find(|(_, known)| *known == name) {
-            Some((ns, _)) => *ns += step.duration_ns(),
-            None => inside.push((step.duration_ns(), name)),
-        }
-    }
-    inside.order_by_key(|(ns, _)| std::cmp::Reverse(*ns));
-    let longest = inside.iter().take(LATE_PARTS);
-    let longest: Vec<String> =
-        longest.map(|(ns, name)| format!("{} {name}", write_duration(*ns))).collect();
-    let inside = match longest.is_empty() {
-        true => String::new(),
-        false => format!(" ({} in it)", longest.join(", ")),
-    };
-    let service =
-        traces.resources.get(first.resource as usize).and_then(|resource| resource.service_name());
-    let service = service.map(|service| format!("{service} ")).unwrap_or_default();
-    let took = write_duration(first.duration_ns());
-    format!(", {service}{} for {took}{inside}", first.name)
-}
-
-pub(super) fn print_path(assembly: &Assembly<'_>, path: &CriticalPath) {
+/// Adds the longest steps of a critical path, in order of time.
+pub(super) fn render_path(report: &mut Report, assembly: &Assembly<'_>, path: &CriticalPath) {
     let spans = &assembly.traces().spans;
-    let resources = &assembly.traces().resources;
-    let service = |span: &Span| resources.get(span.resource as usize)?.service_name();
-    let home = spans.get(path.root).and_then(service);
-    let name = |span: usize| {
-        let Some(span) = spans.get(span) else { return String::new() };
-        match service(span).filter(|other| home.is_some_and(|home| home != *other)) {
-            Some(service) => format!("{service} {}", span.name),
-            None => span.name.to_string(),
-        }
-    };
-    let start = path.steps.first().map_or(0, |step| step.from_ns);
-    let mut shown: Vec<usize> = (0..path.steps.len()).collect();
-    let duration = |at: usize| path.steps.get(at).map_or(0, |step| step.duration_ns());
-    shown.order_by_key(|at| std::cmp::Reverse(duration(*at)));
-    shown.truncate(STEPS);
-    shown.sort_unstable();
-    say!("critical path, {} of {} steps:", shown.len(), path.steps.len());
-    for step in shown.iter().filter_map(|at| path.steps.get(*at)) {
-        let words = match step.doing {
+    let name =
+        |at: usize| spans.get(at).map(|span| tree::label(assembly, span)).unwrap_or_default();
+    let start_ns = path.steps.first().map_or(0, |step| step.from_ns);
+    let mut shown: Vec<&Step> = path.steps.iter().collect();
+    shown.order_by_key(|step| std::cmp::Reverse(step.duration_ns()));
+    shown.truncate(MAX_STEPS);
+    shown.order_by_key(|step| step.from_ns);
+    let mut table = Table::new([("start", Right), ("duration", Right), ("span", Left)]);
+    for step in &shown {
+        let what = match step.doing {
             Doing::Running => name(step.span),
             Doing::HandedOver { from } => format!("{} -> {}", name(from), name(step.span)),
         };
-        let at = write_duration(step.from_ns.saturating_sub(start));
-        say!("  {at:>9}  {:>9}  {words}", write_duration(step.duration_ns()));
+        table.row([
+            duration(step.from_ns.saturating_sub(start_ns)),
+            duration(step.duration_ns()),
+            what,
+        ]);
     }
+    let steps = count(path.steps.len(), "step");
+    report.heading(format!("critical path, {} of {steps}:", shown.len())).table(table);
 }
 
 /// The steps of a critical path as JSON.

@@ -74,7 +74,8 @@ fn reasons_have_the_counts_of_all_requests() {
         server.ask("SELECT countIf(ParentSpanId = '' AND Duration >= 425e6) FROM otel_traces");
     let told = succeed(&["slow", "--threshold", "425ms", &input]);
     assert!(
-        told.contains(&format!("from 425 ms on, {} of", above.trim_matches(['[', ']']))),
+        told.contains(" 425 ms ")
+            && told.contains(&format!(" {}/", above.trim_matches(['[', ']']))),
         "{told}"
     );
     let reason = |what: &str| {
@@ -94,7 +95,7 @@ fn reasons_have_the_counts_of_all_requests() {
     // The first digits of an id are enough.
     let id = opera["traces"][0].as_str().unwrap();
     let story = succeed(&["explain", &input, &id[..10]]);
-    assert!(story.contains(id) && story.contains("halls GET /seats"), "{story}");
+    assert!(story.contains(&id[..8]) && story.contains("halls GET /seats"), "{story}");
     // Requests to one service are what it was called for.
     let halls = reasons(
         &server.input("since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z&service=halls"),

@@ -60,12 +60,14 @@ fn reasons_have_the_counts_of_all_requests() {
     assert_says(&told, "600 of 612 slow requests have hall=opera, 0 of 11388 others");
     assert_says(&told, "nearly all of them ");
     assert_says(&told, "12 of the 12 requests with visitor=77 are slow");
-    assert_says(&told, "12000 requests, 612 slow");
+    assert_says(&told, "12000 requests");
+    assert_says(&told, "   612 slow");
     // The histogram alone would say 23.7 ms.
-    let (_, median) = told[0].split_once("(median ").unwrap();
+    let threshold = told[0].lines().find(|line| line.contains(" 612/12000 ")).unwrap();
+    let median = threshold.split_whitespace().nth(2).unwrap();
     assert!(median.starts_with("19.") || median.starts_with("20."), "{median}");
     // A search gives the first 200 traces, and this is none of them.
-    let see = told[0].lines().find(|it| it.contains("see:")).unwrap();
+    let see = told[0].lines().find(|it| it.contains("example:")).unwrap();
     let id = see.rsplit(' ').next().unwrap();
     assert_says(&raftlens(&["explain", &input, id]), "halls GET /seats");
 }
@@ -75,7 +77,8 @@ fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
     let input = serve(office(4_000), None);
     let told = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
     assert_says(&told, "200 of 200 slow requests have hall=opera, 0 of 2800 others");
-    assert_says(&told, "from 300 ms on, 200 of 3000");
+    assert_says(&told, "     300 ms  ");
+    assert_says(&told, " 200/3000 ");
 }
 
 #[test]
@@ -91,7 +94,8 @@ fn failures_and_rare_operations_are_counted() {
     }
     let told = raftlens(&["slow", &serve(traces, None)]);
     assert_says(&told, "1000 of 4000 requests fail");
-    assert_says(&told, "4000 requests, 204 slow");
+    assert_says(&told, "4000 requests");
+    assert_says(&told, "   204 slow");
 }
 
 #[test]

@@ -77,7 +77,7 @@ fn waits_have_bars_of_their_length_that_cover_the_read() {
             assert!(root.start_ns <= bar.start_ns && bar.end_ns <= root.end_ns, "{}", bar.name);
             let state = bar.text("wait.state").unwrap();
             *by_state.entry(state).or_default() += bar.duration_ns();
-            let blames_caller = bar.name.contains("caller's thread did not run");
+            let blames_caller = bar.name.contains("caller wakeup: thread off-CPU");
             assert_eq!(
                 blames_caller,
                 state == WaitState::Wake.as_str() && bar.duration_ns() >= 500_000,
@@ -105,20 +105,22 @@ fn a_slow_quorum_shows_the_voter_on_its_store() {
     };
     let root = view.spans.iter().find(is_slow).unwrap();
     assert_eq!((service(&view, root), root.text("cause")), ("store-1", Some("quorum_network")));
-    let why = root.text("cause.detail").unwrap();
-    assert_eq!(*root.name, *format!("read: {why} (read_index)"), "lists show the name alone");
+    assert_eq!(&*root.name, "read: network delay to the quorum (read_index)");
+    assert!(root.text("cause.detail").unwrap().contains("store 2"));
+    let has_duration = |name: &str| [" ns", " µs", " ms"].iter().any(|unit| name.contains(unit));
+    assert!(!view.spans.iter().any(|span| has_duration(&span.name)), "viewers group by name");
     assert!(root.text("cause.evidence.1").unwrap().contains("quorum"));
     assert_eq!(root.text("read.mode"), Some("read_index"));
     let of_trace = || view.spans.iter().filter(|span| span.trace_id == root.trace_id);
-    let wait = of_trace().find(|span| &*span.name == "wait: quorum").unwrap();
+    let wait = of_trace().find(|span| &*span.name == "quorum wait").unwrap();
     let parts: Vec<_> =
         of_trace().filter(|span| span.parent_span_id == Some(wait.span_id)).collect();
     let last = parts.iter().max_by_key(|span| span.end_ns).unwrap();
     let ends = parts.iter().filter(|span| span.end_ns == last.end_ns).count();
     assert_eq!((service(&view, last), ends), ("store-2", 1), "who decided ends last, alone");
-    assert_eq!(&*last.name, "store 2: completed the quorum");
+    assert_eq!(&*last.name, "ack completed the quorum");
     let other = parts.iter().find(|span| service(&view, span) == "store-3").unwrap();
-    assert_eq!(&*other.name, "store 3: not waited for");
+    assert_eq!(&*other.name, "ack not needed");
     assert_eq!(other.duration_ns(), 1_000, "no time of the read went there");
     let below = |bar: &Span| of_trace().filter(|it| it.parent_span_id == Some(bar.span_id)).count();
     assert!(below(last) > 0);

@@ -7,7 +7,7 @@ use foldhash::fast::RandomState;
 use crate::explain::verdict::median;
 use crate::explain::{Attribution, attribute, clocks, reads, slow_from_ns, usual_limit_ns};
 use raftlens_model::assemble::Assembly;
-use raftlens_model::view::Key;
+use raftlens_model::view::{Key, SpanView as _};
 use raftlens_model::{Span, TraceId, TraceSet};
 
 /// The threshold for a slow request.
@@ -116,7 +116,7 @@ fn slow_traces(traces: &TraceSet, slow: Slow, among: &HashSet<TraceId, RandomSta
     Selected { traces: found, waited_with }
 }
 
-/// Returns the traces of slow requests, for input without Raft reads.
+/// Returns the traces of slow or failed requests, for input without Raft reads.
 fn slow_requests(
     assembly: &Assembly<'_>,
     limit: impl Fn(Option<&u64>) -> u64,
@@ -129,6 +129,25 @@ fn slow_requests(
     }
     let usual = |(name, all)| Some((name, usual_limit_ns(median(all)?)));
     let limits: BTreeMap<&str, u64> = durations.into_iter().filter_map(usual).collect();
-    let is_slow = move |root: &&Span| root.duration_ns() >= limit(limits.get(&*root.name));
-    roots.into_iter().filter(is_slow).map(|root| root.trace_id)
+    let is_selected = move |root: &&Span| {
+        root.has_failed() || root.duration_ns() >= limit(limits.get(&*root.name))
+    };
+    roots.into_iter().filter(is_selected).map(|root| root.trace_id)
+}
+
+#[cfg(test)]
+mod tests {
+    use raftlens_model::Status;
+
+    use super::*;
+
+    #[test]
+    fn a_fast_failed_request_is_selected() {
+        let request = |id: u128| Span { trace_id: TraceId(id), end_ns: 1_000, ..Span::default() };
+        let failed = Span { status: Status::Error("refused".into()), ..request(3) };
+        let traces =
+            TraceSet { spans: vec![request(1), request(2), failed], ..TraceSet::default() };
+        let selected = Selection { slow: Some(Slow::Usual), ..Selection::default() }.of(&traces);
+        assert_eq!(Vec::from_iter(selected.traces), [TraceId(3)]);
+    }
 }

@@ -14,3 +14,8 @@ mod worse;
 
 pub(crate) use worse::Went;
 pub use worse::{Worse, WorseIn, WorseThan};
+
+/// Extends an inclusive time range to contain `ns`.
+fn extend_range(range_ns: &mut Option<(u64, u64)>, ns: u64) {
+    *range_ns = Some(range_ns.map_or((ns, ns), |(from, to)| (from.min(ns), to.max(ns))));
+}

@@ -11,7 +11,7 @@ use crate::explain::read::verdict::Verdict;
 use crate::explain::totals::contrast::{Difference, Sums, contrast_sums};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
-use crate::explain::totals::{Went, WorseThan};
+use crate::explain::totals::{Went, WorseThan, extend_range};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, WaitState};
 
@@ -111,6 +111,7 @@ pub struct ReadTotals {
     states: Vec<Sketch>,
     durations: Sketch,
     outcomes: Vec<Outcome>,
+    time_range_ns: Option<(u64, u64)>,
 }
 
 impl ReadTotals {
@@ -126,6 +127,7 @@ impl ReadTotals {
 
     /// Counts a read before it is judged.
     pub(crate) fn add(&mut self, read: &Attribution) {
+        extend_range(&mut self.time_range_ns, read.start_ns);
         self.count += 1;
         self.failed += usize::from(read.facts.error.is_some());
         self.durations.add(read.duration_ns);
@@ -195,6 +197,11 @@ impl ReadTotals {
     /// Returns the number of reads.
     pub fn count(&self) -> usize {
         self.count
+    }
+
+    /// The start times of the first and the last read, in nanoseconds since the Unix epoch.
+    pub fn time_range_ns(&self) -> Option<(u64, u64)> {
+        self.time_range_ns
     }
 
     /// Returns the number of failed reads.

@@ -44,6 +44,7 @@ use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 use owners::Owners;
 use read::ReadVerdict;
 use sheet::{Services, Sheet, US};
+pub use words::{cause_label, wait_label};
 
 /// Minimum duration of a read that gets a verdict: the lowest threshold of `raftlens slow`.
 const VERDICT_MIN_NS: u64 = 1_000_000;

@@ -10,7 +10,7 @@ use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind,
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
 const SEQUENTIAL_LAYOUT: (&str, &str) =
-    ("laid", "one after the other: how long each took is recorded, not when");
+    ("laid", "sequentially: the duration was recorded, the start time was not");
 
 /// The verdict on a read, and whether it was slow compared with reads of its kind.
 pub(super) struct ReadVerdict {
@@ -50,7 +50,7 @@ pub(super) fn root(
         text(format!("time.{}", state.as_str().replace(' ', "_")), write_duration(ns))
     }));
     Span {
-        name: words::root_name(&read.facts, verdict).into(),
+        name: words::root_name(&read.facts, verdict.map(|verdict| verdict.cause)).into(),
         kind: match recorded.kind {
             SpanKind::Unspecified | SpanKind::Internal => SpanKind::Server,
             stated => stated,
@@ -74,7 +74,7 @@ pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<
         let (from, to) = (share.from_ns, share.to_ns);
         let stay = stay_during(read, share);
         let name = match (share.state, cause) {
-            (WaitState::NoAnswer, Some(Cause::NoLeader)) => "no leader to answer it".to_owned(),
+            (WaitState::NoAnswer, Some(Cause::NoLeader)) => "wait for a leader".to_owned(),
             _ => words::share_name(share, &read.facts, stay),
         };
         let mut bar = Bar::new(name, store(read, share, stay), (from, to));
@@ -89,7 +89,7 @@ pub(super) fn draw(sheet: &mut Sheet<'_, '_>, read: &Attribution, cause: Option<
             WaitState::ApplyLag | WaitState::HeadOfLine | WaitState::Answer => {
                 if let Some(ns) = read.facts.apply_disk_ns {
                     let store = read.facts.store;
-                    parts(sheet, drawn, store, &[("raft thread: its disk".into(), ns)], within);
+                    parts(sheet, drawn, store, &[("Raft thread: fsync".into(), ns)], within);
                 }
             }
             _ => {}
@@ -179,14 +179,14 @@ pub(super) fn draw_stay(
     let Some(stay) = stay else { return };
     let (Some(disk), Some(poller)) = (stay.disk_ns, stay.poller_ns) else { return };
     let served = match stay.region {
-        Some(region) => format!("raft thread: region {region}"),
-        None => "raft thread: other regions".to_owned(),
+        Some(region) => format!("Raft thread: busy with region {region}"),
+        None => "Raft thread: busy with other regions".to_owned(),
     };
     let nobody = stay.wait_ns.saturating_sub(disk).saturating_sub(poller);
-    let mut known = vec![("raft thread: its disk".to_owned(), disk), (served, poller)];
+    let mut known = vec![("Raft thread: fsync".to_owned(), disk), (served, poller)];
     // A sender delays a message for many reasons, but a mailbox waits only for the thread.
     if stay.largest().0 == Held::Nobody && !stay.with_sender {
-        known.push(("raft thread: did not run".to_owned(), nobody));
+        known.push(("Raft thread: off-CPU".to_owned(), nobody));
     }
     parts(sheet, under, stay.store, &known, within);
 }

@@ -45,7 +45,7 @@ pub(super) fn draw(
             Doing::Running => None,
             Doing::HandedOver { from } => {
                 let hand_over = assembly.follows(step.span).iter().find(|link| link.from == from);
-                let kind = hand_over.and_then(|link| link.kind).unwrap_or("hand-over");
+                let kind = hand_over.and_then(|link| link.kind).unwrap_or("handoff");
                 Some(kind.replace('_', " "))
             }
         };
@@ -61,10 +61,10 @@ pub(super) fn draw(
     let mut is_proposed = false;
     for (at, (Segment { stage, waits_for }, from, to)) in stretches.into_iter().enumerate() {
         let name = match &waits_for {
-            Some(kind) => format!("wait: {kind}"),
+            Some(kind) => format!("{kind} wait"),
             // Raft threads process writes in batches, so this work has no span in the write's
             // trace.
-            None if stage == root && is_proposed => "wait: commit and apply".to_owned(),
+            None if stage == root && is_proposed => "commit and apply wait".to_owned(),
             None if stage == root => continue,
             None => name_of(stage).to_owned(),
         };

@@ -31,18 +31,17 @@ pub(super) fn draw(
         // Only the deciding ack ends last, so that the critical path goes through it.
         let before_ns = decided_ns.saturating_sub(US);
         let (words, until) = match at.cmp(&deciding) {
-            Ordering::Less => ("answered earlier", ack.at_ns.min(before_ns)),
-            Ordering::Equal => ("completed the quorum", decided_ns),
+            Ordering::Less => ("earlier ack", ack.at_ns.min(before_ns)),
+            Ordering::Equal => ("ack completed the quorum", decided_ns),
             // Only a marker: viewers count a bar's duration as time that the read spent on that
             // store.
-            Ordering::Greater => ("not waited for", from.saturating_add(US)),
+            Ordering::Greater => ("ack not needed", from.saturating_add(US)),
         };
-        let mut bar =
-            Bar::new(format!("store {}: {words}", ack.store), Some(ack.store), (from, until));
+        let mut bar = Bar::new(words, Some(ack.store), (from, until));
         let late_ns = ack.at_ns.saturating_sub(decided_ns);
         if late_ns > US {
             let late = write_duration(late_ns);
-            bar.attributes.push(text("came", format!("{late} after the quorum was there")));
+            bar.attributes.push(text("came", format!("{late} after the quorum")));
         }
         let Some(voter) = sheet.draw(under, bar, false) else { continue };
         if at <= deciding {
@@ -64,29 +63,24 @@ fn draw_round_trip(mut trip: RoundTrip<'_, '_, '_>, ack: &Ack, leader: Option<i6
         // The heartbeat was not traced, as in a lease renewal.
         trip.go(
             ack.at_ns,
-            Bar::new(format!("heartbeat to store {store} and its answer"), Some(store), (0, 0)),
+            Bar::new(format!("heartbeat round trip to store {store}"), Some(store), (0, 0)),
             None,
         );
         return;
     };
-    let mut go = |to: u64, name: String, store: Option<i64>, held: Option<Stay>| {
+    let mut go = |to: u64, name: &str, store: Option<i64>, held: Option<Stay>| {
         trip.go(to, Bar::new(name, store, (0, 0)), held);
     };
     let kept = from.saturating_add(wait(ack.kept_by_leader));
-    go(kept, format!("heartbeat to store {store} held back"), leader, ack.kept_by_leader);
+    go(kept, "heartbeat queued at the leader", leader, ack.kept_by_leader);
     let arrived = asked_ns.saturating_sub(wait(ack.at_voter));
-    go(arrived, format!("heartbeat to store {store} on its way"), Some(store), None);
-    go(asked_ns, format!("heartbeat in store {store}'s mailbox"), Some(store), ack.at_voter);
+    go(arrived, "heartbeat in transit", Some(store), None);
+    go(asked_ns, "heartbeat in the voter's mailbox", Some(store), ack.at_voter);
     let left = asked_ns.saturating_add(wait(ack.kept_by_voter));
-    go(left, format!("answer of store {store} held back"), Some(store), ack.kept_by_voter);
+    go(left, "ack queued at the voter", Some(store), ack.kept_by_voter);
     let back = ack.at_ns.saturating_sub(wait(ack.at_leader));
-    go(back, format!("answer of store {store} on its way"), Some(store), None);
-    go(
-        ack.at_ns,
-        format!("answer of store {store} in the leader's mailbox"),
-        leader,
-        ack.at_leader,
-    );
+    go(back, "ack in transit", Some(store), None);
+    go(ack.at_ns, "ack in the leader's mailbox", leader, ack.at_leader);
 }
 
 /// A cursor that draws a heartbeat round trip stage by stage.

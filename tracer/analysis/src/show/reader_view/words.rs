@@ -1,99 +1,112 @@
 //! Span names and attributes of the reader's view.
 
 use super::sheet::text;
-use crate::explain::{Asked, Facts, Share, Stay, Verdict, WaitState};
+use crate::explain::{Asked, Cause, Facts, Share, Stay, WaitState};
 use raftlens_model::duration::write_duration;
 use raftlens_model::{Attribute, Value};
 
-/// Names the root span of a read after its verdict, if any, and its mode. A viewer's trace list
-/// shows little else, and truncates the name.
-pub(super) fn root_name(facts: &Facts, verdict: Option<&Verdict>) -> String {
-    let what = if facts.asked == Asked::Scan { "scan" } else { "read" };
-    let why =
-        verdict.map(|verdict| format!(": {}", shorter(&verdict.sentence))).unwrap_or_default();
+/// Names the root span of a read after its cause, if any, and its mode.
+///
+/// A viewer's trace list shows little but the name, and groups traces by it. The name therefore has
+/// the cause but no durations; the sentence of the verdict is in an attribute.
+pub(super) fn root_name(facts: &Facts, cause: Option<Cause>) -> String {
+    let what = match &facts.logged {
+        Some(logged) if logged.is_write => "write",
+        _ if facts.asked == Asked::Scan => "scan",
+        _ => "read",
+    };
+    let why = cause.map(|cause| format!(": {}", cause_label(cause))).unwrap_or_default();
     match (&facts.mode, &facts.error, &facts.waits_in) {
         (_, Some(_), _) => format!("{what} failed{why}"),
         (Some(mode), None, _) => format!("{what}{why} ({mode})"),
-        (None, None, Some(_)) => format!("{what}{why} (not answered yet)"),
+        (None, None, Some(_)) => format!("{what}{why} (in flight)"),
         (None, None, None) => format!("{what}{why}"),
     }
 }
 
-/// Moves the store to the front of a sentence, because the end may be truncated.
-fn shorter(sentence: &str) -> String {
-    let of_store = sentence.strip_prefix("the raft thread of store ");
-    match of_store.and_then(|rest| rest.split_once(' ')) {
-        Some((store, what)) => format!("store {store}'s raft thread {what}"),
-        None => sentence.to_owned(),
+/// Returns a cause in a few words, for span names and titles. It may change between releases;
+/// [`Cause::as_str`] does not.
+pub fn cause_label(cause: Cause) -> String {
+    let label = match cause {
+        Cause::EngineSnapshot => "slow engine snapshot",
+        Cause::EngineBlocks => "block cache misses",
+        Cause::EngineTombstones => "tombstone scan",
+        Cause::Engine => "slow engine read",
+        Cause::PollerBusy => "Raft thread busy",
+        Cause::DiskSync => "slow disk (fsync)",
+        Cause::QuorumNetwork => "network delay to the quorum",
+        Cause::QuorumVoter => "slow voter",
+        Cause::QuorumSlow => "slow quorum",
+        Cause::ApplyLagLeader => "apply lag on the leader",
+        Cause::ApplyLagReplica => "apply lag on a replica",
+        Cause::HeadOfLine => "head-of-line blocking",
+        Cause::ReadIndexLate => "ReadIndex lost or delayed",
+        Cause::Deadline => "deadline exceeded",
+        Cause::RuntimeStall => "thread off-CPU",
+        Cause::Refused => "invalid request",
+        Cause::StoreQueue => "store queue wait",
+        Cause::Unknown => "unknown cause",
+        other => return other.as_str().replace('_', " "),
+    };
+    label.to_owned()
+}
+
+/// Returns the name of a wait state in reports and span names. It may change between releases;
+/// [`WaitState::as_str`] does not.
+pub fn wait_label(state: WaitState) -> &'static str {
+    match state {
+        WaitState::Mailbox => "mailbox wait",
+        WaitState::PollBatch => "poll batch wait",
+        WaitState::AskLeader => "ReadIndex request in transit",
+        WaitState::HopMailbox => "ReadIndex message queued",
+        WaitState::Quorum => "quorum wait",
+        WaitState::Agreement => "Raft consensus",
+        WaitState::LeaderAnswer => "ReadIndex response in transit",
+        WaitState::ApplyLag => "apply wait",
+        WaitState::HeadOfLine => "head-of-line blocking",
+        WaitState::Answer => "serve read",
+        WaitState::Wake => "caller wakeup",
+        WaitState::Queue => "queue wait",
+        WaitState::RaftLog => "Raft log append",
+        WaitState::Applying => "apply",
+        WaitState::Lock => "lock wait",
+        WaitState::Timestamp => "timestamp wait",
+        WaitState::Client => "send to client",
+        WaitState::NoAnswer => "wait without response",
+        other => other.as_str(),
     }
 }
 
 /// A normally instantaneous step that lasts at least this long is labelled as off-CPU time.
 const STALL_NS: u64 = 500_000;
 
-/// Names an interval of a read after its wait state and store. `stay` is the matching mailbox wait.
+/// Names an interval of a read after its wait state. `stay` is the matching mailbox wait.
 pub(super) fn share_name(share: &Share, facts: &Facts, stay: Option<&Stay>) -> String {
-    let of = |store: Option<i64>| store.map(|it| format!(" of store {it}")).unwrap_or_default();
-    let leader = match facts.leader {
-        Some(store) => format!("store {store}"),
-        None => "the leader".to_owned(),
-    };
+    let leader = facts.leader.map_or_else(|| "leader".to_owned(), |store| format!("store {store}"));
+    let label = wait_label(share.state);
     let has_stalled = share.to_ns.saturating_sub(share.from_ns) >= STALL_NS;
-    match share.state {
-        WaitState::LocalReader if has_stalled => "local reader: thread did not run".to_owned(),
-        WaitState::LocalReader => match facts.reject.as_deref() {
-            Some(reason) => format!("local reader: {}", reject(reason)),
-            None => "local reader".to_owned(),
-        },
-        WaitState::Propose | WaitState::Answer if has_stalled => {
-            format!("{}: raft thread{} did not run", share.state, of(facts.store))
+    let detail = match share.state {
+        WaitState::LocalReader | WaitState::Propose | WaitState::Answer | WaitState::Wake
+            if has_stalled =>
+        {
+            Some("thread off-CPU".to_owned())
         }
-        WaitState::EngineSnapshot
-        | WaitState::EngineRead
-        | WaitState::Propose
-        | WaitState::Answer => share.state.as_str().to_owned(),
-        WaitState::Unattributed => "not recorded".to_owned(),
-        WaitState::AskLeader => format!("question to {leader} on its way"),
-        WaitState::LeaderAnswer => format!("answer of {leader} on its way"),
-        WaitState::HopMailbox => match stay {
-            Some(stay) if stay.with_sender => {
-                format!("wait: message kept back by the raft thread{}", of(stay.store))
-            }
-            stay => format!("wait: message in the mailbox{}", of(stay.and_then(|stay| stay.store))),
-        },
-        WaitState::Mailbox => {
-            format!("wait: mailbox{}", of(stay.and_then(|stay| stay.store).or(facts.store)))
+        WaitState::LocalReader => facts.reject.as_deref().map(reject),
+        WaitState::AskLeader => return format!("{label} to {leader}"),
+        WaitState::HopMailbox if stay.is_some_and(|stay| stay.with_sender) => {
+            return format!("{label} at the sender");
         }
-        WaitState::PollBatch => {
-            format!("wait: raft thread{} served other messages first", of(facts.store))
-        }
-        WaitState::ApplyLag => format!("wait: apply loop{}", of(facts.store)),
-        WaitState::Wake if has_stalled => "answered: the caller's thread did not run".to_owned(),
-        WaitState::Wake => "answered: on its way to the caller".to_owned(),
-        WaitState::NoAnswer if facts.asked_leader() => format!("no answer from {leader}"),
-        WaitState::NoAnswer => "no answer".to_owned(),
-        WaitState::Quorum
-        | WaitState::Agreement
-        | WaitState::Install
-        | WaitState::HeadOfLine
-        | WaitState::Queue
-        | WaitState::AsyncSnapshot
-        | WaitState::RaftLog
-        | WaitState::Applying
-        | WaitState::Lock
-        | WaitState::Backoff
-        | WaitState::Timestamp
-        | WaitState::Planning
-        | WaitState::Admission
-        | WaitState::Client => format!("wait: {}", share.state),
-    }
+        WaitState::NoAnswer if facts.asked_leader() => Some(format!("ReadIndex to {leader}")),
+        _ => None,
+    };
+    detail.map_or_else(|| label.to_owned(), |detail| format!("{label}: {detail}"))
 }
 
 /// Describes why the local reader rejected a read.
 fn reject(reason: &str) -> String {
     match reason {
         "lease_expire" => "lease expired".to_owned(),
-        "read_quorum" => "a quorum was asked for".to_owned(),
+        "read_quorum" => "quorum read requested".to_owned(),
         other => other.replace('_', " "),
     }
 }

@@ -1,0 +1,125 @@
+//! The faults that the demo injects, and what the analysis found while each was active.
+//!
+//! The analysis sees only the traces. A fault counts as found if reads that started during it have
+//! its symptom.
+
+use std::ops::Range;
+
+use raftlens_tracer::explain::Cause;
+use raftlens_tracer::model::{Span, TraceSet, Value};
+use raftlens_tracer::view::SpanView as _;
+use serde_json::json;
+
+use crate::report::Align::{Left, Right};
+use crate::report::figures::duration;
+use crate::report::{Report, Table};
+
+/// How a fault shows in the traces.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Symptom {
+    /// Reads are slow or fail, with one of these causes.
+    Cause(&'static [Cause]),
+    /// Reads stay fast, but the local reader rejects them for this reason.
+    Fallback(&'static str),
+}
+
+/// One injected fault.
+#[derive(Clone, Debug)]
+pub(crate) struct Fault {
+    pub(crate) what: &'static str,
+    pub(crate) symptom: Symptom,
+    /// When it was active, in nanoseconds since the Unix epoch.
+    pub(crate) active_ns: Range<u64>,
+}
+
+/// The reads that have the symptom of a fault.
+struct Found {
+    /// Their causes, in the order of the symptom.
+    causes: Vec<String>,
+    reads: usize,
+    max_ns: u64,
+}
+
+impl Fault {
+    /// Looks for the symptom among the root spans of the reader's view.
+    fn find(&self, view: &TraceSet) -> Found {
+        let during = view.spans.iter().filter(|span| self.active_ns.contains(&span.start_ns));
+        let is_bad =
+            |span: &Span| span.has_failed() || span.attribute("slow") == Some(&Value::Bool(true));
+        let mut found = Found { causes: Vec::new(), reads: 0, max_ns: 0 };
+        let mut add = |name: String, has_symptom: &dyn Fn(&Span) -> bool| {
+            let before = found.reads;
+            for read in during.clone().filter(|span| has_symptom(span)) {
+                found.reads += 1;
+                found.max_ns = found.max_ns.max(read.duration_ns());
+            }
+            found.causes.extend((found.reads > before).then_some(name));
+        };
+        match self.symptom {
+            Symptom::Cause(causes) => {
+                for cause in causes.iter().map(|cause| cause.as_str()) {
+                    add(cause.to_owned(), &|span| {
+                        is_bad(span) && span.text("cause") == Some(cause)
+                    });
+                }
+            }
+            Symptom::Fallback(reason) => {
+                let name = format!("lease {reason}, ReadIndex fallback");
+                add(name, &|span| span.text("reject.reason") == Some(reason));
+            }
+        }
+        found
+    }
+}
+
+/// Adds the table of faults.
+pub(crate) fn render(report: &mut Report, faults: &[Fault], view: &TraceSet) {
+    let mut table =
+        Table::new([("injected fault", Left), ("reads", Right), ("max", Right), ("found", Left)]);
+    let mut hits = 0;
+    for fault in faults {
+        let Found { causes, reads, max_ns } = fault.find(view);
+        hits += usize::from(reads > 0);
+        match reads {
+            0 => table.row([fault.what, "-", "-", "not found"]),
+            _ => table.row([fault.what, &reads.to_string(), &duration(max_ns), &causes.join(", ")]),
+        };
+    }
+    let faults = faults.len();
+    report.heading(format!(
+        "raftlens found {hits} of {faults} injected faults, from the traces alone:"
+    ));
+    report.table(table);
+}
+
+/// The same as JSON.
+pub(crate) fn json(faults: &[Fault], view: &TraceSet) -> serde_json::Value {
+    let row = |fault: &Fault| {
+        let Found { causes, reads, max_ns } = fault.find(view);
+        json!({"fault": fault.what, "found": causes, "reads": reads, "max_ns": max_ns})
+    };
+    faults.iter().map(row).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use raftlens_tracer::model::{Attribute, Status};
+
+    use super::*;
+
+    #[test]
+    fn only_the_expected_cause_during_the_fault_counts() {
+        let read = |start_ns: u64, cause: &str| Span {
+            start_ns,
+            end_ns: start_ns + 5,
+            status: Status::Error("".into()),
+            attributes: vec![Attribute { key: "cause".into(), value: Value::Str(cause.into()) }],
+            ..Span::default()
+        };
+        let spans = vec![read(5, "no_leader"), read(15, "no_leader"), read(16, "refused")];
+        let view = TraceSet { spans, ..TraceSet::default() };
+        let fault =
+            |active_ns| Fault { what: "", symptom: Symptom::Cause(&[Cause::NoLeader]), active_ns };
+        assert_eq!([10..20, 16..20].map(|active_ns| fault(active_ns).find(&view).reads), [1, 0]);
+    }
+}
