@@ -64,11 +64,11 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     if is_database(input) {
         let fetched = clickhouse(input)?.fetch().map_err(clickhouse_error)?;
         if let Some(requests) = fetched.of_requests {
-            let roots =
-                fetched.report.traces.spans.iter().filter(|span| span.parent_span_id.is_none());
-            let some = roots.count();
-            note!("ClickHouse: {some} of {requests} requests, from twelve parts of the period");
+            let ids = fetched.report.traces.spans.iter().map(|span| span.trace_id);
+            let traces = ids.collect::<HashSet<_>>().len();
+            note!("ClickHouse: sampled {traces} traces of {requests} requests (limit=)");
         }
+        fetched.caveats.iter().for_each(|caveat| note!("ClickHouse: {caveat}"));
         return Ok(fetched.report);
     }
     if input.starts_with(live::TEMPO_SCHEME) {
@@ -79,7 +79,10 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         let query: TempoQuery = input.parse().map_err(usage)?;
         let fetched = query.fetch_told().map_err(usage)?;
         for id in &fetched.missing {
-            note!("Tempo: there is no trace {id}");
+            note!("Tempo: trace {id} not found");
+        }
+        for id in &fetched.oversized {
+            note!("Tempo: skipped trace {id}, which exceeds max_bytes_per_trace");
         }
         report_limit("Tempo", fetched.is_limit_reached, query.limit() as u64);
         return Ok(fetched.report);
@@ -88,7 +91,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
     let fetched = query.fetch().map_err(usage)?;
     for id in query.trace_ids() {
         if !fetched.report.traces.spans.iter().any(|span| span.trace_id == *id) {
-            note!("Jaeger: there is no trace {id}");
+            note!("Jaeger: trace {id} not found");
         }
     }
     report_limit("Jaeger", fetched.is_limit_reached, query.limit().into());
@@ -98,7 +101,7 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
 fn report_limit(name: &str, is_reached: bool, limit: u64) {
     if is_reached {
         let more = limit.saturating_mul(10);
-        note!("{name}: {limit} traces, as many as asked for; there may be more: add limit={more}");
+        note!("{name}: reached the limit of {limit} traces; there may be more: add limit={more}");
     }
 }
 

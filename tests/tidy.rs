@@ -262,10 +262,18 @@ fn a_forbidden_dependency_is_noticed() {
 
 /// A library that only one place may name: the beginnings of its crates' names, and that place. A protocol
 /// has two: where it is heard and where it is spoken.
-const ONE_PLACE: [(&[&str], &[&str]); 5] = [
+const ONE_PLACE: [(&[&str], &[&str]); 6] = [
     (&["opentelemetry", "tracing_opentelemetry"], &["tracer/record/src/otel/"]),
-    (&["opentelemetry_proto", "tonic"], &["tracer/net/src/receiver/", "tracer/net/src/forward/"]),
-    (&["reqwest"], &["tracer/net/src/live/", "tracer/record/src/otel/receipts.rs"]),
+    (&["opentelemetry_proto"], &["tracer/net/src/receiver/", "tracer/net/src/forward/"]),
+    (
+        &["tonic"],
+        &[
+            "tracer/net/src/receiver/",
+            "tracer/net/src/forward/",
+            "tracer/record/src/otel/otlp_grpc.rs",
+        ],
+    ),
+    (&["rustls", "hyper_rustls"], &["tracer/http/src/"]),
     (&["rocksdb"], &["core/src/engine/"]),
     (&["graphviz_rust"], &["viz/src/dot/syntax.rs"]),
 ];

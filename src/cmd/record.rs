@@ -19,16 +19,19 @@ use crate::help;
 use crate::interrupt::{Interrupt, handle_file_size_limit};
 use crate::output::{self, note};
 use crate::record::watch::Watch;
-use crate::record::{queue, told};
+use crate::record::{queue, summary};
 use crate::redaction;
 
-/// What `raftlens record` takes.
+/// Arguments of `raftlens record`.
 #[derive(Debug, Args)]
 pub(crate) struct RecordArgs {
     /// Addresses for OTLP/gRPC and OTLP/HTTP. Also grpc=HOST:PORT or http=HOST:PORT alone. Port 0
     /// picks a free port. Either port accepts either protocol.
     #[arg(long, value_name = "ADDRESSES", default_value = "127.0.0.1:4317,4318")]
     listen: String,
+    /// Accept browser requests with this Host on loopback. May be repeated.
+    #[arg(long, value_name = "NAME")]
+    allow_host: Vec<String>,
     /// Output file, as OTLP JSON lines. It has the extension .part until it is complete; an earlier
     /// recording is appended to.
     #[arg(short, long, value_name = "FILE", required_unless_present = "forward", help_heading = help::WRITTEN)]
@@ -121,29 +124,32 @@ pub(crate) fn run(args: &RecordArgs) -> Result<ExitCode> {
     let runtime = tokio::runtime::Builder::new_multi_thread()
         .enable_all()
         .build()
-        .context("no threads can be had")?;
+        .context("cannot start the runtime")?;
     let forwarding = forwarding(args)?;
-    let (counts, forwarded) =
-        runtime.block_on(receive(settings, forwarding, time, args.tell.clone()))?;
+    let (counts, forwarded) = runtime.block_on(receive(settings, forwarding, time, args))?;
     if args.json {
-        output::json(told::in_json(&counts, forwarded.as_ref()));
+        output::json(summary::json(&counts, forwarded.as_ref()));
     }
-    for line in told::summary(&counts, forwarded.as_ref()) {
+    for line in summary::lines(&counts, forwarded.as_ref()) {
         note!("{line}");
     }
-    // A write, rename or delete failed, so the output may be incomplete.
-    Ok(if counts.last_fault.is_some() { ExitCode::FAILURE } else { ExitCode::SUCCESS })
+    // A write, rename or delete failed, or the forwarder crashed, so the output may be incomplete.
+    let has_crashed = forwarded.iter().flat_map(|it| it.signals.values()).any(|it| it.has_crashed);
+    Ok(if counts.last_fault.is_some() || has_crashed {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    })
 }
 
 fn settings(args: &RecordArgs) -> Result<Settings> {
     let listen: Listen = args.listen.parse().map_err(|error| Usage(format!("--listen {error}")))?;
     if args.kept_requests().is_some() && args.forward.is_none() {
-        let message = "--keep with words is for requests that are forwarded: say --forward";
+        let message = "--keep with a sampling policy requires --forward";
         return Err(Usage(message.to_owned()).into());
     }
     if args.kept_files().is_some() && args.rotate_bytes.is_none() && args.rotate_seconds.is_none() {
-        let message =
-            "--keep is for files that are rotated: say --rotate-bytes or --rotate-seconds";
+        let message = "--keep with a number requires --rotate-bytes or --rotate-seconds";
         return Err(Usage(message.to_owned()).into());
     }
     let mut settings = Settings::new(listen, args.output.as_deref().unwrap_or("".as_ref()));
@@ -165,9 +171,8 @@ fn time(text: &str) -> Result<Duration> {
 fn forwarding(args: &RecordArgs) -> Result<Option<Forwarding>> {
     let Some(to) = &args.forward else { return Ok(None) };
     let folder = args.queue.clone().or_else(|| queue::folder(args.output.as_deref()));
-    let folder = folder.ok_or_else(|| {
-        Usage("--forward: say in which folder requests are to wait: --queue DIR".to_owned())
-    })?;
+    let folder = folder
+        .ok_or_else(|| Usage("--forward needs a queue directory: pass --queue DIR".to_owned()))?;
     let mut forwarding = Forwarding::new(folder);
     forwarding.to = Some(to.clone()).filter(|endpoint| !endpoint.is_empty());
     forwarding.most_queue_bytes = args.queue_disk_bytes;
@@ -182,10 +187,10 @@ async fn receive(
     settings: Settings,
     forwarding: Option<Forwarding>,
     time: Option<Duration>,
-    command: Option<String>,
+    args: &RecordArgs,
 ) -> Result<(Counts, Option<ForwardCounts>)> {
-    let interrupt = Interrupt::listen().context("no signals")?;
-    handle_file_size_limit().context("no signals")?;
+    let interrupt = Interrupt::listen().context("cannot install signal handlers")?;
+    handle_file_size_limit().context("cannot install signal handlers")?;
     let output = settings.output.clone();
     let queue = forwarding.as_ref().map(|config| config.queue.clone());
     let (receiver, forwarder) = match forwarding {
@@ -195,6 +200,7 @@ async fn receive(
             (relay.receiver, Some(relay.forwarder))
         }
     };
+    args.allow_host.iter().for_each(|host| receiver.allow_host(host));
     let places = [("gRPC", receiver.grpc()), ("HTTP", receiver.http())];
     let places = places
         .iter()
@@ -205,9 +211,10 @@ async fn receive(
     }
     if let (Some(forwarder), Some(queue)) = (&forwarder, queue) {
         let place = forwarder.place();
-        note!("forwarding to {place}; what waits is in {}", queue.display());
+        note!("forwarding to {place}; queue in {}", queue.display());
+        forwarder.notices().iter().for_each(|notice| note!("{notice}"));
     }
-    let mut watch = Watch::new(command);
+    let mut watch = Watch::new(args.tell.clone());
     let elapsed = async {
         match time {
             Some(time) => tokio::time::sleep(time).await,
@@ -225,8 +232,8 @@ async fn receive(
     if is_awaited {
         watch.last_spans(&receiver, forwarder.as_ref()).await;
     }
-    for words in watch.final_warnings(&receiver, is_awaited) {
-        note!("{words}");
+    for warning in watch.final_warnings(&receiver, is_awaited) {
+        note!("{warning}");
     }
     let counts = receiver.stop().await;
     let forwarded = match forwarder {

@@ -1,7 +1,7 @@
-//! Support for `raftlens record`: live status (`watch.rs`), the notification hook (`tell.rs`), the
-//! final summary (`told.rs`), and the queue location (`queue.rs`).
+//! Support for `raftlens record`: live status (`watch.rs`), the notification hook (`hook.rs`), the
+//! final summary (`summary.rs`), and the queue location (`queue.rs`).
 
+mod hook;
 pub(crate) mod queue;
-mod tell;
-pub(crate) mod told;
+pub(crate) mod summary;
 pub(crate) mod watch;

@@ -6,8 +6,8 @@ use std::time::{Duration, Instant};
 use raftlens_tracer::forward::{ForwardCounts, Forwarder, Ongoing, Signal, SignalCounts};
 use raftlens_tracer::receiver::{Counts, Receiver};
 
-use super::tell::tell;
-use super::told::others;
+use super::hook;
+use super::summary::other_signals;
 use crate::interrupt::Interrupt;
 use crate::output::note;
 use crate::terminal;
@@ -18,7 +18,8 @@ pub(crate) struct Watch {
     /// Command to run when a cause starts or ends.
     command: Option<String>,
     counts: Counts,
-    greetings: u64,
+    tls_attempts: u64,
+    has_foreign_host: bool,
     forwarded: ForwardCounts,
     ongoing: ReportedCauses,
     /// Time at which the span count last increased.
@@ -37,9 +38,9 @@ impl Watch {
         loop {
             tokio::time::sleep(Duration::from_secs(1)).await;
             let counts = receiver.counts();
-            for words in self.changes(receiver, &counts, forwarder.map(Forwarder::counts)) {
+            for message in self.changes(receiver, &counts, forwarder.map(Forwarder::counts)) {
                 eprint!("{clear}");
-                note!("{words}");
+                note!("{message}");
             }
             if counts.spans != self.counts.spans {
                 self.grew = Some(Instant::now());
@@ -57,33 +58,38 @@ impl Watch {
         counts: &Counts,
         forwarded: Option<ForwardCounts>,
     ) -> Vec<String> {
-        let mut words = Vec::new();
+        let mut messages = Vec::new();
         let fault = counts.last_fault.as_ref();
         if let Some(fault) = fault.filter(|_| counts.last_fault != self.counts.last_fault) {
-            words.push(format!("{fault}; senders are told to try again"));
+            messages.push(format!("{fault}; clients are asked to retry"));
         }
-        if others(counts) > 0 && others(&self.counts) == 0 {
-            words.push("metrics and logs come as well; they are accepted and not kept".to_owned());
+        if other_signals(counts) > 0 && other_signals(&self.counts) == 0 {
+            messages.push("metrics and logs are acknowledged and discarded".to_owned());
         }
-        let greetings = receiver.tls_greetings();
-        if greetings > 0 && self.greetings == 0 {
-            words.push(tls_hint(receiver));
+        let tls_attempts = receiver.tls_greetings();
+        if tls_attempts > 0 && self.tls_attempts == 0 {
+            messages.push(tls_hint(receiver));
         }
-        self.greetings = greetings;
+        self.tls_attempts = tls_attempts;
+        if receiver.foreign_host_requests() > 0 && !self.has_foreign_host {
+            self.has_foreign_host = true;
+            let hint = "refused a browser request with a foreign Host; see --allow-host";
+            messages.push(hint.to_owned());
+        }
         if let Some(forwarded) = forwarded {
             for (signal, now) in &forwarded.signals {
                 let before = self.forwarded.signals.get(signal).cloned().unwrap_or_default();
-                words.extend(changes(*signal, &before, now));
+                messages.extend(changes(*signal, &before, now));
             }
             for cause in self.ongoing.changes(&forwarded.ongoing, Instant::now()) {
                 if let Some(command) = &self.command {
-                    tell(command, &terminal::line(&cause));
+                    hook::run(command, &terminal::line(&cause));
                 }
-                words.push(cause);
+                messages.push(cause);
             }
             self.forwarded = forwarded;
         }
-        words
+        messages
     }
 
     /// After an interactive interrupt, waits for spans that exporters still buffer: users trying it
@@ -91,7 +97,7 @@ impl Watch {
     pub(crate) async fn last_spans(&mut self, receiver: &Receiver, forwarder: Option<&Forwarder>) {
         let Ok(interrupt) = Interrupt::listen() else { return };
         eprintln!(
-            "\r\x1b[Kraftlens: {} spans; waiting {} s for those that programs still hold (Ctrl+C ends it now)",
+            "\r\x1b[Kraftlens: {} spans; waiting {} s for buffered spans (Ctrl+C to stop now)",
             receiver.counts().spans,
             EXPORT_INTERVAL.as_secs()
         );
@@ -108,13 +114,13 @@ impl Watch {
     pub(crate) fn final_warnings(&self, receiver: &Receiver, was_awaited: bool) -> Vec<String> {
         let is_growing = receiver.counts().spans != self.counts.spans
             || self.grew.is_some_and(|grew| grew.elapsed() < EXPORT_INTERVAL);
-        let cut = "spans came until the end: programs send theirs every 5 s by default, so parts of the \
-                   last requests may be missing";
-        let mut words = Vec::new();
-        words.extend((is_growing && !was_awaited).then(|| cut.to_owned()));
-        let is_new = receiver.tls_greetings() > 0 && self.greetings == 0;
-        words.extend(is_new.then(|| tls_hint(receiver)));
-        words
+        let cut = "spans were still arriving at shutdown: SDKs export every 5 s by default, so the \
+                   last traces may be incomplete";
+        let mut messages = Vec::new();
+        messages.extend((is_growing && !was_awaited).then(|| cut.to_owned()));
+        let is_new = receiver.tls_greetings() > 0 && self.tls_attempts == 0;
+        messages.extend(is_new.then(|| tls_hint(receiver)));
+        messages
     }
 }
 
@@ -126,7 +132,7 @@ pub(crate) fn tls_hint(receiver: &Receiver) -> String {
     let address = receiver.http().or_else(|| receiver.grpc());
     let address = address.map(|address| address.to_string()).unwrap_or_default();
     format!(
-        "a program speaks TLS here, and gets no answer: start it with \
+        "a client attempted TLS, which the receiver does not support: set \
          OTEL_EXPORTER_OTLP_ENDPOINT=http://{address} (http, not https)"
     )
 }
@@ -151,12 +157,12 @@ struct Cause {
 impl ReportedCauses {
     /// Messages for the causes that started or ended.
     fn changes(&mut self, ongoing: &[Ongoing], now: Instant) -> Vec<String> {
-        let mut words = Vec::new();
+        let mut messages = Vec::new();
         for it in ongoing {
             match self.causes.iter_mut().find(|known| known.name == it.cause) {
                 Some(known) => known.seen = now,
                 None if self.last.contains(&it.cause) => {
-                    words.push(format!("since {}: {}", clock(it.since_ns), it.sentence));
+                    messages.push(format!("since {}: {}", clock(it.since_ns), it.sentence));
                     self.causes.push(Cause { name: it.cause.clone(), seen: now });
                 }
                 None => {}
@@ -165,10 +171,10 @@ impl ReportedCauses {
         for over in
             self.causes.extract_if(.., |active| now.duration_since(active.seen) > RESOLVED_AFTER)
         {
-            words.push(format!("over: {}", over.name));
+            messages.push(format!("resolved: {}", over.name));
         }
         self.last = ongoing.iter().map(|active| active.cause.clone()).collect();
-        words
+        messages
     }
 }
 
@@ -181,19 +187,21 @@ fn clock(ns: u64) -> String {
 /// Messages for changes in a signal's forwarding status.
 fn changes(signal: Signal, before: &SignalCounts, now: &SignalCounts) -> Vec<String> {
     let name = signal.name();
-    let mut words = Vec::new();
+    let mut messages = Vec::new();
     match (&before.stopped_by, &now.stopped_by) {
-        (None, Some(why)) => {
-            words.push(format!("the backend takes no {name}, which wait on disk: {why}"));
+        (None, Some(reason)) => {
+            messages.push(format!("cannot forward {name}, queueing on disk: {reason}"));
         }
-        (Some(_), None) => words.push(format!("the backend takes {name} again")),
+        (Some(_), None) => messages.push(format!("forwarding {name} again")),
         _ => {}
     }
-    if now.refused_requests > 0 && before.refused_requests == 0 {
-        let why = now.last_refusal.as_deref().unwrap_or("no reason was given");
-        words.push(format!("the backend refuses {name}, which are counted and let go: {why}"));
+    let rejections = |counts: &SignalCounts| counts.refused_requests + counts.rejected_spans;
+    if rejections(now) > 0 && rejections(before) == 0 {
+        let reason = now.last_refusal.as_deref().unwrap_or("no reason given");
+        messages
+            .push(format!("the backend rejects {name}, which are dropped and counted: {reason}"));
     }
-    words
+    messages
 }
 
 #[cfg(test)]

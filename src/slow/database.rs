@@ -32,23 +32,27 @@ pub(crate) fn explain(
         Ok(None) => read(),
         // If fetching traces fails too, report only that error.
         Err(error) => read().inspect(|_| {
-            note!("{error}, so counts are of the fetched traces alone");
+            note!("{error}, so counts cover only the fetched traces");
         }),
     }
 }
 
 fn report_preliminary(name: &str, FirstLook { reason, fetched, requests, .. }: FirstLook<'_>) {
     let sentence = &reason.sentence;
-    note!("{name}: first look, at {fetched} of {requests} requests: {sentence}");
+    note!("{name}: preliminary, from {fetched} of {requests} requests: {sentence}");
 }
 
-fn report_fetched(name: &str, Asked { requests, fetched, received_bytes, .. }: &Asked) {
+fn report_fetched(name: &str, result: &Asked) {
+    let Asked { requests, fetched, received_bytes, is_counted, caveats, .. } = result;
     let megabytes = *received_bytes as f64 / 1e6;
     let of = if fetched < requests { format!("{fetched} of ") } else { String::new() };
-    note!(
-        "{name}: {of}{requests} requests were fetched, {megabytes:.1} MB; reasons are \
-         counted over all"
-    );
+    let coverage = match (is_counted, caveats.is_empty()) {
+        (false, _) => "; counts cover only this sample",
+        (true, true) => "; findings are counted over all",
+        (true, false) => "",
+    };
+    note!("{name}: fetched {of}{requests} requests, {megabytes:.1} MB{coverage}");
+    caveats.iter().for_each(|caveat| note!("warning: {caveat}"));
 }
 
 /// Analyses a ClickHouse input, including its request counts over time.
@@ -61,10 +65,7 @@ pub(crate) fn ask(input: &str, settings: &Settings) -> Result<Asked> {
     asked.explained.redact(redaction::selected());
     report_fetched("ClickHouse", &asked);
     if !asked.is_bounded {
-        note!(
-            "ClickHouse: this user may set no limits for its queries, so only those of the server \
-             hold"
-        );
+        note!("ClickHouse: this user cannot set query limits, so only the server's apply");
     }
     Ok(asked)
 }
@@ -74,7 +75,7 @@ pub(crate) fn dry_run(inputs: &[&str], settings: &Settings) -> Result<ExitCode> 
     for input in inputs {
         if !is_database(input) {
             let usage = format!(
-                "--dry-run: {input} is no ClickHouse (clickhouse:http://HOST:8123/DATABASE)"
+                "--dry-run: {input} is not a ClickHouse URL (clickhouse:http://HOST:8123/DATABASE)"
             );
             return Err(Usage(usage).into());
         }

@@ -87,7 +87,7 @@ fn a_certificate_that_is_missing_costs_no_spans_and_is_named() {
             &[("CERTIFICATE", &*certificate)],
             "OTLP_CLIENT_CERTIFICATE",
         ),
-        (format!("https://{}", backend.http), &[], "say http://"),
+        (format!("https://{}", backend.http), &[], "use http://"),
     ] {
         let mut recorder = encrypting(near.path(), &to, variables);
         assert_eq!(post(recorder.http, 1, 1), Some(200));

@@ -8,6 +8,7 @@ mod forwarding;
 mod recorder;
 #[path = "../spans/mod.rs"]
 mod spans;
+mod tls_clients;
 
 use std::fs::{self, File};
 use std::io::{BufReader, Write as _};
@@ -175,7 +176,7 @@ fn a_file_that_is_removed_meanwhile_is_begun_anew() {
     assert_eq!(ids(&read(&part)), [2].into());
     recorder.signal("-INT");
     let (_, words) = recorder.end_with(1);
-    assert!(words.contains("removed while it was written"), "{words}");
+    assert!(words.contains("was moved or deleted"), "{words}");
     assert_eq!(ids(&read(&folder.path().join("out.otlp.jsonl"))), [2].into());
 }
 
@@ -209,8 +210,8 @@ fn what_cannot_work_is_said() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     for (arguments, code, expected) in [
-        (&["--listen", &format!("grpc={address}")][..], 1, "taken"),
-        (&["--listen", "tcp=1"], 2, "no protocol"),
+        (&["--listen", &format!("grpc={address}")][..], 1, "already in use"),
+        (&["--listen", "tcp=1"], 2, "unknown protocol"),
         (&["--listen", "0", "--keep", "2"], 2, "--rotate-bytes"),
         (&["--listen", "0", "--for", "10"], 2, "90s"),
     ] {

@@ -80,6 +80,7 @@ fn no_folder_imports_what_imports_it() {
         "tracer/analysis",
         "tracer/formats",
         "tracer/model",
+        "tracer/http",
         "tracer/net",
         "tracer/record",
         "viz",

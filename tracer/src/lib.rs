@@ -57,6 +57,7 @@
 //! | `raftlens-analysis` | critical paths, wait states, causes; traces prepared for viewers | formats |
 //! | `raftlens-record` | flight recorder, OpenTelemetry setup | analysis |
 //! | `raftlens-net` | backends, OTLP receiver, forwarder | analysis |
+//! | `raftlens-http` | the HTTP and TLS client of `record` and `net` | |
 //!
 //! # When a span ends
 //!

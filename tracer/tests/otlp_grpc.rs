@@ -108,8 +108,8 @@ fn sending_records_nothing_of_itself() {
 
 #[test]
 fn an_address_that_cannot_work_is_refused() {
-    let error = init().otlp_grpc("https://collector.example").build().err().unwrap();
+    let error = init().otlp_grpc("ftp://collector.example").build().err().unwrap();
     assert!(matches!(error, InitError::Otlp { .. }));
-    assert!(error.to_string().contains("TLS"), "{error}");
+    assert!(error.to_string().contains("http://"), "{error}");
     assert!(init().otlp_grpc("not an address at all").build().is_err());
 }

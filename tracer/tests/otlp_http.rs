@@ -162,9 +162,9 @@ fn a_receiver_that_is_gone_costs_spans_and_not_the_program() {
 
 #[test]
 fn an_address_that_cannot_work_is_refused() {
-    let error = init().otlp("https://collector.example").build().err().unwrap();
+    let error = init().otlp("ftp://collector.example").build().err().unwrap();
     assert!(matches!(error, InitError::Otlp { .. }));
-    assert!(error.to_string().contains("TLS"), "{error}");
+    assert!(error.to_string().contains("http://"), "{error}");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Against ClickHouse's own engine: what it counts is what raftlens says, and a database and a file give the same
 //! reasons. `make test-clickhouse` gets the engine and runs it.
 
+mod coverage;
 mod server;
 
 use std::path::Path;
@@ -11,6 +12,7 @@ use server::{ClickHouse, Kind};
 
 /// 2026-09-21 14:00:00 UTC.
 const BEGIN_S: u64 = 1_789_999_200;
+const PERIOD: &str = "since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z";
 
 fn raftlens(arguments: &[&str], variables: &[(&str, &str)]) -> Output {
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
@@ -62,10 +64,10 @@ fn fill(server: &ClickHouse, requests: u32) {
 fn reasons_have_the_counts_of_all_requests() {
     let server = ClickHouse::start(Kind::Maps, &[]);
     fill(&server, 80_000);
-    let input = server.input("since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z");
+    let input = server.input(PERIOD);
     let output = raftlens(&["slow", "--json", &input], &[]);
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("first look, at ") && said.contains(" of 80000 requests: "), "{said}");
+    assert!(said.contains("preliminary, from ") && said.contains(" of 80000 requests: "), "{said}");
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(found["slow"], 580, "{found:#}");
     assert_eq!(found["requests"], 80_000);
@@ -109,7 +111,7 @@ fn a_file_with_the_same_traces_gives_the_same_reasons() {
     for kind in [Kind::Maps, Kind::Json] {
         let server = ClickHouse::start(kind, &[]);
         fill(&server, 4_000);
-        let input = server.input("since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z");
+        let input = server.input(PERIOD);
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("traces.otlp.jsonl");
         let file = file.to_str().unwrap();
@@ -126,7 +128,7 @@ fn users_with_few_rights_are_served_and_passwords_are_never_said() {
     let guard = ["--user", "ann", "--password", "s3cret", "--frozen-settings"];
     let server = ClickHouse::start(Kind::Maps, &guard);
     fill(&server, 4_000);
-    let input = server.input("since=2026-09-21T14:00:00Z&until=2026-09-21T15:00:00Z");
+    let input = server.input(PERIOD);
     let wrong = [("CLICKHOUSE_USER", "ann"), ("CLICKHOUSE_PASSWORD", "gue55")];
     let refused = raftlens(&["slow", &input], &wrong);
     let said = String::from_utf8_lossy(&refused.stderr);
@@ -135,7 +137,7 @@ fn users_with_few_rights_are_served_and_passwords_are_never_said() {
     let right = [("CLICKHOUSE_USER", "ann"), ("CLICKHOUSE_PASSWORD", "s3cret")];
     let output = raftlens(&["slow", &input], &right);
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(output.status.success() && said.contains("may set no limits"), "{said}");
+    assert!(output.status.success() && said.contains("cannot set query limits"), "{said}");
     assert!(String::from_utf8_lossy(&output.stdout).contains("hall=opera"));
     assert!(Path::new("docs/clickhouse.md").exists());
 }

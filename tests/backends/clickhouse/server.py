@@ -2,13 +2,14 @@
 """ClickHouse's own engine, as chdb has it in a process, behind as much of ClickHouse's HTTP interface as raftlens
 uses. It prints the port on which it listens, on this machine alone, and ends when its standard input does.
 
-    server.py FOLDER [--user NAME --password WORD] [--frozen-settings] [--times]
+    server.py FOLDER [--user NAME --password WORD] [--frozen-settings] [--late-error STYLE] [--times]
 
 --frozen-settings answers like a server whose user may change no settings; --times says on standard error what each
-query cost in processor time.
+query cost in CPU time; --late-error cuts span queries off with an error after status 200, as a block, a row or text.
 """
 import argparse
 import gzip
+import json
 import os
 import sys
 import threading
@@ -24,6 +25,7 @@ options.add_argument("--port", type=int, default=0)
 options.add_argument("--user", default="")
 options.add_argument("--password", default="")
 options.add_argument("--frozen-settings", action="store_true")
+options.add_argument("--late-error", choices=["block", "row", "text"])
 options.add_argument("--times", action="store_true")
 options = options.parse_args()
 session = Session(options.folder)
@@ -31,6 +33,15 @@ session = Session(options.folder)
 
 def refused(code, reason, name):
     return f"Code: {code}. DB::Exception: {reason}. ({name})\n".encode()
+
+
+def with_late_error(rows: bytes, style: str) -> bytes:
+    error = refused(159, "Timeout exceeded: elapsed 61 s", "TIMEOUT_EXCEEDED")
+    if style == "row":
+        return rows + json.dumps([error.decode()]).encode() + b"\n"
+    if style == "block":
+        return rows[:-9] + b"\r\n__exception__\r\ntag\r\n" + error + b"%d tag\r\n__exception__\r\n" % len(error)
+    return rows[:-9] + error
 
 
 class Handler(BaseHTTPRequestHandler):
@@ -61,7 +72,9 @@ class Handler(BaseHTTPRequestHandler):
         form = parameters.get("default_format", ["TabSeparated"])[0]
         before, began = time.process_time(), time.time()
         try:
-            return 200, session.query(sql, form).bytes()
+            rows = session.query(sql, form).bytes()
+            is_cut = options.late_error and sql.startswith("SELECT") and "Events.Name" in sql
+            return 200, with_late_error(rows, options.late_error) if is_cut else rows
         except Exception as error:
             return 500, str(error).encode()
         finally:

@@ -6,7 +6,7 @@ mod trace_ql;
 use std::process::Command;
 use std::time::UNIX_EPOCH;
 
-use server::serve;
+use server::{Behaviour, serve, serve_with};
 use trace_ql::Span;
 
 /// Requests to a ticket office over 50 minutes. In the second half each tenth asks the hall `opera`, which takes
@@ -21,6 +21,7 @@ fn office(requests: u64) -> Vec<Vec<Span>> {
                 ("nestedSetParent", if depth == 0 { (-1).into() } else { depth.into() }),
                 ("resource.service.name", service.into()),
                 ("name", name.into()),
+                ("kind", "unspecified".into()),
                 ("start", (begin_ns + id * (3_000_000_000_000 / requests) + depth * 1_000).into()),
                 ("duration", (took_ns - depth * 2_000).into()),
             ])
@@ -102,12 +103,16 @@ fn failures_and_rare_operations_are_counted() {
 fn where_tempo_does_not_count_one_sentence_says_why() {
     for (refusal, why) in [
         (("", 404, ""), "has no TraceQL metrics"),
-        (("", 400, "time range exceeds the allowed duration of 30m0s\n"), "lookback than 30m0s,"),
-        (("", 400, "range (1h0m0s) exceeds 15m0s. start=1"), "lookback than 15m0s,"),
+        (
+            ("", 400, "time range exceeds the allowed duration of 30m0s\n"),
+            "queries to 30m0s (query_frontend",
+        ),
+        (("", 400, "range (1h0m0s) exceeds 15m0s. start=1"), "queries to 15m0s ("),
         (("", 500, "empty ring\n"), "500: empty ring"),
         (("", 200, "{}"), "do not match its traces"),
-        (("", 200, r#"{"status":"PARTIAL"}"#), "more series"),
+        (("", 200, r#"{"status":"PARTIAL"}"#), "only some series"),
         (("", 200, r#"{"series":7}"#), "cannot be read"),
+        (("kind", 200, "{}"), "filter_server_spans: false"),
         (("compare", 400, "parse error"), "parse error"),
         (("opera", 200, "{}"), "do not match its traces"),
     ] {
@@ -115,7 +120,7 @@ fn where_tempo_does_not_count_one_sentence_says_why() {
         let [found, said] = raftlens(&["slow", "--json", &input]);
         let [of_search, said_of_search] = raftlens(&["slow", "--json", &format!("{input}?q={{}}")]);
         assert_eq!(found, of_search, "{why}");
-        let is_new = |it: &&str| !said_of_search.contains(it) && !it.contains("first look");
+        let is_new = |it: &&str| !said_of_search.contains(it) && !it.contains("preliminary");
         let more: Vec<&str> = said.lines().filter(is_new).collect();
         assert!(matches!(more[..], [only] if only.contains(why)), "{why}: {said}");
     }
@@ -126,4 +131,41 @@ fn few_requests_are_all_fetched() {
     let told = raftlens(&["slow", &serve(office(150), None)]);
     assert_says(&told, "150 requests");
     assert!(!told[1].contains("Tempo"), "{}", told[1]);
+}
+
+#[test]
+fn a_gap_in_the_metrics_is_named_and_the_whole_range_is_sampled() {
+    // The incident is over before the metrics start.
+    let mut early = office(3_000);
+    let starts: Vec<_> = early.iter().map(|trace| trace[0]["start"].clone()).collect();
+    for (trace, start) in early.iter_mut().zip(starts.into_iter().rev()) {
+        trace.iter_mut().for_each(|span| drop(span.insert("start", start.clone())));
+    }
+    let recent = serve_with(early, Behaviour { recent_s: Some(1_200), ..Behaviour::default() });
+    let mut rootless = office(3_000);
+    for span in rootless.iter_mut().skip(1).step_by(2).flatten() {
+        span.insert("nestedSetParent", 0.into());
+    }
+    for (input, gap) in
+        [(recent, "flush_to_storage"), (serve(rootless, None), "exported elsewhere")]
+    {
+        let output = raftlens(&["slow", &format!("{input}?limit=400")]);
+        assert_says(&output, gap);
+        assert_says(&output, "hall=opera");
+        assert!(!output[1].contains("over all"), "{}", output[1]);
+    }
+}
+
+#[test]
+fn queries_fit_the_maximum_range_and_url_length() {
+    let mut traces = office(3_600);
+    for (id, trace) in traces.iter_mut().enumerate() {
+        let letters = [id / 30 % 12, id / 360].map(|digit| char::from(b'k' + digit as u8));
+        let name = format!("GET /office/tickets/seasonal/offers/{}", String::from_iter(letters));
+        trace[0].insert("name", name.into());
+    }
+    let input = serve_with(traces, Behaviour { max_range_s: Some(3_600), ..Behaviour::default() });
+    let output = raftlens(&["slow", &format!("{input}?lookback=1h")]);
+    assert_says(&output, "of 3600 requests");
+    assert_says(&output, "counted over all");
 }

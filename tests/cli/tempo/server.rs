@@ -8,11 +8,25 @@ use serde_json::{Value, json};
 
 use super::trace_ql::{Span, parse};
 
-/// To queries of metrics with this text in them, this status and body are answered.
+/// Metrics queries that contain this text get this status and body.
 pub(crate) type Refusal = (&'static str, u16, &'static str);
 
-/// Serves traces, whose ids count from one, until the tests end; gives the input that names it.
+/// Configuration of the mock.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Behaviour {
+    pub(crate) refusal: Option<Refusal>,
+    /// Metrics cover only the last this many seconds, as without `flush_to_storage`.
+    pub(crate) recent_s: Option<u64>,
+    /// Maximum range of a metrics query, checked after widening it to whole steps.
+    pub(crate) max_range_s: Option<u64>,
+}
+
+/// Serves traces, whose IDs count from one, until the tests end; returns the input URL.
 pub(crate) fn serve(traces: Vec<Vec<Span>>, refusal: Option<Refusal>) -> String {
+    serve_with(traces, Behaviour { refusal, ..Behaviour::default() })
+}
+
+pub(crate) fn serve_with(traces: Vec<Vec<Span>>, behaviour: Behaviour) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let input = format!("tempo:http://{}", listener.local_addr().unwrap());
     std::thread::spawn(move || {
@@ -20,16 +34,31 @@ pub(crate) fn serve(traces: Vec<Vec<Span>>, refusal: Option<Refusal>) -> String 
             let lines = BufReader::new(&stream).lines().map(Result::unwrap);
             let head: Vec<String> = lines.take_while(|it| !it.is_empty()).collect();
             let url = head[0].split(' ').nth(1).unwrap();
-            let (status, body) =
-                match refusal.filter(|it| url.contains("/metrics/") && url.contains(it.0)) {
-                    Some((_, status, body)) => (status, body.to_owned()),
-                    None => (200, answer(&traces, url).to_string()),
-                };
+            let (status, body) = match refusal(&behaviour, url) {
+                Some((status, body)) => (status, body.to_owned()),
+                None => (200, answer(&traces, &behaviour, url).to_string()),
+            };
             let answer = format!("HTTP/1.1 {status} X\r\nConnection: close\r\n\r\n{body}");
             stream.write_all(answer.as_bytes()).unwrap();
         }
     });
     input
+}
+
+fn refusal(behaviour: &Behaviour, url: &str) -> Option<(u16, &'static str)> {
+    if url.len() > 8_000 {
+        return Some((414, "URI too long"));
+    }
+    let (_, query) = url.split_once("/metrics/")?;
+    let parameter = |name: &str| {
+        let value = query.split('&').find_map(|pair| pair.strip_prefix(name));
+        value.map_or(0, |value| value.trim_end_matches('s').parse::<u64>().unwrap())
+    };
+    let range_s = parameter("end=") - parameter("start=") + parameter("step=");
+    if behaviour.max_range_s.is_some_and(|max| range_s > max) {
+        return Some((400, "time range exceeds the maximum allowed duration of 1h0m0s"));
+    }
+    behaviour.refusal.filter(|it| url.contains(it.0)).map(|(_, status, body)| (status, body))
 }
 
 fn decoded(text: &str) -> String {
@@ -45,19 +74,21 @@ fn number(span: &Span, field: &str) -> u64 {
     span[field].as_u64().unwrap()
 }
 
-fn answer(traces: &[Vec<Span>], url: &str) -> Value {
+fn answer(traces: &[Vec<Span>], behaviour: &Behaviour, url: &str) -> Value {
     if let Some(id) = url.strip_prefix("/api/traces/") {
-        let id = usize::from_str_radix(id, 16).unwrap();
+        let id = usize::from_str_radix(id.split('?').next().unwrap(), 16).unwrap();
         return as_otlp(id, &traces[id - 1]);
     }
     let (path, given) = url.split_once('?').unwrap();
     let given: BTreeMap<_, _> = given.split('&').filter_map(|it| it.split_once('=')).collect();
     let parameter = |name: &str| given[name].trim_end_matches('s').parse::<u64>().unwrap();
-    let period = parameter("start") * 1_000_000_000..parameter("end") * 1_000_000_000;
+    let recent_s = behaviour.recent_s.filter(|_| path != "/api/search");
+    let first_s = recent_s.map_or(0, |s| std::time::UNIX_EPOCH.elapsed().unwrap().as_secs() - s);
+    let period = parameter("start").max(first_s) * 1_000_000_000..parameter("end") * 1_000_000_000;
     let traces = (1..).zip(traces).filter(|(_, it)| period.contains(&number(&it[0], "start")));
     let query = decoded(given["q"]);
     if path == "/api/search" {
-        let select = parse(&query);
+        let select = parse(query.trim_end_matches(" with (most_recent=true)"));
         let found = traces.filter(|(_, it)| select(it) != 0).take(parameter("limit") as usize);
         let found = found.map(|(id, _)| json!({"traceID": format!("{id:x}")}));
         return json!({"traces": Value::from_iter(found)});
@@ -145,7 +176,7 @@ fn as_otlp(id: usize, trace: &[Span]) -> Value {
         let span = json!({
             "traceId": format!("{id:032x}"),
             "spanId": format!("{:016x}", id * 8 + at),
-            "parentSpanId": if at == 0 { String::new() } else { format!("{:016x}", id * 8 + at - 1) },
+            "parentSpanId": if span["nestedSetParent"] == -1 { String::new() } else { format!("{:016x}", id * 8 + at - 1) },
             "name": span["name"],
             "startTimeUnixNano": start.to_string(),
             "endTimeUnixNano": (start + number(span, "duration")).to_string(),

@@ -40,13 +40,14 @@ fn comparison(text: &str) -> Selection {
     };
     let field = field.replace('"', "");
     let value: Value = match value {
-        "error" => value.into(),
+        "error" | "server" => value.into(),
         _ => serde_json::from_str(value.trim_end_matches("ns")).unwrap(),
     };
     let holds = match sign {
         "=" => Ordering::is_eq,
         "!=" => Ordering::is_ne,
         ">=" => Ordering::is_ge,
+        ">" => Ordering::is_gt,
         "<" => Ordering::is_lt,
         _ => panic!("{text}"),
     };

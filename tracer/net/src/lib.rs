@@ -17,5 +17,3 @@ pub mod forward;
 pub mod live;
 #[cfg(feature = "receiver")]
 pub mod receiver;
-#[cfg(any(feature = "clickhouse", feature = "receiver"))]
-mod tls;

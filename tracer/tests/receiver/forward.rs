@@ -211,6 +211,37 @@ fn senders_wait_when_there_is_no_room_left() {
 }
 
 #[test]
+fn health_fails_while_the_backend_rejects_everything() {
+    let folder = tempfile::tempdir().unwrap();
+    let runtime = runtime();
+    let (backend, _got) = scripted(&["500 Internal Server Error\r\n"]);
+    let relay = start(&runtime, folder.path(), &format!("http://{backend}")).unwrap();
+    let get = |path| send(relay.receiver.http().unwrap(), &format!("GET {path} HTTP/1.1"), b"");
+    for (status, is_up) in [(503, 0), (200, 1)] {
+        assert_eq!(post_spans(&relay, &[1]), 200);
+        wait_for(&relay, |counts| counts.waiting_bytes == 0);
+        assert_eq!(get("/healthz").status, status);
+        let metrics = String::from_utf8(get("/metrics").body).unwrap();
+        assert!(metrics.contains(&format!("backend_up{{signal=\"traces\"}} {is_up}")), "{metrics}");
+    }
+}
+
+/// The first release wrote this queue and was killed; it had delivered the first of three requests.
+#[test]
+fn a_queue_of_format_1_is_delivered() {
+    let folder = tempfile::tempdir().unwrap();
+    let queue = folder.path().join("queue/traces");
+    std::fs::create_dir_all(&queue).unwrap();
+    std::fs::write(queue.join("position"), include_bytes!("queue_format_1/position")).unwrap();
+    let segment = include_bytes!("queue_format_1/00000001.queue");
+    std::fs::write(queue.join("00000001.queue"), segment).unwrap();
+    let (backend, runtime) = (Running::start(|_| {}), runtime());
+    let relay = start(&runtime, folder.path(), &format!("http://{}", backend.http())).unwrap();
+    wait_for(&relay, |counts| counts.waiting_bytes == 0);
+    assert_eq!(names(&backend.stop().1), ["span 2", "span 3"]);
+}
+
+#[test]
 fn a_recorder_does_not_forward_to_itself() {
     let folder = tempfile::tempdir().unwrap();
     let free = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();

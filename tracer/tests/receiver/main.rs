@@ -267,7 +267,7 @@ fn spans_without_ids_are_left_out_and_the_sender_is_told() {
     for response in [over_http, over_grpc] {
         let partial = response.partial_success.unwrap();
         assert_eq!(partial.rejected_spans, 2);
-        assert!(partial.error_message.contains("trace id"), "{}", partial.error_message);
+        assert!(partial.error_message.contains("trace ID"), "{}", partial.error_message);
     }
     let (counts, traces) = running.stop();
     assert_eq!((counts.spans, counts.rejected_spans), (4, 5));
@@ -290,7 +290,7 @@ fn a_page_of_this_machine_may_send_from_a_browser() {
     );
     assert_eq!(answer.header("access-control-allow-headers"), Some("content-type"));
     let answer = ask("https://localhost.example.com");
-    assert_eq!((answer.status, answer.header("access-control-allow-origin")), (405, None));
+    assert_eq!((answer.status, answer.header("access-control-allow-origin")), (403, None));
     running.stop();
 }
 
@@ -385,4 +385,19 @@ fn lines(ids: &[u8]) -> Vec<u8> {
     let mut text = Vec::new();
     format::write(&running.stop().1, &mut text, Format::OtlpJson).unwrap();
     text
+}
+
+#[test]
+fn a_browser_may_not_use_a_foreign_host_on_loopback() {
+    let running = Running::start(|_| {});
+    // The client always sends `Host: test`.
+    let status =
+        |more: &str| send(running.http(), &format!("GET /metrics HTTP/1.1{more}"), b"").status;
+    let from_page = "\r\nOrigin: http://test:4318";
+    assert_eq!([status(""), status(from_page)], [200, 403]);
+    let post = format!("POST /v1/traces HTTP/1.1\r\nContent-Type: {JSON}{from_page}");
+    assert_eq!(send(running.http(), &post, b"{}").status, 403);
+    assert_eq!(running.receiver.foreign_host_requests(), 2);
+    running.receiver.allow_host("TEST:4318");
+    assert_eq!(status(from_page), 200);
 }

@@ -43,6 +43,8 @@ impl Asked {
             cells: Vec::new(),
             received_bytes: 0,
             is_bounded: true,
+            is_counted: true,
+            caveats: Vec::new(),
         }
     }
 }
@@ -70,7 +72,9 @@ pub(super) fn answer<C: Counter>(
     let expected = all_slow as f64 / requests.max(1) as f64 * fetched as f64;
     if all_slow > 0 && expected < SLOW_WANTED as f64 {
         let known = traces.spans.iter().map(|span| span.trace_id).collect();
-        traces.append(counter.fetch_slow(&known)?);
+        let mut slow = counter.fetch_slow(&known)?;
+        promote_orphans(&mut slow);
+        traces.append(slow);
         let with_slow = explain_traces(settings, traces.clone(), limits);
         fetched = with_slow.paths.reasons().requests;
         reasons = joined(with_slow.paths.reasons().reasons.clone(), reasons);
@@ -126,6 +130,17 @@ fn joined(mut first: Vec<Reason>, second: Vec<Reason>) -> Vec<Reason> {
         }
     }
     first
+}
+
+/// Makes the orphan spans of traces without a root span into root spans: they start requests whose
+/// caller exports elsewhere.
+pub(super) fn promote_orphans(traces: &mut TraceSet) {
+    let rooted: HashSet<TraceId> = root_spans(traces).map(|(_, span)| span.trace_id).collect();
+    let rootless = traces.spans.iter().filter(|span| !rooted.contains(&span.trace_id));
+    let ids: HashSet<_> = rootless.map(|span| (span.trace_id, span.span_id)).collect();
+    for span in traces.spans.iter_mut().filter(|span| !rooted.contains(&span.trace_id)) {
+        span.parent_span_id.take_if(|parent| !ids.contains(&(span.trace_id, *parent)));
+    }
 }
 
 /// Root spans, each with its service name.

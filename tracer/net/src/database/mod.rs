@@ -61,6 +61,10 @@ pub struct Asked {
     pub received_bytes: u64,
     /// Whether the server accepted the URL's query limits; otherwise its own limits apply.
     pub is_bounded: bool,
+    /// Whether the findings were counted over all requests, as opposed to the fetched ones only.
+    pub is_counted: bool,
+    /// Reasons why the result may be incomplete, each naming the setting responsible if there is one.
+    pub caveats: Vec<String>,
 }
 
 /// A heatmap cell: the requests in one time bucket and one duration bucket.
@@ -110,7 +114,7 @@ pub fn explain_and_tell(
     let asked = ask(&connection, query, settings, tell)?;
     Ok(Asked {
         received_bytes: connection.received_bytes(),
-        is_bounded: connection.has_settings(),
+        is_bounded: connection.has_limits(),
         ..asked
     })
 }

@@ -2,12 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
 use super::causes::Cause;
 use crate::receiver::Signal;
 
 /// Cardinality limit for causes; any further ones share a single counter.
 const MAX_CAUSES: usize = 500;
+/// Consecutive rejections that make the forwarder unhealthy; one invalid request does not.
+const UNHEALTHY_REJECTIONS: u64 = 3;
+/// Rejections stop counting against health after this long. A readiness probe cuts off the traffic
+/// that could otherwise show a recovery.
+const UNHEALTHY_FOR: Duration = Duration::from_secs(60);
 
 /// A snapshot of the forwarding statistics.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -89,6 +95,25 @@ pub struct SignalCounts {
     pub stopped_by: Option<String>,
     /// Message of the latest rejection or partial success.
     pub last_refusal: Option<String>,
+    /// Exports rejected as a whole since the backend last accepted data.
+    pub consecutive_rejections: u64,
+    /// Whether the sender has panicked, which is a bug. Requests stay queued until a restart.
+    pub has_crashed: bool,
+    pub(super) rejected_at: Option<Instant>,
+}
+
+impl SignalCounts {
+    /// Whether the backend accepted the latest export.
+    pub fn is_backend_up(&self) -> bool {
+        self.stopped_by.is_none() && self.consecutive_rejections == 0
+    }
+
+    /// Whether data is being lost because the backend rejects every export.
+    pub(super) fn rejects_everything(&self, now: Instant) -> bool {
+        let never_accepted = self.spans == 0;
+        self.consecutive_rejections >= if never_accepted { 1 } else { UNHEALTHY_REJECTIONS }
+            && self.rejected_at.is_some_and(|at| now.duration_since(at) < UNHEALTHY_FOR)
+    }
 }
 
 /// Live counters of one signal.
@@ -96,8 +121,45 @@ pub struct SignalCounts {
 pub(super) struct SignalCounters(Mutex<SignalCounts>);
 
 impl SignalCounters {
-    pub(super) fn now(&self) -> MutexGuard<'_, SignalCounts> {
+    pub(super) fn lock(&self) -> MutexGuard<'_, SignalCounts> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Counts an accepted export. `spans` is 0 for other signals, whose `rejected` counts items.
+    pub(super) fn accept(&self, requests: u64, spans: u64, rejected: u64, message: String) {
+        let rejected = if spans > 0 { rejected.min(spans) } else { rejected };
+        let mut counts = self.lock();
+        counts.requests += requests;
+        counts.spans += spans.saturating_sub(rejected);
+        counts.rejected_spans = counts.rejected_spans.saturating_add(rejected);
+        counts.stopped_by = None;
+        if spans > 0 && rejected == spans {
+            counts.consecutive_rejections += 1;
+            counts.rejected_at = Some(Instant::now());
+        } else {
+            counts.consecutive_rejections = 0;
+        }
+        if !message.is_empty() {
+            counts.last_refusal = Some(message);
+        }
+    }
+
+    /// Counts a permanently rejected export.
+    pub(super) fn reject(&self, spans: u64, message: String) {
+        let mut counts = self.lock();
+        counts.refused_requests += 1;
+        counts.refused_spans += spans;
+        counts.consecutive_rejections += 1;
+        counts.rejected_at = Some(Instant::now());
+        counts.last_refusal = Some(message);
+        counts.stopped_by = None;
+    }
+
+    /// Counts a failure that will be retried.
+    pub(super) fn retry(&self, message: String) {
+        let mut counts = self.lock();
+        counts.retries += 1;
+        counts.stopped_by = Some(message);
     }
 }
 

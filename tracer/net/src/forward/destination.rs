@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use super::{ForwardError, Forwarding};
 use crate::receiver::Signal;
-use crate::tls::{Certificates, TlsError};
 use hyper::Uri;
-use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use hyper::header::HeaderMap;
 use hyper::http::uri::{Authority, PathAndQuery, Scheme};
+use raftlens_http::{Certificates, InvalidHeader, TlsError, is_credential, is_loopback};
 use raftlens_model::redact;
 
 /// Default export timeout, from the OpenTelemetry specification.
@@ -37,7 +37,7 @@ impl From<TlsError> for DestinationError {
 }
 
 /// Prefix of the environment variables that apply to all signals.
-pub(super) const VARIABLES: &str = "OTEL_EXPORTER_OTLP_";
+const VARIABLES: &str = "OTEL_EXPORTER_OTLP_";
 
 /// OTLP transport.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -52,11 +52,14 @@ pub(super) struct Destination {
     pub(super) uri: Uri,
     pub(super) protocol: Protocol,
     pub(super) headers: HeaderMap,
-    pub(super) timeout: Duration,
+    /// `None` if unlimited.
+    pub(super) timeout: Option<Duration>,
     /// Whether bodies are gzip-compressed.
     pub(super) is_compressed: bool,
     /// Certificates, if the connection uses TLS.
     pub(super) certificates: Option<Certificates>,
+    /// Explains how TLS was chosen for credentials, if the endpoint did not specify it.
+    pub(super) notice: Option<String>,
 }
 
 impl Destination {
@@ -70,17 +73,21 @@ impl Destination {
         let own =
             |name: &str| variables(&format!("OTEL_EXPORTER_OTLP_{}_{name}", signal.variable()));
         let shared = |name: &str| variables(&format!("OTEL_EXPORTER_OTLP_{name}"));
-        let said = |name: &str| own(name).or_else(|| shared(name));
+        let lookup = |name: &str| own(name).or_else(|| shared(name));
         let own_endpoint = own("ENDPOINT").filter(|_| given.is_none());
         let is_exact = own_endpoint.is_some();
         let endpoint =
             own_endpoint.or_else(|| given.map(str::to_owned)).or_else(|| shared("ENDPOINT"));
         let Some(endpoint) = endpoint else { return Ok(None) };
-        let fault = |reason: String| DestinationError { text: redact::endpoint(&endpoint), reason };
-        // This variable decides on TLS for an endpoint without a scheme.
-        let is_plain = !said("INSECURE").is_some_and(|value| value.eq_ignore_ascii_case("false"));
-        let address = Address::parse(&endpoint, is_plain).map_err(fault)?;
-        let protocol = match said("PROTOCOL").as_deref() {
+        let invalid =
+            |reason: String| DestinationError { text: redact::endpoint(&endpoint), reason };
+        let headers =
+            lookup("HEADERS").map(|value| headers(&value)).transpose()?.unwrap_or_default();
+        let mut address = Address::parse(&endpoint).map_err(invalid)?;
+        let has_credentials = headers.keys().any(is_credential) || address.path.contains('?');
+        let insecure = lookup("INSECURE").and_then(|value| value.to_ascii_lowercase().parse().ok());
+        let notice = address.choose_scheme(insecure, has_credentials);
+        let protocol = match lookup("PROTOCOL").as_deref() {
             _ if address.is_grpc => Protocol::Grpc,
             Some("grpc") => Protocol::Grpc,
             // JSON encodes the same requests, and a server that accepts it also accepts protobuf.
@@ -97,11 +104,11 @@ impl Destination {
             Protocol::Http if is_exact => address.path.clone(),
             Protocol::Http => address.path_for(signal),
         };
-        let uri = address.uri(&path).map_err(fault)?;
-        let timeout = match said("TIMEOUT") {
-            None => TIMEOUT,
+        let uri = address.uri(&path).map_err(invalid)?;
+        let timeout = match lookup("TIMEOUT") {
+            None => Some(TIMEOUT),
             Some(text) => match text.parse() {
-                Ok(ms) => Duration::from_millis(ms),
+                Ok(ms) => (ms > 0).then(|| Duration::from_millis(ms)),
                 Err(_) => {
                     let reason = "expected milliseconds in OTEL_EXPORTER_OTLP_TIMEOUT".to_owned();
                     return Err(DestinationError { text, reason });
@@ -109,22 +116,29 @@ impl Destination {
             },
         };
         let is_compressed =
-            said("COMPRESSION").is_some_and(|value| value.eq_ignore_ascii_case("gzip"));
-        let headers = said("HEADERS").map(|value| headers(&value)).transpose()?.unwrap_or_default();
+            lookup("COMPRESSION").is_some_and(|value| value.eq_ignore_ascii_case("gzip"));
         let is_encrypted = uri.scheme() == Some(&Scheme::HTTPS);
         let certificates =
-            is_encrypted.then(|| Certificates::from_env(VARIABLES, said)).transpose()?;
-        Ok(Some(Destination { uri, protocol, headers, timeout, is_compressed, certificates }))
+            is_encrypted.then(|| Certificates::from_variables(VARIABLES, lookup)).transpose()?;
+        Ok(Some(Destination {
+            uri,
+            protocol,
+            headers,
+            timeout,
+            is_compressed,
+            certificates,
+            notice,
+        }))
     }
 
     /// Host and port, for display.
-    pub(super) fn place(&self) -> String {
+    pub(super) fn authority(&self) -> String {
         self.uri.authority().map(Authority::to_string).unwrap_or_default()
     }
 
     pub(super) fn port(&self) -> u16 {
-        let usual = if self.uri.scheme() == Some(&Scheme::HTTPS) { 443 } else { 80 };
-        self.uri.port_u16().unwrap_or(usual)
+        let default = if self.uri.scheme() == Some(&Scheme::HTTPS) { 443 } else { 80 };
+        self.uri.port_u16().unwrap_or(default)
     }
 }
 
@@ -151,14 +165,14 @@ impl Destinations {
     }
 
     /// Host and port of the trace backend.
-    pub(super) fn place(&self) -> String {
-        self.0.first().map(|(_, it)| it.place()).unwrap_or_default()
+    pub(super) fn authority(&self) -> String {
+        self.0.first().map(|(_, it)| it.authority()).unwrap_or_default()
     }
 
-    pub(super) fn in_words(&self) -> String {
+    pub(super) fn describe(&self) -> String {
         let protocol = self.0.first().map(|(_, it)| it.protocol);
         let protocol = if protocol == Some(Protocol::Grpc) { "gRPC" } else { "HTTP" };
-        format!("{} by {protocol}", self.place())
+        format!("{} over {protocol}", self.authority())
     }
 
     /// Host and port of the trace backend, for DNS lookup.
@@ -176,20 +190,22 @@ struct Address {
     path: String,
     /// Whether the scheme selects gRPC, as `grpc://` does.
     is_grpc: bool,
+    /// Whether the user wrote a scheme.
+    has_scheme: bool,
 }
 
 impl Address {
-    /// Parses an endpoint. `is_plain` selects plaintext if it has no scheme.
-    fn parse(text: &str, is_plain: bool) -> Result<Address, String> {
+    /// Parses an endpoint.
+    fn parse(text: &str) -> Result<Address, String> {
         let example = "like http://127.0.0.1:4318, or http://127.0.0.1:4317 for gRPC";
         // `grpcs` is to `https` what `grpc` is to `http`.
-        let of_grpc = text.strip_prefix("grpc");
-        let of_grpc = of_grpc.filter(|rest| rest.starts_with("://") || rest.starts_with("s://"));
-        let whole = match of_grpc {
+        let grpc_rest = text.strip_prefix("grpc");
+        let grpc_rest =
+            grpc_rest.filter(|rest| rest.starts_with("://") || rest.starts_with("s://"));
+        let whole = match grpc_rest {
             Some(rest) => format!("http{rest}"),
             None if text.contains("://") => text.to_owned(),
-            None if is_plain => format!("http://{text}"),
-            None => format!("https://{text}"),
+            None => format!("http://{text}"),
         };
         let uri: Uri =
             whole.parse().map_err(|error| format!("{error}; expected an address {example}"))?;
@@ -198,18 +214,47 @@ impl Address {
             return Err(format!("expected an address {example}"));
         };
         if scheme != Scheme::HTTP && scheme != Scheme::HTTPS {
-            return Err(format!(
-                "{scheme} is no way that spans travel; expected an address {example}"
-            ));
+            return Err(format!("unsupported scheme {scheme}; expected an address {example}"));
         }
         if authority.as_str().contains('@') {
-            return Err("a password does not go into an address: say it in \
+            return Err("the endpoint must not contain a password: set it in \
                         OTEL_EXPORTER_OTLP_HEADERS, as authorization=..."
                 .to_owned());
         }
         let path = parts.path_and_query.map(|path| path.as_str().to_owned()).unwrap_or_default();
         let path = if path == "/" { String::new() } else { path };
-        Ok(Address { scheme, authority, path, is_grpc: of_grpc.is_some() })
+        Ok(Address {
+            scheme,
+            authority,
+            path,
+            is_grpc: grpc_rest.is_some(),
+            has_scheme: text.contains("://"),
+        })
+    }
+
+    /// Selects TLS if `OTEL_EXPORTER_OTLP_INSECURE` is false and there is no scheme, or if
+    /// credentials would otherwise leave this machine in plaintext without the user's consent.
+    /// Returns a notice if credentials are involved in the choice.
+    fn choose_scheme(&mut self, insecure: Option<bool>, has_credentials: bool) -> Option<String> {
+        if !self.has_scheme && insecure == Some(false) {
+            self.scheme = Scheme::HTTPS;
+        }
+        let is_explicit = self.has_scheme && !self.is_grpc || insecure == Some(true);
+        if self.scheme == Scheme::HTTPS || is_explicit || !has_credentials {
+            return None;
+        }
+        let authority = &self.authority;
+        if is_loopback(authority.host()) {
+            return Some(format!(
+                "sending credentials without TLS to {authority}, which is this machine; use \
+                 https:// for TLS"
+            ));
+        }
+        self.scheme = Scheme::HTTPS;
+        Some(format!(
+            "using TLS for {authority} because credentials are sent; for plaintext, use http:// or \
+             set {VARIABLES}INSECURE=true"
+        ))
     }
 
     /// Appends a signal's path to the base path, replacing any signal path already there.
@@ -229,30 +274,16 @@ impl Address {
 
 /// Parses `key=value,key=value` with percent-encoded values.
 fn headers(text: &str) -> Result<HeaderMap, DestinationError> {
-    let mut headers = HeaderMap::new();
-    for (number, pair) in (1..).zip(text.split(',').map(str::trim).filter(|pair| !pair.is_empty()))
-    {
-        let name = pair.split('=').next().unwrap_or_default().trim();
-        // Any part of a malformed entry may be a secret, so only its position is reported.
-        let fault = |reason: &str| DestinationError {
-            text: format!("header {number}"),
-            reason: format!(
-                "{reason} in OTEL_EXPORTER_OTLP_HEADERS; expected name=value,name=value"
-            ),
-        };
-        let (_, value) = pair.split_once('=').ok_or_else(|| fault("there is no value"))?;
-        let key = HeaderName::try_from(name).map_err(|_| fault("this is no name of a header"))?;
-        let value: Vec<u8> = percent_encoding::percent_decode_str(value.trim()).collect();
-        let value = HeaderValue::from_bytes(&value);
-        let mut value = value.map_err(|_| fault("the value cannot be one of a header"))?;
-        value.set_sensitive(true);
-        headers.insert(key, value);
-    }
-    Ok(headers)
+    raftlens_http::parse_headers(text).map_err(|InvalidHeader { number, reason }| {
+        let reason = format!("{reason} in {VARIABLES}HEADERS; expected name=value,name=value");
+        DestinationError { text: format!("header {number}"), reason }
+    })
 }
 
 #[cfg(test)]
 mod tests {
+    use hyper::header::HeaderValue;
+
     use super::*;
 
     fn destination(
@@ -298,25 +329,46 @@ mod tests {
     }
 
     #[test]
+    fn credentials_leave_the_machine_in_plaintext_only_on_request() {
+        let key = ("HEADERS", "x-api-key=k");
+        for (given, variables, scheme, has_notice) in [
+            ("tempo:4317", &[][..], "http", false),
+            ("tempo:4317", &[("HEADERS", "X-Scope-OrgID=a")], "http", false),
+            ("tempo:4317", &[("INSECURE", "false")], "https", false),
+            ("tempo:4317", &[key], "https", true),
+            ("tempo:4318", &[key], "https", true),
+            ("tempo:4318/?token=k", &[], "https", true),
+            ("grpc://tempo:4317", &[key], "https", true),
+            ("http://tempo:4317", &[key], "http", false),
+            ("tempo:4317", &[key, ("INSECURE", "TRUE")], "http", false),
+            ("localhost:4317", &[key], "http", true),
+        ] {
+            let found = destination(Signal::Traces, Some(given), variables).unwrap().unwrap();
+            let actual = (found.uri.scheme_str().unwrap(), found.notice.is_some());
+            assert_eq!(actual, (scheme, has_notice), "{given} {variables:?}");
+        }
+    }
+
+    #[test]
     fn configuration_errors_omit_secrets() {
-        for (given, variables, words) in [
+        for (given, variables, expected) in [
             ("ftp://a", &[][..], "ftp"),
             ("http://", &[], "expected"),
             ("http://me:secret@a", &[], "HEADERS"),
             ("http://a", &[("PROTOCOL", "udp")], "udp"),
             ("http://a", &[("TIMEOUT", "soon")], "milliseconds"),
-            ("http://a", &[("HEADERS", "authorization")], "no value"),
-            ("http://a", &[("HEADERS", "a b=secret")], "no name"),
+            ("http://a", &[("HEADERS", "authorization")], "missing value"),
+            ("http://a", &[("HEADERS", "a b=secret")], "invalid name"),
             ("http://a", &[("HEADERS", "a=b,authorization: Bearer secret")], "header 2"),
-            ("http://a", &[("HEADERS", "Basic secret==")], "no name"),
+            ("http://a", &[("HEADERS", "Basic secret==")], "invalid name"),
             ("me:secret@a:4317", &[], "HEADERS"),
             ("http://me:a/secret @a", &[], "expected"),
             ("ftp://a/?token=secret", &[], "ftp"),
         ] {
             let error = destination(Signal::Traces, Some(given), variables).unwrap_err();
-            let told = error.to_string();
-            assert!(told.contains(words), "{given}: {told}");
-            assert!(!told.contains("secret"), "{told}");
+            let message = error.to_string();
+            assert!(message.contains(expected), "{given}: {message}");
+            assert!(!message.contains("secret"), "{message}");
         }
     }
 

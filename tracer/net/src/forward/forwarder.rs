@@ -1,10 +1,9 @@
 //! The running forwarder: one queue and one sender per signal, on a dedicated thread.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 use std::thread::{self, JoinHandle};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use tokio::runtime;
 use tokio::sync::watch;
@@ -16,10 +15,10 @@ use super::counts::{CauseCounts, DroppedCounters, SignalCounters};
 use super::destination::Destinations;
 use super::inlet::Inlet;
 use super::queue::{OpenError, Queue};
-use super::sender::{Sender, Source};
+use super::sender::{Backoff, Sender, Source};
 use super::{ForwardCounts, ForwardError, Forwarding, SignalCounts, metrics};
 use crate::receiver::Signal;
-use crate::receiver::onward::MoreMetrics;
+use crate::receiver::sink::Monitor;
 
 /// Time allowed to drain the queues on shutdown.
 const GRACE: Duration = Duration::from_secs(5);
@@ -29,7 +28,8 @@ const GRACE: Duration = Duration::from_secs(5);
 pub struct Forwarder {
     /// The trace backend, for display.
     place: String,
-    known: SharedStats,
+    notices: Vec<String>,
+    stats: SharedStats,
     /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
     thread: JoinHandle<()>,
@@ -57,6 +57,25 @@ impl SharedStats {
     }
 }
 
+impl Monitor for SharedStats {
+    fn write_metrics(&self, text: &mut String) {
+        metrics::write(text, &self.counts());
+    }
+
+    /// An unreachable backend is no fault while the queue has space: nothing is lost. Nor is the
+    /// rejection of other signals, which is normal for a trace backend.
+    fn fault(&self) -> Option<String> {
+        self.lanes.iter().find_map(|lane| {
+            let counts = lane.counts.lock();
+            if lane.signal == Signal::Traces && counts.rejects_everything(Instant::now()) {
+                let reason = counts.last_refusal.as_deref().unwrap_or("no reason given");
+                return Some(format!("the backend rejects all traces: {reason}"));
+            }
+            counts.stopped_by.clone().filter(|_| counts.has_crashed)
+        })
+    }
+}
+
 /// Shared queue and counters of one signal.
 #[derive(Clone, Debug)]
 struct Lane {
@@ -67,12 +86,12 @@ struct Lane {
 
 impl Lane {
     fn counts(&self) -> SignalCounts {
-        let waiting = self.queue.waiting();
+        let waiting = self.queue.backlog();
         SignalCounts {
             waiting_spans: waiting.spans,
             waiting_bytes: waiting.bytes,
             damaged_bytes: self.queue.damaged_bytes(),
-            ..self.counts.now().clone()
+            ..self.counts.lock().clone()
         }
     }
 }
@@ -82,34 +101,38 @@ impl Forwarder {
     pub(super) fn start(
         forwarding: &Forwarding,
         destinations: Destinations,
+        backoff: Backoff,
         is_synced: bool,
     ) -> Result<(Forwarder, Inlet), ForwardError> {
         let fault = |path: PathBuf| {
             |error: OpenError| match error {
                 OpenError::InUse => ForwardError::QueueInUse(path),
+                OpenError::Format(version) => ForwardError::QueueFormat { path, version },
                 OpenError::Disk(source) => ForwardError::Queue { path, source },
             }
         };
-        let place = destinations.in_words();
-        let disk_fault = |source| ForwardError::Queue { path: forwarding.queue.clone(), source };
-        let is_judged = forwarding.explains || forwarding.keep.is_some();
+        let place = destinations.describe();
+        let mut notices: Vec<String> =
+            destinations.0.iter().filter_map(|(_, to)| to.notice.clone()).collect();
+        notices.dedup();
+        let is_analysed = forwarding.explains || forwarding.keep.is_some();
         let causes = Arc::new(CauseCounts::default());
         let let_go = Arc::new(DroppedCounters::default());
         let mut verdicts = None;
         let (stop, stopped) = watch::channel(false);
         let mut lanes = Vec::new();
         let mut senders = Vec::new();
-        let mut appenders = BTreeMap::new();
         for (signal, destination) in destinations.0 {
             let folder = forwarding.queue.join(signal.name());
-            let (queue, appender) =
+            let queue =
                 Queue::open(&folder, forwarding.most_queue_bytes).map_err(fault(folder.clone()))?;
             let counts = Arc::new(SignalCounters::default());
             let lane = Lane { signal, queue: Arc::clone(&queue), counts: Arc::clone(&counts) };
             lanes.push(lane);
-            let source = match is_judged && signal == Signal::Traces {
+            let source = match is_analysed && signal == Signal::Traces {
                 true => {
-                    let analysis = AnalysisThread::start(forwarding.settle).map_err(disk_fault)?;
+                    let analysis =
+                        AnalysisThread::start(forwarding.settle).map_err(ForwardError::Thread)?;
                     verdicts = Some(analysis.watch());
                     let sampler =
                         forwarding.keep.map(|keep| Sampler::new(keep, Arc::clone(&let_go)));
@@ -126,25 +149,33 @@ impl Forwarder {
                 false => Source::Passthrough(queue.reader()),
             };
             let client = Client::new(destination)?;
-            senders.push((Sender { signal, queue, client, counts }, source));
-            appenders.insert(signal, appender);
+            let sender = Sender::new(signal, queue, client, Arc::clone(&counts), backoff);
+            senders.push(supervise(sender.run(source), counts));
         }
-        let known = SharedStats { lanes, causes, let_go, verdicts };
-        let watched = known.lanes.clone();
-        let body = move || {
-            let Ok(runtime) = runtime::Builder::new_current_thread().enable_all().build() else {
-                return;
-            };
-            runtime.block_on(async {
-                for (sender, source) in senders {
-                    tokio::spawn(sender.run(source));
-                }
-                until_done(stopped, &watched).await;
-            });
+        let queues = lanes.iter().map(|lane| (lane.signal, Arc::clone(&lane.queue)));
+        let inlet = Inlet::new(queues, forwarding.most_queue_bytes, is_synced);
+        let stats = SharedStats { lanes, causes, let_go, verdicts };
+        let watched = stats.lanes.clone();
+        let (report_start, started) = mpsc::channel();
+        let body = move || match runtime::Builder::new_current_thread().enable_all().build() {
+            Err(error) => drop(report_start.send(error)),
+            Ok(runtime) => {
+                drop(report_start);
+                senders.into_iter().for_each(|sender| drop(runtime.spawn(sender)));
+                runtime.block_on(until_done(stopped, &watched));
+            }
         };
         let thread = thread::Builder::new().name("raftlens-forward".to_owned()).spawn(body);
-        let thread = thread.map_err(disk_fault)?;
-        Ok((Forwarder { place, known, stop, thread }, Inlet::new(appenders, is_synced)))
+        let thread = thread.map_err(ForwardError::Thread)?;
+        match started.recv() {
+            Ok(error) => Err(ForwardError::Thread(error)),
+            Err(_) => Ok((Forwarder { place, notices, stats, stop, thread }, inlet)),
+        }
+    }
+
+    /// Notices about the configuration that the user should see, such as an implicit choice of TLS.
+    pub fn notices(&self) -> &[String] {
+        &self.notices
     }
 
     /// Host, port and protocol of the backend, for display.
@@ -154,13 +185,12 @@ impl Forwarder {
 
     /// Returns the current forwarding statistics.
     pub fn counts(&self) -> ForwardCounts {
-        self.known.counts()
+        self.stats.counts()
     }
 
-    /// Returns a writer for `/metrics` that does not keep the forwarder alive.
-    pub(super) fn metrics(&self) -> MoreMetrics {
-        let known = self.known.clone();
-        Box::new(move |text| metrics::write(text, &known.counts()))
+    /// Returns the source of `/metrics` and `/healthz`; it does not keep the forwarder alive.
+    pub(super) fn monitor(&self) -> Box<dyn Monitor> {
+        Box::new(self.stats.clone())
     }
 
     /// Drains the queues for a short grace period and stops; the remainder stays on disk.
@@ -168,7 +198,18 @@ impl Forwarder {
         let _ = self.stop.send(true);
         // The thread reports its own panic.
         let _ = tokio::task::spawn_blocking(move || self.thread.join()).await;
-        self.known.counts()
+        self.stats.counts()
+    }
+}
+
+/// Runs a sender, and reports a panic in its counters.
+async fn supervise(sender: impl Future<Output = ()> + Send + 'static, counts: Arc<SignalCounters>) {
+    if let Err(error) = tokio::spawn(sender).await
+        && error.is_panic()
+    {
+        let mut counts = counts.lock();
+        counts.has_crashed = true;
+        counts.stopped_by = Some(format!("the forwarder crashed and needs a restart: {error}"));
     }
 }
 
@@ -185,4 +226,18 @@ async fn until_done(mut stopped: watch::Receiver<bool>, lanes: &[Lane]) {
         }
     };
     let _ = timeout(GRACE, done).await;
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_crashed_sender_is_reported() {
+        let counts = Arc::new(SignalCounters::default());
+        supervise(async { panic!("a bug") }, Arc::clone(&counts)).await;
+        let counts = counts.lock();
+        assert!(counts.has_crashed && !counts.is_backend_up());
+        assert!(counts.stopped_by.as_ref().unwrap().contains("a bug"));
+    }
 }

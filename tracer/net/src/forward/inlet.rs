@@ -1,64 +1,100 @@
-//! Appends received export requests to the forwarding queues.
+//! Appends received export requests to the forwarding queues, within their shared size limit.
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
+use std::sync::Arc;
 
-use super::queue::Appender;
+use super::queue::{Queue, disk_bytes};
 use crate::receiver::Signal;
-use crate::receiver::onward::{ForwardSink, Request, SinkError};
-use raftlens_model::sorting::Order as _;
+use crate::receiver::sink::{ForwardSink, Request, SinkError};
 
 /// Write side of the queues; committed requests are on disk.
 #[derive(Debug)]
 pub(super) struct Inlet {
-    appenders: BTreeMap<Signal, Appender>,
-    /// Requests staged for the next commit.
-    waiting: Vec<(Signal, Request)>,
-    bytes: usize,
+    /// The queue of each signal, and the requests staged for the next commit.
+    queues: BTreeMap<Signal, (Arc<Queue>, Vec<Request>)>,
+    staged_bytes: usize,
+    /// Limit on the total size of all segment files, in bytes.
+    max_bytes: u64,
     /// Whether to fsync each write before it is acknowledged.
     is_synced: bool,
 }
 
 impl Inlet {
-    pub(super) fn new(appenders: BTreeMap<Signal, Appender>, is_synced: bool) -> Self {
-        Inlet { appenders, waiting: Vec::new(), bytes: 0, is_synced }
+    pub(super) fn new(
+        queues: impl IntoIterator<Item = (Signal, Arc<Queue>)>,
+        max_bytes: u64,
+        is_synced: bool,
+    ) -> Self {
+        let queues = queues.into_iter().map(|(signal, queue)| (signal, (queue, Vec::new())));
+        Inlet { queues: queues.collect(), staged_bytes: 0, max_bytes, is_synced }
+    }
+
+    /// A quarter of the limit is reserved for traces, so that a stalled backend for logs or metrics
+    /// does not block them.
+    fn fits(&self) -> bool {
+        let (mut total, mut others, mut has_others) = (0, 0, false);
+        for (signal, (queue, staged)) in &self.queues {
+            let bytes = queue.file_bytes() + staged.iter().map(disk_bytes).sum::<u64>();
+            total += bytes;
+            if *signal != Signal::Traces {
+                others += bytes;
+                has_others |= !staged.is_empty();
+            }
+        }
+        total <= self.max_bytes && (!has_others || others <= self.max_bytes / 4 * 3)
+    }
+
+    /// Frees the disk space of queues that are fully delivered.
+    fn reclaim(&self) {
+        for (queue, _) in self.queues.values() {
+            // A failure shows as the full queue or disk that led here.
+            let _ = queue.reclaim();
+        }
     }
 }
 
 impl ForwardSink for Inlet {
     /// Drops requests for a signal that has no destination.
-    fn put(&mut self, signal: Signal, request: Request) {
-        if self.appenders.contains_key(&signal) {
-            self.bytes += request.body.len();
-            self.waiting.push((signal, request));
+    fn stage(&mut self, signal: Signal, request: Request) {
+        if let Some((_, staged)) = self.queues.get_mut(&signal) {
+            self.staged_bytes += request.body.len();
+            staged.push(request);
         }
     }
 
-    fn bytes(&self) -> usize {
-        self.bytes
+    fn staged_bytes(&self) -> usize {
+        self.staged_bytes
     }
 
     fn has_capacity(&self) -> bool {
-        self.appenders.iter().all(|(signal, appender)| {
-            let of_signal = self.waiting.iter().filter(|staged| staged.0 == *signal);
-            appender.has_capacity(of_signal.map(|staged| staged.1.body.len() as u64).sum())
-        })
+        self.fits() || {
+            self.reclaim();
+            self.fits()
+        }
     }
 
     fn clear(&mut self) {
-        self.waiting.clear();
-        self.bytes = 0;
+        self.queues.values_mut().for_each(|(_, staged)| staged.clear());
+        self.staged_bytes = 0;
     }
 
-    fn take(&mut self) -> Result<(), SinkError> {
-        self.bytes = 0;
-        let mut waiting = std::mem::take(&mut self.waiting);
-        waiting.order_by_key(|staged| staged.0);
-        for of_signal in waiting.chunk_by(|a, b| a.0 == b.0) {
-            let Some((signal, _)) = of_signal.first() else { continue };
-            let Some(appender) = self.appenders.get_mut(signal) else { continue };
-            let requests: Vec<Request> = of_signal.iter().map(|staged| staged.1.clone()).collect();
-            appender.add(&requests, self.is_synced)?;
-        }
-        Ok(())
+    fn commit(&mut self) -> Result<(), SinkError> {
+        let append = |(queue, staged): &(Arc<Queue>, Vec<Request>)| {
+            let result = queue.append(staged, self.is_synced).or_else(|error| {
+                if !matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
+                    return Err(error);
+                }
+                self.reclaim();
+                queue.append(staged, self.is_synced)
+            });
+            result.map_err(SinkError::Disk)
+        };
+        let result = match self.has_capacity() {
+            true => self.queues.values().filter(|it| !it.1.is_empty()).try_for_each(append),
+            false => Err(SinkError::Full),
+        };
+        self.clear();
+        result
     }
 }

@@ -10,15 +10,15 @@
 //! let mut forwarding = Forwarding::new("out.queue");
 //! forwarding.to = Some("http://jaeger:4318".to_owned());
 //! let relay = Relay::start(settings, forwarding).await?;
-//! relay.receiver.finished().await; // Or whatever else is to end it.
+//! relay.receiver.finished().await; // Or any other shutdown signal.
 //! relay.stop().await?;
 //! # Ok(())
 //! # }
 //! ```
 //!
 //! ```text
-//! receiver -> inlet.rs -> queue/ (a folder for each signal) -> sender.rs -> client.rs -> backend
-//!                                        \-> causes/ ->/            \- answer.rs: taken, later, refused
+//! receiver -> inlet.rs -> queue/ (one directory per signal) -> sender.rs -> client.rs -> backend
+//!                                        \-> causes/ ->/            \- response.rs: accepted, retry, rejected
 //! ```
 //!
 //! - **Durable queue.** Acknowledged requests survive a killed recorder and a backend outage, up to
@@ -29,19 +29,21 @@
 //!   or with exponential backoff. Permanent rejections are counted and reported. A wrong endpoint
 //!   or wrong credentials only delay delivery.
 
-mod answer;
 mod causes;
 mod client;
 mod counts;
 mod destination;
 mod forwarder;
-mod halves;
 mod inlet;
 mod metrics;
 mod queue;
 mod relay;
+mod response;
 mod sender;
 mod settings;
+mod split;
+#[cfg(test)]
+mod tests;
 
 pub use crate::receiver::Signal;
 pub use causes::{Keep, KeepError};

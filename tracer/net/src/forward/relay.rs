@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 
 use super::destination::Destinations;
+use super::sender::Backoff;
 use super::{ForwardCounts, ForwardError, Forwarder, Forwarding};
 use crate::receiver::{Counts, ForwardHooks, Listen, Receiver, ReceiverError, Settings};
 
@@ -37,16 +38,17 @@ impl Relay {
     /// [`StartError`]; only the queue directory is left behind.
     pub async fn start(settings: Settings, forwarding: Forwarding) -> Result<Relay, StartError> {
         let destinations = Destinations::resolve(&forwarding)?;
-        if is_at(&settings.listen, &destinations).await {
-            return Err(ForwardError::Itself(destinations.place()).into());
+        if is_loop(&settings.listen, &destinations).await {
+            return Err(ForwardError::Itself(destinations.authority()).into());
         }
-        let (forwarder, inlet) = Forwarder::start(&forwarding, destinations, settings.is_synced)?;
+        let (forwarder, inlet) =
+            Forwarder::start(&forwarding, destinations, Backoff::DEFAULT, settings.is_synced)?;
         let hooks = ForwardHooks {
-            onward: Box::new(inlet),
-            metrics: forwarder.metrics(),
+            sink: Box::new(inlet),
+            monitor: forwarder.monitor(),
             is_recorded: forwarding.is_recorded,
         };
-        let receiver = Receiver::start_onward(settings, hooks).await?;
+        let receiver = Receiver::start_with_hooks(settings, hooks).await?;
         Ok(Relay { receiver, forwarder })
     }
 
@@ -64,15 +66,15 @@ impl Relay {
 }
 
 /// Whether the destination is this receiver, which would create a forwarding loop.
-async fn is_at(listen: &Listen, destinations: &Destinations) -> bool {
+async fn is_loop(listen: &Listen, destinations: &Destinations) -> bool {
     let Some((host, port)) = destinations.host_and_port() else { return false };
     // A name that does not resolve yet may do so later, and is not this host.
-    let theirs: Vec<SocketAddr> = match tokio::net::lookup_host((host, port)).await {
+    let targets: Vec<SocketAddr> = match tokio::net::lookup_host((host, port)).await {
         Ok(found) => found.collect(),
         Err(_) => return false,
     };
     let is_here = |own: &SocketAddr| {
-        theirs.iter().any(|address| {
+        targets.iter().any(|address| {
             let is_any = own.ip().is_unspecified() && address.ip().is_loopback();
             own.port() == address.port() && (own.ip() == address.ip() || is_any)
         })

@@ -17,7 +17,7 @@ pub struct Forwarding {
     pub to: Option<String>,
     /// Queue directory; created if missing.
     pub queue: PathBuf,
-    /// Queue size limit per signal, in bytes; 1 GiB by default.
+    /// Limit on the queued data of all signals, in bytes on disk; 1 GiB by default.
     pub most_queue_bytes: u64,
     /// Whether to add `raftlens.cause` and related attributes to the root spans of slow and failed
     /// requests. Off by default; it delays all spans by several seconds.
@@ -57,21 +57,36 @@ impl Forwarding {
 #[non_exhaustive]
 pub enum ForwardError {
     /// No endpoint is given, in the settings or in the environment.
-    #[error("nothing says where to forward: name an address, or set OTEL_EXPORTER_OTLP_ENDPOINT")]
+    #[error("no endpoint to forward to: pass one, or set OTEL_EXPORTER_OTLP_ENDPOINT")]
     Nowhere,
     /// The endpoint or an exporter environment variable is invalid.
     #[error(transparent)]
     Destination(#[from] DestinationError),
     /// The endpoint is this receiver, which would create a forwarding loop.
     #[error(
-        "{0} is where this recorder listens: name the address of the backend, or listen elsewhere"
+        "{0} is this recorder's own address: forward to the backend, or listen on another port"
     )]
     Itself(String),
     /// Another recorder uses the queue.
-    #[error("{} is in use by another recorder: choose another folder", .0.display())]
+    #[error("{} is in use by another recorder: choose another directory", .0.display())]
     QueueInUse(PathBuf),
+    /// The queue has a format that this version cannot read. It is left unchanged.
+    #[error(
+        "{} has queue format {version:?}, which this version cannot read: drain it with the \
+         version that wrote it, or choose another directory",
+        path.display()
+    )]
+    QueueFormat {
+        /// The directory.
+        path: PathBuf,
+        /// The format version found.
+        version: String,
+    },
+    /// A forwarder thread could not be started.
+    #[error("cannot start the forwarder: {0}")]
+    Thread(io::Error),
     /// The queue directory is unusable.
-    #[error("{}: {source}; check that the folder is writable and has room", path.display())]
+    #[error("{}: {source}; check that the directory is writable and the disk is not full", path.display())]
     Queue {
         /// The directory.
         path: PathBuf,

@@ -2,23 +2,25 @@
 //! not Jaeger.
 
 use std::collections::HashSet;
-use std::io::{BufRead, BufReader, Read as _};
+use std::io::{self, BufRead, BufReader, Read};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
-use reqwest::blocking::{Client, Response};
-use reqwest::{StatusCode, Url};
+use raftlens_http::header::HeaderMap;
+use raftlens_http::{Body, Error, Response, StatusCode, Url};
 use serde_json::Value;
 
+use super::http::Http;
 use super::{Api, JaegerQuery, LiveError, time};
 use raftlens_formats::format::{Format, ReadReport, enclosed, read_shown_as};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Span, Status, TraceId, Value as Attribute};
 
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// Prefix of the certificate variables.
+const VARIABLES: &str = "RAFTLENS_JAEGER_";
 /// Allowance for clock skew: the traced host's clock may be ahead of ours.
 const CLOCK_TOLERANCE: Duration = Duration::from_secs(60);
-/// Maximum number of bytes read from an error response.
-const MAX_REFUSAL_BYTES: u64 = 4 << 10;
+/// Number of trailing bytes of a response that are searched for an error.
+const TAIL_BYTES: usize = 8 << 10;
 /// Maximum number of characters shown from an error response.
 const SHOWN_CHARACTERS: usize = 200;
 
@@ -34,7 +36,7 @@ pub struct Fetched {
 }
 
 /// Outcome of one HTTP request.
-enum Answer {
+enum Reply {
     Traces(ReadReport),
     /// Jaeger returned an empty result.
     Nothing,
@@ -49,22 +51,18 @@ impl JaegerQuery {
     ///
     /// [`LiveError`], including when there are no traces.
     pub fn fetch(&self) -> Result<Fetched, LiveError> {
-        let client = Client::builder()
-            .no_proxy()
-            .connect_timeout(CONNECT_TIMEOUT)
-            .timeout(self.timeout)
-            .build()
+        let client = Http::new(&self.base, VARIABLES, HeaderMap::new(), self.timeout)
             .map_err(|error| self.unreachable(&error))?;
-        let asked = Asked { query: self, client };
+        let session = Session { query: self, client };
         if self.trace_ids.is_empty() && self.service.is_none() {
-            return Err(LiveError::NoService { services: asked.services()? });
+            return Err(LiveError::NoService { services: session.services()? });
         }
         let mut absent = None;
         for api in self.apis() {
-            match asked.traces(*api)? {
-                Answer::Traces(report) => return Ok(self.fetched(report, *api)),
-                Answer::Nothing => return Err(asked.empty_result_error()?),
-                Answer::Absent(error) => absent = absent.or(Some(error)),
+            match session.traces(*api)? {
+                Reply::Traces(report) => return Ok(self.fetched(report, *api)),
+                Reply::Nothing => return Err(session.empty_result_error()?),
+                Reply::Absent(error) => absent = absent.or(Some(error)),
             }
         }
         Err(absent.unwrap_or_else(|| LiveError::NoTraces { query: self.to_string() }))
@@ -82,42 +80,39 @@ impl JaegerQuery {
         shown_url(&self.base)
     }
 
-    fn unreachable(&self, error: &reqwest::Error) -> LiveError {
-        if error.is_timeout() && !error.is_connect() {
-            return LiveError::Timeout { address: self.address(), waited: self.timeout };
+    fn unreachable(&self, error: &Error) -> LiveError {
+        match error {
+            Error::Timeout(waited) => {
+                LiveError::Timeout { address: self.address(), waited: *waited }
+            }
+            _ => LiveError::Unreachable { address: self.address(), reason: error.to_string() },
         }
-        // The innermost error is the informative one: connection refused, no such host.
-        let mut cause: &dyn std::error::Error = error;
-        while let Some(deeper) = cause.source() {
-            cause = deeper;
-        }
-        LiveError::Unreachable { address: self.address(), reason: cause.to_string() }
     }
 }
 
 /// A query with its HTTP client.
-struct Asked<'a> {
+struct Session<'a> {
     query: &'a JaegerQuery,
-    client: Client,
+    client: Http,
 }
 
-impl Asked<'_> {
-    fn traces(&self, api: Api) -> Result<Answer, LiveError> {
+impl Session<'_> {
+    fn traces(&self, api: Api) -> Result<Reply, LiveError> {
         if self.query.trace_ids.is_empty() {
             let url = match api {
                 Api::V3 => self.search_v3(),
                 Api::Legacy => self.search_legacy(),
             };
-            let mut answer = self.request(url, api)?;
-            if let (Answer::Traces(report), Api::V3, false) =
-                (&mut answer, api, self.query.tags.is_empty())
+            let mut reply = self.request(url, api)?;
+            if let (Reply::Traces(report), Api::V3, false) =
+                (&mut reply, api, self.query.tags.is_empty())
             {
                 keep_tagged(report, &self.query.tags);
                 if report.traces.spans.is_empty() {
-                    return Ok(Answer::Nothing);
+                    return Ok(Reply::Nothing);
                 }
             }
-            return Ok(answer);
+            return Ok(reply);
         }
         // One request per trace: only the legacy API supports several IDs at once.
         let mut all: Option<ReadReport> = None;
@@ -129,16 +124,16 @@ impl Asked<'_> {
             let mut url = self.query.url(&path);
             url.query_pairs_mut().append_pair(raw, "true");
             match (self.request(url, api)?, &mut all) {
-                (Answer::Traces(report), None) => all = Some(report),
-                (Answer::Traces(report), Some(all)) => {
+                (Reply::Traces(report), None) => all = Some(report),
+                (Reply::Traces(report), Some(all)) => {
                     all.traces.append(report.traces);
                     all.warnings.extend(report.warnings);
                 }
-                (Answer::Nothing, _) => {}
-                (absent @ Answer::Absent(_), _) => return Ok(absent),
+                (Reply::Nothing, _) => {}
+                (absent @ Reply::Absent(_), _) => return Ok(absent),
             }
         }
-        Ok(all.map_or(Answer::Nothing, Answer::Traces))
+        Ok(all.map_or(Reply::Nothing, Reply::Traces))
     }
 
     fn search_v3(&self) -> Url {
@@ -199,63 +194,71 @@ impl Asked<'_> {
         (ns(now.saturating_sub(self.query.lookback)), ns(now + CLOCK_TOLERANCE))
     }
 
-    fn get(&self, url: Url) -> Result<Response, LiveError> {
-        self.client.get(url).send().map_err(|error| self.query.unreachable(&error))
+    fn get(&self, url: &Url) -> Result<Response<Body>, LiveError> {
+        self.client.get(url).map_err(|error| self.query.unreachable(&error))
     }
 
-    fn request(&self, url: Url, api: Api) -> Result<Answer, LiveError> {
-        let response = self.get(url.clone())?;
+    fn request(&self, url: Url, api: Api) -> Result<Reply, LiveError> {
+        let response = self.get(&url)?;
         let status = response.status();
         if !status.is_success() {
-            return self.refusal(response, &url);
+            return self.error_response(response, &url);
         }
-        let mut body = BufReader::with_capacity(1 << 16, response);
-        let start = body.fill_buf().map_err(|error| self.cut(&url, error))?;
+        let mut body = BufReader::with_capacity(
+            1 << 16,
+            Tail { body: response.into_body(), last: Vec::new() },
+        );
+        let start = body.fill_buf().map_err(|error| self.truncated(&url, error))?;
         if start.trim_ascii_start().first() != Some(&b'{') {
             // Jaeger serves its UI for every unknown path.
             let found = shown(&String::from_utf8_lossy(start));
-            return Ok(Answer::Absent(LiveError::NotJaeger { url: shown_url(&url), found }));
+            return Ok(Reply::Absent(LiveError::NotJaeger { url: shown_url(&url), found }));
         }
         let format = match api {
             Api::V3 => Format::OtlpJsonLines,
             Api::Legacy => Format::JaegerJson,
         };
-        let mut report = read_shown_as(body, format);
-        let answered: HashSet<TraceId> =
+        let mut report = read_shown_as(&mut body, format);
+        // The parser may have stopped early, and a server may abort after its message.
+        let _ = io::copy(&mut body, &mut io::sink());
+        if let Some((code, message)) = embedded_error(&body.get_ref().last) {
+            if code != 404 {
+                let (url, status) = (shown_url(&url), status.as_u16());
+                return Err(LiveError::Status { url, status, body: shown(&message) });
+            }
+            if report.traces.spans.is_empty() {
+                return Ok(Reply::Nothing);
+            }
+        }
+        let returned: HashSet<TraceId> =
             report.traces.spans.iter().map(|span| span.trace_id).collect();
         report.traces = enclosed::open(report.traces);
         if self.query.selects_traces() {
             // Drop the stores' background traces that were enclosed in the requested ones.
-            report.traces.spans.retain(|span| answered.contains(&span.trace_id));
+            report.traces.spans.retain(|span| returned.contains(&span.trace_id));
         }
         match report.error.take() {
-            Some(raftlens_formats::format::FormatError::Io(error)) => Err(self.cut(&url, error)),
+            Some(raftlens_formats::format::FormatError::Io(error)) => {
+                Err(self.truncated(&url, error))
+            }
             Some(error) => Err(LiveError::Format { url: shown_url(&url), source: Box::new(error) }),
-            None if report.traces.spans.is_empty() => Ok(Answer::Nothing),
-            None => Ok(Answer::Traces(report)),
+            None if report.traces.spans.is_empty() => Ok(Reply::Nothing),
+            None => Ok(Reply::Traces(report)),
         }
     }
 
     /// The error for a truncated response.
-    fn cut(&self, url: &Url, error: std::io::Error) -> LiveError {
+    fn truncated(&self, url: &Url, error: io::Error) -> LiveError {
         let waited = self.query.timeout;
-        let inner = error.get_ref().and_then(|inner| inner.downcast_ref::<reqwest::Error>());
-        let is_timeout = error.kind() == std::io::ErrorKind::TimedOut
-            || inner.is_some_and(reqwest::Error::is_timeout);
-        match is_timeout {
+        match error.kind() == io::ErrorKind::TimedOut {
             true => LiveError::Timeout { address: self.query.address(), waited },
             false => LiveError::Unreachable { address: shown_url(url), reason: error.to_string() },
         }
     }
 
-    fn refusal(&self, response: Response, url: &Url) -> Result<Answer, LiveError> {
+    fn error_response(&self, response: Response<Body>, url: &Url) -> Result<Reply, LiveError> {
         let status = response.status();
-        let mut bytes = Vec::new();
-        response
-            .take(MAX_REFUSAL_BYTES)
-            .read_to_end(&mut bytes)
-            .map_err(|error| self.cut(url, error))?;
-        let text = String::from_utf8_lossy(&bytes);
+        let text = self.client.error_text(response.into_body());
         let json: Option<Value> = serde_json::from_str(&text).ok();
         // Both APIs return an error message for an empty result; a server without them returns a
         // bare 404.
@@ -267,8 +270,8 @@ impl Asked<'_> {
         let (url, code) = (shown_url(url), status.as_u16());
         if status == StatusCode::NOT_FOUND {
             return Ok(match message {
-                Some(_) => Answer::Nothing,
-                None => Answer::Absent(LiveError::NotJaeger { url, found: body }),
+                Some(_) => Reply::Nothing,
+                None => Reply::Absent(LiveError::NotJaeger { url, found: body }),
             });
         }
         Err(LiveError::Status { url, status: code, body })
@@ -290,9 +293,14 @@ impl Asked<'_> {
         let mut absent = None;
         for (path, member) in [("/api/v3/services", "services"), ("/api/services", "data")] {
             let url = self.query.url(path);
-            let response = self.get(url.clone())?;
+            let response = self.get(&url)?;
             let status = response.status();
-            let text = response.text().map_err(|error| self.query.unreachable(&error))?;
+            let mut bytes = Vec::new();
+            response
+                .into_body()
+                .read_to_end(&mut bytes)
+                .map_err(|error| self.truncated(&url, error))?;
+            let text = String::from_utf8_lossy(&bytes).into_owned();
             let json: Option<Value> = serde_json::from_str(&text).ok();
             match json {
                 Some(json) if status.is_success() && json.is_object() => {
@@ -308,6 +316,34 @@ impl Asked<'_> {
         let (url, text) = absent.unwrap_or_else(|| (self.query.base.clone(), String::new()));
         Err(LiveError::NotJaeger { url: shown_url(&url), found: shown(&text) })
     }
+}
+
+/// A response body that remembers its last bytes.
+struct Tail {
+    body: Body,
+    last: Vec<u8>,
+}
+
+impl Read for Tail {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.body.read(buffer)?;
+        self.last.extend_from_slice(&buffer[count.saturating_sub(TAIL_BYTES)..count]);
+        self.last.drain(..self.last.len().saturating_sub(TAIL_BYTES));
+        Ok(count)
+    }
+}
+
+/// The code and message of an error at the end of a response with status 200: the legacy API's
+/// `errors` list, or the `error` object that ends a v3 stream.
+fn embedded_error(tail: &[u8]) -> Option<(u64, String)> {
+    let text = String::from_utf8_lossy(tail);
+    let fields = [("\"errors\":", "/0/code", "/0/msg"), ("\"error\":", "/httpCode", "/message")];
+    fields.into_iter().find_map(|(key, code, message)| {
+        let (_, rest) = text.rsplit_once(key)?;
+        let value: Value = serde_json::Deserializer::from_str(rest).into_iter().next()?.ok()?;
+        let code = value.pointer(code).and_then(Value::as_u64).unwrap_or(0);
+        Some((code, value.pointer(message)?.as_str()?.to_owned()))
+    })
 }
 
 /// Formats a duration in nanoseconds, as both APIs accept it.
@@ -335,8 +371,8 @@ fn keep_tagged(report: &mut ReadReport, tags: &[(String, String)]) {
             .into_iter()
             .chain(resource.map(|resource| &resource.attributes))
             .chain(span.events.iter().map(|event| &event.attributes));
-        let mut said = lists.flatten().filter(|attribute| *attribute.key == **key);
-        said.any(|attribute| is_text(&attribute.value, value)) || is_field(span, key, value)
+        let mut attributes = lists.flatten().filter(|attribute| *attribute.key == **key);
+        attributes.any(|attribute| is_text(&attribute.value, value)) || is_field(span, key, value)
     };
     let spans = &report.traces.spans;
     let tagged = spans.iter().filter(|span| tags.iter().all(|tag| has(span, tag)));
@@ -371,4 +407,24 @@ fn is_field(span: &Span, key: &str, value: &str) -> bool {
 fn shown(text: &str) -> String {
     let words: Vec<&str> = text.split_whitespace().collect();
     words.join(" ").chars().take(SHOWN_CHARACTERS).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn errors_after_status_200_are_found() {
+        for (body, expected) in [
+            (
+                r#"{"data":[],"errors":[{"code":500,"msg":"shard down"}]}"#,
+                Some((500, "shard down")),
+            ),
+            (r#"{"result":{}} {"error":{"httpCode":504,"message":"late"}}"#, Some((504, "late"))),
+            (r#"{"data":[{"key":"error","value":"\"errors\":[1]"}],"errors":null}"#, None),
+        ] {
+            let found = embedded_error(body.as_bytes());
+            assert_eq!(found.as_ref().map(|(code, text)| (*code, &**text)), expected);
+        }
+    }
 }

@@ -9,7 +9,7 @@ use raftlens_formats::format::FormatError;
 pub enum LiveError {
     /// The URL is invalid.
     #[error(
-        "{address:?} is not the address of a Jaeger: {reason}; expected \
+        "{address:?} is not a Jaeger URL: {reason}; expected \
          jaeger:http://HOST:16686?service=NAME"
     )]
     Address {
@@ -19,7 +19,7 @@ pub enum LiveError {
         reason: String,
     },
     /// A parameter is unknown.
-    #[error("there is no parameter {name:?}; there are {}", super::query::PARAMETERS.join(", "))]
+    #[error("unknown parameter {name:?}; expected one of {}", super::query::PARAMETERS.join(", "))]
     UnknownParameter {
         /// The name.
         name: String,
@@ -35,7 +35,7 @@ pub enum LiveError {
         reason: String,
     },
     /// A search needs a service.
-    #[error("say which service: service=NAME, or traceID=HEX for one trace; {}", listed(.services))]
+    #[error("service=NAME is required, or traceID=HEX for one trace; {}", listed(.services))]
     NoService {
         /// The services that Jaeger knows.
         services: Vec<String>,
@@ -59,7 +59,7 @@ pub enum LiveError {
     /// The server is unreachable.
     #[error(
         "{address} cannot be reached: {reason}; check that Jaeger runs there and that this is its \
-         query port (16686), not a port that takes spans"
+         query port (16686), not an ingestion port"
     )]
     Unreachable {
         /// The server's address.
@@ -68,10 +68,7 @@ pub enum LiveError {
         reason: String,
     },
     /// The request timed out.
-    #[error(
-        "{address} did not answer within {waited:?}; ask for fewer traces (limit=) or wait longer \
-         (timeout=)"
-    )]
+    #[error("{address} did not respond within {waited:?}; lower limit= or raise timeout=")]
     Timeout {
         /// The server's address.
         address: String,
@@ -79,7 +76,7 @@ pub enum LiveError {
         waited: Duration,
     },
     /// Jaeger returned an error status.
-    #[error("{url} answered {status}: {body}")]
+    #[error("{url} returned {status}: {body}")]
     Status {
         /// The request URL.
         url: String,
@@ -90,7 +87,7 @@ pub enum LiveError {
     },
     /// The server is not Jaeger, or lacks the requested API.
     #[error(
-        "{url} is not this interface of Jaeger (it begins with {found:?}); check the address, and \
+        "{url} is not this Jaeger API (the response starts with {found:?}); check the address, and \
          try api=v3 or api=legacy"
     )]
     NotJaeger {

@@ -25,6 +25,10 @@
 //! | `api` | `v3` or `legacy` | `v3` if it is there |
 //! | `timeout` | response timeout | `60s` |
 //!
+//! `https://` uses the system trust store, or `RAFTLENS_JAEGER_CERTIFICATE`; for mutual TLS there are
+//! `RAFTLENS_JAEGER_CLIENT_CERTIFICATE` and `RAFTLENS_JAEGER_CLIENT_KEY`. A user and password in the
+//! URL become basic authentication.
+//!
 //! # The two Jaeger APIs
 //!
 //! - `v3` returns OTLP JSON, with everything that Jaeger stored. It supports `tags` only since
@@ -43,7 +47,7 @@
 pub(crate) mod clickhouse;
 mod client;
 mod error;
-mod headers;
+mod http;
 mod query;
 pub(crate) mod tempo;
 mod time;

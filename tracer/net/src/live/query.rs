@@ -4,7 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 use std::time::Duration;
 
-use reqwest::Url;
+use raftlens_http::Url;
 
 use super::{LiveError, SCHEME};
 use raftlens_model::{TraceId, redact};
@@ -64,8 +64,8 @@ impl JaegerQuery {
     /// Whether the query filters traces, as opposed to requesting all of a service.
     pub(super) fn selects_traces(&self) -> bool {
         let has_durations = self.min_duration.is_some() || self.max_duration.is_some();
-        let has_marks = self.operation.is_some() || !self.tags.is_empty();
-        !self.trace_ids.is_empty() || has_marks || has_durations
+        let has_filters = self.operation.is_some() || !self.tags.is_empty();
+        !self.trace_ids.is_empty() || has_filters || has_durations
     }
 }
 
@@ -74,13 +74,12 @@ impl FromStr for JaegerQuery {
 
     fn from_str(text: &str) -> Result<Self, LiveError> {
         let address = text.strip_prefix(SCHEME).unwrap_or(text);
-        let fault =
+        let invalid =
             |reason: String| LiveError::Address { address: redact::endpoint(address), reason };
-        let mut base = Url::parse(address).map_err(|error| fault(error.to_string()))?;
+        let mut base = Url::parse(address).map_err(|error| invalid(error.to_string()))?;
         match base.scheme() {
-            "http" => {}
-            "https" => return Err(fault("this build has no TLS".to_owned())),
-            other => return Err(fault(format!("{other}: is not http:"))),
+            "http" | "https" => {}
+            other => return Err(invalid(format!("{other}: is not http: or https:"))),
         }
         let pairs: Vec<(String, String)> = base.query_pairs().into_owned().collect();
         base.set_query(None);
@@ -135,7 +134,7 @@ impl JaegerQuery {
             "limit" => {
                 let limit = value.parse().ok().filter(|limit| *limit > 0);
                 self.limit =
-                    limit.ok_or_else(|| bad("limit", &value, "expected a number from 1 on"))?;
+                    limit.ok_or_else(|| bad("limit", &value, "expected a positive integer"))?;
             }
             "tags" => match value.split_once('=') {
                 Some((key, value)) if !key.is_empty() => {
@@ -262,9 +261,8 @@ mod tests {
         for (text, expected) in [
             ("jaeger:localhost", "jaeger:http://"),
             ("jaeger:file:///x", "not http"),
-            ("jaeger:https://h", "TLS"),
             ("jaeger:http://h?servise=x", "minDuration"),
-            ("jaeger:http://h?service=x&limit=0", "from 1"),
+            ("jaeger:http://h?service=x&limit=0", "positive"),
             ("jaeger:http://h?service=x&lookback=5", "15m"),
             ("jaeger:http://h?service=x&tags=lease", "key=value"),
             ("jaeger:http://h?traceID=xyz", "hexadecimal"),

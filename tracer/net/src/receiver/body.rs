@@ -20,16 +20,16 @@ const DECOMPRESS_CHUNK_BYTES: usize = 1 << 16;
 const MAX_DRAINED_BYTES: usize = 64 << 20;
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// Reads a body. `stated` is its declared length, if any.
+/// Reads a body. `declared` is its declared length, if any.
 pub(super) async fn read_body(
     body: &mut Incoming,
-    stated: Option<usize>,
-    most: usize,
+    declared: Option<usize>,
+    max_bytes: usize,
     share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
-    timeout(BODY_TIMEOUT, read_all(body, stated, most, share))
+    timeout(BODY_TIMEOUT, read_all(body, declared, max_bytes, share))
         .await
-        .unwrap_or_else(|_| Err(Refusal::new(Reason::Incomplete, "the body did not come in time")))
+        .unwrap_or_else(|_| Err(Refusal::new(Reason::Incomplete, "timed out reading the body")))
 }
 
 /// Discards the rest of a body. A client that is still sending would otherwise see a connection
@@ -49,31 +49,33 @@ async fn discard(mut body: Incoming) {
     }
 }
 
-fn too_large(most: usize) -> Refusal {
-    let message = format!("a request has at most {most} bytes, unpacked; send fewer spans at once");
+fn too_large(max_bytes: usize) -> Refusal {
+    let message = format!(
+        "request too large: at max_bytes {max_bytes} bytes uncompressed; send smaller batches"
+    );
     Refusal::new(Reason::TooLarge, message)
 }
 
 async fn read_all(
     body: &mut Incoming,
-    stated: Option<usize>,
-    most: usize,
+    declared: Option<usize>,
+    max_bytes: usize,
     share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
-    if let Some(length) = stated {
-        if length > most {
-            return Err(too_large(most));
+    if let Some(length) = declared {
+        if length > max_bytes {
+            return Err(too_large(max_bytes));
         }
         // Reserve it all up front, so that requests do not deadlock on partial reservations.
         share.grow_to(length).await?;
     }
     // A growing `Vec` may allocate twice its length.
-    let mut bytes = Vec::with_capacity(stated.unwrap_or_default());
+    let mut bytes = Vec::with_capacity(declared.unwrap_or_default());
     while let Some(frame) = body.frame().await {
         let frame = frame.map_err(|error| Refusal::new(Reason::Incomplete, error.to_string()))?;
         let Some(data) = frame.data_ref() else { continue };
-        if bytes.len() + data.len() > most {
-            return Err(too_large(most));
+        if bytes.len() + data.len() > max_bytes {
+            return Err(too_large(max_bytes));
         }
         share.grow_to(bytes.len() + data.len()).await?;
         bytes.extend_from_slice(data);
@@ -85,7 +87,7 @@ async fn read_all(
 /// Decompresses gzip.
 pub(super) async fn decompress(
     compressed: &[u8],
-    most: usize,
+    max_bytes: usize,
     share: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     let mut bytes = Vec::new();
@@ -96,8 +98,8 @@ pub(super) async fn decompress(
         let read = step
             .read_to_end(&mut bytes)
             .map_err(|error| Refusal::new(Reason::Malformed, format!("gzip: {error}")))?;
-        if bytes.len() > most {
-            return Err(too_large(most));
+        if bytes.len() > max_bytes {
+            return Err(too_large(max_bytes));
         }
         if read < DECOMPRESS_CHUNK_BYTES {
             bytes.shrink_to_fit();

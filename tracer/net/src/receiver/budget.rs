@@ -39,7 +39,7 @@ impl Budget {
             // The semaphore is never closed; if it were, no memory would be available either.
             Ok(Err(_)) | Err(_) => Err(Refusal::new(
                 Reason::Overloaded,
-                "more requests are waiting than there is room for; send it again later",
+                "the memory budget for pending requests is exhausted; retry later",
             )),
         }
     }

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 pub enum ReceiverError {
     /// The address is already in use.
     #[error(
-        "{address} is taken by another program (perhaps a collector or Jaeger): stop that, or \
-         listen elsewhere, e.g. on port 0 for any free one"
+        "{address} is already in use (perhaps by a collector or Jaeger): stop that program, or \
+         listen on another port; port 0 picks a free one"
     )]
     PortTaken {
         /// The listen address.
@@ -25,19 +25,19 @@ pub enum ReceiverError {
         source: io::Error,
     },
     /// The output file already exists.
-    #[error("{} is there already: choose another name, or remove it", .0.display())]
+    #[error("{} already exists: choose another name, or remove it", .0.display())]
     OutputExists(PathBuf),
     /// Another recorder writes the same file.
     #[error("{} is being written by another recorder: choose another name", .0.display())]
     OutputInUse(PathBuf),
     /// A killed recorder left this file behind.
     #[error(
-        "{} is left of a recorder that was killed; it can be read as it is: rename or remove it",
+        "{} was left by a killed recorder and is readable: rename or remove it",
         .0.display()
     )]
     OutputLeft(PathBuf),
     /// The file cannot be written or finalized.
-    #[error("{}: {source}; check that the folder exists, is writable and has room", path.display())]
+    #[error("{}: {source}; check that the directory exists and is writable, and that the disk is not full", path.display())]
     Output {
         /// The file.
         path: PathBuf,
@@ -45,6 +45,6 @@ pub enum ReceiverError {
         source: io::Error,
     },
     /// The writer thread panicked, which is a bug in this crate.
-    #[error("the writing thread has ended; what was acknowledged before is in the .part file")]
+    #[error("the writer thread crashed; all acknowledged spans are in the .part file")]
     WriterEnded,
 }

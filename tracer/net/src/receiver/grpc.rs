@@ -22,9 +22,9 @@ use tonic_types::{ErrorDetails, StatusExt as _};
 use super::Signal;
 use super::body::{decompress, drain, read_body};
 use super::budget::Reservation;
-use super::onward::Encoding;
 use super::refusal::{Reason, Refusal};
 use super::server::{Intake, RETRY_AFTER};
+use super::sink::Encoding;
 use super::writer::{Accepted, Payload};
 
 const TRACES: &str = "/opentelemetry.proto.collector.trace.v1.TraceService/Export";
@@ -35,10 +35,10 @@ const DECODED_FACTOR: usize = 4;
 const FRAME_BYTES: usize = 5;
 
 /// Handles one gRPC call.
-pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+pub(super) async fn handle(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
     let signal = Signal::from_path(request.uri().path());
     if let Some(signal) = signal.filter(|signal| *signal != Signal::Traces) {
-        return answer_other(&intake, signal, request).await;
+        return handle_other(&intake, signal, request).await;
     }
     let response = match read(&intake, request).await {
         Ok(request) => {
@@ -57,7 +57,7 @@ pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> R
 }
 
 /// Handles a call for a signal other than traces: forwards it, or acknowledges and discards it.
-async fn answer_other(
+async fn handle_other(
     intake: &Arc<Intake>,
     signal: Signal,
     request: Request<Incoming>,
@@ -92,14 +92,17 @@ async fn forward(
     let most = intake.most_request_bytes + FRAME_BYTES;
     let framed = Bytes::from(read_body(body, None, most, &mut share).await?);
     let Some((is_compressed, message)) = message(&framed) else {
-        return Err(Refusal::new(Reason::Malformed, "the call has no whole message"));
+        return Err(Refusal::new(Reason::Malformed, "incomplete gRPC message"));
     };
     let is_gzip = headers.get(ENCODING_HEADER).is_some_and(|encoding| encoding == "gzip");
     let message = match (is_compressed, is_gzip) {
         (false, _) => message,
         (true, true) => decompress(&message, intake.most_request_bytes, &mut share).await?.into(),
         (true, false) => {
-            return Err(Refusal::new(Reason::Encoding, "send messages in gzip, or as they are"));
+            return Err(Refusal::new(
+                Reason::Encoding,
+                "unsupported compression; use gzip or none",
+            ));
         }
     };
     let payload = Payload::Other(signal, Encoding::Protobuf, message);
@@ -168,8 +171,8 @@ impl Traces {
         &self,
         mut request: tonic::Request<ExportTraceServiceRequest>,
     ) -> Result<Accepted, Refusal> {
-        let handed = request.extensions_mut().remove::<CallContext>();
-        let (share, message) = handed.map(|handed| (handed.share, handed.message)).unzip();
+        let context = request.extensions_mut().remove::<CallContext>();
+        let (share, message) = context.map(|context| (context.share, context.message)).unzip();
         let share = share.and_then(|slot| slot.lock().map_or(None, |mut share| share.take()));
         let mut share = match share {
             Some(share) => share,
@@ -187,8 +190,8 @@ pub(super) fn response(accepted: Accepted) -> ExportTraceServiceResponse {
     let rejected_spans = i64::try_from(accepted.rejected_spans).unwrap_or(i64::MAX);
     let partial_success = (rejected_spans > 0).then(|| ExportTracePartialSuccess {
         rejected_spans,
-        error_message: "a span needs a trace id of 16 bytes and a span id of 8, not all zero; \
-                        a parent has 8 bytes or none"
+        error_message: "invalid IDs: a trace ID has 16 bytes and a span ID 8, not all zero; a \
+                        parent span ID has 8 bytes or none"
             .to_owned(),
     });
     ExportTraceServiceResponse { partial_success }

@@ -8,7 +8,7 @@ use hyper::body::{Bytes, Incoming};
 use hyper::header::{
     ACCESS_CONTROL_ALLOW_CREDENTIALS, ACCESS_CONTROL_ALLOW_HEADERS, ACCESS_CONTROL_ALLOW_METHODS,
     ACCESS_CONTROL_ALLOW_ORIGIN, ACCESS_CONTROL_MAX_AGE, ACCESS_CONTROL_REQUEST_HEADERS, ALLOW,
-    CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, ORIGIN,
+    CONTENT_ENCODING, CONTENT_LENGTH, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue,
     RETRY_AFTER as RETRY_AFTER_HEADER,
 };
 use hyper::http::request::Parts;
@@ -18,9 +18,10 @@ use serde_json::json;
 use tonic::body::Body;
 
 use super::body::{decompress, drain, read_body};
-use super::onward::Encoding;
+use super::hosts::local_origin;
 use super::refusal::{Reason, Refusal};
 use super::server::{Intake, RETRY_AFTER};
+use super::sink::Encoding;
 use super::writer::{Accepted, Payload};
 use super::{Signal, grpc};
 
@@ -36,9 +37,9 @@ enum Form {
 }
 
 /// Handles one HTTP request.
-pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+pub(super) async fn handle(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
     let origin = local_origin(request.headers());
-    let mut response = answer_any(intake, request).await;
+    let mut response = route(intake, request).await;
     if let Some(origin) = origin {
         response.headers_mut().insert(ACCESS_CONTROL_ALLOW_ORIGIN, origin);
         // `sendBeacon`, which pages use for their last spans, always sends credentials.
@@ -48,40 +49,40 @@ pub(super) async fn answer(intake: Arc<Intake>, request: Request<Incoming>) -> R
     response
 }
 
-/// The request's origin, if it is localhost. No other web page may write to local files.
-fn local_origin(headers: &HeaderMap) -> Option<HeaderValue> {
-    let origin = headers.get(ORIGIN)?;
-    let (_, host) = origin.to_str().ok()?.split_once("://")?;
-    let name = host.strip_prefix("[::1]").map_or_else(|| host.split(':').next(), |_| Some("[::1]"));
-    matches!(name, Some("localhost" | "127.0.0.1" | "[::1]")).then(|| origin.clone())
+/// Refuses a browser request with a foreign host name.
+pub(super) async fn forbidden(body: Incoming) -> Response<Body> {
+    drain(body).await;
+    let message = "browser requests must use localhost, or a name given with --allow-host\n";
+    text_response(StatusCode::FORBIDDEN, "text/plain", message.to_owned())
 }
 
 /// Responds to a CORS preflight request.
 fn preflight(headers: &HeaderMap) -> Response<Body> {
     let mut response = respond(StatusCode::NO_CONTENT, None, Vec::new());
-    let answer = response.headers_mut();
-    answer.remove(CONTENT_TYPE);
-    answer.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("POST"));
+    let reply = response.headers_mut();
+    reply.remove(CONTENT_TYPE);
+    reply.insert(ACCESS_CONTROL_ALLOW_METHODS, HeaderValue::from_static("POST"));
     if let Some(wanted) = headers.get(ACCESS_CONTROL_REQUEST_HEADERS) {
-        answer.insert(ACCESS_CONTROL_ALLOW_HEADERS, wanted.clone());
+        reply.insert(ACCESS_CONTROL_ALLOW_HEADERS, wanted.clone());
     }
-    answer.insert(ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static("7200"));
+    reply.insert(ACCESS_CONTROL_MAX_AGE, HeaderValue::from_static("7200"));
     response
 }
 
-async fn answer_any(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
+async fn route(intake: Arc<Intake>, request: Request<Incoming>) -> Response<Body> {
     let (head, mut body) = request.into_parts();
-    let form = form_of(&head.headers);
+    let form = content_form(&head.headers);
     if head.method == Method::OPTIONS && local_origin(&head.headers).is_some() {
         return preflight(&head.headers);
     }
     if head.method == Method::GET {
         match head.uri.path() {
-            "/metrics" => return text_answer(StatusCode::OK, METRICS, intake.health.metrics()),
+            "/metrics" => return text_response(StatusCode::OK, METRICS, intake.health.metrics()),
             "/healthz" => {
-                let (is_well, words) = intake.health.check();
-                let status = if is_well { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
-                return text_answer(status, JSON, words);
+                let (is_healthy, content) = intake.health.check();
+                let status =
+                    if is_healthy { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+                return text_response(status, JSON, content);
             }
             _ => {}
         }
@@ -95,13 +96,13 @@ async fn answer_any(intake: Arc<Intake>, request: Request<Incoming>) -> Response
     }
     if head.uri.path() == PATH && head.method != Method::POST {
         intake.refusals.count(Reason::NotTraces);
-        let message = "traces are sent by POST";
+        let message = "method not allowed; use POST";
         let mut response =
             refused(form, StatusCode::METHOD_NOT_ALLOWED, Reason::NotTraces, message);
         response.headers_mut().insert(ALLOW, HeaderValue::from_static("POST"));
         return response;
     }
-    match take(&intake, &head, &mut body, form).await {
+    match accept(&intake, &head, &mut body, form).await {
         Ok(accepted) => success(form, accepted),
         Err(Refusal { reason, message }) => {
             intake.refusals.count(reason);
@@ -116,7 +117,7 @@ async fn answer_any(intake: Arc<Intake>, request: Request<Incoming>) -> Response
     }
 }
 
-fn form_of(headers: &HeaderMap) -> Option<Form> {
+fn content_form(headers: &HeaderMap) -> Option<Form> {
     // Ignore parameters such as the charset.
     let value = text(headers, &CONTENT_TYPE)?;
     match value.split(';').next().unwrap_or_default().trim() {
@@ -130,7 +131,7 @@ fn text<'a>(headers: &'a HeaderMap, name: &HeaderName) -> Option<&'a str> {
     headers.get(name).and_then(|value| value.to_str().ok())
 }
 
-async fn take(
+async fn accept(
     intake: &Intake,
     head: &Parts,
     body: &mut Incoming,
@@ -140,7 +141,7 @@ async fn take(
     let other =
         Signal::from_path(path).filter(|signal| *signal != Signal::Traces && intake.forwards);
     if path != PATH && other.is_none() {
-        let message = format!("{path} is not taken; only traces are, at {PATH}");
+        let message = format!("unknown path {path}; send traces to {PATH}");
         return Err(Refusal::new(Reason::NotTraces, message));
     }
     let form = form.ok_or_else(|| {
@@ -151,7 +152,7 @@ async fn take(
         "identity" | "" => false,
         name if name.eq_ignore_ascii_case("gzip") => true,
         name => {
-            let message = format!("content encoding {name:?} is not known; send gzip or none");
+            let message = format!("unsupported content encoding {name:?}; use gzip or none");
             return Err(Refusal::new(Reason::Encoding, message));
         }
     };
@@ -171,8 +172,8 @@ async fn take(
     intake.queue.write(payload, share).await
 }
 
-fn text_answer(status: StatusCode, kind: &'static str, words: String) -> Response<Body> {
-    let mut response = respond(status, None, words.into_bytes());
+fn text_response(status: StatusCode, kind: &'static str, content: String) -> Response<Body> {
+    let mut response = respond(status, None, content.into_bytes());
     response.headers_mut().insert(CONTENT_TYPE, HeaderValue::from_static(kind));
     response
 }

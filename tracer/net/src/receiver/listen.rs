@@ -31,25 +31,25 @@ impl FromStr for Listen {
     /// Parses `127.0.0.1:4317,4318`: gRPC first, then HTTP, unless prefixed with `grpc=` or
     /// `http=`. A bare port uses the preceding host, initially 127.0.0.1.
     fn from_str(text: &str) -> Result<Self, ListenError> {
-        let fault = |reason: String| ListenError { text: text.to_owned(), reason };
+        let invalid = |reason: String| ListenError { text: text.to_owned(), reason };
         let mut listen = Listen { grpc: None, http: None };
         let mut host = IpAddr::V4(Ipv4Addr::LOCALHOST);
         for item in text.split(',').map(str::trim) {
             let (protocol, address) = match item.split_once('=') {
                 Some(("grpc", address)) => ("grpc", address),
                 Some(("http", address)) => ("http", address),
-                Some((other, _)) => return Err(fault(format!("{other} is no protocol"))),
+                Some((other, _)) => return Err(invalid(format!("unknown protocol {other}"))),
                 None if listen.grpc.is_none() && listen.http.is_none() => ("grpc", item),
                 None => ("http", item),
             };
             let address = match address.parse::<u16>() {
                 Ok(port) => SocketAddr::new(host, port),
-                Err(_) => resolve(address).map_err(fault)?,
+                Err(_) => resolve(address).map_err(invalid)?,
             };
             host = address.ip();
-            let place = if protocol == "grpc" { &mut listen.grpc } else { &mut listen.http };
-            if place.replace(address).is_some() {
-                return Err(fault(format!("there are two addresses for {protocol}")));
+            let slot = if protocol == "grpc" { &mut listen.grpc } else { &mut listen.http };
+            if slot.replace(address).is_some() {
+                return Err(invalid(format!("two addresses for {protocol}")));
             }
         }
         Ok(listen)
@@ -58,7 +58,7 @@ impl FromStr for Listen {
 
 fn resolve(address: &str) -> Result<SocketAddr, String> {
     let mut found = address.to_socket_addrs().map_err(|error| format!("{address:?}: {error}"))?;
-    found.next().ok_or_else(|| format!("{address:?} has no address"))
+    found.next().ok_or_else(|| format!("{address:?} does not resolve"))
 }
 
 #[cfg(test)]
@@ -83,7 +83,7 @@ mod tests {
             ("127.0.0.1", "127.0.0.1"),
             ("1,2,3", "two addresses for http"),
             ("grpc=1,grpc=2", "two addresses for grpc"),
-            ("tcp=1", "no protocol"),
+            ("tcp=1", "unknown protocol"),
             ("1:2:3", "1:2:3"),
             ("70000", "70000"),
         ] {

@@ -5,7 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use super::counts::{Counts, Refusals};
-use super::onward::{MoreMetrics, write_metric_header};
+use super::hosts::HostFilter;
+use super::sink::{Monitor, write_metric_header};
 use super::writer::Writer;
 
 /// Receiver statistics, shared by all connections.
@@ -13,8 +14,8 @@ pub(super) struct Health {
     written: Arc<Mutex<Counts>>,
     fails: Arc<AtomicBool>,
     refusals: Arc<Refusals>,
-    /// Additional metrics from the forwarder.
-    more: Option<MoreMetrics>,
+    hosts: Arc<HostFilter>,
+    forwarder: Option<Box<dyn Monitor>>,
 }
 
 impl fmt::Debug for Health {
@@ -27,17 +28,26 @@ impl Health {
     pub(super) fn new(
         writer: &Writer,
         refusals: &Arc<Refusals>,
-        more: Option<MoreMetrics>,
+        hosts: &Arc<HostFilter>,
+        forwarder: Option<Box<dyn Monitor>>,
     ) -> Health {
         let (written, fails) = writer.watch();
-        Health { written, fails, refusals: Arc::clone(refusals), more }
+        Health {
+            written,
+            fails,
+            refusals: Arc::clone(refusals),
+            hosts: Arc::clone(hosts),
+            forwarder,
+        }
     }
 
-    /// Returns whether writes are succeeding, and the status as JSON.
+    /// Returns whether acknowledged data is being kept, and the status as JSON.
     pub(super) fn check(&self) -> (bool, String) {
         let fails = self.fails.load(Ordering::Relaxed);
-        let status = if fails { "failing" } else { "ok" };
         let fault = self.written().last_fault.filter(|_| fails);
+        let fault = fault.or_else(|| self.forwarder.as_ref()?.fault());
+        let fails = fails || fault.is_some();
+        let status = if fails { "failing" } else { "ok" };
         (!fails, serde_json::json!({ "status": status, "fault": fault }).to_string())
     }
 
@@ -48,26 +58,29 @@ impl Health {
     pub(super) fn metrics(&self) -> String {
         let written = self.written();
         let mut text = String::new();
-        for (name, meaning, value) in [
-            ("received_requests_total", "requests that were taken", written.requests),
-            ("received_spans_total", "spans that were taken", written.spans),
+        for (name, help, value) in [
+            ("received_requests_total", "Requests acknowledged.", written.requests),
+            ("received_spans_total", "Spans acknowledged.", written.spans),
             (
                 "received_spans_without_ids_total",
-                "spans that were left out",
+                "Spans dropped for invalid IDs.",
                 written.rejected_spans,
             ),
-            ("written_bytes_total", "bytes that were written to files", written.bytes),
+            ("written_bytes_total", "Bytes written to files.", written.bytes),
         ] {
-            write_metric_header(&mut text, name, "counter", meaning);
+            write_metric_header(&mut text, name, "counter", help);
             let _ = writeln!(text, "raftlens_{name} {value}");
         }
         let name = "not_taken_requests_total";
-        write_metric_header(&mut text, name, "counter", "requests that were not taken, by reason");
+        write_metric_header(&mut text, name, "counter", "Requests rejected, by reason.");
         for (reason, count) in self.refusals.snapshot() {
             let _ = writeln!(text, "raftlens_{name}{{reason=\"{}\"}} {count}", reason.name());
         }
-        if let Some(more) = &self.more {
-            more(&mut text);
+        if let count @ 1.. = self.hosts.refused() {
+            let _ = writeln!(text, "raftlens_{name}{{reason=\"foreign_host\"}} {count}");
+        }
+        if let Some(forwarder) = &self.forwarder {
+            forwarder.write_metrics(&mut text);
         }
         text
     }

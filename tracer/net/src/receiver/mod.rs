@@ -7,7 +7,7 @@
 //! # async fn record() -> Result<(), Box<dyn std::error::Error>> {
 //! let settings = Settings::new("127.0.0.1:4317,4318".parse()?, "out.otlp.jsonl");
 //! let receiver = Receiver::start(settings).await?;
-//! receiver.finished().await; // Or whatever else is to end it.
+//! receiver.finished().await; // Or any other shutdown signal.
 //! println!("{} spans", receiver.stop().await?.spans);
 //! # Ok(())
 //! # }
@@ -42,13 +42,14 @@ pub(crate) mod decode;
 mod error;
 pub(crate) mod files;
 mod grpc;
+mod hosts;
 mod http;
 mod listen;
 mod metrics;
-pub(crate) mod onward;
 mod refusal;
 mod server;
 mod signal;
+pub(crate) mod sink;
 mod writer;
 
 pub use counts::Counts;

@@ -102,11 +102,11 @@ impl fmt::Display for Reason {
         f.write_str(match self {
             Reason::Malformed => "malformed",
             Reason::ContentType => "neither protobuf nor JSON",
-            Reason::Encoding => "compressed in an unknown way",
+            Reason::Encoding => "unsupported compression",
             Reason::TooLarge => "too large",
             Reason::NotTraces => "not for traces",
             Reason::Incomplete => "incomplete",
-            Reason::Overloaded => "too many at once",
+            Reason::Overloaded => "overloaded",
             Reason::NotWritten => "could not be written",
         })
     }

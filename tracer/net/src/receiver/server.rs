@@ -25,8 +25,9 @@ use tonic::body::Body;
 use super::budget::Budget;
 use super::counts::{Counts, Refusals};
 use super::files::{Files, Plan};
+use super::hosts::HostFilter;
 use super::metrics::Health;
-use super::onward::{ForwardSink, MoreMetrics};
+use super::sink::{ForwardSink, Monitor};
 use super::writer::{Queue, Writer};
 use super::{Listen, ReceiverError, grpc, http};
 
@@ -106,8 +107,8 @@ impl Settings {
 
 /// The receiver's connection to a forwarder.
 pub(crate) struct ForwardHooks {
-    pub(crate) onward: Box<dyn ForwardSink>,
-    pub(crate) metrics: MoreMetrics,
+    pub(crate) sink: Box<dyn ForwardSink>,
+    pub(crate) monitor: Box<dyn Monitor>,
     /// Whether requests are written to a file as well.
     pub(crate) is_recorded: bool,
 }
@@ -123,6 +124,7 @@ pub(super) struct Intake {
     pub(super) forwards: bool,
     pub(super) health: Health,
     tls_greetings: Arc<AtomicU64>,
+    hosts: Arc<HostFilter>,
 }
 
 /// A running receiver. Dropping it stops it without waiting for the last file to be finalized.
@@ -135,6 +137,7 @@ pub struct Receiver {
     writer: Writer,
     continued_bytes: Option<u64>,
     tls_greetings: Arc<AtomicU64>,
+    hosts: Arc<HostFilter>,
     /// Signals shutdown when changed or dropped.
     stop: watch::Sender<bool>,
     listeners: JoinSet<()>,
@@ -156,7 +159,7 @@ impl Receiver {
 
     /// Like [`Receiver::start`], but passes all requests, including metrics and logs, to a
     /// forwarder.
-    pub(crate) async fn start_onward(
+    pub(crate) async fn start_with_hooks(
         settings: Settings,
         hooks: ForwardHooks,
     ) -> Result<Receiver, ReceiverError> {
@@ -174,22 +177,24 @@ impl Receiver {
         files: Option<Files>,
         hooks: Option<ForwardHooks>,
     ) -> Result<Receiver, ReceiverError> {
-        let (onward, metrics) = hooks.map(|hooks| (hooks.onward, hooks.metrics)).unzip();
-        let forwards = onward.is_some();
+        let (sink, monitor) = hooks.map(|hooks| (hooks.sink, hooks.monitor)).unzip();
+        let forwards = sink.is_some();
         let continued_bytes = files.as_ref().and_then(|files| files.continued_bytes);
-        let (queue, writer) = Writer::start(files, onward)
+        let (queue, writer) = Writer::start(files, sink)
             .map_err(|source| ReceiverError::Output { path: settings.output.clone(), source })?;
         let refusals = Arc::new(Refusals::default());
         let most_waiting = settings.most_waiting_bytes.max(4 * settings.most_request_bytes);
         let tls_greetings = Arc::new(AtomicU64::new(0));
+        let hosts = Arc::new(HostFilter::default());
         let intake = Arc::new(Intake {
+            hosts: Arc::clone(&hosts),
             tls_greetings: Arc::clone(&tls_greetings),
             budget: Budget::new(most_waiting, settings.patience),
             queue,
             refusals: Arc::clone(&refusals),
             most_request_bytes: settings.most_request_bytes,
             forwards,
-            health: Health::new(&writer, &refusals, metrics),
+            health: Health::new(&writer, &refusals, &hosts, monitor),
         });
         let (stop, stopped) = watch::channel(false);
         let address = |listener: &Option<TcpListener>| {
@@ -211,6 +216,7 @@ impl Receiver {
             writer,
             continued_bytes,
             tls_greetings,
+            hosts,
             stop,
             listeners,
         })
@@ -240,6 +246,17 @@ impl Receiver {
     /// TLS when their endpoint has the scheme https, or no scheme.
     pub fn tls_greetings(&self) -> u64 {
         self.tls_greetings.load(Ordering::Relaxed)
+    }
+
+    /// Lets browsers address a loopback listener by this host name. Otherwise a request from a
+    /// non-local web page must use a loopback name, which prevents DNS rebinding.
+    pub fn allow_host(&self, host: &str) {
+        self.hosts.allow(host);
+    }
+
+    /// Number of browser requests refused for their host name; see [`Receiver::allow_host`].
+    pub fn foreign_host_requests(&self) -> u64 {
+        self.hosts.refused()
     }
 
     /// Waits until [`Settings::most_spans`] spans are written; forever if that is unset.
@@ -301,6 +318,7 @@ async fn accept(
     mut stopped: watch::Receiver<bool>,
 ) {
     let mut served = JoinSet::new();
+    let is_loopback = listener.local_addr().is_ok_and(|address| address.ip().is_loopback());
     loop {
         while served.try_join_next().is_some() {}
         let accepted = async {
@@ -313,7 +331,7 @@ async fn accept(
                 Ok((stream, _)) => {
                     let (intake, stopped) = (Arc::clone(&intake), stopped.clone());
                     served.spawn(async move {
-                        serve(stream, intake, stopped).await;
+                        serve(stream, intake, is_loopback, stopped).await;
                         drop(permit);
                     });
                 }
@@ -326,14 +344,19 @@ async fn accept(
     while served.join_next().await.is_some() {}
 }
 
-async fn serve(stream: TcpStream, intake: Arc<Intake>, mut stopped: watch::Receiver<bool>) {
+async fn serve(
+    stream: TcpStream,
+    intake: Arc<Intake>,
+    is_loopback: bool,
+    mut stopped: watch::Receiver<bool>,
+) {
     // Responses are small and latency-sensitive.
     let _ = stream.set_nodelay(true);
     let mut first = [0];
-    let greeting = timeout(IDLE_TIMEOUT, stream.peek(&mut first));
+    let peeked = timeout(IDLE_TIMEOUT, stream.peek(&mut first));
     tokio::select! {
-        greeting = greeting => {
-            if matches!(greeting, Ok(Ok(1))) && first == TLS_HANDSHAKE {
+        peeked = peeked => {
+            if matches!(peeked, Ok(Ok(1))) && first == TLS_HANDSHAKE {
                 // A TLS client could not read a plaintext error.
                 intake.tls_greetings.fetch_add(1, Ordering::Relaxed);
                 return;
@@ -355,9 +378,9 @@ async fn serve(stream: TcpStream, intake: Arc<Intake>, mut stopped: watch::Recei
     let (active, mut requests) = watch::channel(0_usize);
     let service = service_fn(|request| {
         let active = Active::begin(&active);
-        let answered = answer(Arc::clone(&intake), request);
+        let handled = handle(Arc::clone(&intake), is_loopback, request);
         async move {
-            let response = answered.await;
+            let response = handled.await;
             drop(active);
             response
         }
@@ -397,13 +420,17 @@ impl Drop for Active {
 }
 
 /// Dispatches a request by protocol, on either port.
-async fn answer(
+async fn handle(
     intake: Arc<Intake>,
+    is_loopback: bool,
     request: Request<Incoming>,
 ) -> Result<Response<Body>, Infallible> {
+    if is_loopback && !intake.hosts.admits(&request) {
+        return Ok(http::forbidden(request.into_body()).await);
+    }
     let kind = request.headers().get(CONTENT_TYPE);
     if !kind.is_some_and(|kind| kind.as_bytes().starts_with(b"application/grpc")) {
-        return Ok(http::answer(intake, request).await);
+        return Ok(http::handle(intake, request).await);
     }
-    Ok(grpc::answer(intake, request).await)
+    Ok(grpc::handle(intake, request).await)
 }

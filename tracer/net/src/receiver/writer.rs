@@ -17,8 +17,8 @@ use tokio::sync::{oneshot, watch};
 use super::budget::Reservation;
 use super::counts::Counts;
 use super::files::{Appended, Files};
-use super::onward::{Encoding, ForwardSink, Request, SinkError, span_count};
 use super::refusal::{Reason, Refusal};
+use super::sink::{Encoding, ForwardSink, Request, SinkError, span_count};
 use super::{ReceiverError, Signal, decode};
 use raftlens_formats::format::{self, Format, Interner, Notice};
 use raftlens_model::TraceSet;
@@ -43,7 +43,7 @@ pub(super) struct Accepted {
     pub(super) rejected_spans: u64,
 }
 
-type Answer = Result<Accepted, Refusal>;
+type Outcome = Result<Accepted, Refusal>;
 
 /// A request queued for writing.
 #[derive(Debug)]
@@ -51,7 +51,7 @@ struct Job {
     payload: Payload,
     /// Held until the request is written.
     _share: Reservation,
-    answer: oneshot::Sender<Answer>,
+    answer: oneshot::Sender<Outcome>,
 }
 
 /// Channel to the writer thread.
@@ -60,9 +60,9 @@ pub(super) struct Queue(Sender<Job>);
 
 impl Queue {
     /// Queues a request and waits until it is written.
-    pub(super) async fn write(&self, payload: Payload, share: Reservation) -> Answer {
+    pub(super) async fn write(&self, payload: Payload, share: Reservation) -> Outcome {
         let (answer, written) = oneshot::channel();
-        let ended = || Refusal::new(Reason::NotWritten, "the recorder is ending");
+        let ended = || Refusal::new(Reason::NotWritten, "the recorder is shutting down");
         self.0.send(Job { payload, _share: share, answer }).map_err(|_| ended())?;
         written.await.map_err(|_| ended())?
     }
@@ -82,18 +82,18 @@ impl Writer {
     /// Starts the thread, which writes to files, forwards, or both.
     pub(super) fn start(
         files: Option<Files>,
-        onward: Option<Box<dyn ForwardSink>>,
+        sink: Option<Box<dyn ForwardSink>>,
     ) -> io::Result<(Queue, Writer)> {
         let (queue, jobs) = channel();
         let counts = Arc::new(Mutex::new(Counts::default()));
-        let (told, spans) = watch::channel(0);
+        let (progress, spans) = watch::channel(0);
         let fails = Arc::new(AtomicBool::new(false));
-        let (theirs, its) = (Arc::clone(&counts), Arc::clone(&fails));
+        let (shared_counts, shared_fails) = (Arc::clone(&counts), Arc::clone(&fails));
         let thread =
             thread::Builder::new().name("raftlens-record".to_owned()).spawn(move || {
                 let (interner, lines) = (Interner::default(), Vec::new());
-                Work { files, onward, counts: theirs, fails: its, interner, lines }
-                    .run(&jobs, &told)
+                Work { files, sink, counts: shared_counts, fails: shared_fails, interner, lines }
+                    .run(&jobs, &progress)
             })?;
         Ok((Queue(queue), Writer { thread, counts, fails, spans }))
     }
@@ -118,7 +118,7 @@ impl Writer {
 struct Work {
     /// None if requests are only forwarded.
     files: Option<Files>,
-    onward: Option<Box<dyn ForwardSink>>,
+    sink: Option<Box<dyn ForwardSink>>,
     counts: Arc<Mutex<Counts>>,
     /// Whether the last request could not be written.
     fails: Arc<AtomicBool>,
@@ -128,10 +128,14 @@ struct Work {
 }
 
 /// Requests whose lines are not written yet.
-type PendingAcks = Vec<(oneshot::Sender<Answer>, Accepted, u64)>;
+type PendingAcks = Vec<(oneshot::Sender<Outcome>, Accepted, u64)>;
 
 impl Work {
-    fn run(mut self, jobs: &Receiver<Job>, told: &watch::Sender<u64>) -> Result<(), ReceiverError> {
+    fn run(
+        mut self,
+        jobs: &Receiver<Job>,
+        progress: &watch::Sender<u64>,
+    ) -> Result<(), ReceiverError> {
         loop {
             let next = match self.files.as_ref().and_then(Files::due_in) {
                 Some(left) => jobs.recv_timeout(left),
@@ -140,7 +144,7 @@ impl Work {
             match next {
                 Ok(job) => {
                     let spans = self.write(job, jobs);
-                    told.send_modify(|total| *total += spans);
+                    progress.send_modify(|total| *total += spans);
                 }
                 Err(RecvTimeoutError::Timeout) => {}
                 Err(RecvTimeoutError::Disconnected) => break,
@@ -168,8 +172,8 @@ impl Work {
                 // The client may have disconnected.
                 Err(refusal) => drop(answer.send(Err(refusal))),
             }
-            let handed = self.onward.as_ref().map_or(0, |onward| onward.bytes());
-            let is_full = self.lines.len().max(handed) >= BATCH_BYTES;
+            let staged = self.sink.as_ref().map_or(0, |sink| sink.staged_bytes());
+            let is_full = self.lines.len().max(staged) >= BATCH_BYTES;
             let ends_file =
                 self.files.as_ref().is_some_and(|files| files.is_full_with(self.lines.len()));
             next = if is_full || ends_file { None } else { jobs.try_recv().ok() };
@@ -184,10 +188,10 @@ impl Work {
     /// Writes the lines, then commits the requests for forwarding. The order matters: a failed
     /// request is retried, and the backend must not receive it twice.
     fn commit(&mut self) -> Result<(), Refusal> {
-        if let Some(onward) = &mut self.onward
-            && !onward.has_capacity()
+        if let Some(sink) = &mut self.sink
+            && !sink.has_capacity()
         {
-            onward.clear();
+            sink.clear();
             return Err(queue_full());
         }
         let written = match &mut self.files {
@@ -200,16 +204,16 @@ impl Work {
         match written {
             Ok(Appended::ToFile) => {}
             Ok(Appended::ToNewFile) => {
-                let words = "the file was moved or removed while it was written, and begun anew";
+                let message = "the output file was moved or deleted; a new one was started";
                 let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
-                counts.last_fault = Some(words.to_owned());
+                counts.last_fault = Some(message.to_owned());
             }
             Err(error) => {
-                self.onward.iter_mut().for_each(|onward| onward.clear());
+                self.sink.iter_mut().for_each(|sink| sink.clear());
                 return Err(not_written("the file", error));
             }
         }
-        match self.onward.as_mut().map_or(Ok(()), |onward| onward.take()) {
+        match self.sink.as_mut().map_or(Ok(()), |sink| sink.commit()) {
             Ok(()) => Ok(()),
             Err(SinkError::Full) => Err(queue_full()),
             Err(SinkError::Disk(error)) => Err(not_written("the queue", error)),
@@ -251,7 +255,7 @@ impl Work {
             Payload::Protobuf(body) if self.files.is_none() => {
                 // Forwarding alone needs no full decoding.
                 let spans = format::count_spans(&body).map_err(|offset| {
-                    let message = format!("it is no request for traces from byte {offset} on");
+                    let message = format!("invalid trace export request at byte {offset}");
                     Refusal::new(Reason::Malformed, message)
                 })?;
                 self.forward(Signal::Traces, Encoding::Protobuf, body, spans);
@@ -268,7 +272,7 @@ impl Work {
                 return Ok((Accepted { rejected_spans: 0 }, 0));
             }
         };
-        let forwards = self.onward.is_some();
+        let forwards = self.sink.is_some();
         let body = forwards.then(|| body.unwrap_or_else(|| request.encode_to_vec().into()));
         let count = span_count(&request);
         let accepted = match self.files.is_some() {
@@ -288,7 +292,7 @@ impl Work {
     fn take_json(&mut self, bytes: &Bytes) -> Result<(Accepted, u64), Refusal> {
         // A file may hold an array of requests, but a request body is one object.
         if bytes.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
-            let message = "the body is a JSON list, and a request is an object";
+            let message = "expected a JSON object, found an array";
             return Err(Refusal::new(Reason::Malformed, message.to_owned()));
         }
         let (report, notices) = format::read_as_with_notices(&bytes[..], Format::OtlpJson);
@@ -304,7 +308,7 @@ impl Work {
         if self.files.is_some() {
             self.add_line(&report.traces)?;
         }
-        if self.onward.is_some() && spans > 0 {
+        if self.sink.is_some() && spans > 0 {
             // Transcode to protobuf: not every backend accepts JSON, and gRPC cannot carry it.
             let mut body = Vec::new();
             format::write(&report.traces, &mut body, Format::OtlpProtobuf)
@@ -330,8 +334,8 @@ impl Work {
         let arrived = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         let arrived_ms = u64::try_from(arrived.as_millis()).unwrap_or(u64::MAX);
         let spans = u32::try_from(spans).unwrap_or(u32::MAX);
-        if let Some(onward) = &mut self.onward {
-            onward.put(signal, Request { arrived_ms, spans, encoding, body });
+        if let Some(sink) = &mut self.sink {
+            sink.stage(signal, Request { arrived_ms, spans, encoding, body });
         }
     }
 
@@ -347,6 +351,6 @@ impl Work {
 }
 
 fn queue_full() -> Refusal {
-    let message = "the backend takes nothing, and there is no more room for what waits for it";
+    let message = "the forwarding queue is full";
     Refusal::new(Reason::Overloaded, message)
 }

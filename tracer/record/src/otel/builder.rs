@@ -131,7 +131,7 @@ impl Init {
     /// `http://127.0.0.1:4317`.
     ///
     /// Works with or without an async runtime in the program. A bare host and port means `http://`
-    /// here, but TLS in the environment variables.
+    /// here, unless credentials would go to another machine, but TLS in the environment variables.
     #[cfg(feature = "otlp-grpc")]
     pub fn otlp_grpc(mut self, url: impl Into<String>) -> Self {
         self.otlp = Some((Protocol::Grpc, url.into()));

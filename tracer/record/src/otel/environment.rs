@@ -103,13 +103,13 @@ impl Queueing {
     }
 }
 
-/// Returns the batch processor's export timeout, which includes retries, if it is shorter than the
-/// exporter's timeout. The exporter reads the latter itself.
-pub(super) fn export_timeout(variables: Variables<'_>) -> Option<Duration> {
-    // Zero stands for no limit.
-    let limit = number(variables, "OTEL_BSP_EXPORT_TIMEOUT").filter(|limit| *limit > 0)?;
+/// Returns the exporter's timeout, or the batch processor's if that is shorter. Zero means no limit.
+pub(super) fn export_timeout(variables: Variables<'_>) -> Duration {
+    /// Stands for no limit; the exporter adds the timeout to an `Instant`.
+    const YEAR_MS: u64 = 365 * 86_400_000;
     let own = TIMEOUTS.iter().find_map(|name| number(variables, name)).unwrap_or(TIMEOUT_MS);
-    (limit < own).then(|| Duration::from_millis(limit))
+    let limits = [own, number(variables, "OTEL_BSP_EXPORT_TIMEOUT").unwrap_or(0)];
+    Duration::from_millis(limits.into_iter().filter(|ms| *ms > 0).fold(YEAR_MS, u64::min))
 }
 
 fn number(variables: Variables<'_>, name: &str) -> Option<u64> {
@@ -150,12 +150,12 @@ mod tests {
     #[test]
     fn the_shorter_timeout_counts() {
         let limit = |value| ("OTEL_BSP_EXPORT_TIMEOUT", value);
-        assert_eq!(with(&[], export_timeout), None);
-        assert_eq!(with(&[limit("30000")], export_timeout), None, "the exporter waits 10 s");
-        assert_eq!(with(&[limit("0")], export_timeout), None);
-        assert_eq!(with(&[limit("300")], export_timeout), Some(Duration::from_millis(300)));
-        let both = [limit("300"), ("OTEL_EXPORTER_OTLP_TIMEOUT", "200")];
-        assert_eq!(with(&both, export_timeout), None);
+        let own = |value| ("OTEL_EXPORTER_OTLP_TIMEOUT", value);
+        let ms = |variables: &[(&str, &str)]| with(variables, export_timeout).as_millis();
+        assert_eq!([ms(&[]), ms(&[limit("30000")]), ms(&[limit("0")])], [10_000; 3]);
+        assert_eq!([ms(&[limit("300")]), ms(&[limit("300"), own("0")])], [300; 2]);
+        assert_eq!(ms(&[limit("300"), own("200")]), 200);
+        assert!(ms(&[own("0")]) > 86_400_000);
     }
 
     #[test]

@@ -27,11 +27,11 @@ mod mending;
 mod otlp;
 #[cfg(feature = "otlp-grpc")]
 mod otlp_grpc;
+#[cfg(feature = "otlp")]
+mod otlp_http;
 mod pipeline;
 #[cfg(feature = "otlp")]
 mod queue;
-#[cfg(feature = "otlp")]
-mod receipts;
 #[cfg(feature = "otlp")]
 mod services;
 mod span_data;

@@ -14,16 +14,17 @@ use opentelemetry_sdk::trace::SpanExporter as _;
 use super::environment::{self, Exporter, Queueing, Variables, warn};
 use super::error::InitError;
 use super::mending::LinkFilter;
+use super::otlp_http::CheckedClient;
 use super::pipeline::Sink;
 use super::queue::ExportQueue;
-use super::receipts::CheckedClient;
+use raftlens_http::{Certificates, Uri, is_credential, is_loopback, parse_headers};
 use raftlens_model::redact;
 
 const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_ENDPOINT";
 const TRACES_ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
 const PROTOCOL: &str = "OTEL_EXPORTER_OTLP_PROTOCOL";
 const TRACES_PROTOCOL: &str = "OTEL_EXPORTER_OTLP_TRACES_PROTOCOL";
-const INSECURE: [&str; 2] = ["OTEL_EXPORTER_OTLP_TRACES_INSECURE", "OTEL_EXPORTER_OTLP_INSECURE"];
+const PREFIX: &str = "OTEL_EXPORTER_OTLP_";
 const PATH: &str = "/v1/traces";
 const DEFAULT_HTTP: &str = "http://localhost:4318";
 const DEFAULT_GRPC: &str = "http://localhost:4317";
@@ -60,21 +61,23 @@ pub(super) fn sink(
         reason: reason.replace(&endpoint, &shown),
     };
     check(&endpoint, protocol).map_err(fault)?;
+    let certificates = endpoint
+        .starts_with("https://")
+        .then(|| Certificates::from_variables(PREFIX, |name| option(variables, name)))
+        .transpose()
+        .map_err(|error| fault(error.to_string()))?;
     let resource = resource.clone();
     let target = endpoint.clone();
-    // Headers, timeout and compression are read from the environment by the exporters themselves.
+    // Headers and compression are read from the environment by the exporters themselves.
     let own = shown.clone();
     let queue = match protocol {
         Protocol::Http => ExportQueue::start(own, queueing, move || {
             let exporter = SpanExporter::builder()
                 .with_http()
-                .with_http_client(CheckedClient::new(timeout)?)
+                .with_http_client(CheckedClient::new(certificates, timeout)?)
                 .with_protocol(Encoding::HttpBinary)
+                .with_timeout(timeout)
                 .with_endpoint(target);
-            let exporter = match timeout {
-                Some(timeout) => exporter.with_timeout(timeout),
-                None => exporter,
-            };
             let mut exporter = exporter.build().map_err(|error| error.to_string())?;
             // There is no batch processor that would do this; without it the service has no name.
             exporter.set_resource(&resource);
@@ -82,7 +85,8 @@ pub(super) fn sink(
         }),
         #[cfg(feature = "otlp-grpc")]
         Protocol::Grpc => ExportQueue::start(own, queueing, move || {
-            let exporter = super::otlp_grpc::GrpcExporter::new(&target, timeout, &resource)?;
+            let exporter =
+                super::otlp_grpc::GrpcExporter::new(&target, certificates, timeout, &resource)?;
             Ok(LinkFilter::new(exporter, &resource))
         }),
         #[cfg(not(feature = "otlp-grpc"))]
@@ -101,7 +105,10 @@ fn destination(
 ) -> Option<(Protocol, String)> {
     match argument {
         Some((Protocol::Http, url)) => return Some((Protocol::Http, with_default_path(url))),
-        Some((Protocol::Grpc, url)) => return Some((Protocol::Grpc, with_scheme(url, "http"))),
+        Some((Protocol::Grpc, url)) => {
+            let scheme = if needs_tls(url, variables) { "https" } else { "http" };
+            return Some((Protocol::Grpc, with_scheme(url, scheme)));
+        }
         None => {}
     }
     let exporter = environment::exporter(variables);
@@ -116,13 +123,30 @@ fn destination(
             own.unwrap_or_else(|| with_path(general.as_deref().unwrap_or(DEFAULT_HTTP)))
         }
         Protocol::Grpc => {
-            let insecure = INSECURE.iter().find_map(|name| variables(name));
-            let is_insecure = insecure.is_some_and(|value| value.eq_ignore_ascii_case("true"));
             let url = own.or(general).unwrap_or_else(|| DEFAULT_GRPC.to_owned());
-            with_scheme(&url, if is_insecure { "http" } else { "https" })
+            with_scheme(&url, if is_insecure(variables) { "http" } else { "https" })
         }
     };
     Some((protocol, endpoint))
+}
+
+/// Looks up an exporter variable by its name without the prefix; the one for traces wins.
+fn option(variables: Variables<'_>, name: &str) -> Option<String> {
+    variables(&format!("{PREFIX}TRACES_{name}")).or_else(|| variables(&format!("{PREFIX}{name}")))
+}
+
+fn is_insecure(variables: Variables<'_>) -> bool {
+    option(variables, "INSECURE").is_some_and(|value| value.eq_ignore_ascii_case("true"))
+}
+
+/// Whether plaintext to this host and port would expose credentials without the user's consent.
+fn needs_tls(authority: &str, variables: Variables<'_>) -> bool {
+    let has_credentials = option(variables, "HEADERS").is_some_and(|text| {
+        parse_headers(&text).map_or(true, |headers| headers.keys().any(is_credential))
+    });
+    let uri = with_scheme(authority, "http").parse::<Uri>();
+    let is_local = uri.is_ok_and(|uri| uri.host().is_some_and(is_loopback));
+    has_credentials && !is_local && !is_insecure(variables)
 }
 
 /// Reads the protocol from the environment. An unsupported one causes a warning, not a startup
@@ -164,20 +188,7 @@ fn with_scheme(url: &str, scheme: &str) -> String {
 }
 
 fn check(endpoint: &str, protocol: Protocol) -> Result<(), String> {
-    if endpoint.starts_with("https://") {
-        let about_grpc = match protocol {
-            Protocol::Http => "",
-            Protocol::Grpc => {
-                ". In OTEL_EXPORTER_OTLP_ENDPOINT a host and port alone mean TLS, unless \
-                 OTEL_EXPORTER_OTLP_INSECURE is true"
-            }
-        };
-        return Err(format!(
-            "this build has no TLS; send to a collector on this machine over http://, and have it \
-             forward{about_grpc}"
-        ));
-    }
-    if !endpoint.starts_with("http://") {
+    if !endpoint.starts_with("http://") && !endpoint.starts_with("https://") {
         let example = if protocol == Protocol::Http { "4318" } else { "4317" };
         return Err(format!("expected an address like http://127.0.0.1:{example}"));
     }
@@ -247,14 +258,17 @@ mod tests {
         assert_leads(&[by_grpc, own, (ENDPOINT, "http://a:1")], expected);
         let argument = resolve(Some((Protocol::Grpc, "c:3")), &[own]);
         assert_eq!(argument, Some((Protocol::Grpc, "http://c:3".to_owned())));
+        let key = ("OTEL_EXPORTER_OTLP_HEADERS", "x-api-key=k");
+        let url = |given, variables| resolve(Some((Protocol::Grpc, given)), variables).unwrap().1;
+        let (secure, plain) = ([key], [key, insecure]);
+        assert_eq!([url("c:3", &secure), url("c:3", &plain)], ["https://c:3", "http://c:3"]);
+        assert_eq!(url("localhost:3", &secure), "http://localhost:3");
     }
 
     #[test]
     fn unusable_endpoints_are_rejected() {
-        let https = check("https://a:1/v1/traces", Protocol::Http);
-        assert!(https.unwrap_err().contains("TLS"));
+        assert_eq!(check("https://a:1/v1/traces", Protocol::Http), Ok(()));
         assert!(check("a:1", Protocol::Http).unwrap_err().contains("http://"));
-        assert!(check("https://a:1", Protocol::Grpc).unwrap_err().contains("_INSECURE"));
     }
 
     #[test]

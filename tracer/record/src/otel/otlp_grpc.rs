@@ -7,11 +7,13 @@
 
 use std::time::Duration;
 
-use opentelemetry_otlp::{SpanExporter, WithExportConfig as _};
+use opentelemetry_otlp::{SpanExporter, WithExportConfig as _, WithTonicConfig as _};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::error::OTelSdkResult;
 use opentelemetry_sdk::trace::{SpanData, SpanExporter as Exporter};
+use raftlens_http::{Certificates, Connector, Options, Uri};
 use tokio::runtime::{Builder, Runtime};
+use tonic::transport::{Channel, Endpoint};
 
 /// The number of yields that let the connection task run before a request.
 const YIELDS: usize = 16;
@@ -28,7 +30,8 @@ impl GrpcExporter {
     /// Creates the exporter, which connects lazily on the first export.
     pub(super) fn new(
         endpoint: &str,
-        timeout: Option<Duration>,
+        certificates: Option<Certificates>,
+        timeout: Duration,
         resource: &Resource,
     ) -> Result<Self, String> {
         let runtime = Builder::new_current_thread()
@@ -37,15 +40,30 @@ impl GrpcExporter {
             .map_err(|error| format!("no runtime could be started: {error}"))?;
         let entered = runtime.enter();
         let builder = SpanExporter::builder().with_tonic().with_endpoint(endpoint);
-        let builder = match timeout {
-            Some(timeout) => builder.with_timeout(timeout),
-            None => builder,
-        };
+        let mut builder = builder.with_timeout(timeout);
+        if certificates.is_some() {
+            let channel = tls_channel(endpoint, certificates, timeout);
+            builder = builder.with_channel(channel.map_err(|error| error.to_string())?);
+        }
         let mut inner = builder.build().map_err(|error| error.to_string())?;
         inner.set_resource(resource);
         drop(entered);
         Ok(GrpcExporter { inner, runtime })
     }
+}
+
+/// A lazy channel that uses the shared TLS connector. Tonic is given a plaintext URI, because it
+/// adds its own TLS to an `https` one if another crate enables that feature.
+fn tls_channel(
+    endpoint: &str,
+    certificates: Option<Certificates>,
+    timeout: Duration,
+) -> Result<Channel, Box<dyn std::error::Error>> {
+    let target: Uri = endpoint.parse()?;
+    let options = Options { certificates, is_http2: true, uses_proxy: false };
+    let connector = Connector::to(target.clone(), &options)?;
+    let plaintext = Endpoint::from_shared(endpoint.replacen("https://", "http://", 1))?;
+    Ok(plaintext.origin(target).timeout(timeout).connect_with_connector_lazy(connector))
 }
 
 impl Exporter for GrpcExporter {

@@ -8,9 +8,9 @@ use crate::database::limits::{SlowThreshold, slow};
 use crate::database::marks::{Key, LabelledPredicate};
 use crate::database::tell::{SLOW_MIN, is_mostly_slow};
 use crate::live::clickhouse::ClickHouseError;
-use crate::live::clickhouse::question::{SqlQuery, rows};
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
+use crate::live::clickhouse::statement::{SqlQuery, rows};
 use crate::live::clickhouse::survey::Survey;
 use raftlens_model::Value;
 
@@ -26,10 +26,8 @@ const REPORTED_MAX: usize = 8;
 struct Row {
     key: String,
     value: String,
-    #[serde(deserialize_with = "crate::live::clickhouse::number")]
-    slow_with: i64,
-    #[serde(deserialize_with = "crate::live::clickhouse::number")]
-    others_with: i64,
+    slow_with: f64,
+    others_with: f64,
     is_of_resource: u8,
 }
 
@@ -41,18 +39,19 @@ pub(super) fn contrast(
 ) -> Result<Vec<LabelledPredicate>, ClickHouseError> {
     let Some([of_span, of_resource]) = source.table.pairs() else { return Ok(Vec::new()) };
     let is_slow = is_slow(limits);
-    let windows = sql::begins_in_one(&survey.windows(REQUESTS_MAX, PARTS));
+    let windows = sql::starts_in_any(&survey.windows(REQUESTS_MAX, PARTS));
     let pairs = |more: &str| {
         format!(
-            "SELECT {is_slow} AS is_slow, arrayJoin(arrayConcat(\n\
+            "SELECT {is_slow} AS is_slow, {} AS weight, arrayJoin(arrayConcat(\n\
              arrayMap(it -> (it.1, it.2, 0), {of_span}), arrayMap(it -> (it.1, it.2, 1), {of_resource}))) AS pair\n\
              FROM {} WHERE {windows} AND {}{more}",
+            source.table.weight(),
             source.table.name,
             source.requests()
         )
     };
     let sql = format!(
-        "SELECT pair.1, pair.2, countIf(is_slow) AS slow_with, countIf(NOT is_slow) AS others_with, pair.3\n\
+        "SELECT pair.1, pair.2, sumIf(weight, is_slow) AS slow_with, sumIf(weight, NOT is_slow) AS others_with, pair.3\n\
          FROM ({})\nWHERE pair GLOBAL IN (SELECT pair FROM ({})\n\
          GROUP BY pair HAVING count() >= {SLOW_MIN} ORDER BY count() DESC LIMIT {VALUES_MAX})\n\
          GROUP BY pair HAVING slow_with >= others_with ORDER BY slow_with DESC LIMIT 200",
@@ -60,13 +59,13 @@ pub(super) fn contrast(
         pairs(" AND is_slow")
     );
     let example = "[\"customer.id\", \"c-4711\", 400, 3, 0]";
-    let question = SqlQuery::new("which values slow requests have and others do not", sql, example);
+    let statement = SqlQuery::new("attribute values correlated with slow requests", sql, example);
     let part = slow(limits) as f64 / survey.requests().max(1) as f64;
-    let is_told = |row: &Row| is_mostly_slow(row.slow_with as f64, row.others_with as f64, part);
-    let found: Vec<Row> = rows(source.database, &question)?;
+    let is_correlated = |row: &Row| is_mostly_slow(row.slow_with, row.others_with, part);
+    let found: Vec<Row> = rows(source.database, &statement)?;
     let counted = |row: Row| {
         let key = Key { name: row.key, is_resource: row.is_of_resource == 1 };
         LabelledPredicate::from_value(key, Value::Str(row.value.into()))
     };
-    Ok(found.into_iter().filter(is_told).filter_map(counted).take(REPORTED_MAX).collect())
+    Ok(found.into_iter().filter(is_correlated).filter_map(counted).take(REPORTED_MAX).collect())
 }

@@ -10,11 +10,12 @@ use crate::database::marks::{LabelledPredicate, Predicate};
 use crate::database::since::since;
 use crate::database::tell::MatchCounts;
 use crate::live::clickhouse::ClickHouseError;
-use crate::live::clickhouse::question::{SqlQuery, rows};
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
+use crate::live::clickhouse::statement::{SqlQuery, rows};
 use crate::live::clickhouse::survey::{FAILED, ROWS_MAX};
 use crate::live::clickhouse::table::START;
+use crate::live::clickhouse::weights::Rounding;
 use raftlens_analysis::explain::Counts;
 
 /// Allowance for spans that start after the end of the time range, in nanoseconds.
@@ -30,8 +31,7 @@ struct Row {
     has_failed: u8,
     marks: u32,
     slot: u16,
-    #[serde(deserialize_with = "crate::live::clickhouse::number")]
-    requests: i64,
+    requests: f64,
 }
 
 /// Counts slow requests per operation exactly, for thresholds inside a histogram bucket.
@@ -40,16 +40,21 @@ pub(super) fn count_slow(
     limits: &mut [SlowThreshold],
 ) -> Result<(), ClickHouseError> {
     let sql = format!(
-        "SELECT ServiceName, SpanName, toFloat64(count()) AS slow\nFROM {}\nWHERE {} AND {}\n\
+        "SELECT ServiceName, SpanName, sum({}) AS slow\nFROM {}\nWHERE {} AND {}\n\
          GROUP BY ServiceName, SpanName ORDER BY slow DESC LIMIT {ROWS_MAX}",
+        source.table.weight(),
         source.table.name,
         source.requests(),
         is_slow(limits)
     );
-    let question =
-        SqlQuery::new("how many requests are slow", sql, r#"["SERVICE", "OPERATION", 10000]"#);
-    let found: Vec<(String, String, f64)> = rows(source.database, &question)?;
-    recount(limits, found.into_iter().map(|(service, name, slow)| (service, name, slow as u64)));
+    let statement =
+        SqlQuery::new("slow requests per operation", sql, r#"["SERVICE", "OPERATION", 10000]"#);
+    let found: Vec<(String, String, f64)> = rows(source.database, &statement)?;
+    let mut rounding = Rounding::default();
+    recount(
+        limits,
+        found.into_iter().map(|(service, name, slow)| (service, name, rounding.round(slow))),
+    );
     Ok(())
 }
 
@@ -68,7 +73,7 @@ pub(super) fn count(
             Predicate::OnAnySpan(all) => format!(
                 "cityHash64(TraceId) GLOBAL IN (SELECT cityHash64(TraceId) FROM {} WHERE {} AND {})",
                 source.table.name,
-                sql::begins_in(&period),
+                sql::starts_in(&period),
                 all.iter()
                     .map(|condition| meets(&source.table, condition))
                     .collect::<Vec<_>>()
@@ -83,21 +88,22 @@ pub(super) fn count(
     let bits = if bits.is_empty() { "0".to_owned() } else { bits.join("\n + ") };
     let sql = format!(
         "SELECT {} AS is_slow, {FAILED} AS has_failed,\n{bits} AS marks,\n\
-         toUInt16(intDiv({START} - {start}, {slot_ns})) AS slot, count()\nFROM {}\nWHERE {}\n\
-         GROUP BY is_slow, has_failed, marks, slot",
+         toUInt16(intDiv({START} - {start}, {slot_ns})) AS slot, sum({})\nFROM {}\nWHERE {}\n\
+         GROUP BY is_slow, has_failed, marks, slot ORDER BY is_slow, has_failed, marks, slot",
         is_slow(limits),
+        source.table.weight(),
         source.table.name,
         source.requests()
     );
-    let question =
-        SqlQuery::new("how many requests each reason is about", sql, "[1, 0, 1, 0, 10000]");
-    let all: Vec<Row> = rows(source.database, &question)?;
+    let statement = SqlQuery::new("requests that match each finding", sql, "[1, 0, 1, 0, 10000]");
+    let mut all: Vec<Row> = rows(source.database, &statement)?;
+    let mut rounding = Rounding::default();
+    all.iter_mut().for_each(|row| row.requests = rounding.round(row.requests) as f64);
     let which = marks.iter().enumerate().filter(|(_, it)| !it.is_place);
     let which: u32 = which.map(|(place, _)| 1 << place).sum();
     let mut of_all = vec![0; SLOTS as usize + 1];
     for row in &all {
-        of_all[usize::from(row.slot).min(SLOTS as usize)] +=
-            u64::try_from(row.requests).unwrap_or(0);
+        of_all[usize::from(row.slot).min(SLOTS as usize)] += row.requests as u64;
     }
     let of_mark = |place: usize| {
         let none = Counts { slow_with: 0, slow: 0, others_with: 0, others: 0 };
@@ -106,7 +112,7 @@ pub(super) fn count(
         let mut slots = vec![0; SLOTS as usize + 1];
         let before = which & ((1 << place) - 1);
         for row in &all {
-            let requests = u64::try_from(row.requests).unwrap_or(0);
+            let requests = row.requests as u64;
             let has = row.marks >> place & 1 == 1;
             if row.is_slow == 1 && has {
                 found.slow_alone += if row.marks & before == 0 { requests } else { 0 };

@@ -7,15 +7,15 @@ mod count;
 use std::collections::HashSet;
 use std::ops::Range;
 
-use super::answer::{Counter, answer, explain_traces};
+use super::answer::{Counter, answer, explain_traces, promote_orphans};
 use super::limits::{SlowThreshold, limits, slow};
 use super::marks::LabelledPredicate;
 use super::tell::MatchCounts;
 use super::{Asked, Cell, FirstLook};
 use crate::live::clickhouse::durations::Durations;
 use crate::live::clickhouse::now_ns;
-use crate::live::clickhouse::question::Database;
 use crate::live::clickhouse::source::{Fetched, Source};
+use crate::live::clickhouse::statement::Database;
 use crate::live::clickhouse::survey::Survey;
 use crate::live::{ClickHouseError, ClickHouseQuery};
 use raftlens_analysis::explain::Settings;
@@ -36,21 +36,32 @@ pub(super) fn ask(
     settings: &Settings,
     tell: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Asked, ClickHouseError> {
-    let source = Source::open(database, query, now_ns())?;
-    let Fetched { traces, of } = source.fetch()?;
+    let mut source = Source::open(database, query, now_ns())?;
+    let Fetched { mut traces, of } = source.fetch()?;
+    if of.is_some() {
+        promote_orphans(&mut traces);
+    }
     let mut explained = explain_traces(settings, traces, &[]);
-    // Raft reads have their own analysis.
+    // Raft reads have their own analysis, which the backend cannot count.
+    let sampled_from = of.as_ref().map(Survey::requests);
     let Some(survey) = of.filter(|_| explained.reads.count() == 0) else {
         explained.explain_few();
-        return Ok(Asked::from_fetched(explained));
+        let result = Asked::from_fetched(explained);
+        return Ok(Asked {
+            requests: sampled_from.unwrap_or(result.requests),
+            is_counted: sampled_from.is_none(),
+            caveats: source.caveats.take(),
+            ..result
+        });
     };
     let mut limits = limits(&survey.operations, OPERATIONS_MAX, settings.threshold_ns);
     if settings.threshold_ns.is_some() {
         count::count_slow(&source, &mut limits)?;
     }
     let cells = cells(&survey);
-    let asked = answer(&ClickHouse { source, survey, limits }, explained, settings, tell)?;
-    Ok(Asked { cells, ..asked })
+    let counter = ClickHouse { source, survey, limits };
+    let asked = answer(&counter, explained, settings, tell)?;
+    Ok(Asked { cells, caveats: counter.source.caveats.take(), ..asked })
 }
 
 fn cells(survey: &Survey) -> Vec<Cell> {

@@ -1,26 +1,32 @@
 //! The Tempo implementation of backend-side counting, using TraceQL metrics.
 
 mod contrast;
+mod coverage;
 mod survey;
 mod trace_ql;
 
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use super::answer::{Counter, answer, explain_traces};
+use super::answer::{Counter, answer, explain_traces, promote_orphans};
 use super::limits::{SlowThreshold, limits, recount, slow};
 use super::marks::{LabelledPredicate, Predicate};
 use super::since::since;
 use super::tell::MatchCounts;
 use super::{Asked, FirstLook};
+use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::{Metrics, Series};
 use crate::live::{TempoMetricsError, TempoQuery};
 use raftlens_analysis::explain::{Counts, Settings};
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{TraceId, TraceSet};
-use trace_ql::{FAILED, Requests, SERVICE, is_slow, only};
+use trace_ql::{FAILED, Requests, SERVICE, encoded_len, is_slow, only};
 
-/// Maximum number of operations with their own threshold; all thresholds go into one query URL.
+/// Maximum number of operations with their own threshold.
 const OPERATIONS_MAX: usize = 100;
+/// Maximum encoded length of a query, in bytes: nginx and count gateways limit a URL to 8 KiB. The
+/// thresholds may use two thirds of it.
+const QUERY_BYTES_MAX: usize = 7_500;
 /// Number of time windows sampled.
 const PARTS: u64 = 12;
 const SECOND_NS: u64 = 1_000_000_000;
@@ -29,7 +35,7 @@ const SECOND_NS: u64 = 1_000_000_000;
 /// as there is one. `minDuration` is the threshold unless the settings have one.
 ///
 /// Returns `None` if [`TempoQuery::fetch`] is just as informative: the URL has `q`, `traceID` or
-/// `maxDuration`, there are at most `limit` requests, or they are Raft reads.
+/// `maxDuration`, there are at count `limit` requests, or they are Raft reads.
 ///
 /// # Errors
 ///
@@ -40,23 +46,30 @@ pub fn explain_tempo(
     tell: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Option<Asked>, TempoMetricsError> {
     let Some(metrics) = Metrics::open(query)? else { return Ok(None) };
-    let least_ns =
+    let min_ns =
         query.min_duration.map(|duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
-    let settings =
-        &Settings { threshold_ns: settings.threshold_ns.or(least_ns), ..settings.clone() };
+    let settings = &Settings { threshold_ns: settings.threshold_ns.or(min_ns), ..settings.clone() };
     let which = Requests { service: query.service.as_deref() };
     let (all, limit) = (which.all(), query.limit());
     let buckets =
         metrics.series(&format!("{all} | histogram_over_time(duration) by ({SERVICE}, name)"))?;
     let requests: u64 = buckets.iter().map(Series::count).sum();
-    if requests == 0 && !metrics.connection.search(&all, metrics.period_s.clone(), 1)?.is_empty() {
-        return Err(TempoMetricsError::Mismatch);
+    let by_step = if requests > 0 { metrics.by_step(&all)? } else { Vec::new() };
+    let mut caveats = Vec::new();
+    match coverage::check(&metrics, &which, &by_step, &mut caveats) {
+        // With `minDuration`, a search finds the slow requests, which a sample may miss.
+        Err(gap @ (TempoMetricsError::RecentOnly(_) | TempoMetricsError::RemoteParents))
+            if query.min_duration.is_none() =>
+        {
+            return explain_sample(&metrics, &which, limit, settings, &gap).map(Some);
+        }
+        result => result?,
     }
     if requests <= limit as u64 {
         return Ok(None);
     }
-    let by_step = metrics.by_step(&all)?;
     let sample = fetch(&metrics, &all, &by_step, limit, &HashSet::new())?;
+    coverage::check_span_kinds(&metrics, &sample)?;
     let operations = survey::operations(&buckets, &sample);
     if sample.spans.is_empty() || operations.is_empty() {
         return Err(TempoMetricsError::Mismatch);
@@ -65,7 +78,7 @@ pub fn explain_tempo(
     if explained.reads.count() > 0 {
         return Ok(None);
     }
-    let mut limits = limits(&operations, OPERATIONS_MAX, settings.threshold_ns);
+    let mut limits = thresholds_for_url(operations, settings.threshold_ns);
     let is_slow = is_slow(&limits);
     let slow = only(&all, &is_slow);
     let slow = metrics.series(&format!("{slow} | count_over_time() by ({SERVICE}, name)"))?;
@@ -75,7 +88,63 @@ pub fn explain_tempo(
     );
     let tempo = Tempo { metrics, which, requests, by_step, limits, is_slow, limit };
     let asked = answer(&tempo, explained, settings, tell)?;
-    Ok(Some(Asked { received_bytes: tempo.metrics.connection.received_bytes.get(), ..asked }))
+    Ok(Some(finish(&tempo.metrics, Asked { caveats, ..asked })))
+}
+
+/// Analyses a sample of the whole time range, without counts, when the metrics have a gap.
+fn explain_sample(
+    metrics: &Metrics<'_>,
+    which: &Requests<'_>,
+    limit: usize,
+    settings: &Settings,
+    gap: &TempoMetricsError,
+) -> Result<Asked, TempoMetricsError> {
+    let uniform = vec![1; metrics.step_count()];
+    let mut sample = fetch(metrics, &which.spans(None), &uniform, limit, &HashSet::new())?;
+    promote_orphans(&mut sample);
+    let mut explained = explain_traces(settings, sample, &[]);
+    explained.explain_few();
+    let caveats = vec![gap.to_string()];
+    Ok(finish(metrics, Asked { is_counted: false, caveats, ..Asked::from_fetched(explained) }))
+}
+
+/// Adds the connection's statistics to a result.
+fn finish(metrics: &Metrics<'_>, mut result: Asked) -> Asked {
+    result.received_bytes = metrics.connection.received_bytes.get();
+    if let count @ 1.. = metrics.connection.oversized.borrow().len() {
+        result.caveats.push(format!("the sample omits traces above max_bytes_per_trace ({count})"));
+    }
+    result
+}
+
+/// Computes thresholds for as many operations as fit in a URL; the others share one per service.
+/// Operations whose median is far from their service's come first, because a shared threshold would
+/// misclassify them.
+fn thresholds_for_url(
+    mut operations: Vec<Operation>,
+    threshold_ns: Option<u64>,
+) -> Vec<SlowThreshold> {
+    let mut services: BTreeMap<String, Operation> = BTreeMap::new();
+    for operation in &operations {
+        services
+            .entry(operation.service.clone())
+            .or_default()
+            .durations
+            .add_all(&operation.durations);
+    }
+    operations.order_by_key(|operation| {
+        let median = |it: &Operation| it.durations.quantile_ns(0.5).max(1) as f64;
+        let ratio = median(operation) / services.get(&operation.service).map_or(1.0, median);
+        std::cmp::Reverse((ratio.log2().abs() * 2.0) as u32)
+    });
+    let mut own_max = OPERATIONS_MAX;
+    loop {
+        let found = limits(&operations, own_max, threshold_ns);
+        if own_max == 0 || encoded_len(&is_slow(&found)) <= QUERY_BYTES_MAX * 2 / 3 {
+            return found;
+        }
+        own_max = own_max * 3 / 4;
+    }
 }
 
 /// Fetches about `limit` traces with matching spans, stratified by time. A single search would be
@@ -89,11 +158,11 @@ fn fetch(
 ) -> Result<TraceSet, TempoMetricsError> {
     let mut ids = BTreeSet::new();
     for (steps, parts) in parts(by_step, limit as u64) {
-        let most = limit.div_ceil(PARTS as usize).saturating_mul(parts);
-        ids.extend(metrics.connection.search(spans, metrics.time_s(steps), most)?);
+        let count = limit.div_ceil(PARTS as usize).saturating_mul(parts);
+        ids.extend(metrics.connection.search(spans, metrics.time_s(steps), count)?);
     }
     ids.retain(|id| u128::from_str_radix(id, 16).is_ok_and(|id| !known.contains(&TraceId(id))));
-    let (report, _) = metrics.connection.traces(&Vec::from_iter(ids))?;
+    let (report, _) = metrics.connection.traces(&Vec::from_iter(ids), Some(&metrics.period_s))?;
     Ok(report.map(|report| report.traces).unwrap_or_default())
 }
 
@@ -160,6 +229,12 @@ impl Tempo<'_> {
         };
         let failed = metrics.count(&only(&which.all(), FAILED))?;
         let failed_with = if failed > 0 { metrics.count(&only(&marked, FAILED))? } else { 0 };
+        // If not all earlier predicates fit in the URL, the strongest ones do.
+        let fits = |count: &usize| {
+            let union = which.with(&[&before[..*count], &[mark]].concat());
+            encoded_len(&only(&union, &self.is_slow)) <= QUERY_BYTES_MAX
+        };
+        let before = &before[..(0..=before.len()).rev().find(fits).unwrap_or(0)];
         let with_any = self.slow_with(&[before, &[mark]].concat())?;
         let by_step = metrics.by_step(&only(&marked, &self.is_slow))?;
         Ok(MatchCounts {

@@ -7,7 +7,18 @@ use raftlens_model::Value;
 pub(super) const SERVICE: &str = "resource.service.name";
 pub(super) const FAILED: &str = "status = error";
 /// Matches root spans.
-const IS_FIRST: &str = "nestedSetParent < 0";
+const IS_ROOT: &str = "nestedSetParent < 0";
+
+/// Matches spans that are not connected to a root span.
+pub(super) const IS_DETACHED: &str = "nestedSetParent = 0";
+/// Matches the spans that `filter_server_spans` removes.
+pub(super) const INNER_SPANS: &str = "{ nestedSetParent > 0 && kind != server }";
+
+/// Length of a query in a URL: spaces become `+`, and other punctuation takes three bytes.
+pub(super) fn encoded_len(query: &str) -> usize {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b" *-._".contains(&byte);
+    query.bytes().map(|byte| if is_plain(byte) { 1 } else { 3 }).sum()
+}
 
 /// The requests under analysis: all of them, or those that involve a service.
 pub(super) struct Requests<'a> {
@@ -17,6 +28,13 @@ pub(super) struct Requests<'a> {
 impl Requests<'_> {
     pub(super) fn all(&self) -> String {
         self.root_spans("")
+    }
+
+    /// Selects all spans of the service, if there is one, that meet an optional condition.
+    pub(super) fn spans(&self, condition: Option<&str>) -> String {
+        let service = self.service.map(|service| format!("{SERVICE} = {}", text(service)));
+        let all: Vec<&str> = service.as_deref().into_iter().chain(condition).collect();
+        format!("{{ {} }}", all.join(" && "))
     }
 
     /// Selects the requests that match any of the predicates.
@@ -34,11 +52,11 @@ impl Requests<'_> {
     }
 
     fn root_spans(&self, more: &str) -> String {
-        let first = format!("{IS_FIRST}{more}");
+        let first = format!("{IS_ROOT}{more}");
         match self.service.map(|service| format!("{SERVICE} = {}", text(service))) {
             None => format!("{{ {first} }}"),
-            Some(of_it) => {
-                format!("({{ {first} && {of_it} }} || ({{ {of_it} }} << {{ {first} }}))")
+            Some(in_service) => {
+                format!("({{ {first} && {in_service} }} || ({{ {in_service} }} << {{ {first} }}))")
             }
         }
     }
@@ -84,7 +102,7 @@ fn meets(condition: &Condition) -> String {
             };
             format!("({})", all.iter().map(is).collect::<Vec<_>>().join(" || "))
         }
-        Condition::MinDuration(least_ns) => format!("duration >= {least_ns}ns"),
+        Condition::MinDuration(min_ns) => format!("duration >= {min_ns}ns"),
         Condition::Failed => FAILED.to_owned(),
     }
 }

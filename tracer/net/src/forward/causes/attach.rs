@@ -6,9 +6,9 @@ use opentelemetry_proto::tonic::common::v1::{AnyValue, ArrayValue, KeyValue};
 use opentelemetry_proto::tonic::trace::v1::Span;
 use prost14::Message as _;
 
-use super::judge::Found;
+use super::analysis::Found;
 use super::{Cause, Sampler};
-use crate::receiver::onward::{Request, span_count};
+use crate::receiver::sink::{Request, span_count};
 use raftlens_model::SpanId;
 
 /// IDs of candidate root spans: those without a known parent.
@@ -17,30 +17,30 @@ pub(super) type Roots = Vec<SpanId>;
 /// Adds causes to an export request and removes sampled-out spans. If nothing changes, the bytes
 /// stay the same.
 pub(super) fn finish(
-    taken: &mut Request,
+    queued: &mut Request,
     roots: &Roots,
     found: &Found,
     sampler: Option<&mut Sampler>,
-    mut told: impl FnMut(&Cause),
+    mut on_cause: impl FnMut(&Cause),
 ) {
     let has_causes = roots.iter().any(|root| found.causes.contains_key(root));
     if !has_causes && sampler.is_none() {
         return;
     }
-    let Ok(mut request) = ExportTraceServiceRequest::decode(taken.body.clone()) else { return };
+    let Ok(mut request) = ExportTraceServiceRequest::decode(queued.body.clone()) else { return };
     if let Some(sampler) = sampler {
         sampler.sample(&mut request, found);
-        taken.spans = u32::try_from(span_count(&request)).unwrap_or(u32::MAX);
+        queued.spans = u32::try_from(span_count(&request)).unwrap_or(u32::MAX);
     }
     let scopes = request.resource_spans.iter_mut().flat_map(|resource| &mut resource.scope_spans);
     for span in scopes.flat_map(|scope| &mut scope.spans) {
         let id = span.span_id.as_slice().try_into().map(u64::from_be_bytes).unwrap_or_default();
         if let Some(cause) = found.causes.get(&SpanId(id)) {
             attach(span, cause);
-            told(cause);
+            on_cause(cause);
         }
     }
-    taken.body = request.encode_to_vec().into();
+    queued.body = request.encode_to_vec().into();
 }
 
 fn attach(span: &mut Span, cause: &Cause) {

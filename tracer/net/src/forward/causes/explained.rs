@@ -10,9 +10,9 @@ use prost14::Message as _;
 use tokio::sync::watch;
 use tokio::time::sleep;
 
-use super::super::queue::{QueueReader, Taken};
+use super::super::queue::{Entry, QueueReader};
+use super::analysis::Verdicts;
 use super::attach::{self, Roots};
-use super::judge::Verdicts;
 use super::window::MAX_SPANS;
 use super::{AnalysisThread, Cause, Sampler, in_ms};
 use crate::receiver::decode;
@@ -49,7 +49,7 @@ pub(in crate::forward) struct Explained {
 
 #[derive(Debug)]
 struct Held {
-    taken: Taken,
+    entry: Entry,
     roots: Roots,
     /// Number of spans it added to the window.
     spans: usize,
@@ -79,12 +79,16 @@ impl Explained {
         }
     }
 
-    /// Waits until an export request has been analysed.
+    /// Waits until an export request has been analysed. Every request entry before must have been
+    /// committed.
     pub(in crate::forward) async fn ready(&mut self) -> io::Result<()> {
         loop {
-            let is_at_end = self.look_ahead()?;
+            let is_at_end = self.read_ahead()?;
             if self.settled().is_some() {
                 return Ok(());
+            }
+            if self.held.is_empty() {
+                self.reader.commit_skipped()?;
             }
             tokio::select! {
                 () = self.reader.ready(), if is_at_end => {}
@@ -98,52 +102,44 @@ impl Explained {
     /// errors are left for [`ready`](Self::ready) to report.
     pub(in crate::forward) async fn watch(&mut self) {
         sleep(POLL_INTERVAL).await;
-        while self.look_ahead().is_ok_and(|is_at_end| is_at_end) {
+        while self.read_ahead().is_ok_and(|is_at_end| is_at_end) {
             sleep(POLL_INTERVAL).await;
         }
     }
 
-    /// The oldest export request, if it is ready to send.
-    fn settled(&self) -> Option<(&Held, Verdicts)> {
+    /// The latest results, if the oldest export request is ready to send.
+    fn settled(&self) -> Option<Verdicts> {
         let first = self.held.front()?;
         let verdicts = self.analysis.verdicts();
         let is_settled = verdicts.complete_to >= first.number;
-        (is_settled || self.analysis.has_ended()).then_some((first, verdicts))
+        (is_settled || self.analysis.has_ended()).then_some(verdicts)
     }
 
-    /// Takes the next export request if it is analysed and at most `most_bytes` long. Calls `told`
-    /// for each cause.
-    pub(in crate::forward) fn take(
-        &mut self,
-        most_bytes: usize,
-        told: impl FnMut(&Cause),
-    ) -> Option<Taken> {
-        let (first, verdicts) = self.settled()?;
-        if first.taken.request.body.len() > most_bytes {
-            return None;
-        }
-        let Held { mut taken, roots, spans, .. } = self.held.pop_front()?;
-        self.held_bytes -= taken.request.body.len();
+    /// Takes the next export request if it is analysed. Calls `on_cause` for each cause.
+    pub(in crate::forward) fn take(&mut self, on_cause: impl FnMut(&Cause)) -> Option<Entry> {
+        let verdicts = self.settled()?;
+        let Held { mut entry, roots, spans, .. } = self.held.pop_front()?;
+        self.held_bytes -= entry.request.body.len();
         self.held_spans -= spans;
         let sampler = self.sampler.as_mut();
-        attach::finish(&mut taken.request, &roots, &verdicts.found, sampler, told);
-        Some(taken)
+        attach::finish(&mut entry.request, &roots, &verdicts.found, sampler, on_cause);
+        Some(entry)
     }
 
     /// Reads from the queue into the analysis window until the buffer is full. Returns whether the
     /// queue was exhausted.
-    fn look_ahead(&mut self) -> io::Result<bool> {
+    fn read_ahead(&mut self) -> io::Result<bool> {
         while self.held_bytes < MAX_HELD_BYTES && self.held_spans < MAX_HELD_SPANS {
-            let Some(taken) = self.reader.take()? else {
-                let is_all = *self.is_stopping.borrow();
+            let Some(entry) = self.reader.next_entry()? else {
+                let is_final = *self.is_stopping.borrow();
                 let mut window = self.analysis.window();
-                window.is_complete_to(if is_all { u64::MAX } else { now_ms() });
-                window.is_urgent = is_all;
+                window.is_complete_to(if is_final { u64::MAX } else { now_ms() });
+                window.is_urgent = is_final;
                 return Ok(true);
             };
-            let arrived_ms = taken.request.arrived_ms;
+            let arrived_ms = entry.request.arrived_ms;
             // Anything the receiver accepted can be decoded.
-            let request = ExportTraceServiceRequest::decode(taken.request.body.clone());
+            let request = ExportTraceServiceRequest::decode(entry.request.body.clone());
             let (traces, _) = decode::traces(request.unwrap_or_default(), &mut self.interner);
             let roots = roots(&traces);
             // Programs export reads with other recorded spans enclosed; unpack those.
@@ -154,13 +150,13 @@ impl Explained {
             let number = window.add(traces, arrived_ms);
             window.is_complete_to(arrived_ms);
             drop(window);
-            self.held_bytes += taken.request.body.len();
+            self.held_bytes += entry.request.body.len();
             self.held_spans += spans;
-            self.held.push_back(Held { taken, roots, spans, number });
+            self.held.push_back(Held { entry, roots, spans, number });
         }
         // The buffer is too full to wait for every trace to complete: release the older half.
         let middle = self.held.get(self.held.len() / 2);
-        let arrived_ms = middle.map_or(u64::MAX, |held| held.taken.request.arrived_ms);
+        let arrived_ms = middle.map_or(u64::MAX, |held| held.entry.request.arrived_ms);
         let mut window = self.analysis.window();
         window.is_complete_to(arrived_ms.saturating_add(in_ms(self.settle)));
         window.is_urgent = true;

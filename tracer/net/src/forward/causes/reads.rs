@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 
-use super::judge::{Cause, Found, Judged, RESOLVED_AFTER_NS, Verdict, operation_of, service_of};
+use super::analysis::{
+    Cause, Classified, Found, RESOLVED_AFTER_NS, Verdict, operation_of, service_of,
+};
 use crate::forward::Ongoing;
 use raftlens_analysis::explain::logged::Logs;
 use raftlens_analysis::explain::verdict::Usual;
@@ -75,16 +77,20 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
         } else if read.duration_ns >= limit_ns {
             Verdict::Slow
         } else {
-            Verdict::Usual
+            Verdict::Normal
         };
         let service = service_of(&stores, span);
         let operation = format!("{service} {} read", read.facts.asked.as_str());
         let operation = operation.trim_start();
-        let judged = found.requests.entry(span.trace_id);
-        let judged = judged.or_insert_with(|| Judged { verdict, operation: operation.into() });
-        judged.verdict = judged.verdict.max(verdict);
+        let classified = found.requests.entry(span.trace_id);
+        let classified = classified.or_insert_with(|| Classified {
+            verdict,
+            operation: operation.into(),
+            trace_state: span.trace_state.clone(),
+        });
+        classified.verdict = classified.verdict.max(verdict);
         common.last_ns = common.last_ns.max(read.start_ns);
-        if verdict == Verdict::Usual {
+        if verdict == Verdict::Normal {
             continue;
         }
         let told = judge(read, &usual);
@@ -103,9 +109,13 @@ pub(super) fn explain(mut stores: TraceSet, found: &mut Found) {
     // Writes, and background work of Raft threads.
     for span in assembly.roots().filter_map(|root| stores.spans.get(root)) {
         let has_failed = matches!(span.status, Status::Error(_));
-        let verdict = if has_failed { Verdict::Failed } else { Verdict::Usual };
-        let judged = || Judged { verdict, operation: operation_of(&stores, span).into() };
-        found.requests.entry(span.trace_id).or_insert_with(judged);
+        let verdict = if has_failed { Verdict::Failed } else { Verdict::Normal };
+        let classified = || Classified {
+            verdict,
+            operation: operation_of(&stores, span).into(),
+            trace_state: span.trace_state.clone(),
+        };
+        found.requests.entry(span.trace_id).or_insert_with(classified);
     }
     found.ongoing.extend(common.ongoing());
 }

@@ -1,4 +1,14 @@
 //! Tail sampling: drops normal requests, always whole traces, and counts them.
+//!
+//! It follows OpenTelemetry's probability sampling
+//! (<https://opentelemetry.io/docs/specs/otel/trace/tracestate-probability-sampling/>). A trace is
+//! kept if its 56-bit randomness is at least a rejection threshold, which is recorded as `ot=th:` in
+//! the trace state. The sampler is proportional: it multiplies the probability of an earlier sampler
+//! by its own and raises `th` accordingly.
+//!
+//! The randomness is `ot=rv:` if present, or else the low bits of the trace ID. Without `th`, an
+//! earlier sampler may have used those bits unrecorded, as `TraceIdRatioBased` does. The ID is then
+//! hashed and the result recorded as `rv`, as in the Collector's `hash_seed` mode.
 
 use std::fmt;
 use std::mem;
@@ -6,16 +16,17 @@ use std::str::FromStr;
 use std::sync::Arc;
 
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
-use opentelemetry_proto::tonic::trace::v1::Span;
 
-use super::judge::{ByTrace, Found, Verdict};
+use super::analysis::{ByTrace, Found, Verdict};
 use crate::forward::counts::DroppedCounters;
 use raftlens_model::TraceId;
 
 /// Capacity of each of the two generations of cached decisions.
 const MAX_DECIDED: usize = 200_000;
-/// Number of trace ID bits that OpenTelemetry's probability sampling uses.
-const RANDOM_BITS: u32 = 56;
+/// Number of possible randomness values.
+const RANGE: u64 = 1 << 56;
+/// Maximum number of entries in a W3C trace state.
+const MAX_ENTRIES: usize = 32;
 
 /// Tail sampling policy: the requests to forward.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -31,7 +42,7 @@ pub struct Keep {
 
 /// An invalid sampling policy.
 #[derive(Debug, thiserror::Error)]
-#[error("{0:?} says no requests: expected slow, failed and a part such as 5%, with commas between")]
+#[error("invalid sampling policy {0:?}: expected a list such as slow,failed,5%")]
 pub struct KeepError(pub String);
 
 impl FromStr for Keep {
@@ -68,36 +79,44 @@ impl fmt::Display for Keep {
     }
 }
 
+/// The sampling decision for a trace.
+#[derive(Clone, Copy, Debug)]
+enum Decision {
+    Drop,
+    /// Kept with certainty, so its trace state stays as it is.
+    Keep,
+    /// Kept by probability; `randomness` is set if this sampler generated it.
+    Sampled {
+        threshold: u64,
+        randomness: Option<u64>,
+    },
+}
+
 /// Makes one sampling decision per trace.
 #[derive(Debug)]
 pub(in crate::forward) struct Sampler {
     keep: Keep,
-    /// Rejection threshold: a normal trace is kept if the random bits of its ID are at least this.
-    threshold: u64,
     /// Cached decisions: the current and the previous generation.
-    decided: [ByTrace<bool>; 2],
+    decided: [ByTrace<Decision>; 2],
     counts: Arc<DroppedCounters>,
 }
 
 impl Sampler {
     pub(in crate::forward) fn new(keep: Keep, counts: Arc<DroppedCounters>) -> Sampler {
-        let all = (1_u64 << RANDOM_BITS) as f64;
-        let threshold = ((1.0 - keep.others) * all) as u64;
-        Sampler { keep, threshold, decided: <[ByTrace<bool>; 2]>::default(), counts }
+        Sampler { keep, decided: Default::default(), counts }
     }
 
-    /// Removes the spans of dropped traces.
+    /// Removes the spans of dropped traces, and records the threshold in sampled ones.
     pub(super) fn sample(&mut self, request: &mut ExportTraceServiceRequest, found: &Found) {
         for resource in &mut request.resource_spans {
             for scope in &mut resource.scope_spans {
                 scope.spans.retain_mut(|span| {
                     let id = span.trace_id.as_slice().try_into().map(u128::from_be_bytes);
-                    let id = TraceId(id.unwrap_or_default());
-                    let stays = self.stays(id, found);
-                    if stays && self.is_of_part(id, found) {
-                        self.mark(span);
+                    let decision = self.decision(TraceId(id.unwrap_or_default()), found);
+                    if let Decision::Sampled { threshold, randomness } = decision {
+                        span.trace_state = with_threshold(&span.trace_state, threshold, randomness);
                     }
-                    stays
+                    !matches!(decision, Decision::Drop)
                 });
             }
             resource.scope_spans.retain(|scope| !scope.spans.is_empty());
@@ -105,68 +124,93 @@ impl Sampler {
         request.resource_spans.retain(|resource| !resource.scope_spans.is_empty());
     }
 
-    fn stays(&mut self, id: TraceId, found: &Found) -> bool {
-        if let Some(decided) = self.decided.iter().find_map(|generation| generation.get(&id)) {
-            return *decided;
+    fn decision(&mut self, id: TraceId, found: &Found) -> Decision {
+        if let Some(decision) = self.decided.iter().find_map(|generation| generation.get(&id)) {
+            return *decision;
         }
-        let stays = match found.requests.get(&id) {
-            // No root span: the request is still running, or began in an uninstrumented service.
-            None => true,
-            Some(request) => {
-                let stays = match request.verdict {
-                    Verdict::Slow => self.keep.slow,
-                    Verdict::Failed => self.keep.failed,
-                    Verdict::Usual => false,
-                };
-                let stays = stays || random_part(id) >= self.threshold;
-                if !stays {
-                    self.counts.count(&request.operation);
-                }
-                stays
+        // Without a root span, the request is still running or began in an uninstrumented service.
+        let decision = found.requests.get(&id).map_or(Decision::Keep, |request| {
+            let decision = match request.verdict {
+                Verdict::Slow if self.keep.slow => Decision::Keep,
+                Verdict::Failed if self.keep.failed => Decision::Keep,
+                _ => decide(id, &request.trace_state, self.keep.others),
+            };
+            if matches!(decision, Decision::Drop) {
+                self.counts.count(&request.operation);
             }
-        };
+            decision
+        });
         if self.decided[0].len() >= MAX_DECIDED {
             self.decided[1] = mem::take(&mut self.decided[0]);
         }
-        self.decided[0].insert(id, stays);
-        stays
-    }
-
-    /// Whether a kept request was sampled probabilistically, and so represents dropped ones.
-    fn is_of_part(&self, id: TraceId, found: &Found) -> bool {
-        self.threshold > 0
-            && found.requests.get(&id).is_some_and(|request| match request.verdict {
-                Verdict::Slow => !self.keep.slow,
-                Verdict::Failed => !self.keep.failed,
-                Verdict::Usual => true,
-            })
-    }
-
-    /// Records the sampling threshold in the span's trace state, as OpenTelemetry's `ot=th:`.
-    fn mark(&self, span: &mut Span) {
-        let is_marked = span.trace_state.split(',').any(|entry| entry.trim().starts_with("ot="));
-        if is_marked {
-            return;
-        }
-        let digits = format!("{:014x}", self.threshold);
-        let entry = format!("ot=th:{}", digits.trim_end_matches('0'));
-        span.trace_state = match span.trace_state.as_str() {
-            "" => entry,
-            others => format!("{entry},{others}"),
-        };
+        self.decided[0].insert(id, decision);
+        decision
     }
 }
 
-/// The random bits of a trace ID.
-fn random_part(id: TraceId) -> u64 {
-    (id.0 as u64) & ((1 << RANDOM_BITS) - 1)
+/// Samples a trace with `probability`, on top of the sampling recorded in its trace state.
+fn decide(id: TraceId, trace_state: &str, probability: f64) -> Decision {
+    if probability >= 1.0 {
+        return Decision::Keep;
+    }
+    let value = |key: &str, min_digits: usize| {
+        let digits = ot_fields(trace_state).find_map(|field| field.strip_prefix(key))?;
+        let is_valid = (min_digits..=14).contains(&digits.len())
+            && digits.bytes().all(|byte| byte.is_ascii_hexdigit());
+        let value = u64::from_str_radix(digits, 16).ok().filter(|_| is_valid)?;
+        Some(value << (4 * (14 - digits.len())))
+    };
+    let explicit = value("rv:", 14);
+    let inherited = explicit.unwrap_or(id.0 as u64 % RANGE);
+    // A threshold that would have dropped this trace is inconsistent, and is ignored.
+    let earlier = value("th:", 1).filter(|threshold| inherited >= *threshold);
+    let randomness = (explicit.is_none() && earlier.is_none()).then(|| hash(id) % RANGE);
+    let earlier = earlier.unwrap_or(0);
+    let threshold = earlier + ((1.0 - probability) * (RANGE - earlier) as f64) as u64;
+    match probability > 0.0 && randomness.unwrap_or(inherited) >= threshold {
+        true => Decision::Sampled { threshold, randomness },
+        false => Decision::Drop,
+    }
+}
+
+/// Hashes a trace ID with the SplitMix64 finalizer (Steele, Lea and Flood 2014). It is unseeded, so
+/// that all forwarders agree.
+fn hash(id: TraceId) -> u64 {
+    let mix = |mut x: u64| {
+        x = (x ^ x >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
+        x = (x ^ x >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
+        x ^ x >> 31
+    };
+    mix(mix((id.0 >> 64) as u64) ^ id.0 as u64)
+}
+
+/// The `key:value` fields of the `ot` entry.
+fn ot_fields(trace_state: &str) -> impl Iterator<Item = &str> {
+    let entry = trace_state.split(',').find_map(|entry| entry.trim().strip_prefix("ot="));
+    entry.unwrap_or_default().split(';').filter(|field| !field.is_empty())
+}
+
+/// Sets `th`, and `rv` if given. The modified entry moves to the front, as W3C requires.
+fn with_threshold(trace_state: &str, threshold: u64, randomness: Option<u64>) -> String {
+    let is_replaced =
+        |field: &str| field.starts_with("th:") || randomness.is_some() && field.starts_with("rv:");
+    let mut fields: Vec<String> =
+        ot_fields(trace_state).filter(|field| !is_replaced(field)).map(str::to_owned).collect();
+    fields.push(format!("th:{:0<1}", format!("{threshold:014x}").trim_end_matches('0')));
+    fields.extend(randomness.map(|randomness| format!("rv:{randomness:014x}")));
+    let entry = format!("ot={}", fields.join(";"));
+    let others = trace_state.split(',').map(str::trim);
+    let others = others.filter(|other| !other.is_empty() && !other.starts_with("ot="));
+    [&*entry].into_iter().chain(others).take(MAX_ENTRIES).collect::<Vec<_>>().join(",")
 }
 
 #[cfg(test)]
 mod tests {
-    use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans};
+    use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans, Span};
+    use rand::rngs::SmallRng;
+    use rand::{Rng as _, SeedableRng as _};
 
-    use super::super::judge::Judged;
+    use super::super::analysis::Classified;
     use super::*;
 
     #[test]
@@ -186,14 +230,55 @@ mod tests {
     }
 
     #[test]
+    fn adjusted_counts_are_unbiased_behind_any_head_sampler() {
+        type Head = fn(u128, u64) -> (u128, String);
+        let heads: [(Head, f64); 5] = [
+            (|id, _| (id, "ot=th:0".to_owned()), 1.0),
+            (|id, _| (id | 1 << 55, "a=b,ot=th:8".to_owned()), 2.0),
+            (|id, rv| (id >> 64 << 64, format!("ot=rv:{rv:014x}")), 1.0),
+            (|id, rv| (id, format!("ot=th:c;rv:{:014x}", rv | 3 << 54)), 4.0),
+            // `TraceIdRatioBased(0.001)` passes only IDs whose low half is small.
+            (|id, _| (id >> 64 << 64 | u128::from(id as u64 / 1_000), String::new()), 1.0),
+        ];
+        let mut random = SmallRng::seed_from_u64(1);
+        for (head, weight) in heads {
+            let mut estimate = 0.0;
+            for _ in 0..40_000 {
+                let (id, state) = head(random.random(), random.random_range(0..RANGE));
+                if let Decision::Sampled { threshold, randomness } =
+                    decide(TraceId(id), &state, 0.05)
+                {
+                    estimate += RANGE as f64 / (RANGE - threshold) as f64;
+                    // The next sampler finds the threshold consistent with the randomness.
+                    let state = with_threshold(&state, threshold, randomness);
+                    let next = decide(TraceId(id), &state, 1.0 - f64::EPSILON);
+                    assert!(
+                        matches!(next, Decision::Sampled { threshold: th, .. } if th >= threshold),
+                        "{state}"
+                    );
+                }
+            }
+            assert!((estimate / (40_000.0 * weight) - 1.0_f64).abs() < 0.1, "{estimate}");
+        }
+        assert_eq!(with_threshold("a=b, ot=th:0;x:y", RANGE / 2, None), "ot=x:y;th:8,a=b");
+    }
+
+    #[test]
     fn sampling_decision_covers_the_whole_trace() {
-        let verdicts = [Verdict::Slow, Verdict::Failed, Verdict::Usual];
+        let verdicts = [Verdict::Slow, Verdict::Failed, Verdict::Normal];
         // 1,000 normal requests with evenly spread IDs.
-        let id = |at: u64| TraceId(u128::from(at * ((1 << RANDOM_BITS) / 1_000)) | 1 << 100);
+        let id = |at: u64| TraceId(u128::from(at * (RANGE / 1_000)) | 1 << 100);
         let mut found = Found::default();
         for at in 0..1_000 {
-            let verdict = if at < 3 { verdicts[at as usize] } else { Verdict::Usual };
-            found.requests.insert(id(at), Judged { verdict, operation: "shop GET /".into() });
+            let verdict = if at < 3 { verdicts[at as usize] } else { Verdict::Normal };
+            found.requests.insert(
+                id(at),
+                Classified {
+                    verdict,
+                    operation: "shop GET /".into(),
+                    trace_state: "ot=th:0".into(),
+                },
+            );
         }
         let part = |name: &str| {
             let spans = (0..1_001).map(|at| Span {

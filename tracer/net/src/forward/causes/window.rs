@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use foldhash::fast::RandomState;
 
+use super::analysis::ByTrace;
 use super::in_ms;
-use super::judge::ByTrace;
 use raftlens_model::{Span, TraceId, TraceSet};
 
 /// Capacity of the window, in spans; older ones are evicted.

@@ -1,25 +1,33 @@
-//! On-disk FIFO queue of export requests, in numbered segment files. It supports several readers,
-//! survives a process kill, and deletes consumed segments.
+//! On-disk FIFO queue of export requests, in numbered segment files. It supports one writer and one
+//! reader, survives a process kill, and deletes consumed segments.
 //!
 //! `record.rs` defines the record format, and `recover.rs` does crash recovery. The file `position`
 //! is the checkpoint; if it is missing or corrupt, requests are replayed rather than lost.
 
 mod record;
 mod recover;
+mod version;
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Seek as _, SeekFrom, Write as _};
+use std::ops::Add;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::sync::Notify;
 
 use crate::receiver::files::is_at;
-use crate::receiver::onward::{Request, SinkError};
-use record::{HEADER_BYTES, Header, disk_bytes};
+use crate::receiver::sink::Request;
+pub(crate) use record::disk_bytes;
+use record::{HEADER_BYTES, Header};
 
-/// Segment size at which a new file is started, in bytes.
-const SEGMENT_BYTES: u64 = 16 << 20;
+/// Maximum size at which a new segment is started, in bytes. Space is freed by whole segments, so
+/// a small queue uses an eighth of its limit instead.
+const MAX_SEGMENT_BYTES: u64 = 16 << 20;
+/// A fully consumed last segment is deleted from this size on, in bytes. Deleting smaller ones
+/// would cost a file creation per request.
+const RECLAIM_BYTES: u64 = 1 << 20;
 
 /// A queue position: segment number and byte offset.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Default)]
@@ -35,14 +43,33 @@ pub(crate) struct Backlog {
     pub(crate) spans: u64,
 }
 
-/// Queue state shared by the writer and the readers.
+impl Add for Backlog {
+    type Output = Backlog;
+
+    fn add(self, other: Backlog) -> Backlog {
+        Backlog { bytes: self.bytes + other.bytes, spans: self.spans + other.spans }
+    }
+}
+
+/// Queue state shared by the writer and the reader.
 #[derive(Debug)]
 pub(crate) struct Queue {
     folder: PathBuf,
+    segment_bytes: u64,
+    /// Locked before `state`.
+    writer: Mutex<Writer>,
     state: Mutex<State>,
     added: Notify,
     /// Lock file that excludes other processes.
     lock: Mutex<File>,
+}
+
+#[derive(Debug, Default)]
+struct Writer {
+    /// The last segment, opened on first use.
+    file: Option<File>,
+    /// Reusable write buffer.
+    buffer: Vec<u8>,
 }
 
 #[derive(Debug)]
@@ -52,6 +79,8 @@ struct State {
     /// Position after the last record.
     end: Position,
     waiting: Backlog,
+    /// Size of each segment file by number, including consumed records.
+    segments: BTreeMap<u64, u64>,
     /// Bytes lost to corruption.
     damaged_bytes: u64,
     position: File,
@@ -61,6 +90,8 @@ struct State {
 #[derive(Debug)]
 pub(crate) enum OpenError {
     InUse,
+    /// The queue has this unknown format version.
+    Format(String),
     Disk(io::Error),
 }
 
@@ -72,7 +103,7 @@ impl From<io::Error> for OpenError {
 
 /// Locks a directory for this process; `None` if another process holds the lock.
 fn lock(folder: &Path) -> io::Result<Option<File>> {
-    let file = open_end(&folder.join("lock"))?;
+    let file = open_append(&folder.join("lock"))?;
     match file.try_lock() {
         Ok(()) => Ok(Some(file)),
         Err(TryLockError::WouldBlock) => Ok(None),
@@ -80,7 +111,7 @@ fn lock(folder: &Path) -> io::Result<Option<File>> {
     }
 }
 
-fn open_end(path: &Path) -> io::Result<File> {
+fn open_append(path: &Path) -> io::Result<File> {
     OpenOptions::new().append(true).create(true).open(path)
 }
 
@@ -90,30 +121,23 @@ fn file_path(folder: &Path, number: u64) -> PathBuf {
 
 impl Queue {
     /// Opens the queue in a directory, recovering any records of an earlier process.
-    pub(crate) fn open(
-        folder: &Path,
-        most_bytes: u64,
-    ) -> Result<(Arc<Queue>, Appender), OpenError> {
+    pub(crate) fn open(folder: &Path, max_bytes: u64) -> Result<Arc<Queue>, OpenError> {
         fs::create_dir_all(folder)?;
         let Some(lock) = lock(folder)? else { return Err(OpenError::InUse) };
-        let found = recover::recover(folder)?;
-        let file = open_end(&file_path(folder, found.end.file))?;
-        file.set_len(found.end.byte)?;
-        let state = State {
-            first: found.first,
-            end: found.end,
-            waiting: found.waiting,
-            damaged_bytes: 0,
-            position: recover::open_position(folder)?,
-        };
-        let queue = Arc::new(Queue {
+        version::check(folder)?;
+        let recover::Recovered { first, end, waiting, segments } = recover::recover(folder)?;
+        let mut position = recover::open_position(folder)?;
+        // Allocates the file while there is space. On a full disk the queue must open regardless.
+        let _ = recover::write_position(&mut position, first);
+        let state = State { first, end, waiting, segments, damaged_bytes: 0, position };
+        Ok(Arc::new(Queue {
             folder: folder.to_owned(),
+            segment_bytes: (max_bytes / 8).clamp(1, MAX_SEGMENT_BYTES),
+            writer: Mutex::default(),
             state: Mutex::new(state),
             added: Notify::new(),
             lock: Mutex::new(lock),
-        });
-        let appender = Appender { queue: Arc::clone(&queue), file, most_bytes, bytes: Vec::new() };
-        Ok((queue, appender))
+        }))
     }
 
     /// Recreates and relocks a deleted directory, unless another process got there first.
@@ -121,8 +145,10 @@ impl Queue {
         fs::create_dir_all(&self.folder)?;
         let mut known = self.lock.lock().unwrap_or_else(PoisonError::into_inner);
         if !is_at(&known, &self.folder.join("lock")) {
-            let taken = || io::Error::other("another recorder has taken its folder");
+            let taken = || io::Error::other("another recorder has locked the queue directory");
             *known = lock(&self.folder)?.ok_or_else(taken)?;
+            self.state().position = recover::open_position(&self.folder)?;
+            let _ = version::check(&self.folder);
         }
         Ok(())
     }
@@ -131,8 +157,13 @@ impl Queue {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    pub(crate) fn waiting(&self) -> Backlog {
+    pub(crate) fn backlog(&self) -> Backlog {
         self.state().waiting
+    }
+
+    /// Total size of the segment files, in bytes.
+    pub(crate) fn file_bytes(&self) -> u64 {
+        self.state().segments.values().sum()
     }
 
     /// Bytes lost to disk corruption or external modification.
@@ -145,86 +176,98 @@ impl Queue {
         QueueReader { queue: Arc::clone(self), at: self.state().first, file: None }
     }
 
-    /// Advances the checkpoint to `place` and subtracts `done` from the backlog. Earlier records
-    /// are not read again.
-    pub(crate) fn done(&self, place: Position, done: Backlog) -> io::Result<()> {
+    /// Advances the checkpoint to `position`, subtracts `consumed` from the backlog, and deletes
+    /// consumed segments.
+    pub(crate) fn commit(&self, position: Position, consumed: Backlog) -> io::Result<()> {
         let mut state = self.state();
-        let before = std::mem::replace(&mut state.first, place);
-        state.waiting.bytes = state.waiting.bytes.saturating_sub(done.bytes);
-        state.waiting.spans = state.waiting.spans.saturating_sub(done.spans);
-        if place == state.end {
+        state.waiting.bytes = state.waiting.bytes.saturating_sub(consumed.bytes);
+        state.waiting.spans = state.waiting.spans.saturating_sub(consumed.spans);
+        let is_drained = position == state.end;
+        if is_drained {
             // The backlog may have included corrupt bytes.
             state.waiting = Backlog::default();
         }
-        recover::write_position(&mut state.position, place)?;
-        drop(state);
-        for number in before.file..place.file {
-            match fs::remove_file(file_path(&self.folder, number)) {
-                Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
+        let saved = self.save_checkpoint(state, position);
+        if is_drained && position.byte >= RECLAIM_BYTES.min(self.segment_bytes) {
+            self.reclaim()?;
+        }
+        saved
+    }
+
+    /// Deletes the last segment if all of it is consumed.
+    pub(crate) fn reclaim(&self) -> io::Result<()> {
+        let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut state = self.state();
+        if state.first != state.end || state.end.byte == 0 {
+            return Ok(());
+        }
+        // The reader may still have the file open, so deleting it would not free its space.
+        let truncated = writer.file.take().map_or(Ok(()), |file| file.set_len(0));
+        let next = Position { file: state.end.file + 1, byte: 0 };
+        state.end = next;
+        self.save_checkpoint(state, next).and(truncated)
+    }
+
+    /// Segments are deleted even if the checkpoint cannot be written, because that frees space.
+    fn save_checkpoint(&self, mut state: MutexGuard<'_, State>, at: Position) -> io::Result<()> {
+        state.first = at;
+        let mut result = recover::write_position(&mut state.position, at);
+        while let Some(oldest) = state.segments.first_entry().filter(|it| *it.key() < at.file) {
+            match fs::remove_file(file_path(&self.folder, oldest.remove_entry().0)) {
+                Err(error) if error.kind() != io::ErrorKind::NotFound => result = Err(error),
                 _ => {}
             }
         }
-        Ok(())
-    }
-}
-
-/// Write side of the queue.
-#[derive(Debug)]
-pub(crate) struct Appender {
-    queue: Arc<Queue>,
-    file: File,
-    most_bytes: u64,
-    /// Reusable write buffer.
-    bytes: Vec<u8>,
-}
-
-impl Appender {
-    /// Whether `bytes` more fit within the size limit.
-    pub(crate) fn has_capacity(&self, bytes: u64) -> bool {
-        self.queue.waiting().bytes.saturating_add(bytes) <= self.most_bytes
+        result
     }
 
     /// Appends all of the requests, or none.
-    pub(crate) fn add(&mut self, requests: &[Request], is_synced: bool) -> Result<(), SinkError> {
-        let added = Backlog {
-            bytes: requests.iter().map(disk_bytes).sum(),
-            spans: requests.iter().map(|request| u64::from(request.spans)).sum(),
-        };
-        if !self.has_capacity(added.bytes) {
-            return Err(SinkError::Full);
-        }
-        let mut end = self.queue.state().end;
+    pub(crate) fn append(&self, requests: &[Request], is_synced: bool) -> io::Result<()> {
+        let mut writer = self.writer.lock().unwrap_or_else(PoisonError::into_inner);
+        let Writer { file, buffer } = &mut *writer;
+        let mut end = self.state().end;
         // Data written to a deleted file would never be read.
-        let is_gone = !is_at(&self.file, &file_path(&self.queue.folder, end.file));
-        if end.byte >= SEGMENT_BYTES || is_gone {
-            let next = Position { file: end.file + 1, byte: 0 };
-            if is_gone {
-                self.queue.recreate_directory().map_err(SinkError::Disk)?;
+        let is_usable = |file: &File| is_at(file, &file_path(&self.folder, end.file));
+        let reused = file.take().filter(|file| end.byte < self.segment_bytes && is_usable(file));
+        let segment = match reused {
+            Some(segment) => file.insert(segment),
+            None => {
+                self.recreate_directory()?;
+                if end.byte > 0 {
+                    end = Position { file: end.file + 1, byte: 0 };
+                    self.state().end = end;
+                }
+                let segment = open_append(&file_path(&self.folder, end.file))?;
+                segment.set_len(0)?;
+                if is_synced && cfg!(unix) {
+                    File::open(&self.folder)?.sync_all()?;
+                }
+                file.insert(segment)
             }
-            let path = file_path(&self.queue.folder, next.file);
-            self.file = open_end(&path).map_err(SinkError::Disk)?;
-            self.file.set_len(0).map_err(SinkError::Disk)?;
-            end = next;
-        }
-        self.bytes.clear();
-        requests.iter().for_each(|request| record::write(request, &mut self.bytes));
-        let mut outcome = self.file.write_all(&self.bytes);
+        };
+        buffer.clear();
+        requests.iter().for_each(|request| record::write(request, buffer));
+        let mut result = segment.write_all(buffer);
         if is_synced {
-            outcome = outcome.and_then(|()| self.file.sync_data());
+            result = result.and_then(|()| segment.sync_data());
         }
-        self.bytes.shrink_to(1 << 20);
-        if let Err(error) = outcome {
-            // A full disk can cause a partial write; truncate it so that the next record is
-            // readable.
-            self.file.set_len(end.byte).map_err(SinkError::Disk)?;
-            return Err(SinkError::Disk(error));
+        let spans = requests.iter().map(|request| u64::from(request.spans)).sum();
+        let added = Backlog { bytes: buffer.len() as u64, spans };
+        buffer.shrink_to(1 << 20);
+        if let Err(error) = result {
+            // A full disk can cause a partial write, which would corrupt the next record.
+            if segment.set_len(end.byte).is_err() {
+                *file = None;
+            }
+            return Err(error);
         }
-        let mut state = self.queue.state();
-        state.end = Position { byte: end.byte + added.bytes, ..end };
-        state.waiting.bytes += added.bytes;
-        state.waiting.spans += added.spans;
+        end.byte += added.bytes;
+        let mut state = self.state();
+        state.end = end;
+        state.segments.insert(end.file, end.byte);
+        state.waiting = state.waiting + added;
         drop(state);
-        self.queue.added.notify_waiters();
+        self.added.notify_waiters();
         Ok(())
     }
 }
@@ -247,11 +290,11 @@ struct OpenFile {
 
 /// A request read from the queue, and the position after it.
 #[derive(Debug)]
-pub(crate) struct Taken {
+pub(crate) struct Entry {
     pub(crate) request: Request,
-    pub(crate) behind: Position,
+    pub(crate) end: Position,
     /// Its size in the queue, even if the request was modified since.
-    pub(crate) waiting: Backlog,
+    pub(crate) size: Backlog,
 }
 
 impl QueueReader {
@@ -266,36 +309,42 @@ impl QueueReader {
         }
     }
 
-    /// Rewinds to `place`.
-    pub(crate) fn return_to(&mut self, place: Position) {
-        self.at = place;
-    }
-
-    pub(crate) fn place(&self) -> Position {
-        self.at
+    /// Moves the checkpoint past corrupt data and empty segments that the reader has skipped. Every
+    /// request read so far must have been committed.
+    pub(crate) fn commit_skipped(&self) -> io::Result<()> {
+        let is_ahead = self.at > self.queue.state().first;
+        if is_ahead { self.queue.commit(self.at, Backlog::default()) } else { Ok(()) }
     }
 
     /// Returns the next request, or `None` at the end. Corruption skips the rest of the segment.
-    pub(crate) fn take(&mut self) -> io::Result<Option<Taken>> {
+    pub(crate) fn next_entry(&mut self) -> io::Result<Option<Entry>> {
         loop {
-            let end = self.queue.state().end;
+            let state = self.queue.state();
+            // The checkpoint moves ahead of the reader when the last segment is reclaimed.
+            self.at = self.at.max(state.first);
+            let end = state.end;
+            drop(state);
+            if self.file.as_ref().is_some_and(|open| open.number != self.at.file) {
+                self.file = None;
+            }
             if self.at == end {
                 return Ok(None);
             }
             let limit = if self.at.file == end.file { Some(end.byte) } else { None };
             match self.read(limit) {
                 Ok(Some(request)) => {
-                    let waiting =
+                    let size =
                         Backlog { bytes: disk_bytes(&request), spans: u64::from(request.spans) };
-                    self.at.byte += waiting.bytes;
-                    return Ok(Some(Taken { request, behind: self.at, waiting }));
+                    self.at.byte += size.bytes;
+                    return Ok(Some(Entry { request, end: self.at, size }));
                 }
                 Ok(None) => self.at = Position { file: self.at.file + 1, byte: 0 },
                 Err(error) if is_damage(&error) => {
                     let next = Position { file: self.at.file + 1, byte: 0 };
-                    let length = fs::metadata(file_path(&self.queue.folder, self.at.file));
-                    let length = length.map_or(self.at.byte, |metadata| metadata.len());
-                    self.queue.state().damaged_bytes += length.saturating_sub(self.at.byte);
+                    let mut state = self.queue.state();
+                    let length = state.segments.get(&self.at.file).copied();
+                    let length = limit.or(length).unwrap_or_default();
+                    state.damaged_bytes += length.saturating_sub(self.at.byte);
                     self.at = next.min(end);
                 }
                 Err(error) => return Err(error),
@@ -306,7 +355,7 @@ impl QueueReader {
     /// Reads the record at the current position; `None` at the end of the segment.
     fn read(&mut self, limit: Option<u64>) -> io::Result<Option<Request>> {
         let damaged = || io::Error::from(io::ErrorKind::InvalidData);
-        if self.file.as_ref().is_none_or(|open| open.number != self.at.file) {
+        if self.file.is_none() {
             let file = File::open(file_path(&self.queue.folder, self.at.file))?;
             self.file = Some(OpenFile { number: self.at.file, file, byte: 0 });
         }

@@ -1,6 +1,6 @@
 //! Queue record format: a fixed-size header with a CRC-32, followed by the request as received.
 
-use crate::receiver::onward::{Encoding, Request};
+use crate::receiver::sink::{Encoding, Request};
 
 /// Header size: body length, checksum, arrival time, span count and encoding.
 pub(super) const HEADER_BYTES: usize = 4 + 4 + 8 + 4 + 1;
@@ -16,7 +16,7 @@ pub(super) struct Header {
 }
 
 /// Size of a request's record, in bytes.
-pub(super) fn disk_bytes(request: &Request) -> u64 {
+pub(crate) fn disk_bytes(request: &Request) -> u64 {
     (HEADER_BYTES + request.body.len()) as u64
 }
 
@@ -76,8 +76,8 @@ impl Header {
             1 => Encoding::Json,
             _ => return None,
         };
-        let is_whole = checksum(self.arrived_ms, self.spans, self.encoding, &body) == self.checksum;
-        is_whole.then(|| Request {
+        let is_valid = checksum(self.arrived_ms, self.spans, self.encoding, &body) == self.checksum;
+        is_valid.then(|| Request {
             arrived_ms: self.arrived_ms,
             spans: self.spans,
             encoding,

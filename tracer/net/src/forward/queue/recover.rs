@@ -1,5 +1,6 @@
 //! Crash recovery: restores the checkpoint and backlog from a queue directory.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, BufReader, Read as _, Seek as _, SeekFrom, Write as _};
 use std::path::Path;
@@ -12,31 +13,43 @@ const POSITION_BYTES: usize = 8 + 8 + 4;
 
 /// Recovered queue state.
 #[derive(Debug, Default)]
-pub(super) struct Found {
+pub(super) struct Recovered {
     pub(super) first: Position,
     pub(super) end: Position,
     pub(super) waiting: Backlog,
+    /// Size of each segment file by number.
+    pub(super) segments: BTreeMap<u64, u64>,
 }
 
 /// Scans the directory and deletes consumed segments.
-pub(super) fn recover(folder: &Path) -> io::Result<Found> {
+pub(super) fn recover(folder: &Path) -> io::Result<Recovered> {
     let mut numbers = numbers(folder)?;
-    let saved = read_position(folder).filter(|position| numbers.contains(&position.file));
-    let first = saved.unwrap_or(Position { file: numbers.first().copied().unwrap_or(1), byte: 0 });
+    let saved = read_position(folder);
+    // Segment numbers never restart, so that a stale checkpoint cannot match a new segment.
+    let oldest = numbers.first().copied();
+    let oldest = oldest.unwrap_or(saved.map_or(1, |position| position.file.saturating_add(1)));
+    let saved = saved.filter(|position| numbers.contains(&position.file));
+    let first = saved.unwrap_or(Position { file: oldest, byte: 0 });
     for done in numbers.extract_if(.., |number| *number < first.file) {
         fs::remove_file(file_path(folder, done))?;
     }
-    let mut found = Found { first, end: first, ..Found::default() };
+    let mut found = Recovered { first, end: first, ..Recovered::default() };
+    let last = numbers.last().copied();
     for number in numbers {
         let from = if number == first.file { first.byte } else { 0 };
-        let whole = whole_requests(&file_path(folder, number), from)?;
+        let path = file_path(folder, number);
+        let valid = valid_prefix(&path, from)?;
+        if !valid.is_damaged && Some(number) == last {
+            // Drop a record that a kill truncated; it was never acknowledged.
+            OpenOptions::new().write(true).open(&path)?.set_len(valid.end)?;
+        }
+        found.segments.insert(number, fs::metadata(&path)?.len());
         // Corrupt data stays for the reader to count; new records go to the next segment.
-        found.end = match whole.is_damaged {
+        found.end = match valid.is_damaged {
             true => Position { file: number + 1, byte: 0 },
-            false => Position { file: number, byte: whole.end },
+            false => Position { file: number, byte: valid.end },
         };
-        found.waiting.bytes += whole.waiting.bytes;
-        found.waiting.spans += whole.waiting.spans;
+        found.waiting = found.waiting + valid.waiting;
     }
     // After a power failure the checkpoint may be ahead of the data.
     found.first = found.first.min(found.end);
@@ -56,7 +69,7 @@ fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
 }
 
 /// The valid prefix of a segment.
-struct Whole {
+struct ValidPrefix {
     /// Offset after the last valid record.
     end: u64,
     waiting: Backlog,
@@ -65,30 +78,30 @@ struct Whole {
 }
 
 /// Validates a segment's records, starting at offset `from`.
-fn whole_requests(path: &Path, from: u64) -> io::Result<Whole> {
+fn valid_prefix(path: &Path, from: u64) -> io::Result<ValidPrefix> {
     let mut file = BufReader::new(File::open(path)?);
     let length = file.get_ref().metadata()?.len();
     let end = from.min(length);
     file.seek(SeekFrom::Start(end))?;
-    let mut whole = Whole { end, waiting: Backlog::default(), is_damaged: false };
+    let mut valid = ValidPrefix { end, waiting: Backlog::default(), is_damaged: false };
     let mut head = [0; HEADER_BYTES];
-    while whole.end + HEADER_BYTES as u64 <= length {
+    while valid.end + HEADER_BYTES as u64 <= length {
         file.read_exact(&mut head)?;
         let head = Header::read(&head);
-        if whole.end + head.disk_bytes() > length {
+        if valid.end + head.disk_bytes() > length {
             break;
         }
         let mut body = vec![0; head.body_bytes as usize];
         file.read_exact(&mut body)?;
         if head.with(body).is_none() {
-            whole.is_damaged = true;
+            valid.is_damaged = true;
             break;
         }
-        whole.end += head.disk_bytes();
-        whole.waiting.bytes += head.disk_bytes();
-        whole.waiting.spans += u64::from(head.spans);
+        valid.end += head.disk_bytes();
+        valid.waiting.bytes += head.disk_bytes();
+        valid.waiting.spans += u64::from(head.spans);
     }
-    Ok(whole)
+    Ok(valid)
 }
 
 pub(super) fn open_position(folder: &Path) -> io::Result<File> {
@@ -96,10 +109,10 @@ pub(super) fn open_position(folder: &Path) -> io::Result<File> {
 }
 
 /// Writes the checkpoint in a single write, so that a kill leaves either the old or the new one.
-pub(super) fn write_position(file: &mut File, place: Position) -> io::Result<()> {
+pub(super) fn write_position(file: &mut File, position: Position) -> io::Result<()> {
     let mut bytes = Vec::with_capacity(POSITION_BYTES);
-    bytes.extend(place.file.to_le_bytes());
-    bytes.extend(place.byte.to_le_bytes());
+    bytes.extend(position.file.to_le_bytes());
+    bytes.extend(position.byte.to_le_bytes());
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     file.seek(SeekFrom::Start(0))?;
     file.write_all(&bytes)
@@ -107,11 +120,11 @@ pub(super) fn write_position(file: &mut File, place: Position) -> io::Result<()>
 
 fn read_position(folder: &Path) -> Option<Position> {
     let bytes = fs::read(folder.join("position")).ok()?;
-    let (place, checksum) = bytes.split_at_checked(16)?;
-    if crc32fast::hash(place).to_le_bytes() != checksum {
+    let (position, checksum) = bytes.split_at_checked(16)?;
+    if crc32fast::hash(position).to_le_bytes() != checksum {
         return None;
     }
-    let (file, byte) = place.split_at(8);
+    let (file, byte) = position.split_at(8);
     Some(Position {
         file: u64::from_le_bytes(file.try_into().ok()?),
         byte: u64::from_le_bytes(byte.try_into().ok()?),

@@ -4,7 +4,7 @@ use std::fs::{self, OpenOptions};
 use std::io::Write as _;
 
 use super::*;
-use crate::receiver::onward::Encoding;
+use crate::receiver::sink::Encoding;
 
 fn request(number: u32, bytes: usize) -> Request {
     Request {
@@ -15,48 +15,50 @@ fn request(number: u32, bytes: usize) -> Request {
     }
 }
 
-fn open(folder: &Path) -> (Arc<Queue>, Appender) {
+fn open(folder: &Path) -> Arc<Queue> {
     Queue::open(folder, 1 << 30).unwrap()
 }
 
 /// The numbers of all queued requests.
 fn numbers(queue: &Arc<Queue>) -> Vec<u64> {
     let mut reader = queue.reader();
-    std::iter::from_fn(|| reader.take().unwrap()).map(|taken| taken.request.arrived_ms).collect()
+    std::iter::from_fn(|| reader.next_entry().unwrap())
+        .map(|taken| taken.request.arrived_ms)
+        .collect()
 }
 
 #[test]
 fn reopening_replays_only_unconsumed_requests() {
     let folder = tempfile::tempdir().unwrap();
-    let (queue, mut appender) = open(folder.path());
-    appender.add(&[request(1, 10), request(2, 0)], false).unwrap();
-    appender.add(&[request(3, 100_000)], true).unwrap();
+    let queue = open(folder.path());
+    queue.append(&[request(1, 10), request(2, 0)], false).unwrap();
+    queue.append(&[request(3, 100_000)], true).unwrap();
     let mut reader = queue.reader();
-    let first = reader.take().unwrap().unwrap();
+    let first = reader.next_entry().unwrap().unwrap();
     assert_eq!(first.request, request(1, 10));
-    queue.done(first.behind, first.waiting).unwrap();
-    assert_eq!(queue.waiting().spans, 5);
+    queue.commit(first.end, first.size).unwrap();
+    assert_eq!(queue.backlog().spans, 5);
     assert!(matches!(Queue::open(folder.path(), 1), Err(OpenError::InUse)));
-    drop((queue, appender, reader));
-    let (queue, mut appender) = open(folder.path());
+    drop((queue, reader));
+    let queue = open(folder.path());
     assert_eq!(numbers(&queue), [2, 3]);
-    assert_eq!(queue.waiting().spans, 5);
-    appender.add(&[request(4, 1)], false).unwrap();
+    assert_eq!(queue.backlog().spans, 5);
+    queue.append(&[request(4, 1)], false).unwrap();
     assert_eq!(numbers(&queue), [2, 3, 4]);
 }
 
 #[test]
 fn recovery_discards_a_truncated_record() {
     let folder = tempfile::tempdir().unwrap();
-    let (queue, mut appender) = open(folder.path());
-    appender.add(&[request(1, 10)], false).unwrap();
-    drop((queue, appender));
+    let queue = open(folder.path());
+    queue.append(&[request(1, 10)], false).unwrap();
+    drop(queue);
     let path = file_path(folder.path(), 1);
     let mut half = Vec::new();
     record::write(&request(2, 50), &mut half);
     OpenOptions::new().append(true).open(&path).unwrap().write_all(&half[..40]).unwrap();
-    let (queue, mut appender) = open(folder.path());
-    appender.add(&[request(3, 5)], false).unwrap();
+    let queue = open(folder.path());
+    queue.append(&[request(3, 5)], false).unwrap();
     assert_eq!(numbers(&queue), [1, 3]);
     assert_eq!(queue.damaged_bytes(), 0);
 }
@@ -64,48 +66,81 @@ fn recovery_discards_a_truncated_record() {
 #[test]
 fn corruption_loses_at_most_one_segment_and_is_counted() {
     let folder = tempfile::tempdir().unwrap();
-    let (queue, mut appender) = open(folder.path());
+    let queue = open(folder.path());
     for number in 1..=5 {
-        appender.add(&[request(number, 9 << 20)], false).unwrap();
+        queue.append(&[request(number, 9 << 20)], false).unwrap();
     }
-    drop((queue, appender));
+    drop(queue);
     let path = file_path(folder.path(), 2);
     let mut bytes = fs::read(&path).unwrap();
     let middle = bytes.len() - 10;
     bytes[middle] ^= 1;
     fs::write(&path, bytes).unwrap();
     fs::write(folder.path().join("position"), "no position").unwrap();
-    let (queue, _appender) = open(folder.path());
+    let queue = open(folder.path());
     assert_eq!(numbers(&queue), [1, 2, 3, 5]);
     assert_eq!(queue.damaged_bytes(), (9 << 20) + HEADER_BYTES as u64);
 }
 
 #[test]
-fn consumed_segments_are_deleted_and_free_capacity() {
+fn a_drained_queue_frees_its_disk_space() {
     let folder = tempfile::tempdir().unwrap();
-    let (queue, mut appender) = Queue::open(folder.path(), 40 << 20).unwrap();
-    for number in 1..=4 {
-        appender.add(&[request(number, 9 << 20)], false).unwrap();
-    }
-    assert!(matches!(appender.add(&[request(5, 9 << 20)], false), Err(SinkError::Full)));
+    let queue = open(folder.path());
     let mut reader = queue.reader();
-    while let Some(taken) = reader.take().unwrap() {
-        queue.done(taken.behind, taken.waiting).unwrap();
-    }
-    assert_eq!(queue.waiting(), Backlog::default());
-    assert!(!file_path(folder.path(), 1).exists());
-    appender.add(&[request(5, 9 << 20)], false).unwrap();
-    assert_eq!(reader.take().unwrap().unwrap().request.arrived_ms, 5);
+    let mut pass = |number, bytes| {
+        queue.append(&[request(number, bytes)], false).unwrap();
+        let entry = reader.next_entry().unwrap().unwrap();
+        assert_eq!(entry.request.spans, number);
+        queue.commit(entry.end, entry.size).unwrap();
+    };
+    pass(1, 2 << 20);
+    assert_eq!((queue.file_bytes(), file_path(folder.path(), 1).exists()), (0, false));
+    // A small segment stays until the space is needed.
+    pass(2, 100);
+    assert_eq!(queue.file_bytes(), 121);
+    queue.reclaim().unwrap();
+    assert_eq!((queue.file_bytes(), queue.backlog()), (0, Backlog::default()));
+    queue.append(&[request(3, 1)], false).unwrap();
+    queue.reclaim().unwrap();
+    drop((queue, reader));
+    assert_eq!(numbers(&open(folder.path())), [3]);
+}
+
+#[test]
+fn a_corrupt_tail_does_not_occupy_the_queue() {
+    let folder = tempfile::tempdir().unwrap();
+    open(folder.path()).append(&[request(1, 10)], false).unwrap();
+    let path = file_path(folder.path(), 1);
+    let mut bytes = fs::read(&path).unwrap();
+    bytes[25] ^= 1;
+    fs::write(&path, bytes).unwrap();
+    let queue = open(folder.path());
+    let mut reader = queue.reader();
+    assert!(reader.next_entry().unwrap().is_none());
+    reader.commit_skipped().unwrap();
+    assert_eq!((queue.file_bytes(), queue.damaged_bytes()), (0, 31));
+}
+
+#[test]
+fn an_unknown_format_is_refused_and_left_alone() {
+    let folder = tempfile::tempdir().unwrap();
+    open(folder.path()).append(&[request(1, 10)], false).unwrap();
+    let format = folder.path().join("format");
+    assert_eq!(fs::read_to_string(&format).unwrap(), "1\n");
+    fs::write(&format, "2\n").unwrap();
+    assert!(matches!(Queue::open(folder.path(), 1), Err(OpenError::Format(it)) if it == "2"));
+    fs::remove_file(format).unwrap();
+    assert_eq!(numbers(&open(folder.path())), [1]);
 }
 
 #[test]
 fn deleted_queue_is_recreated() {
     let folder = tempfile::tempdir().unwrap();
     let inside = folder.path().join("queue");
-    let (queue, mut appender) = open(&inside);
-    appender.add(&[request(1, 10)], false).unwrap();
+    let queue = open(&inside);
+    queue.append(&[request(1, 10)], false).unwrap();
     fs::remove_dir_all(&inside).unwrap();
-    appender.add(&[request(2, 10)], false).unwrap();
+    queue.append(&[request(2, 10)], false).unwrap();
     assert_eq!(numbers(&queue), [2]);
     assert!(file_path(&inside, 2).exists());
 }
@@ -113,13 +148,13 @@ fn deleted_queue_is_recreated() {
 #[tokio::test]
 async fn reader_wakes_on_append() {
     let folder = tempfile::tempdir().unwrap();
-    let (queue, mut appender) = open(folder.path());
+    let queue = open(folder.path());
     let mut reader = queue.reader();
     let waiting = tokio::spawn(async move {
         reader.ready().await;
-        reader.take().unwrap().unwrap().request.arrived_ms
+        reader.next_entry().unwrap().unwrap().request.arrived_ms
     });
     tokio::task::yield_now().await;
-    appender.add(&[request(7, 1)], false).unwrap();
+    queue.append(&[request(7, 1)], false).unwrap();
     assert_eq!(waiting.await.unwrap(), 7);
 }

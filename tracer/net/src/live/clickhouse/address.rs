@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::str::FromStr;
 use std::time::Duration;
 
-use reqwest::Url;
+use raftlens_http::Url;
 
 use super::ClickHouseError;
 use super::sql;
@@ -16,16 +16,19 @@ use raftlens_model::duration::write_duration;
 /// Prefix that marks an input as a ClickHouse URL instead of a file.
 pub const CLICKHOUSE_SCHEME: &str = "clickhouse:";
 
-/// The OpenTelemetry Collector's default span table. `TIMES_OF_TRACES` is the suffix of its table
-/// of trace time ranges.
+/// The OpenTelemetry Collector's default span table.
 const TABLE: &str = "otel_traces";
-const TIMES_OF_TRACES: &str = "_trace_id_ts";
-const PARAMETERS: &str = "service, operation, since, until, lookback, limit, traceID, table, timeout, maxRows \
-                          and maxMemory";
+const PARAMETERS: &str = "service, operation, since, until, lookback, limit, maxSpans, traceID, table, \
+                          timeout, maxRows, maxMemory";
+/// Makes a query fail when it exceeds a limit. With `break`, which a user's profile may set, it
+/// would return a partial result without any sign.
+pub(super) const OVERFLOW_SETTINGS: &str = "read_overflow_mode = 'throw', read_overflow_mode_leaf = 'throw', \
+    timeout_overflow_mode = 'throw', result_overflow_mode = 'throw', group_by_overflow_mode = 'throw', \
+    sort_overflow_mode = 'throw', set_overflow_mode = 'throw', transfer_overflow_mode = 'throw'";
 
 /// A relative or absolute time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Moment {
+enum Time {
     /// Relative to now.
     Ago(Duration),
     /// In nanoseconds since the Unix epoch.
@@ -58,7 +61,7 @@ impl Bounds {
         let seconds = time.as_secs().max(1);
         format!(
             "SETTINGS readonly = 2, max_execution_time = {seconds}, max_rows_to_read = {rows}, \
-             max_memory_usage = {memory_bytes}"
+             max_memory_usage = {memory_bytes}, {OVERFLOW_SETTINGS}"
         )
     }
 }
@@ -68,12 +71,14 @@ impl Bounds {
 pub struct ClickHouseQuery {
     pub(super) base: Url,
     pub(super) database: Option<String>,
-    table: String,
+    pub(super) table: String,
     pub(super) service: Option<String>,
     pub(super) operation: Option<String>,
-    since: Moment,
-    until: Option<Moment>,
+    since: Time,
+    until: Option<Time>,
     pub(super) limit: usize,
+    /// Maximum number of spans per fetch.
+    pub(super) max_spans: usize,
     pub(super) wanted: Wanted,
     pub(super) bounds: Bounds,
 }
@@ -83,15 +88,15 @@ impl FromStr for ClickHouseQuery {
 
     fn from_str(text: &str) -> Result<Self, ClickHouseError> {
         let address = text.strip_prefix(CLICKHOUSE_SCHEME).unwrap_or(text);
-        let fault = |reason: &str| ClickHouseError::Address(reason.to_owned());
+        let invalid = |reason: &str| ClickHouseError::Address(reason.to_owned());
         let mut base = Url::parse(address)
             .ok()
             .filter(|url| matches!(url.scheme(), "http" | "https") && url.has_host())
-            .ok_or_else(|| fault("not an address with http:// or https://"))?;
+            .ok_or_else(|| invalid("not an http:// or https:// URL"))?;
         if !base.username().is_empty() || base.password().is_some() {
             // Command-line arguments are visible in the process list.
-            return Err(fault(
-                "a user and a password do not belong into an address: set CLICKHOUSE_USER and \
+            return Err(invalid(
+                "the URL must not contain credentials: set CLICKHOUSE_USER and \
                  CLICKHOUSE_PASSWORD",
             ));
         }
@@ -110,9 +115,10 @@ impl FromStr for ClickHouseQuery {
             table: TABLE.to_owned(),
             service: None,
             operation: None,
-            since: Moment::Ago(Duration::from_secs(3_600)),
+            since: Time::Ago(Duration::from_secs(3_600)),
             until: None,
             limit: 1_500,
+            max_spans: 150_000,
             wanted: Wanted::Some,
             bounds: Bounds {
                 time: Duration::from_secs(60),
@@ -138,7 +144,7 @@ impl ClickHouseQuery {
     pub fn slowest(&self) -> ClickHouseQuery {
         let wanted = match &self.wanted {
             Wanted::Some => Wanted::Slowest,
-            asked => asked.clone(),
+            other => other.clone(),
         };
         ClickHouseQuery { wanted, ..self.clone() }
     }
@@ -148,17 +154,20 @@ impl ClickHouseQuery {
             ClickHouseError::Address(format!("{name}={value}: expected {expected}"))
         };
         let number = || value.parse().ok().filter(|number| *number > 0);
+        // No table has more, and the cap keeps arithmetic from overflowing.
+        let count = || match number() {
+            Some(count) => Ok(u64::min(count, i32::MAX as u64) as usize),
+            None => Err(bad("a positive integer")),
+        };
         match name {
             "service" => self.service = Some(value),
             "operation" => self.operation = Some(value),
             "since" | "lookback" => {
-                self.since = moment(&value).ok_or_else(|| bad(MOMENTS))?;
+                self.since = time_value(&value).ok_or_else(|| bad(TIME_FORMS))?;
             }
-            "until" => self.until = Some(moment(&value).ok_or_else(|| bad(MOMENTS))?),
-            "limit" => {
-                let limit = number().ok_or_else(|| bad("a number from 1 on"))?;
-                self.limit = usize::try_from(limit).unwrap_or(usize::MAX);
-            }
+            "until" => self.until = Some(time_value(&value).ok_or_else(|| bad(TIME_FORMS))?),
+            "limit" => self.limit = count()?,
+            "maxSpans" => self.max_spans = count()?,
             "traceID" => {
                 let digits =
                     value.len() <= 32 && value.bytes().all(|byte| byte.is_ascii_hexdigit());
@@ -173,7 +182,8 @@ impl ClickHouseQuery {
             "timeout" => {
                 let time = raftlens_model::duration::parse_duration(&value)
                     .filter(|duration| duration.as_secs() > 0);
-                self.bounds.time = time.ok_or_else(|| bad("a time from 1s on, such as 2m"))?;
+                self.bounds.time =
+                    time.ok_or_else(|| bad("a duration of at least 1s, such as 2m"))?;
             }
             "maxRows" => self.bounds.rows = number().ok_or_else(|| bad("a number of rows"))?,
             "maxMemory" => {
@@ -181,7 +191,7 @@ impl ClickHouseQuery {
             }
             _ => {
                 return Err(ClickHouseError::Address(format!(
-                    "there is no parameter {name}, but {PARAMETERS}"
+                    "unknown parameter {name}; the parameters are {PARAMETERS}"
                 )));
             }
         }
@@ -190,9 +200,9 @@ impl ClickHouseQuery {
 
     /// Queried range of span start times, in nanoseconds since the Unix epoch.
     pub(super) fn period_ns(&self, now_ns: u64) -> Range<u64> {
-        let at = |moment: Moment| match moment {
-            Moment::At(ns) => ns,
-            Moment::Ago(time) => {
+        let at = |time_value: Time| match time_value {
+            Time::At(ns) => ns,
+            Time::Ago(time) => {
                 now_ns.saturating_sub(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX))
             }
         };
@@ -205,33 +215,29 @@ impl ClickHouseQuery {
         self.table_named(&self.table)
     }
 
-    /// Quoted name of the table of trace time ranges.
-    pub(super) fn times_of_traces(&self) -> String {
-        self.table_named(&format!("{}{TIMES_OF_TRACES}", self.table))
-    }
-
-    fn table_named(&self, table: &str) -> String {
+    /// Quotes a table name, and qualifies it with the database unless it has one.
+    pub(super) fn table_named(&self, table: &str) -> String {
         let parts = self.database.iter().map(String::as_str).filter(|_| !table.contains('.'));
         let parts: Vec<String> = parts.chain(table.splitn(2, '.')).map(sql::name).collect();
         parts.join(".")
     }
 
     /// The host and port, for messages.
-    pub(super) fn place(&self) -> String {
+    pub(super) fn authority(&self) -> String {
         let port = self.base.port_or_known_default().unwrap_or_default();
         format!("{}:{port}", self.base.host_str().unwrap_or_default())
     }
 }
 
-const MOMENTS: &str =
-    "how long ago, such as 90s, 15m or 7d, or a moment such as 2026-03-01T14:02:10Z";
+const TIME_FORMS: &str =
+    "a relative time such as 90s, 15m or 7d, or a timestamp such as 2026-03-01T14:02:10Z";
 
 /// Parses a relative time such as `1h`, or a timestamp.
-fn moment(text: &str) -> Option<Moment> {
+fn time_value(text: &str) -> Option<Time> {
     let ago = raftlens_model::duration::parse_duration(text)
         .filter(|duration| !duration.is_zero())
-        .map(Moment::Ago);
-    ago.or_else(|| text.contains(['-', 'T']).then(|| moment_ns(text))?.map(Moment::At))
+        .map(Time::Ago);
+    ago.or_else(|| text.contains(['-', 'T']).then(|| moment_ns(text))?.map(Time::At))
 }
 
 fn decoded(segment: &str) -> String {
@@ -250,8 +256,8 @@ impl fmt::Display for ClickHouseQuery {
             Wanted::Some | Wanted::Slowest => {}
         }
         let since = match self.since {
-            Moment::Ago(time) => write_duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),
-            Moment::At(ns) => crate::live::time::rfc3339(ns),
+            Time::Ago(time) => write_duration(u64::try_from(time.as_nanos()).unwrap_or(u64::MAX)),
+            Time::At(ns) => crate::live::time::rfc3339(ns),
         };
         write!(f, "table {}, since {since}", self.table)?;
         for (name, value) in [("service", &self.service), ("operation", &self.operation)] {
@@ -263,7 +269,7 @@ impl fmt::Display for ClickHouseQuery {
 
 impl fmt::Debug for ClickHouseQuery {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "ClickHouseQuery({}: {self})", self.place())
+        write!(f, "ClickHouseQuery({}: {self})", self.authority())
     }
 }
 
@@ -283,7 +289,6 @@ mod tests {
         .unwrap();
         assert_eq!(query.service.as_deref(), Some("cart"));
         assert_eq!(query.spans(), "`otel`.`otel_traces`");
-        assert_eq!(query.times_of_traces(), "`otel`.`otel_traces_trace_id_ts`");
         assert_eq!(query.base.as_str(), "http://h:8123/");
         let hour_ns = 3_600_000_000_000;
         assert_eq!(query.period_ns(5 * hour_ns), 3 * hour_ns..4 * hour_ns);
@@ -308,7 +313,7 @@ mod tests {
             ("clickhouse:http://h/otel?servise=x", "operation"),
             ("clickhouse:http://h/otel?since=soon", "15m"),
             ("clickhouse:http://h/otel?traceID=xyz", "hexadecimal"),
-            ("clickhouse:http://h/otel?limit=0", "from 1"),
+            ("clickhouse:http://h/otel?limit=0", "positive"),
             ("clickhouse:http://ann:secret@h/otel", "CLICKHOUSE_PASSWORD"),
         ] {
             let error = parse(text).unwrap_err().to_string();

@@ -14,8 +14,8 @@ pub enum ClickHouseError {
     Variable(String),
     /// The server is unreachable.
     #[error(
-        "ClickHouse at {address} cannot be reached: {reason}; it answers over HTTP, usually at port 8123, \
-         or 8443 with https"
+        "ClickHouse at {address} cannot be reached: {reason}; use its HTTP interface, usually on port \
+         8123, or 8443 with https"
     )]
     Unreachable {
         /// The server's address.
@@ -24,7 +24,7 @@ pub enum ClickHouseError {
         reason: String,
     },
     /// No response, not even an error, arrived in time.
-    #[error("ClickHouse at {address} did not answer within {waited:?}; {LESS}")]
+    #[error("ClickHouse at {address} did not respond within {waited:?}; {REDUCE}")]
     Timeout {
         /// The server's address.
         address: String,
@@ -40,16 +40,15 @@ pub enum ClickHouseError {
         message: String,
     },
     /// The response has an unexpected format.
-    #[error("ClickHouse's answer cannot be read: {0}")]
+    #[error("unexpected response from ClickHouse: {0}")]
     Answer(String),
     /// No spans match.
-    #[error("ClickHouse has {0}; look further back with since=, such as since=1d")]
+    #[error("ClickHouse has {0}; try a longer range, such as since=1d")]
     NoSpans(String),
 }
 
 /// Advice for a query that exceeds its resource limits.
-const LESS: &str =
-    "ask about less (since=15m, service=NAME) or allow more (timeout=, maxRows=, maxMemory=)";
+const REDUCE: &str = "narrow the query (since=15m, service=NAME) or raise its limits (timeout=, maxRows=, maxMemory=)";
 
 impl ClickHouseError {
     /// The ClickHouse error code, if any.
@@ -79,29 +78,29 @@ const ACCESS_DENIED: u32 = 497;
 /// Suggested fix for an error code.
 fn advice(code: u32) -> String {
     let advice = match code {
-        UNKNOWN_TABLE => "the table is named by table=NAME",
-        81 => "the database is named by the path, as in http://HOST:8123/otel",
-        158 | 159 | 241 | 307 => LESS,
+        UNKNOWN_TABLE => "set table=NAME: spans for Jaeger, distributed_signoz_index_v3 for SigNoz",
+        81 => "the path selects the database, as in http://HOST:8123/otel",
+        158 | 159 | 241 | 307 => REDUCE,
         192 | 193 | 194 | 516 => "set CLICKHOUSE_USER and CLICKHOUSE_PASSWORD",
-        ACCESS_DENIED => "the user needs SELECT on the table of spans",
+        ACCESS_DENIED => "the user needs SELECT on the span table",
         _ => return String::new(),
     };
     format!("; {advice}")
 }
 
 /// Parses a ClickHouse error message: `Code: 60. DB::Exception: ...`.
-pub(super) fn refusal(text: &str) -> ClickHouseError {
+pub(super) fn server_error(text: &str) -> ClickHouseError {
     /// Characters shown: the message starts with the error and continues with the query.
     const SHOWN: usize = 300;
-    let begin = text.find("Code: ").unwrap_or(0);
-    let said = &text[begin..];
-    let digits = said.strip_prefix("Code: ").unwrap_or_default();
+    let start = text.find("Code: ").unwrap_or(0);
+    let rest = &text[start..];
+    let digits = rest.strip_prefix("Code: ").unwrap_or_default();
     let end = digits.find(|it: char| !it.is_ascii_digit()).unwrap_or(digits.len());
     let code = digits[..end].parse().unwrap_or(0);
-    let said = said.split_once("DB::Exception: ").map_or(said, |(_, said)| said);
-    let words: Vec<&str> = said.split_whitespace().collect();
+    let rest = rest.split_once("DB::Exception: ").map_or(rest, |(_, rest)| rest);
+    let words: Vec<&str> = rest.split_whitespace().collect();
     let message: String = words.join(" ").chars().take(SHOWN).collect();
-    let message = if message.is_empty() { "an empty answer".to_owned() } else { message };
+    let message = if message.is_empty() { "empty response".to_owned() } else { message };
     ClickHouseError::Refused { code, message }
 }
 
@@ -113,10 +112,10 @@ mod tests {
     fn server_error_suggests_a_fix() {
         let text = "Code: 516. DB::Exception: ann: Authentication failed: password is incorrect. \
                     (AUTHENTICATION_FAILED)";
-        let error = refusal(text);
+        let error = server_error(text);
         assert_eq!(error.code(), Some(516));
         assert!(error.to_string().contains("CLICKHOUSE_PASSWORD"), "{error}");
-        assert!(refusal("Code: 164. DB::Exception: Cannot modify").is_about_settings());
-        assert_eq!(refusal("<html>\n no").to_string(), "ClickHouse: <html> no");
+        assert!(server_error("Code: 164. DB::Exception: Cannot modify").is_about_settings());
+        assert_eq!(server_error("<html>\n no").to_string(), "ClickHouse: <html> no");
     }
 }

@@ -1,4 +1,5 @@
-//! Reads traces from ClickHouse, in the schema of the OpenTelemetry Collector's exporter.
+//! Reads traces from ClickHouse, in the schema of the OpenTelemetry Collector's exporter, Jaeger v2
+//! or SigNoz.
 //!
 //! ```no_run
 //! use raftlens_tracer::live::ClickHouseQuery;
@@ -17,6 +18,7 @@
 //! | `operation` | the name of their root span | any |
 //! | `since`, `until` | range of start times: `15m` ago, or `2026-03-01T14:02:10Z` | `1h`, now |
 //! | `limit` | number of requests fetched, from twelve time windows | 1500 |
+//! | `maxSpans` | maximum number of spans per fetch | 150000 |
 //! | `traceID` | this trace and no search; may be repeated | |
 //! | `table` | the table of spans, also in another database: `shop.spans` | `otel_traces` |
 //! | `timeout`, `maxRows`, `maxMemory` | resource limits per query | `60s`, 20 billion, 8 GiB |
@@ -24,30 +26,32 @@
 //! User, password, headers and certificates are taken from the environment and never printed:
 //! `CLICKHOUSE_USER`, `CLICKHOUSE_PASSWORD`, `RAFTLENS_CLICKHOUSE_HEADERS`, `RAFTLENS_CLICKHOUSE_CERTIFICATE`.
 //!
-//! [`source`] sends queries through a `Database` (`question.rs`), which is either a [`connection`]
+//! [`source`] sends queries through a `Database` (`statement.rs`), which is either a [`connection`]
 //! or a dry run. `spans.rs` converts the rows to spans.
 //!
 //! The client is blocking; do not call it from an async runtime thread.
 
 mod address;
-mod below;
-mod body;
 pub(crate) mod connection;
 pub(crate) mod durations;
 mod error;
-pub(crate) mod question;
+mod roots;
+mod schemas;
 pub(crate) mod source;
 mod spans;
 pub(crate) mod sql;
+pub(crate) mod statement;
+mod subtrees;
 pub(crate) mod survey;
 pub(crate) mod table;
+pub(crate) mod weights;
 
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use connection::Connection;
-use question::{Database, DryRun};
 use raftlens_formats::format::{ReadReport, oddities};
 use source::Source;
+use statement::{Database, DryRun};
 
 pub(crate) use spans::number;
 
@@ -62,6 +66,8 @@ pub struct ClickHouseFetched {
     pub report: ReadReport,
     /// Total number of requests, if these traces are a sample.
     pub of_requests: Option<u64>,
+    /// Reasons why the result may be incomplete, each naming the setting responsible.
+    pub caveats: Vec<String>,
 }
 
 impl ClickHouseQuery {
@@ -72,13 +78,15 @@ impl ClickHouseQuery {
     /// [`ClickHouseError`], including when there are no traces.
     pub fn fetch(&self) -> Result<ClickHouseFetched, ClickHouseError> {
         let connection = Connection::new(self)?;
-        let fetched = Source::open(&connection, self, now_ns())?.fetch()?;
+        let mut source = Source::open(&connection, self, now_ns())?;
+        let fetched = source.fetch()?;
         if fetched.traces.spans.is_empty() {
             return Err(ClickHouseError::NoSpans(format!("no such trace ({self})")));
         }
         let warnings = oddities(&fetched.traces);
         let report = ReadReport { traces: fetched.traces, format: None, warnings, error: None };
-        Ok(ClickHouseFetched { report, of_requests: fetched.of.map(|survey| survey.requests()) })
+        let of_requests = fetched.of.map(|survey| survey.stored());
+        Ok(ClickHouseFetched { report, of_requests, caveats: source.caveats.take() })
     }
 
     /// Dry run: returns the queries that [`fetch`](Self::fetch) would send, with placeholder values
@@ -91,21 +99,21 @@ impl ClickHouseQuery {
         self.dry_run(|database| Source::open(database, self, now_ns())?.fetch().map(drop))
     }
 
-    /// Records the queries that `asks` would send.
+    /// Records the queries that `run` would send.
     pub(crate) fn dry_run(
         &self,
-        asks: impl FnOnce(&dyn Database) -> Result<(), ClickHouseError>,
+        run: impl FnOnce(&dyn Database) -> Result<(), ClickHouseError>,
     ) -> Result<Vec<String>, ClickHouseError> {
-        let nobody = DryRun::default();
-        match asks(&nobody) {
+        let recorder = DryRun::default();
+        match run(&recorder) {
             // A dry run returns no spans.
             Ok(()) | Err(ClickHouseError::NoSpans(_)) => {}
             Err(error) => return Err(error),
         }
-        let written = |it: question::SqlQuery| {
-            format!("-- {}\n{}\n{};", it.what, it.sql, self.bounds.settings())
+        let written = |it: statement::SqlQuery| {
+            format!("-- {}\n{}\n{};", it.purpose, it.sql, self.bounds.settings())
         };
-        Ok(nobody.asked().into_iter().map(written).collect())
+        Ok(recorder.statements().into_iter().map(written).collect())
     }
 }
 

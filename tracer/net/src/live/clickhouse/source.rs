@@ -1,16 +1,17 @@
 //! Selects requests from the span table and fetches their complete traces.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, HashSet};
 use std::ops::Range;
 
 use serde::Deserialize;
 
 use super::address::Wanted;
-use super::question::{Database, SqlQuery, rows};
 use super::spans::{self, number};
+use super::statement::{Database, SqlQuery, rows};
 use super::survey::Survey;
 use super::table::{START, Table};
-use super::{ClickHouseError, ClickHouseQuery, sql};
+use super::{ClickHouseError, ClickHouseQuery, roots, sql};
 use raftlens_formats::format::builder::Builder;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{SpanId, TraceId, TraceSet};
@@ -21,12 +22,10 @@ const SECOND_NS: u64 = 1_000_000_000;
 const MARGIN_NS: u64 = 60 * SECOND_NS;
 /// Up to this many spans are fetched in full, without sampling.
 const UNSAMPLED_SPANS_MAX: u64 = 60_000;
-/// Maximum number of spans fetched.
-const SPANS_MAX: usize = 150_000;
 /// Number of trace IDs per query.
 const TRACES_PER_QUERY: usize = 500;
 /// Maximum number of traces matched by an ID prefix.
-const BEGIN_SO_MAX: u32 = 6;
+const PREFIX_MATCHES_MAX: u32 = 6;
 /// Number of requests fetched when the slowest are wanted.
 const SLOWEST: u32 = 20;
 /// Number of time windows sampled.
@@ -39,6 +38,10 @@ pub(crate) struct Source<'a> {
     pub(crate) table: Table,
     /// Range of request start times, in nanoseconds since the Unix epoch.
     pub(crate) period_ns: Range<u64>,
+    /// SQL condition for the root span of a request.
+    is_root: String,
+    /// Reasons why results may be incomplete.
+    pub(crate) caveats: RefCell<Vec<String>>,
 }
 
 /// The root span of a request.
@@ -87,13 +90,55 @@ impl<'a> Source<'a> {
         query: &'a ClickHouseQuery,
         now_ns: u64,
     ) -> Result<Source<'a>, ClickHouseError> {
-        let table = Table::look_up(database, query.spans())?;
-        Ok(Source { database, query, table, period_ns: query.period_ns(now_ns) })
+        let table = Table::look_up(database, query)?;
+        // With a service filter, requests are that service's entry spans.
+        let is_root = match &query.service {
+            None => "ParentSpanId = ''".to_owned(),
+            Some(service) => format!(
+                "ServiceName = {} AND (SpanKind IN ('Server', 'Consumer', 'server', 'consumer', \
+                 'SPAN_KIND_SERVER', 'SPAN_KIND_CONSUMER') OR ParentSpanId = '')",
+                sql::text(service)
+            ),
+        };
+        let (period_ns, caveats) = (query.period_ns(now_ns), RefCell::default());
+        let source = Source { database, query, table, period_ns, is_root, caveats };
+        source.check_overflow_modes()?;
+        Ok(source)
+    }
+
+    /// Records a reason why results may be incomplete.
+    pub(crate) fn caveat(&self, text: String) {
+        let mut caveats = self.caveats.borrow_mut();
+        if !caveats.contains(&text) {
+            caveats.push(text);
+        }
+    }
+
+    /// Reports the settings that truncate results silently and that this user cannot override.
+    fn check_overflow_modes(&self) -> Result<(), ClickHouseError> {
+        let sql = "SELECT name, value FROM system.settings WHERE value IN ('break', 'any') AND \
+                   match(name, '^(read|timeout|result|group_by|sort|set|transfer)_overflow_mode')";
+        let statement = SqlQuery::new("settings that truncate results", sql.to_owned(), "");
+        let found: Vec<[String; 2]> = match rows(self.database, &statement) {
+            Err(error) if error.is_about_table() => Vec::new(),
+            found => found?,
+        };
+        for [name, value] in found {
+            self.caveat(format!(
+                "results may be partial: the server enforces {name}={value}; set it to throw"
+            ));
+        }
+        Ok(())
+    }
+
+    /// The time range with a margin for spans of its requests that start outside it.
+    fn around_ns(&self) -> Range<u64> {
+        self.period_ns.start.saturating_sub(MARGIN_NS)..self.period_ns.end.saturating_add(MARGIN_NS)
     }
 
     /// SQL condition that matches the root spans of the queried requests.
     pub(crate) fn requests(&self) -> String {
-        let mut all = vec![sql::begins_in(&self.period_ns), self.is_request()];
+        let mut all = vec![sql::starts_in(&self.period_ns), self.is_root.clone()];
         all.extend(
             self.query
                 .operation
@@ -103,26 +148,14 @@ impl<'a> Source<'a> {
         all.join(" AND ")
     }
 
-    /// With a service filter, requests are that service's entry spans; otherwise they are root
-    /// spans.
-    fn is_request(&self) -> String {
-        match &self.query.service {
-            None => "ParentSpanId = ''".to_owned(),
-            Some(service) => format!(
-                "ServiceName = {} AND (SpanKind IN ('Server', 'Consumer', 'SPAN_KIND_SERVER', \
-                 'SPAN_KIND_CONSUMER') OR ParentSpanId = '')",
-                sql::text(service)
-            ),
-        }
-    }
-
     /// Fetches the queried traces: all if there are few, otherwise a sample of time windows.
-    pub(crate) fn fetch(&self) -> Result<Fetched, ClickHouseError> {
+    pub(crate) fn fetch(&mut self) -> Result<Fetched, ClickHouseError> {
         let ids: Option<Vec<String>> = match &self.query.wanted {
             Wanted::Some => None,
             Wanted::Traces(ids) => Some(ids.iter().map(ToString::to_string).collect()),
             Wanted::Prefix(digits) => Some(self.ids_with_prefix(digits)?),
             Wanted::Slowest => {
+                self.include_orphans()?;
                 let requests = self.slowest()?;
                 return Ok(Fetched { traces: self.traces_of(&requests)?, of: None });
             }
@@ -133,9 +166,10 @@ impl<'a> Source<'a> {
             return Ok(Fetched { traces, of: None });
         }
         let selects = self.query.service.is_some() || self.query.operation.is_some();
-        if !selects && self.count_spans()? <= UNSAMPLED_SPANS_MAX {
+        if !selects && self.count_spans()? <= UNSAMPLED_SPANS_MAX.min(self.query.max_spans as u64) {
             return Ok(Fetched { traces: self.all_spans()?, of: None });
         }
+        self.include_orphans()?;
         let survey = Survey::take(self)?;
         if survey.requests() == 0 {
             return Err(self.no_requests()?);
@@ -143,9 +177,22 @@ impl<'a> Source<'a> {
         let windows = survey.windows(self.query.limit as u64, WINDOWS);
         let is_all = windows == [self.period_ns.clone()];
         // Leave headroom: uneven traffic puts more requests in the windows than estimated.
-        let requests = self.requests_in(&windows, None, self.query.limit * 3 / 2)?;
+        let requests = self.requests_in(&windows, None, self.query.limit + self.query.limit / 2)?;
         let traces = self.traces_of(&requests)?;
+        let fetched: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
+        let is_fetched = |request: &RequestRow| request.id().is_none_or(|id| fetched.contains(&id));
+        let is_all = is_all && requests.iter().all(is_fetched);
         Ok(Fetched { traces, of: (!is_all).then_some(survey) })
+    }
+
+    /// Extends the requests by those whose parent span was exported elsewhere.
+    fn include_orphans(&mut self) -> Result<(), ClickHouseError> {
+        if self.query.service.is_none() {
+            let around_ns = self.around_ns();
+            self.is_root =
+                roots::condition(self.database, &self.table, &self.period_ns, &around_ns)?;
+        }
+        Ok(())
     }
 
     fn count_spans(&self) -> Result<u64, ClickHouseError> {
@@ -153,28 +200,31 @@ impl<'a> Source<'a> {
         let sql = format!(
             "SELECT count() FROM (SELECT 1 FROM {} WHERE {} LIMIT {})",
             self.table.name,
-            sql::begins_in(&self.period_ns),
+            sql::starts_in(&self.period_ns),
             UNSAMPLED_SPANS_MAX + 1
         );
-        let question = SqlQuery::new("whether there are few spans", sql, "[60001]");
-        let found: Vec<CountRow> = rows(self.database, &question)?;
+        let statement =
+            SqlQuery::new("the number of spans, up to the sampling limit", sql, "[60001]");
+        let found: Vec<CountRow> = rows(self.database, &statement)?;
         Ok(found.first().map_or(0, |row| u64::try_from(row.count).unwrap_or(0)))
     }
 
     /// Fetches all traces of the time range, including their spans just outside it.
     fn all_spans(&self) -> Result<TraceSet, ClickHouseError> {
-        let Range { start, end } = self.period_ns;
-        let around = start.saturating_sub(MARGIN_NS)..end.saturating_add(MARGIN_NS);
         let condition = format!(
             "{} AND TraceId GLOBAL IN (SELECT TraceId FROM {} WHERE {})",
-            sql::begins_in(&around),
+            sql::starts_in(&self.around_ns()),
             self.table.name,
-            sql::begins_in(&self.period_ns)
+            sql::starts_in(&self.period_ns)
         );
         let mut builder = Builder::default();
-        self.read_spans(&condition, &mut builder)?;
+        if !self.read_spans(&condition, &mut builder)? {
+            self.span_limit_caveat("traces are truncated");
+        }
         match builder.traces.spans.is_empty() {
-            true => Err(ClickHouseError::NoSpans(format!("no span there ({})", self.query))),
+            true => {
+                Err(ClickHouseError::NoSpans(format!("no spans in this range ({})", self.query)))
+            }
             false => Ok(in_order(builder.traces)),
         }
     }
@@ -188,31 +238,31 @@ impl<'a> Source<'a> {
         let sql = format!(
             "SELECT ServiceName FROM {} WHERE {} GROUP BY ServiceName ORDER BY count() DESC LIMIT 20",
             self.table.name,
-            sql::begins_in(&self.period_ns)
+            sql::starts_in(&self.period_ns)
         );
-        let question = SqlQuery::new("which services there are", sql, "[\"SERVICE\"]");
-        let found: Vec<ServiceRow> = rows(self.database, &question)?;
+        let statement = SqlQuery::new("the services", sql, "[\"SERVICE\"]");
+        let found: Vec<ServiceRow> = rows(self.database, &statement)?;
         let names: Vec<String> = found.into_iter().map(|row| row.service).collect();
         let names = match names.as_slice() {
-            [] => "it has no spans there".to_owned(),
-            _ => format!("service=NAME asks about one of {}", names.join(", ")),
+            [] => "the range is empty".to_owned(),
+            _ => format!("service=NAME selects one of {}", names.join(", ")),
         };
-        Ok(ClickHouseError::NoSpans(format!("no request there ({}): {names}", self.query)))
+        Ok(ClickHouseError::NoSpans(format!("no requests in this range ({}): {names}", self.query)))
     }
 
     /// Trace IDs with this prefix.
     fn ids_with_prefix(&self, digits: &str) -> Result<Vec<String>, ClickHouseError> {
         let ids = |table: &str| -> Result<Vec<String>, ClickHouseError> {
             let sql = format!(
-                "SELECT TraceId FROM {table} WHERE TraceId LIKE {} GROUP BY TraceId LIMIT {BEGIN_SO_MAX}",
+                "SELECT TraceId FROM {table} WHERE TraceId LIKE {} GROUP BY TraceId LIMIT {PREFIX_MATCHES_MAX}",
                 sql::text(&format!("{digits}%"))
             );
             let example = format!("[\"{digits:0<32}\"]");
-            let question = SqlQuery::new("which traces are meant", sql, example);
-            let found: Vec<[String; 1]> = rows(self.database, &question)?;
+            let statement = SqlQuery::new("trace IDs with this prefix", sql, example);
+            let found: Vec<[String; 1]> = rows(self.database, &statement)?;
             Ok(found.into_iter().flatten().collect())
         };
-        match ids(&self.query.times_of_traces()) {
+        match ids(&self.table.time_table) {
             Err(error) if error.is_about_table() => ids(&self.table.name),
             found => found,
         }
@@ -226,8 +276,8 @@ impl<'a> Source<'a> {
             self.table.name,
             self.requests()
         );
-        let question = SqlQuery::new("the slowest requests", sql, self.example_request());
-        let found: Vec<RequestRow> = rows(self.database, &question)?;
+        let statement = SqlQuery::new("the slowest requests", sql, self.example_request());
+        let found: Vec<RequestRow> = rows(self.database, &statement)?;
         if found.is_empty() { Err(self.no_requests()?) } else { Ok(found) }
     }
 
@@ -235,26 +285,29 @@ impl<'a> Source<'a> {
         format!("[\"{:032x}\", \"{:016x}\", {}, 1000000]", 1, 1, self.period_ns.start)
     }
 
-    /// Up to `most` requests that start in `periods_ns` and meet the SQL condition `more`.
+    /// Up to `limit` requests that start in `periods_ns` and meet the SQL condition `more`.
     pub(crate) fn requests_in(
         &self,
         periods_ns: &[Range<u64>],
         more: Option<&str>,
-        most: usize,
+        limit: usize,
     ) -> Result<Vec<RequestRow>, ClickHouseError> {
         let more = more.map(|more| format!(" AND {more}")).unwrap_or_default();
         let sql = format!(
             "SELECT TraceId, SpanId, {START}, Duration\nFROM {}\nWHERE {} AND {}{more}\n\
-             ORDER BY cityHash64(TraceId) LIMIT {most}",
+             ORDER BY cityHash64(TraceId) LIMIT {limit}",
             self.table.name,
-            sql::begins_in_one(periods_ns),
+            sql::starts_in_any(periods_ns),
             self.requests()
         );
         let example = self.example_request();
-        let what =
-            if more.is_empty() { "the requests of some periods" } else { "some slow requests" };
-        let question = SqlQuery::new(what, sql, example);
-        rows(self.database, &question)
+        let purpose = if more.is_empty() {
+            "the requests of the sampled time windows"
+        } else {
+            "a sample of slow requests"
+        };
+        let statement = SqlQuery::new(purpose, sql, example);
+        rows(self.database, &statement)
     }
 
     /// Fetches the requests' traces; with a service filter, only that service's subtrees.
@@ -274,9 +327,9 @@ impl<'a> Source<'a> {
         if self.query.service.is_none() {
             return Ok(traces);
         }
-        let begins =
+        let entry =
             |it: &RequestRow| Some((it.id()?, SpanId(u64::from_str_radix(&it.span_id, 16).ok()?)));
-        Ok(super::below::below(traces, &requests.iter().filter_map(begins).collect()))
+        Ok(super::subtrees::subtrees(traces, &requests.iter().filter_map(entry).collect()))
     }
 
     /// Time range of each trace, from the exporter's lookup table; empty if there is no such table.
@@ -284,15 +337,15 @@ impl<'a> Source<'a> {
         let mut times = BTreeMap::new();
         for ids in ids.chunks(TRACES_PER_QUERY * 4) {
             let sql = format!(
-                "SELECT TraceId, toUnixTimestamp(min(Start)), toUnixTimestamp(max(End))\nFROM {}\n\
+                "SELECT TraceId, toUnixTimestamp(min(Start)), toUnixTimestamp(max(`End`))\nFROM {}\n\
                  WHERE TraceId IN ({}) GROUP BY TraceId",
-                self.query.times_of_traces(),
+                self.table.time_table,
                 sql::texts(ids)
             );
             let at_s = self.period_ns.start / SECOND_NS;
             let example = format!("[\"{:032x}\", {at_s}, {at_s}]", 1);
-            let question = SqlQuery::new("when these traces were", sql, example);
-            let found: Vec<TimesRow> = match rows(self.database, &question) {
+            let statement = SqlQuery::new("the time range of each trace", sql, example);
+            let found: Vec<TimesRow> = match rows(self.database, &statement) {
                 Err(error) if error.is_about_table() => return Ok(times),
                 found => found?,
             };
@@ -306,41 +359,94 @@ impl<'a> Source<'a> {
         Ok(times)
     }
 
-    /// Fetches the traces' spans, up to `SPANS_MAX`.
+    /// Fetches the traces' spans. If they exceed the span limit, whole traces are left out.
     fn spans_of(
         &self,
         ids: &[String],
         periods: &BTreeMap<String, Range<u64>>,
     ) -> Result<TraceSet, ClickHouseError> {
-        let mut builder = Builder::default();
-        // Traces close in time are stored close together.
-        let mut ids: Vec<&String> = ids.iter().collect();
-        ids.order_by_key(|id| periods.get(*id).map(|period| period.start));
-        for ids in ids.chunks(TRACES_PER_QUERY) {
-            let known: Vec<Range<u64>> =
-                ids.iter().filter_map(|id| periods.get(*id)).cloned().collect();
-            let mut condition = format!("TraceId IN ({})", sql::texts(ids));
-            if known.len() == ids.len() {
-                condition = format!("{} AND {condition}", sql::begins_about(&known));
+        let read = |ids: &[String]| {
+            let (mut builder, mut is_complete) = (Builder::default(), true);
+            for condition in trace_conditions(ids, periods) {
+                is_complete = is_complete && self.read_spans(&condition, &mut builder)?;
             }
-            self.read_spans(&condition, &mut builder)?;
-            if builder.traces.spans.len() >= SPANS_MAX {
-                break;
-            }
+            Ok::<_, ClickHouseError>((in_order(builder.traces), is_complete))
+        };
+        let (truncated, is_complete) = read(ids)?;
+        if is_complete {
+            return Ok(truncated);
         }
-        Ok(in_order(builder.traces))
+        let fitting = self.fitting_traces(ids, periods)?;
+        if fitting.is_empty() {
+            self.span_limit_caveat("traces are truncated");
+            return Ok(truncated);
+        }
+        drop(truncated);
+        let omitted = ids.len() - fitting.len();
+        self.span_limit_caveat(&format!("{omitted} of {} traces were not fetched", ids.len()));
+        Ok(read(&fitting)?.0)
     }
 
-    fn read_spans(&self, condition: &str, builder: &mut Builder) -> Result<(), ClickHouseError> {
-        let room = SPANS_MAX.saturating_sub(builder.traces.spans.len());
-        let sql = format!(
-            "SELECT {}\nFROM {}\nWHERE {condition}\nLIMIT {room}",
-            self.table.columns_of_spans(),
-            self.table.name
-        );
-        let question = SqlQuery::new("the spans of these traces", sql, "");
-        self.database.ask(&question, &mut |row| spans::add(row, builder))
+    /// Selects traces that fit within the span limit, in hash order so that no time is favoured.
+    fn fitting_traces(
+        &self,
+        ids: &[String],
+        periods: &BTreeMap<String, Range<u64>>,
+    ) -> Result<Vec<String>, ClickHouseError> {
+        let mut sizes: Vec<(f64, String, f64)> = Vec::new();
+        for condition in trace_conditions(ids, periods) {
+            let sql = format!(
+                "SELECT toFloat64(cityHash64(TraceId)), TraceId, toFloat64(count()) FROM {} \
+                 WHERE {condition} GROUP BY TraceId",
+                self.table.name
+            );
+            sizes.extend(rows::<(f64, String, f64)>(
+                self.database,
+                &SqlQuery::new("spans per trace", sql, ""),
+            )?);
+        }
+        sizes.order_by(|a, b| a.0.total_cmp(&b.0));
+        let mut room = self.query.max_spans;
+        sizes.retain(|(.., spans)| {
+            room.checked_sub(*spans as usize).map(|left| room = left).is_some()
+        });
+        Ok(sizes.into_iter().map(|(_, id, _)| id).collect())
     }
+
+    fn span_limit_caveat(&self, effect: &str) {
+        self.caveat(format!("{effect}: the limit is {} spans (maxSpans=)", self.query.max_spans));
+    }
+
+    /// Adds the matching spans, and returns whether all of them fit within the span limit.
+    fn read_spans(&self, condition: &str, builder: &mut Builder) -> Result<bool, ClickHouseError> {
+        let max_spans = self.query.max_spans;
+        let sql = format!(
+            "SELECT {}\nFROM {}\nWHERE {condition}\nLIMIT {}",
+            self.table.span_columns(),
+            self.table.name,
+            max_spans.saturating_sub(builder.traces.spans.len()) + 1
+        );
+        let statement = SqlQuery::new("the spans of these traces", sql, "");
+        self.database.run(&statement, &mut |row| spans::add(row, builder))?;
+        let is_complete = builder.traces.spans.len() <= max_spans;
+        builder.traces.spans.truncate(max_spans);
+        Ok(is_complete)
+    }
+}
+
+/// Conditions that together match the spans of these traces, one per query.
+fn trace_conditions(ids: &[String], periods: &BTreeMap<String, Range<u64>>) -> Vec<String> {
+    // Traces close in time are stored close together.
+    let mut ids: Vec<&String> = ids.iter().collect();
+    ids.order_by_key(|id| periods.get(*id).map(|period| period.start));
+    let condition = |ids: &[&String]| {
+        let is_listed = format!("TraceId IN ({})", sql::texts(ids));
+        match ids.iter().map(|id| periods.get(*id).cloned()).collect::<Option<Vec<_>>>() {
+            Some(known) => format!("{} AND {is_listed}", sql::starts_around(&known)),
+            None => is_listed,
+        }
+    };
+    ids.chunks(TRACES_PER_QUERY).map(condition).collect()
 }
 
 /// Sorts spans by start time, as programs write them; the table is sorted by service.

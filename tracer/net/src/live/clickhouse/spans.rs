@@ -7,14 +7,14 @@ use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value as Json;
 
-use super::{ClickHouseError, question::read_row};
+use super::{ClickHouseError, statement::read_row};
 use raftlens_formats::format::builder::{Builder, Interner};
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{
     ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, Value, find,
 };
 
-/// One span, in the order of [`Table::columns_of_spans`](super::table::Table).
+/// One span, in the order of [`Table::span_columns`](super::table::Table).
 #[derive(Debug, Deserialize)]
 pub(super) struct SpanRow<'a> {
     #[serde(deserialize_with = "number")]
@@ -55,9 +55,20 @@ pub(super) struct SpanRow<'a> {
     link_attributes: Vec<Entries>,
 }
 
-/// The entries of a JSON object, in recorded order.
+/// The entries of a JSON object, in recorded order. JSON columns nest dotted keys, which are joined
+/// again. If one key is a prefix of another, an object has the same name twice.
 #[derive(Debug, Default)]
 struct Entries(Vec<(String, Json)>);
+
+/// The value of an entry.
+#[derive(Deserialize)]
+#[serde(untagged)]
+enum Entry {
+    // First, because it is the common case and each failed variant formats an error.
+    Text(String),
+    Object(Entries),
+    Leaf(Json),
+}
 
 impl<'de> Deserialize<'de> for Entries {
     fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
@@ -71,8 +82,14 @@ impl<'de> Deserialize<'de> for Entries {
 
             fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Entries, A::Error> {
                 let mut entries = Vec::with_capacity(map.size_hint().unwrap_or(0));
-                while let Some(entry) = map.next_entry()? {
-                    entries.push(entry);
+                while let Some((key, entry)) = map.next_entry::<String, Entry>()? {
+                    match entry {
+                        Entry::Text(text) => entries.push((key, Json::String(text))),
+                        Entry::Leaf(value) => entries.push((key, value)),
+                        Entry::Object(Entries(inner)) => entries.extend(
+                            inner.into_iter().map(|(name, value)| (format!("{key}.{name}"), value)),
+                        ),
+                    }
                 }
                 Ok(Entries(entries))
             }
@@ -96,7 +113,7 @@ fn as_number(value: &Json) -> Option<i64> {
 /// Deserializes a quoted or unquoted integer.
 pub(crate) fn number<'de, D: Deserializer<'de>>(from: D) -> Result<i64, D::Error> {
     let value = Json::deserialize(from)?;
-    as_number(&value).ok_or_else(|| serde::de::Error::custom(format!("{value} is no number")))
+    as_number(&value).ok_or_else(|| serde::de::Error::custom(format!("{value} is not a number")))
 }
 
 fn numbers<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<i64>, D::Error> {
@@ -299,11 +316,14 @@ mod tests {
     #[test]
     fn columns_of_json_give_the_same_keys() {
         let mut builder = Builder::default();
-        let row = ROW
-            .replace(r#""items":"17""#, r#""http":{"response":{"status_code":200},"route":"/a"}"#);
+        let row = ROW.replace(
+            r#""items":"17""#,
+            r#""http":{"response":{"status_code":200},"route":"/a","route":{"id":7}}"#,
+        );
         add(&row.replace('\n', " "), &mut builder).unwrap();
         let span = &builder.traces.spans[0];
         assert_eq!(span.attribute("http.response.status_code"), Some(&Value::Int(200)));
         assert_eq!(span.text("http.route"), Some("/a"));
+        assert_eq!(span.attribute("http.route.id"), Some(&Value::Int(7)));
     }
 }

@@ -12,7 +12,7 @@ pub(crate) fn text(text: &str) -> String {
 }
 
 /// Quotes a table or column name.
-pub(super) fn name(name: &str) -> String {
+pub(crate) fn name(name: &str) -> String {
     format!("`{}`", name.replace('\\', r"\\").replace('`', r"\`"))
 }
 
@@ -22,7 +22,7 @@ pub(crate) fn texts<T: AsRef<str>>(all: impl IntoIterator<Item = T>) -> String {
 }
 
 /// A `DateTime64` expression for a time in nanoseconds since the Unix epoch.
-pub(crate) fn moment(epoch_ns: u64) -> String {
+pub(crate) fn timestamp(epoch_ns: u64) -> String {
     let written = rfc3339(epoch_ns).replace('T', " ");
     format!("toDateTime64('{}', 9, 'UTC')", written.trim_end_matches('Z'))
 }
@@ -34,14 +34,14 @@ pub(crate) fn written(epoch_ns: u64) -> String {
 }
 
 /// Condition that a span starts in the time range.
-pub(crate) fn begins_in(period_ns: &Range<u64>) -> String {
-    let [from, until] = [period_ns.start, period_ns.end].map(moment);
+pub(crate) fn starts_in(period_ns: &Range<u64>) -> String {
+    let [from, until] = [period_ns.start, period_ns.end].map(timestamp);
     format!("Timestamp >= {from} AND Timestamp < {until}")
 }
 
 /// Condition that a span starts in any of the time ranges.
-pub(crate) fn begins_in_one(periods_ns: &[Range<u64>]) -> String {
-    let each: Vec<String> = periods_ns.iter().map(begins_in).collect();
+pub(crate) fn starts_in_any(periods_ns: &[Range<u64>]) -> String {
+    let each: Vec<String> = periods_ns.iter().map(starts_in).collect();
     if each.is_empty() { "0".to_owned() } else { format!("({})", each.join(" OR ")) }
 }
 
@@ -51,13 +51,13 @@ const PERIODS_MAX: usize = 24;
 
 /// Condition that a span starts in any second of many time ranges. It matches the table's sort key,
 /// so it is a lookup instead of one comparison per range.
-pub(super) fn begins_about(periods_ns: &[Range<u64>]) -> String {
+pub(super) fn starts_around(periods_ns: &[Range<u64>]) -> String {
     let mut seconds = BTreeSet::new();
     for period in periods_ns {
         let all = period.start / SECOND_NS..=period.end.saturating_sub(1) / SECOND_NS;
         seconds.extend(all.take(SECONDS_MAX + 1));
         if seconds.len() > SECONDS_MAX {
-            return begins_in_one(&joined(periods_ns));
+            return starts_in_any(&joined(periods_ns));
         }
     }
     let listed: Vec<String> = seconds.iter().map(ToString::to_string).collect();
@@ -100,19 +100,19 @@ mod tests {
     #[test]
     fn many_time_ranges_are_listed_or_merged() {
         let seconds = |from: u64, until: u64| from * SECOND_NS..until * SECOND_NS;
-        let found = begins_about(&[seconds(5, 7), seconds(6, 8)]);
+        let found = starts_around(&[seconds(5, 7), seconds(6, 8)]);
         assert_eq!(found, "toDateTime(Timestamp) IN (5, 6, 7)");
         let long: Vec<_> =
             (0..100).map(|index| seconds(index * 1_000, index * 1_000 + 500 + index)).collect();
-        let condition = begins_about(&long);
+        let condition = starts_around(&long);
         assert!(condition.matches(" OR ").count() < PERIODS_MAX, "{condition}");
         assert!(joined(&long).iter().any(|period| period.contains(&(50_400 * SECOND_NS))));
-        assert_eq!(begins_in_one(&[]), "0");
+        assert_eq!(starts_in_any(&[]), "0");
     }
 
     #[test]
     fn timestamps_have_nanoseconds() {
         let at_ns = 1_790_000_000_000_000_001;
-        assert_eq!(moment(at_ns), "toDateTime64('2026-09-21 14:13:20.000000001', 9, 'UTC')");
+        assert_eq!(timestamp(at_ns), "toDateTime64('2026-09-21 14:13:20.000000001', 9, 'UTC')");
     }
 }

@@ -7,10 +7,11 @@ use serde::Deserialize;
 
 use super::ClickHouseError;
 use super::durations::{Durations, STEP};
-use super::question::{SqlQuery, rows};
 use super::source::Source;
 use super::spans::number;
+use super::statement::{SqlQuery, rows};
 use super::table::START;
+use super::weights::Rounding;
 use raftlens_model::sorting::Order as _;
 
 /// Number of time buckets.
@@ -27,13 +28,15 @@ pub(crate) struct Operation {
     pub(crate) failed: u64,
 }
 
-/// Statistics of all requests in a time range.
+/// Statistics of all requests in a time range, weighted by their sampling probability.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Survey {
     /// Sorted by descending request count.
     pub(crate) operations: Vec<Operation>,
     /// Latency histogram of the requests that start in each time bucket.
     pub(crate) slots: Vec<Durations>,
+    /// Requests stored per time bucket; fewer than in `slots` if they were sampled.
+    stored: Vec<u64>,
     pub(crate) period_ns: Range<u64>,
 }
 
@@ -47,9 +50,9 @@ struct Row {
     slot: i64,
     step: i16,
     #[serde(deserialize_with = "number")]
-    requests: i64,
-    #[serde(deserialize_with = "number")]
-    failed: i64,
+    stored: i64,
+    requests: f64,
+    failed: f64,
 }
 
 impl Survey {
@@ -62,34 +65,41 @@ impl Survey {
         let period_ns = source.period_ns.clone();
         let slot_ns = Survey::slot_ns(&period_ns);
         let sql = format!(
-            "SELECT grouping(slot), ServiceName, SpanName, slot, step, count() AS requests, countIf({FAILED})\n\
-             FROM (SELECT ServiceName, SpanName, StatusCode, {STEP} AS step, \
+            "SELECT grouping(slot), ServiceName, SpanName, slot, step, count(), sum(weight) AS requests, \
+             sumIf(weight, {FAILED})\n\
+             FROM (SELECT ServiceName, SpanName, StatusCode, {STEP} AS step, {} AS weight, \
              toUInt16(intDiv({START} - {}, {slot_ns})) AS slot\n\
              FROM {} WHERE {})\n\
              GROUP BY GROUPING SETS ((ServiceName, SpanName, step), (slot, step))\n\
-             ORDER BY requests DESC LIMIT {ROWS_MAX}",
+             ORDER BY grouping(slot), requests DESC LIMIT {ROWS_MAX}",
+            source.table.weight(),
             period_ns.start,
             source.table.name,
             source.requests()
         );
-        let example = "[1, \"SERVICE\", \"OPERATION\", 0, 200, 1000000, 0]\n\
-                       [1, \"SERVICE\", \"OPERATION\", 0, 230, 10000, 0]\n\
-                       [0, \"\", \"\", 100, 200, 1010000, 0]";
-        let question =
-            SqlQuery::new("how many requests there are, and how long they took", sql, example);
+        let example = "[1, \"SERVICE\", \"OPERATION\", 0, 200, 1000000, 1000000, 0]\n\
+                       [1, \"SERVICE\", \"OPERATION\", 0, 230, 10000, 10000, 0]\n\
+                       [0, \"\", \"\", 100, 200, 1010000, 1010000, 0]";
+        let statement = SqlQuery::new("latency histograms by operation and by time", sql, example);
         let mut survey = Survey { period_ns, ..Survey::default() };
         survey.slots.resize(SLOTS as usize + 1, Durations::default());
         let mut operations: BTreeMap<(String, String), Operation> = BTreeMap::new();
-        for row in rows::<Row>(source.database, &question)? {
-            let requests = u64::try_from(row.requests).unwrap_or(0);
+        survey.stored.resize(SLOTS as usize + 1, 0);
+        let rows: Vec<Row> = rows(source.database, &statement)?;
+        if rows.len() >= ROWS_MAX as usize {
+            source.caveat("there are too many span names; the rarest are not counted".to_owned());
+        }
+        let [mut by_slot, mut by_operation, mut failed] = <[Rounding; 3]>::default();
+        for row in rows {
             if row.is_of_operation == 0 {
                 let slot = usize::try_from(row.slot).unwrap_or(0).min(SLOTS as usize);
-                survey.slots[slot].add(row.step, requests);
+                survey.slots[slot].add(row.step, by_slot.round(row.requests));
+                survey.stored[slot] += u64::try_from(row.stored).unwrap_or(0);
                 continue;
             }
-            let of_it = operations.entry((row.service, row.name)).or_default();
-            of_it.durations.add(row.step, requests);
-            of_it.failed += u64::try_from(row.failed).unwrap_or(0);
+            let operation = operations.entry((row.service, row.name)).or_default();
+            operation.durations.add(row.step, by_operation.round(row.requests));
+            operation.failed += failed.round(row.failed);
         }
         let named = |((service, name), it): ((String, String), Operation)| Operation {
             service,
@@ -106,10 +116,15 @@ impl Survey {
         self.slots.iter().map(Durations::count).sum()
     }
 
-    /// Chooses `parts` time windows that hold `requests` requests in total, at evenly spaced
+    /// Number of requests in the table.
+    pub(crate) fn stored(&self) -> u64 {
+        self.stored.iter().sum()
+    }
+
+    /// Chooses `parts` time windows that hold `requests` stored requests in total, at evenly spaced
     /// quantiles of the traffic. Sampling whole windows keeps concurrent requests together.
     pub(crate) fn windows(&self, requests: u64, parts: u64) -> Vec<Range<u64>> {
-        let all = self.requests();
+        let all = self.stored();
         if all <= requests {
             return vec![self.period_ns.clone()];
         }
@@ -130,8 +145,8 @@ impl Survey {
     /// Time by which `requests` requests had started, interpolated linearly within a time bucket.
     fn time_ns(&self, mut requests: f64) -> u64 {
         let slot_ns = Survey::slot_ns(&self.period_ns);
-        for (slot, durations) in (0..).zip(&self.slots) {
-            let count = durations.count() as f64;
+        for (slot, count) in (0..).zip(&self.stored) {
+            let count = *count as f64;
             if requests < count {
                 let within_ns = (requests / count * slot_ns as f64) as u64;
                 return self.period_ns.start + slot * slot_ns + within_ns;
@@ -150,9 +165,11 @@ mod tests {
     use super::*;
 
     fn survey(counts: &[u64]) -> Survey {
-        let mut slots = vec![Durations::default(); SLOTS as usize + 1];
-        slots.iter_mut().zip(counts).for_each(|(slot, count)| slot.add(160, *count));
-        Survey { slots, period_ns: 1_000..1_000 + SLOTS * 100, ..Survey::default() }
+        Survey {
+            stored: counts.to_vec(),
+            period_ns: 1_000..1_000 + SLOTS * 100,
+            ..Survey::default()
+        }
     }
 
     #[test]

@@ -1,15 +1,19 @@
-//! Schema detection for the span table; the Collector's exporter has used several schemas.
+//! Schema detection for the span table; the Collector's exporter has used several schemas, and
+//! Jaeger and SigNoz have their own.
 
 use std::collections::BTreeMap;
 
-use super::question::{Database, SqlQuery, rows};
-use super::{ClickHouseError, sql};
+use super::schemas::{SCHEMAS, Schema};
+use super::statement::{Database, SqlQuery, rows};
+use super::{ClickHouseError, ClickHouseQuery, sql};
 
 /// A table with one row for each span.
 #[derive(Clone, Debug)]
 pub(crate) struct Table {
-    /// Quoted table name.
+    /// Quoted table name, or a subquery that maps the table to the Collector's schema.
     pub(crate) name: String,
+    /// The same for the table of trace time ranges, which may not exist.
+    pub(super) time_table: String,
     /// Column types by column name.
     columns: BTreeMap<String, String>,
 }
@@ -21,10 +25,11 @@ const EXAMPLE: [[&str; 2]; 3] = [
     ["ResourceAttributes", "Map(LowCardinality(String), String)"],
 ];
 /// Required columns.
-const NEEDED: [&str; 6] = ["Timestamp", "Duration", "TraceId", "SpanId", "SpanName", "ServiceName"];
+const REQUIRED: [&str; 6] =
+    ["Timestamp", "Duration", "TraceId", "SpanId", "SpanName", "ServiceName"];
 /// Span columns in the field order of [`SpanRow`](super::spans::SpanRow), each with a default for
 /// when it is missing.
-const OF_SPANS: [(&str, &str); 21] = [
+const SPAN_COLUMNS: [(&str, &str); 21] = [
     ("TraceId", "''"),
     ("SpanId", "''"),
     ("ParentSpanId", "''"),
@@ -50,20 +55,24 @@ const OF_SPANS: [(&str, &str); 21] = [
 
 impl Table {
     /// Queries the table's columns.
-    pub(crate) fn look_up(database: &dyn Database, name: String) -> Result<Table, ClickHouseError> {
-        let of_form = EXAMPLE.iter().map(|column| (column[0], column[1]));
-        let others = OF_SPANS.iter().map(|(column, _)| (*column, "String"));
-        let known: BTreeMap<&str, &str> = others.chain(of_form).collect();
+    pub(crate) fn look_up(
+        database: &dyn Database,
+        query: &ClickHouseQuery,
+    ) -> Result<Table, ClickHouseError> {
+        let name = query.spans();
+        let typed = EXAMPLE.iter().map(|column| (column[0], column[1]));
+        let others = SPAN_COLUMNS.iter().map(|(column, _)| (*column, "String"));
+        let known: BTreeMap<&str, &str> = others.chain(typed).collect();
         let example: Vec<String> =
             known.iter().map(|(column, kind)| format!("[\"{column}\", \"{kind}\"]")).collect();
-        let question = SqlQuery::new(
-            "the columns of the table",
+        let statement = SqlQuery::new(
+            "the table's columns",
             // This needs only read access to the table.
             format!("DESCRIBE TABLE {name}"),
             example.join("\n"),
         );
         // Each row has the column's name, its type, and further fields.
-        let columns: Vec<Vec<String>> = rows(database, &question)?;
+        let columns: Vec<Vec<String>> = rows(database, &statement)?;
         let columns: BTreeMap<String, String> = columns
             .into_iter()
             .filter_map(|column| {
@@ -72,15 +81,57 @@ impl Table {
             })
             .collect();
         let missing: Vec<&str> =
-            NEEDED.into_iter().filter(|needed| !columns.contains_key(*needed)).collect();
-        if !missing.is_empty() {
-            let missing = missing.join(", ");
-            return Err(ClickHouseError::Answer(format!(
-                "the table {name} has no {missing}: it is not one that the OpenTelemetry Collector's \
-                 exporter made; table=NAME names another one"
-            )));
+            REQUIRED.into_iter().filter(|needed| !columns.contains_key(*needed)).collect();
+        if missing.is_empty() {
+            let time_table = query.table_named(&format!("{}_trace_id_ts", query.table));
+            return Ok(Table { name, time_table, columns });
         }
-        Ok(Table { name, columns })
+        let matches = |it: &&Schema| it.required.iter().all(|name| columns.contains_key(*name));
+        let Some(schema) = SCHEMAS.iter().find(matches) else {
+            return Err(ClickHouseError::Answer(format!(
+                "the table {name} has no column {}; expected a span table of the OpenTelemetry \
+                 Collector, Jaeger v2 or SigNoz (table=NAME)",
+                missing.join(", ")
+            )));
+        };
+        Ok(Table::mapped(query, schema, &columns))
+    }
+
+    /// Presents a table with the columns `actual` in the Collector's schema.
+    fn mapped(
+        query: &ClickHouseQuery,
+        schema: &Schema,
+        actual: &BTreeMap<String, String>,
+    ) -> Table {
+        let (mut columns, mut list) = (BTreeMap::new(), Vec::new());
+        for (name, default) in [("Timestamp", "")].into_iter().chain(SPAN_COLUMNS) {
+            let mut candidates = schema.columns.iter();
+            let found = candidates.find(|it| it.0 == name && actual.contains_key(it.1));
+            // Conditions use the scalar columns and the attribute maps even if they are empty.
+            let default = match default {
+                "[]" if found.is_none() => continue,
+                "map()" => "CAST(map(), 'Map(String, String)')",
+                other => other,
+            };
+            list.push(format!("{} AS {}", found.map_or(default, |it| it.2), sql::name(name)));
+            let kind = if default.contains("Map") { "Map" } else { "" };
+            columns.insert(name.to_owned(), kind.to_owned());
+        }
+        let database = query.table.split_once('.').map(|(database, _)| format!("{database}."));
+        let time_table = database.unwrap_or_default() + schema.time_table;
+        Table {
+            name: format!("(SELECT {} FROM {})", list.join(", "), query.spans()),
+            time_table: format!(
+                "(SELECT trace_id AS TraceId, start AS Start, `end` AS `End` FROM {})",
+                query.table_named(&time_table)
+            ),
+            columns,
+        }
+    }
+
+    /// SQL expression for the number of requests that a root span stands for.
+    pub(crate) fn weight(&self) -> &'static str {
+        if self.columns.contains_key("TraceState") { super::weights::WEIGHT } else { "1.0" }
     }
 
     /// SQL expression for an attribute value as a string, empty if absent. `column` holds either
@@ -108,7 +159,7 @@ impl Table {
     }
 
     /// The `SELECT` list for complete spans.
-    pub(super) fn columns_of_spans(&self) -> String {
+    pub(super) fn span_columns(&self) -> String {
         let column = |(name, otherwise): &(&str, &str)| match self.columns.contains_key(*name) {
             true if *name == "Events.Timestamp" => {
                 "arrayMap(it -> toUnixTimestamp64Nano(toDateTime64(it, 9)), Events.Timestamp)"
@@ -117,7 +168,7 @@ impl Table {
             true => (*name).to_owned(),
             false => (*otherwise).to_owned(),
         };
-        let columns: Vec<String> = OF_SPANS.iter().map(column).collect();
+        let columns: Vec<String> = SPAN_COLUMNS.iter().map(column).collect();
         format!("{START}, {}", columns.join(", "))
     }
 }

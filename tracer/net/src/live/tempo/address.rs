@@ -3,7 +3,7 @@
 use std::str::FromStr;
 use std::time::Duration;
 
-use reqwest::Url;
+use raftlens_http::Url;
 use serde_json::Value;
 
 use super::{TEMPO_SCHEME, TempoError};
@@ -30,8 +30,8 @@ impl FromStr for TempoQuery {
         let address = text.strip_prefix(TEMPO_SCHEME).unwrap_or(text);
         let mut base = Url::parse(address)
             .ok()
-            .filter(|url| url.scheme() == "http")
-            .ok_or_else(|| TempoError::Address("not an address with http://".to_owned()))?;
+            .filter(|url| matches!(url.scheme(), "http" | "https"))
+            .ok_or_else(|| TempoError::Address("not an http:// or https:// URL".to_owned()))?;
         let pairs: Vec<(String, String)> = base.query_pairs().into_owned().collect();
         base.set_query(None);
         base.set_fragment(None);
@@ -47,7 +47,7 @@ impl FromStr for TempoQuery {
             timeout: Duration::from_secs(60),
         };
         for (name, value) in pairs {
-            let bad = || TempoError::Address(format!("{name}={value} makes no sense"));
+            let bad = || TempoError::Address(format!("invalid value in {name}={value}"));
             let duration = || raftlens_model::duration::parse_duration(&value).ok_or_else(bad);
             match name.as_str() {
                 "service" => query.service = Some(value),
@@ -56,12 +56,16 @@ impl FromStr for TempoQuery {
                 "maxDuration" => query.max_duration = Some(duration()?),
                 "lookback" => query.lookback = duration()?,
                 "timeout" => query.timeout = duration()?,
-                "limit" => query.limit = value.parse().map_err(|_| bad())?,
+                "limit" => {
+                    // Tempo parses the limit as a 32-bit integer.
+                    let limit: u64 = value.parse().map_err(|_| bad())?;
+                    query.limit = limit.min(i32::MAX as u64) as usize;
+                }
                 "traceID" => {
                     let id = u128::from_str_radix(&value, 16).map_err(|_| bad())?;
                     query.trace_ids.push(TraceId(id));
                 }
-                _ => return Err(TempoError::Address(format!("there is no parameter {name}"))),
+                _ => return Err(TempoError::Address(format!("unknown parameter {name}"))),
             }
         }
         Ok(query)

@@ -1,59 +1,82 @@
 //! Tempo HTTP client: searches for trace IDs and fetches their spans.
 
-use std::cell::Cell;
+use std::cell::{Cell, RefCell};
+use std::collections::HashSet;
+use std::io::Read as _;
 use std::ops::Range;
 
-use reqwest::blocking::Client;
-use reqwest::header::{ACCEPT, HeaderMap, HeaderValue};
+use serde::Deserialize;
 use serde_json::Value;
 
-use super::{HEADERS, TempoError, TempoQuery};
-use crate::live::headers::headers;
+use super::{TempoError, TempoQuery, VARIABLES};
+use crate::live::http::{self, Http};
 use raftlens_formats::format::{FormatError, ReadReport, read_partial};
-use raftlens_model::duration::write_duration;
-use raftlens_model::redact::mask_echoes;
 
 /// Tempo's default maximum search range, one week, in seconds.
 const MAX_SEARCH_RANGE_S: u64 = 168 * 3_600;
 /// Path prefix for fetching a trace by ID.
 const TRACES: &str = "/api/traces/";
+/// Margin around the time range of a lookup by ID, in seconds: a trace may extend beyond it.
+const TRACE_MARGIN_S: u64 = 3_600;
 
 /// A connection to a Tempo server.
 pub(crate) struct Connection<'a> {
-    client: Client,
-    headers: HeaderMap,
+    http: Http,
     query: &'a TempoQuery,
     pub(crate) received_bytes: Cell<u64>,
+    /// IDs of the traces skipped so far for their size.
+    pub(crate) oversized: RefCell<Vec<String>>,
+}
+
+/// A search response. It omits `traces` if there are none.
+#[derive(Deserialize)]
+struct SearchResponse {
+    traces: Option<Vec<SearchResult>>,
+}
+
+#[derive(Deserialize)]
+struct SearchResult {
+    #[serde(rename = "traceID")]
+    id: String,
 }
 
 impl<'a> Connection<'a> {
     pub(super) fn new(query: &'a TempoQuery) -> Result<Self, TempoError> {
-        let headers =
-            headers(std::env::var(HEADERS).ok().as_deref()).map_err(|_| TempoError::Headers)?;
-        let client =
-            Client::builder().no_proxy().timeout(query.timeout).default_headers(headers.clone());
-        let client = client.build().map_err(|error| query.unreachable(&error))?;
-        Ok(Connection { client, headers, query, received_bytes: Cell::new(0) })
+        let headers = http::headers(VARIABLES).map_err(|_| TempoError::Headers)?;
+        let http = Http::new(&query.base, VARIABLES, headers, query.timeout)
+            .map_err(|error| query.unreachable(&error))?;
+        Ok(Connection { http, query, received_bytes: Cell::new(0), oversized: RefCell::default() })
     }
 
-    /// Fetches traces by ID. Returns their spans, if any were found, and the missing IDs.
+    /// Fetches traces by ID. Returns their spans, if any were found, and the missing IDs. With
+    /// `period_s`, Tempo searches only the blocks around that time range instead of all of them.
     pub(crate) fn traces(
         &self,
         ids: &[String],
+        period_s: Option<&Range<u64>>,
     ) -> Result<(Option<ReadReport>, Vec<String>), TempoError> {
-        let (mut bytes, mut missing) = (Vec::new(), Vec::new());
+        let range = period_s.map(|Range { start, end }| {
+            let (start, end) = (start.saturating_sub(TRACE_MARGIN_S), end + TRACE_MARGIN_S);
+            [("start", start.to_string()), ("end", end.to_string())]
+        });
+        let (mut bytes, mut missing, mut size_error) = (Vec::new(), Vec::new(), None);
         for id in ids {
-            match self.get(&format!("{TRACES}{id}"), &[])? {
-                Some(answer) => {
-                    bytes.extend(answer);
+            match self.get(&format!("{TRACES}{id}"), range.as_ref().map_or(&[], |range| range)) {
+                Ok(trace) => {
+                    bytes.extend(trace);
                     bytes.push(b'\n');
                 }
                 // The trace may have expired since the search.
-                None => missing.push(id.clone()),
+                Err(TempoError::Status { status: 404, .. }) => missing.push(id.clone()),
+                Err(error) if is_oversized(&error) => {
+                    self.oversized.borrow_mut().push(id.clone());
+                    size_error = Some(error);
+                }
+                Err(error) => return Err(error),
             }
         }
-        if missing.len() == ids.len() {
-            return Ok((None, missing));
+        if bytes.is_empty() {
+            return size_error.map_or(Ok((None, missing)), Err);
         }
         let mut report = read_partial(&bytes[..]);
         match report.error.take() {
@@ -62,7 +85,21 @@ impl<'a> Connection<'a> {
         }
     }
 
-    /// Searches for trace IDs, newest first.
+    /// Searches for the newest traces. Without the hint Tempo returns those that it finds first.
+    pub(super) fn search_newest(
+        &self,
+        trace_ql: &str,
+        period_s: Range<u64>,
+        limit: usize,
+    ) -> Result<Vec<String>, TempoError> {
+        match self.search(&format!("{trace_ql} with (most_recent=true)"), period_s.clone(), limit) {
+            // The server predates query hints, or the query has its own.
+            Err(TempoError::Status { status: 400, .. }) => self.search(trace_ql, period_s, limit),
+            result => result,
+        }
+    }
+
+    /// Searches for trace IDs. A range above Tempo's maximum is searched in parts, newest first.
     pub(crate) fn search(
         &self,
         trace_ql: &str,
@@ -70,101 +107,106 @@ impl<'a> Connection<'a> {
         limit: usize,
     ) -> Result<Vec<String>, TempoError> {
         let Range { start: first_s, end: mut end_s } = period_s;
-        let mut most_s = MAX_SEARCH_RANGE_S;
-        let mut ids: Vec<String> = Vec::new();
+        let mut max_range_s = MAX_SEARCH_RANGE_S;
+        let (mut ids, mut seen) = (Vec::new(), HashSet::new());
         while end_s > first_s && ids.len() < limit {
-            let start_s = first_s.max(end_s.saturating_sub(most_s));
+            let start_s = first_s.max(end_s.saturating_sub(max_range_s));
             let parameters = [
                 ("q", trace_ql.to_owned()),
                 ("start", start_s.to_string()),
                 ("end", end_s.to_string()),
                 ("limit", (limit - ids.len()).to_string()),
             ];
-            let text = match self.get("/api/search", &parameters) {
-                Ok(answer) => answer.unwrap_or_default(),
+            let body = match self.get("/api/search", &parameters) {
                 Err(TempoError::Status { status: 400, body }) => {
                     // The operator may have set a lower maximum, which the error states.
-                    match max_allowed_s(&body).filter(|allowed| *allowed < most_s) {
-                        Some(allowed) => {
-                            most_s = allowed;
-                            continue;
-                        }
-                        None => return Err(TempoError::Status { status: 400, body }),
-                    }
+                    let allowed = max_allowed_s(&body).filter(|allowed| *allowed < max_range_s);
+                    max_range_s = allowed.ok_or(TempoError::Status { status: 400, body })?;
+                    continue;
                 }
-                Err(error) => return Err(error),
+                result => result?,
             };
-            let found: Value = serde_json::from_slice(&text).unwrap_or_default();
-            let traces = found.get("traces").and_then(Value::as_array).into_iter().flatten();
-            for id in traces.filter_map(|trace| trace.get("traceID")?.as_str()) {
-                if !ids.iter().any(|known| known == id) {
-                    ids.push(id.to_owned());
-                }
-            }
+            let response: SearchResponse = serde_json::from_slice(&body)
+                .map_err(|error| FormatError::Io(std::io::Error::other(error)))?;
+            let found = response.traces.into_iter().flatten().map(|trace| trace.id);
+            ids.extend(found.filter(|id| seen.insert(id.clone())));
             end_s = start_s;
         }
         Ok(ids)
     }
 
-    /// Sends a GET request and returns the body; `None` if the trace is not found.
+    /// Sends a GET request and returns the body.
     pub(super) fn get(
         &self,
         path: &str,
         parameters: &[(&str, String)],
-    ) -> Result<Option<Vec<u8>>, TempoError> {
+    ) -> Result<Vec<u8>, TempoError> {
         let mut url = self.query.base.clone();
         url.set_path(&format!("{}{path}", self.query.base.path().trim_end_matches('/')));
         if !parameters.is_empty() {
             url.query_pairs_mut().extend_pairs(parameters);
         }
-        let request = self.client.get(url).header(ACCEPT, "application/json");
-        let response = request.send().map_err(|error| self.query.unreachable(&error))?;
-        let status = response.status().as_u16();
-        if status == 404 && path.starts_with(TRACES) {
-            return Ok(None);
-        }
+        let response = self.http.get(&url).map_err(|error| self.query.unreachable(&error))?;
+        let (status, mut body) = (response.status().as_u16(), response.into_body());
+        let failure = |text: String| TempoError::Status { status, body: format!("{text:.200}") };
         if status != 200 {
-            let mut body = Vec::from(response.bytes().unwrap_or_default());
-            mask_echoes(&mut body, self.headers.values().map(HeaderValue::as_bytes));
-            let body = String::from_utf8_lossy(&body).chars().take(200).collect();
-            return Err(TempoError::Status { status, body });
+            return Err(failure(self.http.error_text(body)));
         }
-        let answer = response.bytes().map_err(|error| self.query.unreachable(&error))?;
-        self.received_bytes.set(self.received_bytes.get() + answer.len() as u64);
-        must_be_json(&answer)?;
-        Ok(Some(answer.into()))
+        let mut bytes = Vec::new();
+        body.read_to_end(&mut bytes).map_err(|error| self.query.unreachable(&error))?;
+        self.received_bytes.set(self.received_bytes.get() + bytes.len() as u64);
+        must_be_json(&bytes)?;
+        match embedded_error(&bytes) {
+            Some(message) => Err(failure(self.http.error_text(message.as_bytes()))),
+            None => Ok(bytes),
+        }
+    }
+}
+
+/// Whether Tempo refused a trace for its size: with status 422, or with a message that says so.
+fn is_oversized(error: &TempoError) -> bool {
+    let TempoError::Status { status, body } = error else { return false };
+    matches!(status, 413 | 422) || body.contains("exceeds max size") || body.contains("larger than")
+}
+
+/// The message of an error that a gateway sent with status 200.
+fn embedded_error(body: &[u8]) -> Option<String> {
+    /// A larger body is data, and is not parsed twice.
+    const MAX_BYTES: usize = 8 << 10;
+    let json: Value = serde_json::from_slice(Some(body).filter(|it| it.len() < MAX_BYTES)?).ok()?;
+    let message = json.get("message").filter(|_| json["status"] == "error");
+    match json.get("error").or(message)? {
+        Value::Null => None,
+        Value::String(text) => Some(text.clone()).filter(|text| !text.is_empty()),
+        other => Some(other.to_string()),
     }
 }
 
 impl TempoQuery {
-    fn unreachable(&self, error: &reqwest::Error) -> TempoError {
+    fn unreachable(&self, error: &dyn std::error::Error) -> TempoError {
         // Omit the full URL, which may contain a password.
         let host = self.base.host_str().unwrap_or_default();
         let address = format!("{host}:{}", self.base.port_or_known_default().unwrap_or_default());
-        let reason = match error.is_timeout() {
-            true => format!("no answer within {}", write_duration(self.timeout.as_nanos() as u64)),
-            false => "the connection failed".to_owned(),
-        };
-        TempoError::Unreachable { address, reason }
+        TempoError::Unreachable { address, reason: error.to_string() }
     }
 }
 
 /// Rejects a body that is not a JSON object, such as a login page, regardless of its status.
-fn must_be_json(answer: &[u8]) -> Result<(), TempoError> {
-    match answer.trim_ascii_start().first() {
+fn must_be_json(body: &[u8]) -> Result<(), TempoError> {
+    match body.trim_ascii_start().first() {
         Some(b'{') | None => Ok(()),
         _ => Err(TempoError::Format(FormatError::Unsupported {
-            dialect: "a web page, and no answer of Tempo,",
-            advice: "the address may ask for a login (RAFTLENS_TEMPO_HEADERS), or be that of Grafana, \
-                     whose Tempo has port 3200",
+            dialect: "a web page",
+            advice: "the URL may need a login (RAFTLENS_TEMPO_HEADERS), or be that of Grafana; Tempo \
+                     listens on port 3200",
         })),
     }
 }
 
 /// Parses the limit, in seconds, from `range specified by start and end exceeds 24h0m0s. received
 /// ...`.
-fn max_allowed_s(refusal: &str) -> Option<u64> {
-    let (_, rest) = refusal.split_once("exceeds ")?;
+fn max_allowed_s(message: &str) -> Option<u64> {
+    let (_, rest) = message.split_once("exceeds ")?;
     let mut sum_s = 0;
     let mut number = 0_u64;
     for letter in rest.chars() {

@@ -1,6 +1,6 @@
 //! Tempo errors, with suggested fixes.
 
-use super::HEADERS;
+use super::VARIABLES;
 use raftlens_formats::format::FormatError;
 
 /// A failed Tempo query.
@@ -10,7 +10,7 @@ pub enum TempoError {
     #[error("{0}; expected tempo:http://HOST:3200?service=NAME&minDuration=500ms")]
     Address(String),
     /// The headers environment variable is malformed.
-    #[error("{HEADERS} is not a list of name=value, separated by commas")]
+    #[error("{VARIABLES}HEADERS: expected name=value,name=value")]
     Headers,
     /// The server is unreachable or timed out.
     #[error("Tempo at {address} cannot be reached: {reason}")]
@@ -21,7 +21,7 @@ pub enum TempoError {
         reason: String,
     },
     /// Tempo returned an error status.
-    #[error("Tempo answered {status}: {body}")]
+    #[error("Tempo returned {status}: {body}")]
     Status {
         /// The HTTP status code.
         status: u16,
@@ -32,6 +32,6 @@ pub enum TempoError {
     #[error("Tempo has no trace for {0}; widen the query, for instance with a longer lookback")]
     NoTraces(String),
     /// The response is malformed.
-    #[error("Tempo's answer: {0}")]
+    #[error("invalid response from Tempo: {0}")]
     Format(#[from] FormatError),
 }

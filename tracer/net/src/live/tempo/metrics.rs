@@ -25,14 +25,29 @@ pub enum TempoMetricsError {
     #[error("Tempo has no TraceQL metrics")]
     Absent,
     /// The time range exceeds the configured maximum, given here as Tempo reported it.
-    #[error("Tempo counts over no longer a lookback than {0}")]
+    #[error("Tempo limits metrics queries to {0} (query_frontend.metrics.max_duration)")]
     TooLong(String),
     /// Tempo returned only some of the series.
-    #[error("Tempo has more series than it answers with")]
+    #[error("Tempo returned only some series (query_frontend.metrics.max_response_series)")]
     Partial,
     /// Tempo counts no spans although it has matching traces, or vice versa.
     #[error("Tempo's metrics do not match its traces")]
     Mismatch,
+    /// Tempo has traces that are older than its metrics, which cover only this many minutes.
+    #[error(
+        "Tempo's metrics cover only the last {0} minutes (set flush_to_storage: true for the \
+         local_blocks processor)"
+    )]
+    RecentOnly(u64),
+    /// Tempo's metrics omit client and internal spans.
+    #[error(
+        "Tempo's metrics cover only server and root spans (set filter_server_spans: false for the \
+         local_blocks processor)"
+    )]
+    ServerSpansOnly,
+    /// Some traces have no root span, and TraceQL cannot identify their requests.
+    #[error("TraceQL cannot count requests whose parent span was exported elsewhere")]
+    RemoteParents,
     /// The response has an unexpected format.
     #[error("Tempo's metrics cannot be read ({0})")]
     Answer(#[from] serde_json::Error),
@@ -43,7 +58,7 @@ pub enum TempoMetricsError {
 
 #[derive(Default, Deserialize)]
 #[serde(default)]
-struct Answer {
+struct Response {
     series: Vec<Series>,
     status: Json,
 }
@@ -113,8 +128,8 @@ pub(crate) struct Metrics<'a> {
     /// In seconds since the Unix epoch.
     pub(crate) period_s: Range<u64>,
     step_s: u64,
-    /// Cached counts, because every query scans the whole time range.
-    counted: RefCell<HashMap<String, u64>>,
+    /// Cached counts, because every query scans the complete time range.
+    cache: RefCell<HashMap<String, u64>>,
 }
 
 impl<'a> Metrics<'a> {
@@ -129,36 +144,51 @@ impl<'a> Metrics<'a> {
             connection: Connection::new(query)?,
             period_s: start_s..end_s,
             step_s: (end_s - start_s).div_ceil(STEPS).max(1),
-            counted: RefCell::default(),
+            cache: RefCell::default(),
         }))
     }
 
     /// Runs an instant query and returns all series.
     pub(crate) fn series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
-        self.ask("query", query, &[])?.whole()
+        self.send("query", query, &self.period_s, &[])?.complete()
     }
 
     /// Runs an instant query, accepting a partial result.
     pub(crate) fn some_series(&self, query: &str) -> Result<Vec<Series>, TempoMetricsError> {
-        Ok(self.ask("query", query, &[])?.series)
+        Ok(self.send("query", query, &self.period_s, &[])?.series)
     }
 
     /// Counts the matching spans.
     pub(crate) fn count(&self, spans: &str) -> Result<u64, TempoMetricsError> {
-        if let Some(count) = self.counted.borrow().get(spans) {
+        if let Some(count) = self.cache.borrow().get(spans) {
             return Ok(*count);
         }
         let all = self.series(&format!("{spans} | count_over_time()"))?;
         let count = all.iter().map(Series::count).sum();
-        self.counted.borrow_mut().insert(spans.to_owned(), count);
+        self.cache.borrow_mut().insert(spans.to_owned(), count);
         Ok(count)
     }
 
     /// Counts the matching spans that start in each step.
     pub(crate) fn by_step(&self, spans: &str) -> Result<Vec<u64>, TempoMetricsError> {
+        let query = format!("{spans} | count_over_time()");
+        let Range { start, end } = self.period_s;
+        match self.steps(&query, start..end) {
+            // Tempo 2.9 to 3.0.3 widen the range to complete steps before they check its length.
+            Err(TempoMetricsError::TooLong(_)) => {
+                let middle = start.midpoint(end) / self.step_s * self.step_s;
+                let first = self.steps(&query, start..middle)?;
+                // Both halves may report the steps at their common boundary.
+                let second = self.steps(&query, middle..end)?;
+                Ok(first.into_iter().zip(second).map(|(a, b)| a.max(b)).collect())
+            }
+            result => result,
+        }
+    }
+
+    fn steps(&self, query: &str, period_s: Range<u64>) -> Result<Vec<u64>, TempoMetricsError> {
         let more = [("step", format!("{}s", self.step_s))];
-        let all =
-            self.ask("query_range", &format!("{spans} | count_over_time()"), &more)?.whole()?;
+        let all = self.send("query_range", query, &period_s, &more)?.complete()?;
         // Tempo aligns the range to multiples of the step.
         let mut steps = vec![0; STEPS as usize + 2];
         for sample in all.iter().flat_map(|series| &series.samples) {
@@ -169,6 +199,11 @@ impl<'a> Metrics<'a> {
         Ok(steps)
     }
 
+    /// Number of steps in the time range.
+    pub(crate) fn step_count(&self) -> usize {
+        (self.period_s.end - self.period_s.start).div_ceil(self.step_s) as usize + 1
+    }
+
     /// Time range of the steps, in seconds. It is wide enough whether a sample's timestamp marks
     /// the start or the end of its step.
     pub(crate) fn time_s(&self, steps: Range<usize>) -> Range<u64> {
@@ -177,29 +212,28 @@ impl<'a> Metrics<'a> {
         at_s(steps.start).saturating_sub(self.step_s).max(start)..at_s(steps.end).min(end)
     }
 
-    fn ask(
+    fn send(
         &self,
         path: &str,
         query: &str,
+        Range { start, end }: &Range<u64>,
         more: &[(&str, String)],
-    ) -> Result<Answer, TempoMetricsError> {
-        let Range { start, end } = self.period_s;
+    ) -> Result<Response, TempoMetricsError> {
         let always =
             [("q", query.to_owned()), ("start", start.to_string()), ("end", end.to_string())];
-        let answer =
-            self.connection.get(&format!("/api/metrics/{path}"), &[&always, more].concat());
-        Ok(serde_json::from_slice(&answer.map_err(refusal)?.unwrap_or_default())?)
+        let body = self.connection.get(&format!("/api/metrics/{path}"), &[&always, more].concat());
+        Ok(serde_json::from_slice(&body.map_err(classify)?)?)
     }
 }
 
-impl Answer {
-    fn whole(self) -> Result<Vec<Series>, TempoMetricsError> {
+impl Response {
+    fn complete(self) -> Result<Vec<Series>, TempoMetricsError> {
         let is_partial = self.status == "PARTIAL" || self.status == 1;
         if is_partial { Err(TempoMetricsError::Partial) } else { Ok(self.series) }
     }
 }
 
-fn refusal(error: TempoError) -> TempoMetricsError {
+fn classify(error: TempoError) -> TempoMetricsError {
     match &error {
         TempoError::Status { status: 404 | 501, .. } => TempoMetricsError::Absent,
         TempoError::Status { status: 400, body } if body.contains("range") => {

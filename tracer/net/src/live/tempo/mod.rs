@@ -21,7 +21,8 @@
 //! | `timeout` | response timeout | `60s` |
 //!
 //! Headers for a tenant or token come from `RAFTLENS_TEMPO_HEADERS`, such as
-//! `X-Scope-OrgID=team-a,Authorization=Bearer%20...`; they are never printed.
+//! `X-Scope-OrgID=team-a,Authorization=Bearer%20...`; they are never printed. `https://` uses the
+//! system trust store, or `RAFTLENS_TEMPO_CERTIFICATE`.
 //!
 //! Tempo limits a search to one week, or to its configured maximum. A longer `lookback` is split
 //! into several searches, newest first.
@@ -47,8 +48,8 @@ pub use error::TempoError;
 
 /// Prefix that marks an input as a Tempo URL instead of a file.
 pub const TEMPO_SCHEME: &str = "tempo:";
-/// Environment variable with headers for every request.
-const HEADERS: &str = "RAFTLENS_TEMPO_HEADERS";
+/// Prefix of the variables for headers and certificates.
+const VARIABLES: &str = "RAFTLENS_TEMPO_";
 
 /// Allowance for clock skew, in seconds: the traced host's clock may be ahead of ours.
 const CLOCK_TOLERANCE_S: u64 = 60;
@@ -61,6 +62,8 @@ pub struct TempoFetched {
     pub report: ReadReport,
     /// IDs of traces that were requested or matched by the search, but not found.
     pub missing: Vec<String>,
+    /// IDs of traces that Tempo refused to return because they exceed `max_bytes_per_trace`.
+    pub oversized: Vec<String>,
     /// Whether the trace limit was reached, so that more traces may exist.
     pub is_limit_reached: bool,
 }
@@ -85,20 +88,24 @@ impl TempoQuery {
         let now_s = now_s();
         let period_s = now_s.saturating_sub(self.lookback.as_secs())..now_s + CLOCK_TOLERANCE_S;
         let ids = match self.trace_ids.is_empty() {
-            true => connection.search(&self.trace_ql(), period_s, self.limit)?,
+            true => connection.search_newest(&self.trace_ql(), period_s.clone(), self.limit)?,
             false => self.trace_ids.iter().map(ToString::to_string).collect(),
         };
-        let (Some(report), missing) = connection.traces(&ids)? else {
+        // An explicit ID may be older than the lookback.
+        let period_s = self.trace_ids.is_empty().then_some(&period_s);
+        let (report, missing) = connection.traces(&ids, period_s)?;
+        let oversized = connection.oversized.take();
+        let Some(report) = report else {
             let named = self.trace_ids.iter().map(|id| format!("traceID={id}"));
-            let asked = if self.trace_ids.is_empty() {
+            let query = if self.trace_ids.is_empty() {
                 self.trace_ql()
             } else {
                 named.collect::<Vec<_>>().join("&")
             };
-            return Err(TempoError::NoTraces(asked));
+            return Err(TempoError::NoTraces(query));
         };
         let is_limit_reached = self.trace_ids.is_empty() && ids.len() >= self.limit;
-        Ok(TempoFetched { report, missing, is_limit_reached })
+        Ok(TempoFetched { report, missing, oversized, is_limit_reached })
     }
 }
 

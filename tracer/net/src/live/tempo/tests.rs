@@ -5,7 +5,6 @@ use std::net::TcpListener;
 use std::thread;
 
 use super::*;
-use crate::live::headers::headers;
 use raftlens_model::TraceId;
 
 const FOUND: &str =
@@ -15,12 +14,12 @@ const TRACE: &str = r#"{"batches":[{"resource":{"attributes":[{"key":"service.na
     "startTimeUnixNano":"1790000000000000000","endTimeUnixNano":"1790000000557000000"}]}]}]}"#;
 
 /// Mock server that sends the given statuses and bodies in order, and returns the request lines.
-fn serve(answers: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<String>>) {
+fn serve(responses: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<String>>) {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
     let server = thread::spawn(move || {
-        let mut asked = Vec::new();
-        for (status, answer) in answers {
+        let mut requests = Vec::new();
+        for (status, body) in responses {
             let mut stream = BufReader::new(listener.accept().unwrap().0);
             let mut first = String::new();
             stream.read_line(&mut first).unwrap();
@@ -28,14 +27,14 @@ fn serve(answers: Vec<(u16, &'static str)>) -> (String, thread::JoinHandle<Vec<S
             while stream.read_line(&mut line).unwrap() > 2 {
                 line.clear();
             }
-            let length = answer.len();
+            let length = body.len();
             let head = format!(
                 "HTTP/1.1 {status} X\r\nConnection: close\r\nContent-Length: {length}\r\n\r\n"
             );
-            stream.get_mut().write_all(format!("{head}{answer}").as_bytes()).unwrap();
-            asked.push(first);
+            stream.get_mut().write_all(format!("{head}{body}").as_bytes()).unwrap();
+            requests.push(first);
         }
-        asked
+        requests
     });
     (address, server)
 }
@@ -51,10 +50,12 @@ fn search_results_are_fetched() {
     );
     let report = query.fetch().unwrap();
     assert_eq!(report.traces.spans[0].trace_id, TraceId(0xa1));
-    let asked = server.join().unwrap();
+    let requests = server.join().unwrap();
     assert!(
-        asked[0].starts_with("GET /api/search?q=") && asked[1].starts_with("GET /api/traces/a1 ")
+        requests[0].starts_with("GET /api/search?q=")
+            && requests[1].starts_with("GET /api/traces/a1?start=")
     );
+    assert!(requests[0].contains("most_recent%3Dtrue"), "{requests:?}");
     assert!(query.faster().unwrap().trace_ql().ends_with("traceDuration <= 500000000ns }"));
 }
 
@@ -71,20 +72,20 @@ fn missing_trace_does_not_fail_the_fetch() {
 
 #[test]
 fn searches_respect_the_maximum_range() {
-    let refusal = "range specified by start and end exceeds 24h0m0s. received start=1 end=2";
+    let error = "range specified by start and end exceeds 24h0m0s. received start=1 end=2";
     let (address, server) =
-        serve(vec![(400, refusal), (200, "{}"), (200, "{}"), (200, FOUND), (200, TRACE)]);
+        serve(vec![(400, error), (200, "{}"), (200, "{}"), (200, FOUND), (200, TRACE)]);
     let query: TempoQuery = format!("tempo:http://{address}?lookback=3d&limit=1").parse().unwrap();
     assert_eq!(query.fetch().unwrap().traces.spans.len(), 1);
-    let asked = server.join().unwrap();
+    let requests = server.join().unwrap();
     let time = |line: &str, name: &str| -> u64 {
         let (_, rest) = line.split_once(&format!("&{name}=")).unwrap();
         rest.split(['&', ' ']).next().unwrap().parse().unwrap()
     };
-    for line in &asked[1..4] {
+    for line in &requests[1..4] {
         assert_eq!(time(line, "end") - time(line, "start"), 86_400, "{line}");
     }
-    assert_eq!(time(&asked[2], "end"), time(&asked[1], "start"));
+    assert_eq!(time(&requests[2], "end"), time(&requests[1], "start"));
 }
 
 #[test]
@@ -97,12 +98,39 @@ fn login_page_is_rejected() {
 }
 
 #[test]
-fn headers_are_kept_secret_and_mistakes_are_named() {
-    let headers = headers(Some("X-Scope-OrgID=a, Authorization=Bearer%20x=y, X-Part=5%")).unwrap();
-    assert_eq!(headers["authorization"], "Bearer x=y");
-    assert_eq!(headers["x-part"], "5%");
-    assert!(!format!("{headers:?}").contains("Bearer"));
-    for (text, expected) in [("tempo:h", "http://"), ("tempo:http://h?a=b", "no parameter a")] {
+fn throttling_and_an_oversized_trace_do_not_fail_the_fetch() {
+    let two = r#"{"traces":[{"traceID":"a2"},{"traceID":"a1"}]}"#;
+    let (address, server) = serve(vec![
+        (400, "parse error at with"),
+        (200, two),
+        (422, "trace exceeds max size"),
+        (429, "too many requests"),
+        (200, TRACE),
+    ]);
+    let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
+    let fetched = query.fetch_told().unwrap();
+    assert_eq!((fetched.oversized, fetched.report.traces.spans.len()), (vec!["a2".into()], 1));
+    assert!(!server.join().unwrap()[1].contains("most_recent"));
+}
+
+#[test]
+fn a_bad_search_response_is_not_an_empty_result() {
+    for (body, expected) in [
+        (r#"{"traces":[{"traceID":"a1"},{"tra"#, "invalid response"),
+        (r#"{"traces":7}"#, "invalid response"),
+        (r#"{"status":"error","error":"no healthy querier"}"#, "200: no healthy querier"),
+    ] {
+        let (address, _) = serve(vec![(200, body)]);
+        let query: TempoQuery = format!("tempo:http://{address}").parse().unwrap();
+        let error = query.fetch().unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn invalid_urls_report_the_expected_form() {
+    for (text, expected) in [("tempo:h", "http://"), ("tempo:http://h?a=b", "unknown parameter a")]
+    {
         assert!(text.parse::<TempoQuery>().unwrap_err().to_string().contains(expected));
     }
 }

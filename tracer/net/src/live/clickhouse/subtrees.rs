@@ -6,17 +6,17 @@ use raftlens_model::{SpanId, TraceId, TraceSet};
 
 type Id = (TraceId, SpanId);
 
-/// Keeps the entry spans in `begins`, their descendants, and spans linked to any of those.
-pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
-    let mut caused: HashMap<Id, Vec<usize>> = HashMap::new();
+/// Keeps the entry spans in `entries`, their descendants, and spans linked to any of those.
+pub(super) fn subtrees(mut traces: TraceSet, entries: &HashSet<Id>) -> TraceSet {
+    let mut children: HashMap<Id, Vec<usize>> = HashMap::new();
     let mut open = Vec::new();
     for (at, span) in traces.spans.iter().enumerate() {
         let caller = span.parent_span_id.map(|id| (span.trace_id, id));
         let followed = span.links.iter().map(|link| (link.trace_id, link.span_id));
         for cause in caller.into_iter().chain(followed) {
-            caused.entry(cause).or_default().push(at);
+            children.entry(cause).or_default().push(at);
         }
-        if begins.contains(&(span.trace_id, span.span_id)) {
+        if entries.contains(&(span.trace_id, span.span_id)) {
             open.push(at);
         }
     }
@@ -24,7 +24,7 @@ pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
     while let Some(at) = open.pop() {
         if !std::mem::replace(&mut is_kept[at], true) {
             let span = &traces.spans[at];
-            open.extend(caused.get(&(span.trace_id, span.span_id)).into_iter().flatten());
+            open.extend(children.get(&(span.trace_id, span.span_id)).into_iter().flatten());
         }
     }
     let mut is_kept = is_kept.into_iter();
@@ -33,7 +33,7 @@ pub(super) fn below(mut traces: TraceSet, begins: &HashSet<Id>) -> TraceSet {
     for span in &mut traces.spans {
         // The parent was removed deliberately, so this is not an orphan span.
         let is_outside = |id: &SpanId| !kept.contains(&(span.trace_id, *id));
-        if begins.contains(&(span.trace_id, span.span_id))
+        if entries.contains(&(span.trace_id, span.span_id))
             && span.parent_span_id.as_ref().is_some_and(is_outside)
         {
             span.parent_span_id = None;
@@ -64,8 +64,8 @@ mod tests {
             span(5, Some(1)),
         ];
         let traces = TraceSet { spans, ..TraceSet::default() };
-        let begins = [2, 4].map(|id| (TraceId(7), SpanId(id))).into();
-        let left = below(traces, &begins).spans;
+        let entries = [2, 4].map(|id| (TraceId(7), SpanId(id))).into();
+        let left = subtrees(traces, &entries).spans;
         let left: Vec<_> = left.iter().map(|span| (span.span_id.0, span.parent_span_id)).collect();
         assert_eq!(left, [(2, None), (3, Some(SpanId(2))), (4, Some(SpanId(3)))]);
     }

@@ -37,10 +37,10 @@ pub(crate) enum SinkError {
 /// A sink for requests to forward. They are staged individually and committed together.
 pub(crate) trait ForwardSink: Debug + Send {
     /// Stages a request.
-    fn put(&mut self, signal: Signal, request: Request);
+    fn stage(&mut self, signal: Signal, request: Request);
 
     /// Number of bytes staged.
-    fn bytes(&self) -> usize;
+    fn staged_bytes(&self) -> usize;
 
     /// Whether the staged requests fit in the queue.
     fn has_capacity(&self) -> bool;
@@ -49,15 +49,21 @@ pub(crate) trait ForwardSink: Debug + Send {
     fn clear(&mut self);
 
     /// Commits the staged requests, after which they are durable.
-    fn take(&mut self) -> Result<(), SinkError>;
+    fn commit(&mut self) -> Result<(), SinkError>;
 }
 
-/// Callback that appends another component's metrics to `/metrics`.
-pub(crate) type MoreMetrics = Box<dyn Fn(&mut String) + Send + Sync>;
+/// The forwarder's contribution to the monitoring endpoints.
+pub(crate) trait Monitor: Send + Sync {
+    /// Appends its metrics to `/metrics`.
+    fn write_metrics(&self, text: &mut String);
+
+    /// The reason for `/healthz` to fail, if any.
+    fn fault(&self) -> Option<String>;
+}
 
 /// Writes the `HELP` and `TYPE` lines of a Prometheus metric.
-pub(crate) fn write_metric_header(text: &mut String, name: &str, kind: &str, meaning: &str) {
-    let _ = writeln!(text, "# HELP raftlens_{name} {meaning}\n# TYPE raftlens_{name} {kind}");
+pub(crate) fn write_metric_header(text: &mut String, name: &str, kind: &str, help: &str) {
+    let _ = writeln!(text, "# HELP raftlens_{name} {help}\n# TYPE raftlens_{name} {kind}");
 }
 
 /// Number of spans in a request.

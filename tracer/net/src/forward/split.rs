@@ -1,14 +1,14 @@
-//! Splits a trace export request that exceeds the backend's size limit.
+//! Splits a trace export request that is too large for the backend's size limit or timeout.
 
 use hyper::body::Bytes;
 use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::trace::v1::{ResourceSpans, ScopeSpans};
 use prost14::Message as _;
 
-use crate::receiver::onward::span_count;
+use crate::receiver::sink::span_count;
 
 /// Returns both halves with their span counts; `None` if there are fewer than two spans.
-pub(super) fn halves(body: &Bytes) -> Option<[(Bytes, u64); 2]> {
+pub(super) fn split(body: &Bytes) -> Option<[(Bytes, u64); 2]> {
     let mut first = ExportTraceServiceRequest::decode(body.clone()).ok()?;
     let count = span_count(&first);
     let mut left = count / 2;
@@ -76,7 +76,7 @@ mod tests {
         let mut parts = vec![Bytes::from(request.encode_to_vec())];
         let mut names = Vec::new();
         while let Some(part) = parts.pop() {
-            let Some([first, second]) = halves(&part) else {
+            let Some([first, second]) = split(&part) else {
                 let one = ExportTraceServiceRequest::decode(part).unwrap();
                 assert_eq!(one.resource_spans[0].schema_url, "kept");
                 names.push(one.resource_spans[0].scope_spans[0].spans[0].name.clone());

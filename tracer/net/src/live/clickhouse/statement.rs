@@ -11,34 +11,34 @@ use super::ClickHouseError;
 #[derive(Clone, Debug)]
 pub(crate) struct SqlQuery {
     /// Short description of its purpose.
-    pub(crate) what: &'static str,
+    pub(crate) purpose: &'static str,
     pub(crate) sql: String,
     /// Example result, one JSON array per row, from which a dry run derives the later queries.
     pub(crate) example: String,
 }
 
 impl SqlQuery {
-    pub(crate) fn new(what: &'static str, sql: String, example: impl Into<String>) -> SqlQuery {
-        SqlQuery { what, sql, example: example.into() }
+    pub(crate) fn new(purpose: &'static str, sql: String, example: impl Into<String>) -> SqlQuery {
+        SqlQuery { purpose, sql, example: example.into() }
     }
 }
 
 /// Callback for one result row.
-pub(crate) type TakeRow<'a> = &'a mut dyn FnMut(&str) -> Result<(), ClickHouseError>;
+pub(crate) type OnRow<'a> = &'a mut dyn FnMut(&str) -> Result<(), ClickHouseError>;
 
 /// A query executor: a server connection or a dry run.
 pub(crate) trait Database {
-    /// Runs the query and passes each row to `take` as a JSON array.
-    fn ask(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError>;
+    /// Runs the query and passes each row to `on_row` as a JSON array.
+    fn run(&self, statement: &SqlQuery, on_row: OnRow<'_>) -> Result<(), ClickHouseError>;
 }
 
 /// Runs a query and deserializes all rows.
 pub(crate) fn rows<T: DeserializeOwned>(
     database: &dyn Database,
-    question: &SqlQuery,
+    statement: &SqlQuery,
 ) -> Result<Vec<T>, ClickHouseError> {
     let mut rows = Vec::new();
-    database.ask(question, &mut |row| {
+    database.run(statement, &mut |row| {
         rows.push(read_row(row)?);
         Ok(())
     })?;
@@ -48,26 +48,26 @@ pub(crate) fn rows<T: DeserializeOwned>(
 /// Deserializes one row.
 pub(crate) fn read_row<'a, T: Deserialize<'a>>(row: &'a str) -> Result<T, ClickHouseError> {
     serde_json::from_str(row).map_err(|error| {
-        let begin: String = row.chars().take(100).collect();
-        ClickHouseError::Answer(format!("{error}, in the row {begin}"))
+        let start: String = row.chars().take(100).collect();
+        ClickHouseError::Answer(format!("{error}, in the row {start}"))
     })
 }
 
 /// Records queries instead of sending them, and returns their example results.
 #[derive(Default)]
 pub(crate) struct DryRun {
-    asked: RefCell<Vec<SqlQuery>>,
+    statements: RefCell<Vec<SqlQuery>>,
 }
 
 impl DryRun {
-    pub(crate) fn asked(self) -> Vec<SqlQuery> {
-        self.asked.into_inner()
+    pub(crate) fn statements(self) -> Vec<SqlQuery> {
+        self.statements.into_inner()
     }
 }
 
 impl Database for DryRun {
-    fn ask(&self, question: &SqlQuery, take: TakeRow<'_>) -> Result<(), ClickHouseError> {
-        self.asked.borrow_mut().push(question.clone());
-        question.example.lines().try_for_each(take)
+    fn run(&self, statement: &SqlQuery, on_row: OnRow<'_>) -> Result<(), ClickHouseError> {
+        self.statements.borrow_mut().push(statement.clone());
+        statement.example.lines().try_for_each(on_row)
     }
 }

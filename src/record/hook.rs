@@ -7,11 +7,11 @@ use crate::output::note;
 
 /// Runs `command` in the system shell. The message is passed in `RAFTLENS_CAUSE`, so text from a
 /// service cannot inject commands.
-pub(crate) fn tell(command: &str, words: &str) {
+pub(crate) fn run(command: &str, message: &str) {
     let (shell, option) = if cfg!(windows) { ("cmd", "/C") } else { ("sh", "-c") };
     let child = Command::new(shell)
         .args([option, command])
-        .env("RAFTLENS_CAUSE", words)
+        .env("RAFTLENS_CAUSE", message)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .spawn();

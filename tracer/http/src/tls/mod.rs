@@ -15,52 +15,61 @@ use rustls::{AlertDescription, CertificateError, ClientConfig, RootCertStore};
 use trust::PinnedVerifier;
 
 /// An invalid certificate configuration.
-#[derive(Debug)]
-pub(crate) struct TlsError {
+#[derive(Debug, thiserror::Error)]
+#[error("{text}: {reason}")]
+pub struct TlsError {
     /// The offending value.
-    pub(crate) text: String,
+    pub text: String,
     /// The problem and the expected form.
-    pub(crate) reason: String,
+    pub reason: String,
 }
 
 /// Paths of PEM certificate files.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub(crate) struct Certificates {
+pub struct Certificates {
     /// Prefix of the environment variables.
-    variables: &'static str,
+    prefix: &'static str,
     /// CA certificates; `None` uses the system trust store.
     trusted: Option<String>,
     /// Client certificate for mutual TLS.
-    own: Option<OwnCertificate>,
+    client: Option<ClientCertificate>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct OwnCertificate {
+struct ClientCertificate {
     certificate: String,
     key: String,
 }
 
-fn fault(text: &str, reason: impl Into<String>) -> TlsError {
+fn invalid(text: &str, reason: impl Into<String>) -> TlsError {
     TlsError { text: text.to_owned(), reason: reason.into() }
 }
 
 impl Certificates {
-    /// Reads the environment. `lookup` looks up a variable by its name without the prefix
-    /// `variables`.
-    pub(crate) fn from_env(
-        variables: &'static str,
+    /// Reads the variables `CERTIFICATE`, `CLIENT_CERTIFICATE` and `CLIENT_KEY`. `lookup` receives
+    /// these names without `prefix`.
+    ///
+    /// # Errors
+    ///
+    /// [`TlsError`] if only one of the client certificate and its key is set.
+    pub fn from_variables(
+        prefix: &'static str,
         lookup: impl Fn(&str) -> Option<String>,
     ) -> Result<Certificates, TlsError> {
         let missing = |known: &str, name: &str| {
-            fault(known, format!("its other half is missing: name it in {variables}{name}"))
+            invalid(known, format!("mutual TLS also needs {prefix}{name}"))
         };
-        let own = match (lookup("CLIENT_CERTIFICATE"), lookup("CLIENT_KEY")) {
-            (Some(certificate), Some(key)) => Some(OwnCertificate { certificate, key }),
+        let client = match (lookup("CLIENT_CERTIFICATE"), lookup("CLIENT_KEY")) {
+            (Some(certificate), Some(key)) => Some(ClientCertificate { certificate, key }),
             (Some(certificate), None) => return Err(missing(&certificate, "CLIENT_KEY")),
             (None, Some(key)) => return Err(missing(&key, "CLIENT_CERTIFICATE")),
             (None, None) => None,
         };
-        Ok(Certificates { variables, trusted: lookup("CERTIFICATE"), own })
+        Ok(Certificates { prefix, trusted: lookup("CERTIFICATE"), client })
+    }
+
+    pub(crate) fn prefix(&self) -> &'static str {
+        self.prefix
     }
 }
 
@@ -71,57 +80,57 @@ pub(crate) fn config(with: Option<&Certificates>) -> Result<ClientConfig, TlsErr
     let provider = Arc::new(ring::default_provider());
     let config = ClientConfig::builder_with_provider(Arc::clone(&provider))
         .with_safe_default_protocol_versions()
-        .map_err(|error| fault("TLS", error.to_string()))?;
-    let Some(Certificates { variables, trusted, own }) = with else {
+        .map_err(|error| invalid("TLS", error.to_string()))?;
+    let Some(Certificates { prefix, trusted, client }) = with else {
         return Ok(config.with_root_certificates(RootCertStore::empty()).with_no_client_auth());
     };
     let config = match trusted {
-        None => config.with_root_certificates(system_roots(variables)?),
+        None => config.with_root_certificates(system_roots(prefix)?),
         Some(path) => {
-            let named = named(path, provider)?;
-            config.dangerous().with_custom_certificate_verifier(Arc::new(named))
+            let pinned = pinned(path, provider)?;
+            config.dangerous().with_custom_certificate_verifier(Arc::new(pinned))
         }
     };
-    let Some(own) = own else { return Ok(config.with_no_client_auth()) };
-    let key = PrivateKeyDer::from_pem_file(&own.key)
-        .map_err(|error| fault(&own.key, format!("expected a key in PEM form: {error}")))?;
-    config
-        .with_client_auth_cert(read(&own.certificate)?, key)
-        .map_err(|error| fault(&own.certificate, format!("with its key: {error}")))
+    let Some(client) = client else { return Ok(config.with_no_client_auth()) };
+    let key = PrivateKeyDer::from_pem_file(&client.key)
+        .map_err(|error| invalid(&client.key, format!("expected a PEM key: {error}")))?;
+    config.with_client_auth_cert(read(&client.certificate)?, key).map_err(|error| {
+        invalid(&client.certificate, format!("cannot be used with its key: {error}"))
+    })
 }
 
-fn system_roots(variables: &str) -> Result<RootCertStore, TlsError> {
+fn system_roots(prefix: &str) -> Result<RootCertStore, TlsError> {
     let mut roots = RootCertStore::empty();
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let reason = format!(
-        "the system has none: install ca-certificates, or name a file in {variables}CERTIFICATE"
+        "the system trust store is empty; install ca-certificates or set {prefix}CERTIFICATE"
     );
-    if roots.is_empty() { Err(fault("trusted certificates", reason)) } else { Ok(roots) }
+    if roots.is_empty() { Err(invalid("trusted certificates", reason)) } else { Ok(roots) }
 }
 
-fn named(path: &str, provider: Arc<CryptoProvider>) -> Result<PinnedVerifier, TlsError> {
+fn pinned(path: &str, provider: Arc<CryptoProvider>) -> Result<PinnedVerifier, TlsError> {
     let certificates = read(path)?;
     let mut roots = RootCertStore::empty();
     for certificate in &certificates {
-        roots.add(certificate.clone()).map_err(|error| fault(path, error.to_string()))?;
+        roots.add(certificate.clone()).map_err(|error| invalid(path, error.to_string()))?;
     }
     PinnedVerifier::new(certificates, roots, provider)
-        .map_err(|error| fault(path, error.to_string()))
+        .map_err(|error| invalid(path, error.to_string()))
 }
 
 fn read(path: &str) -> Result<Vec<CertificateDer<'static>>, TlsError> {
     let found =
         CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let found = found
-        .map_err(|error| fault(path, format!("expected certificates in PEM form: {error}")))?;
+    let found =
+        found.map_err(|error| invalid(path, format!("expected PEM certificates: {error}")))?;
     if found.is_empty() {
-        return Err(fault(path, "there is no certificate in it; expected some in PEM form"));
+        return Err(invalid(path, "the file contains no PEM certificate"));
     }
     Ok(found)
 }
 
 /// Advice for a peer that does not speak TLS.
-pub(crate) const NO_TLS: &str = "does it speak TLS? if not, say http://";
+pub(crate) const NO_TLS: &str = "if the server does not use TLS, use http://";
 
 /// Whether the peer closed the connection without responding.
 pub(crate) fn was_closed(error: &(dyn Error + 'static)) -> bool {
@@ -142,8 +151,8 @@ pub(crate) fn was_closed(error: &(dyn Error + 'static)) -> bool {
     false
 }
 
-/// Suggests a fix for a TLS error, naming environment variables with the prefix `variables`.
-pub(crate) fn remedy(error: &(dyn Error + 'static), variables: &str) -> Option<String> {
+/// Suggests a fix for a TLS error, naming environment variables that start with `prefix`.
+pub(crate) fn remedy(error: &(dyn Error + 'static), prefix: &str) -> Option<String> {
     let mut next = Some(error);
     while let Some(mut error) = next {
         // `io::Error` wraps inner errors that `source` does not return.
@@ -151,26 +160,26 @@ pub(crate) fn remedy(error: &(dyn Error + 'static), variables: &str) -> Option<S
             error = inner;
         }
         if let Some(known) = error.downcast_ref::<rustls::Error>() {
-            return remedy_of(known, variables);
+            return remedy_for(known, prefix);
         }
         next = error.source();
     }
     None
 }
 
-fn remedy_of(error: &rustls::Error, variables: &str) -> Option<String> {
+fn remedy_for(error: &rustls::Error, prefix: &str) -> Option<String> {
     use AlertDescription::{BadCertificate, CertificateRequired, HandshakeFailure, UnknownCA};
     match error {
         // `Other` covers a self-signed certificate.
         rustls::Error::InvalidCertificate(
             CertificateError::UnknownIssuer | CertificateError::Other(_),
-        ) => Some(format!("name the certificate of its issuer in {variables}CERTIFICATE")),
+        ) => Some(format!("set {prefix}CERTIFICATE to the CA certificate")),
         rustls::Error::InvalidMessage(_) => Some(NO_TLS.to_owned()),
         rustls::Error::AlertReceived(
             BadCertificate | CertificateRequired | HandshakeFailure | UnknownCA,
         ) => Some(format!(
-            "it may want a certificate that it trusts: name one in {variables}CLIENT_CERTIFICATE, and its \
-             key in {variables}CLIENT_KEY"
+            "the server may require a client certificate: set {prefix}CLIENT_CERTIFICATE and \
+             {prefix}CLIENT_KEY"
         )),
         _ => None,
     }

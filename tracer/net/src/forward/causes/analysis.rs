@@ -62,23 +62,25 @@ pub(in crate::forward) struct Found {
     /// Causes by root span ID; most requests have none.
     pub(super) causes: HashMap<SpanId, Arc<Cause>, RandomState>,
     /// Requests whose root span was seen.
-    pub(super) requests: ByTrace<Judged>,
+    pub(super) requests: ByTrace<Classified>,
     /// Current findings about slow requests, strongest first.
     pub(in crate::forward) ongoing: Vec<Ongoing>,
 }
 
 /// Classification of one request.
 #[derive(Clone, Debug)]
-pub(super) struct Judged {
+pub(super) struct Classified {
     pub(super) verdict: Verdict,
     /// Service and name of the root span.
     pub(super) operation: Arc<str>,
+    /// W3C `tracestate` of the root span.
+    pub(super) trace_state: ArcStr,
 }
 
 /// Outcome of a request.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Verdict {
-    Usual,
+    Normal,
     Slow,
     Failed,
 }
@@ -86,7 +88,7 @@ pub(super) enum Verdict {
 impl Verdict {
     pub(super) fn as_str(self) -> &'static str {
         match self {
-            Verdict::Usual => "usual",
+            Verdict::Normal => "usual",
             Verdict::Slow => "slow",
             Verdict::Failed => "failed",
         }
@@ -106,10 +108,10 @@ impl AnalysisThread {
     /// `settle` is the time allowed for the rest of a trace to arrive after its first part.
     pub(in crate::forward) fn start(settle: Duration) -> std::io::Result<AnalysisThread> {
         let window = Arc::new(Mutex::new(Window::new(settle)));
-        let (told, verdicts) = watch::channel(Verdicts::default());
-        let looked_at = Arc::downgrade(&window);
-        let look = move || look(&looked_at, &told);
-        thread::Builder::new().name("raftlens-explain".to_owned()).spawn(look)?;
+        let (results, verdicts) = watch::channel(Verdicts::default());
+        let shared = Arc::downgrade(&window);
+        let body = move || run(&shared, &results);
+        thread::Builder::new().name("raftlens-explain".to_owned()).spawn(body)?;
         Ok(AnalysisThread { window, verdicts })
     }
 
@@ -139,18 +141,18 @@ impl AnalysisThread {
     }
 }
 
-fn look(window: &Weak<Mutex<Window>>, told: &watch::Sender<Verdicts>) {
+fn run(window: &Weak<Mutex<Window>>, results: &watch::Sender<Verdicts>) {
     while let Some(window) = window.upgrade() {
         let start = Instant::now();
         let now = window.lock().unwrap_or_else(PoisonError::into_inner);
-        let is_new = now.complete_to() != told.borrow().complete_to;
+        let is_new = now.complete_to() != results.borrow().complete_to;
         let view = is_new.then(|| now.view());
         let (complete_to, is_urgent) = (now.complete_to(), now.is_urgent);
         drop(now);
         drop(window);
         if let Some(view) = view {
-            let found = Arc::new(judge(view.whole()));
-            told.send_replace(Verdicts { complete_to, found });
+            let found = Arc::new(analyse(view.whole()));
+            results.send_replace(Verdicts { complete_to, found });
         }
         let took = start.elapsed();
         thread::sleep(match is_urgent {
@@ -161,7 +163,7 @@ fn look(window: &Weak<Mutex<Window>>, told: &watch::Sender<Verdicts>) {
 }
 
 /// Analyses the requests in `batches`.
-fn judge(batches: Vec<TraceSet>) -> Found {
+fn analyse(batches: Vec<TraceSet>) -> Found {
     let Partitioned { stores, others } = Partitioned::new(batches);
     let mut found = requests(others);
     reads::explain(stores, &mut found);
@@ -198,7 +200,7 @@ fn requests(batches: Vec<TraceSet>) -> Found {
         } else if slow.contains(&span.trace_id) {
             Verdict::Slow
         } else {
-            Verdict::Usual
+            Verdict::Normal
         };
         let cause = match verdict {
             Verdict::Failed => {
@@ -206,7 +208,7 @@ fn requests(batches: Vec<TraceSet>) -> Found {
                 Some(failure_cause(&traces, root, failed))
             }
             Verdict::Slow => latency_cause(&assembly, root, reason_of.get(&span.trace_id).copied()),
-            Verdict::Usual => None,
+            Verdict::Normal => None,
         };
         let start = starts.entry(span.trace_id).or_insert(span.start_ns);
         *start = span.start_ns.min(*start);
@@ -215,9 +217,13 @@ fn requests(batches: Vec<TraceSet>) -> Found {
                 .entry((span.resource, span.name.clone()))
                 .or_insert_with(|| operation_of(&traces, span).into()),
         );
-        let judged = found.requests.entry(span.trace_id);
-        let judged = judged.or_insert(Judged { verdict, operation });
-        judged.verdict = judged.verdict.max(verdict);
+        let classified = found.requests.entry(span.trace_id);
+        let classified = classified.or_insert(Classified {
+            verdict,
+            operation,
+            trace_state: span.trace_state.clone(),
+        });
+        classified.verdict = classified.verdict.max(verdict);
         if let Some(cause) = cause {
             found.causes.insert(span.span_id, Arc::new(cause));
         }
@@ -234,17 +240,17 @@ fn ongoing(
     starts: &ByTrace<u64>,
 ) -> Vec<Ongoing> {
     let Some(now_ns) = starts.values().max() else { return Vec::new() };
-    let mut told: HashSet<TraceId, RandomState> = HashSet::default();
+    let mut covered: HashSet<TraceId, RandomState> = HashSet::default();
     let mut since = |reason: &Reason| {
         let requests = reason.requests.iter().filter(|id| slow.contains(id));
-        let known = requests.clone().filter(|id| told.contains(id)).count();
+        let known = requests.clone().filter(|id| covered.contains(id)).count();
         let is_known = known * 2 > requests.clone().count();
         let starts = requests.clone().filter_map(|id| starts.get(id));
         let (first, last) = (starts.clone().min()?, starts.max()?);
         if is_known || now_ns.saturating_sub(*last) > RESOLVED_AFTER_NS {
             return None;
         }
-        told.extend(requests);
+        covered.extend(requests);
         // The consumer formats the onset time itself.
         let when = reason.changed.as_ref().and_then(Changed::when);
         let rest = when.and_then(|it| reason.sentence.strip_prefix(&format!("{it}, ")));

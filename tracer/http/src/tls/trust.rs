@@ -40,16 +40,17 @@ fn is_issuer(error: &Error) -> bool {
 impl ServerCertVerifier for PinnedVerifier {
     fn verify_server_cert(
         &self,
-        shown: &CertificateDer<'_>,
-        others: &[CertificateDer<'_>],
+        presented: &CertificateDer<'_>,
+        intermediates: &[CertificateDer<'_>],
         name: &ServerName<'_>,
         ocsp_response: &[u8],
         now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let found = self.by_issuer.verify_server_cert(shown, others, name, ocsp_response, now);
+        let found =
+            self.by_issuer.verify_server_cert(presented, intermediates, name, ocsp_response, now);
         match &found {
-            Err(error) if is_issuer(error) && self.certificates.contains(shown) => {
-                verify_server_name(&ParsedCertificate::try_from(shown)?, name)?;
+            Err(error) if is_issuer(error) && self.certificates.contains(presented) => {
+                verify_server_name(&ParsedCertificate::try_from(presented)?, name)?;
                 Ok(ServerCertVerified::assertion())
             }
             _ => found,

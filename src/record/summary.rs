@@ -6,24 +6,24 @@ use raftlens_tracer::sorting::Order as _;
 use serde_json::{Value, json};
 
 /// Number of requests for signals other than traces.
-pub(crate) fn others(counts: &Counts) -> u64 {
-    let of_others = counts.refused.iter().filter(|(reason, _)| *reason == Reason::NotTraces);
-    of_others.map(|(_, count)| count).sum()
+pub(crate) fn other_signals(counts: &Counts) -> u64 {
+    let matching = counts.refused.iter().filter(|(reason, _)| *reason == Reason::NotTraces);
+    matching.map(|(_, count)| count).sum()
 }
 
 /// Returns the lines of the summary that ends a recording.
-pub(crate) fn summary(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<String> {
+pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<String> {
     let files: Vec<_> = counts.files.iter().map(|file| file.display().to_string()).collect();
     let into = if files.is_empty() { String::new() } else { format!(": {}", files.join(", ")) };
     let Counts { spans, requests, bytes, .. } = counts;
     let mut lines = vec![format!("{spans} spans in {requests} requests, {bytes} bytes{into}")];
     if counts.rejected_spans > 0 {
-        lines.push(format!("{} spans without ids were left out", counts.rejected_spans));
+        lines.push(format!("{} spans without valid IDs were dropped", counts.rejected_spans));
     }
-    if others(counts) > 0 {
-        lines.push(format!("{} requests were not for traces", others(counts)));
+    if other_signals(counts) > 0 {
+        lines.push(format!("{} requests were not for traces", other_signals(counts)));
     }
-    if counts.refused_total() > others(counts) {
+    if counts.refused_total() > other_signals(counts) {
         let refused = counts.refused.iter().filter(|(reason, _)| *reason != Reason::NotTraces);
         let reasons = refused.map(|(reason, count)| format!("{count} {reason}"));
         lines.push(format!("requests refused: {}", reasons.collect::<Vec<_>>().join(", ")));
@@ -37,7 +37,7 @@ pub(crate) fn summary(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec
     let let_go: u64 =
         forwarded.iter().flat_map(|stats| &stats.let_go).map(|dropped| dropped.requests).sum();
     if let_go > 0 {
-        lines.push(format!("{let_go} usual requests were let go"));
+        lines.push(format!("{let_go} requests were dropped by sampling"));
     }
     for it in forwarded.iter().flat_map(|stats| top_causes(&stats.causes)) {
         let CauseCount { verdict, operation, cause, requests, .. } = it;
@@ -57,44 +57,47 @@ fn top_causes(causes: &[CauseCount]) -> Vec<&CauseCount> {
 
 /// Summary lines for one forwarded signal; none for an unused signal other than traces.
 fn signal_summary(signal: Signal, counts: &SignalCounts) -> Vec<String> {
-    let is_of_spans = signal == Signal::Traces;
-    let things = |spans: u64, requests: u64| match is_of_spans {
+    let is_traces = signal == Signal::Traces;
+    let amount = |spans: u64, requests: u64| match is_traces {
         true => format!("{spans} spans"),
         false => format!("{requests} requests for {}", signal.name()),
     };
     let mut lines = Vec::new();
-    if counts.requests > 0 || is_of_spans {
-        lines.push(format!("forwarded {}", things(counts.spans, counts.requests)));
+    if counts.requests > 0 || is_traces {
+        lines.push(format!("forwarded {}", amount(counts.spans, counts.requests)));
     }
     if counts.rejected_spans > 0 {
-        lines.push(format!("the backend left {} spans out", counts.rejected_spans));
+        lines.push(format!(
+            "the backend rejected {} spans (partial success)",
+            counts.rejected_spans
+        ));
     }
     if counts.refused_requests > 0 {
-        let refused = things(counts.refused_spans, counts.refused_requests);
-        lines.push(format!("the backend refused {refused}"));
+        let refused = amount(counts.refused_spans, counts.refused_requests);
+        lines.push(format!("the backend rejected {refused}"));
     }
     let refusal = counts.last_refusal.as_ref();
-    if let Some(why) = refusal.filter(|_| counts.refused_requests + counts.rejected_spans > 0) {
-        lines.push(format!("it said: {why}"));
+    if let Some(reason) = refusal.filter(|_| counts.refused_requests + counts.rejected_spans > 0) {
+        lines.push(format!("last error: {reason}"));
     }
     if counts.waiting_bytes > 0 {
-        let waiting = match is_of_spans {
-            true => format!("{} spans wait", counts.waiting_spans),
-            false => format!("{} bytes of {} wait", counts.waiting_bytes, signal.name()),
+        let waiting = match is_traces {
+            true => format!("{} spans", counts.waiting_spans),
+            false => format!("{} bytes of {}", counts.waiting_bytes, signal.name()),
         };
-        let why = counts.stopped_by.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
-        lines.push(format!("{waiting} on disk for the next start{why}"));
+        let reason = counts.stopped_by.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+        lines.push(format!("{waiting} remain queued on disk for the next start{reason}"));
     }
     if counts.damaged_bytes > 0 {
-        lines.push(format!("{} bytes on disk were damaged", counts.damaged_bytes));
+        lines.push(format!("{} queued bytes were corrupt and are lost", counts.damaged_bytes));
     }
     lines
 }
 
-pub(crate) fn in_json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Value {
+pub(crate) fn json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Value {
     let refused = counts.refused.iter();
     let refused = refused.map(|(reason, count)| (reason.name().to_owned(), json!(count)));
-    let mut told = json!({
+    let mut summary = json!({
         "spans": counts.spans,
         "requests": counts.requests,
         "bytes": counts.bytes,
@@ -105,8 +108,8 @@ pub(crate) fn in_json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Val
     });
     if let Some(forwarded) = forwarded {
         let signals = forwarded.signals.iter();
-        let signals = signals.map(|(signal, it)| (signal.name().to_owned(), signal_in_json(it)));
-        told["forwarded"] = Value::Object(signals.collect());
+        let signals = signals.map(|(signal, it)| (signal.name().to_owned(), signal_json(it)));
+        summary["forwarded"] = Value::Object(signals.collect());
         let causes = forwarded.causes.iter().map(|cause| {
             json!({
                 "verdict": cause.verdict,
@@ -115,15 +118,15 @@ pub(crate) fn in_json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Val
                 "requests": cause.requests,
             })
         });
-        told["causes"] = causes.collect();
+        summary["causes"] = causes.collect();
         let let_go = forwarded.let_go.iter();
         let let_go = let_go.map(|dropped| (dropped.operation.clone(), json!(dropped.requests)));
-        told["let_go"] = Value::Object(let_go.collect());
+        summary["let_go"] = Value::Object(let_go.collect());
     }
-    told
+    summary
 }
 
-fn signal_in_json(counts: &SignalCounts) -> Value {
+fn signal_json(counts: &SignalCounts) -> Value {
     json!({
         "requests": counts.requests,
         "spans": counts.spans,
