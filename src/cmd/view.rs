@@ -38,6 +38,9 @@ pub(crate) struct ViewArgs {
         conflicts_with = "inputs"
     )]
     listen: Option<String>,
+    /// Compare with traces from a healthy period. May be repeated.
+    #[arg(long, value_name = "INPUT", conflicts_with = "listen")]
+    baseline: Vec<String>,
     /// Analyze requests from this time on (UTC), e.g. 14:02. Earlier requests are the baseline.
     #[arg(long, value_name = "TIME", value_parser = parse_moment, conflicts_with = "listen")]
     since: Option<Moment>,
@@ -86,6 +89,7 @@ fn read(args: &ViewArgs) -> Result<Page> {
     args.log_url.iter().for_each(|url| page.set_log_url(url));
     if let [input] = &args.inputs[..]
         && is_database(input)
+        && args.baseline.is_empty()
         && (args.since, args.until) == (None, None)
     {
         let asked = database::ask(input, &Settings::default())?;
@@ -108,6 +112,9 @@ fn read(args: &ViewArgs) -> Result<Page> {
     if args.since.is_some() || args.until.is_some() {
         page.explain_only(period((args.since, args.until), &traces));
     }
+    if !args.baseline.is_empty() {
+        page.set_baseline(read_all(&args.baseline)?);
+    }
     page.add(traces);
     Ok(page)
 }
@@ -119,6 +126,6 @@ fn parse_log_url(text: &str) -> Result<String, String> {
         ["{trace_id}", "{span_id}"].iter().any(|placeholder| text.contains(placeholder));
     match is_address && names_request {
         true => Ok(text.to_owned()),
-        false => Err("an address such as https://logs.example.org/?q={trace_id}".to_owned()),
+        false => Err("a URL such as https://logs.example.org/?q={trace_id}".to_owned()),
     }
 }

@@ -35,7 +35,8 @@ test("every value is found, and where there is none the page says what there is"
   // Payment alone has a version, and no request begins there.
   assert.equal(await found(page, "service.version=2.3.1"), 400);
   assert.equal(await found(page, "REGION=EU-2"), await found(page, "region=eu-2"));
-  assert.equal(await found(page, "took > 100 ms"), await found(page, "took>100ms"));
+  assert.equal(await found(page, "took > 100 ms"), await found(page, "duration>100ms"));
+  assert.equal(await found(page, "status!=error"), 400);
   assert.equal(await found(page, "region=asia"), 0);
   assert.match(await page.locator(".table .nothing").innerText(), /region is never asia, but eu-1/);
   await page.goto(`${served.url}#why=gone`);
@@ -51,7 +52,7 @@ test("slow is what raftlens slow calls slow, everywhere", async () => {
   assert.match(await page.locator(".counts").innerText(), new RegExp(`${said} slow`));
   assert.match(
     await page.locator(".limits").innerText(),
-    /POST \/checkout\s+\d+ of [\d,]+, from .*s on/,
+    /POST \/checkout\s+\d+\/[\d,]+ slow, ≥ .*s/,
   );
   assert.equal(await found(page, "slow"), Number(said));
 });
@@ -65,8 +66,8 @@ test("a span tells its ids, version and logs, and its values find requests", asy
   assert.match(await page.locator(".details header").innerText(), /payment version 2\.3\.1/);
   const logs = await page.locator(".details a").getAttribute("href");
   assert.match(logs ?? "", /^https:\/\/logs\.example\.org\/\?q=[0-9a-f]{32}$/);
-  await page.click("text=Zoom to it");
-  await page.waitForSelector("text=Whole time");
+  await page.click("text=Zoom to span");
+  await page.waitForSelector("text=Reset zoom");
   await page
     .locator(".details dd button", { hasText: /^eu-2$/ })
     .first()

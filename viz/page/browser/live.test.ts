@@ -45,7 +45,7 @@ test("spans that are sent appear; the page can be paused, filtered and saved", a
   await send(endpoint, shop(2000, 2).text);
   await page.waitForTimeout(4000);
   assert.equal(await requests(page), 300);
-  await page.click("text=Go on");
+  await page.click("text=Resume");
   await page.waitForFunction(() =>
     document.querySelector(".counts")?.textContent?.includes("500 requests"),
   );

@@ -56,10 +56,10 @@ const STEPS: Step[] = [
     back: ".head .took button",
   },
   {
-    what: "select what the first answer means",
-    click: ".answers li button",
-    done: ".answers li.chosen",
-    back: ".answers li.chosen button",
+    what: "select the main finding",
+    click: ".headline .select",
+    done: ".found",
+    back: ".found button",
   },
   {
     what: "open the chart",
@@ -71,6 +71,24 @@ const STEPS: Step[] = [
     what: "compare",
     click: ".tabs button:nth-child(3)",
     done: ".compare tbody tr",
+    back: ".tabs button:first-child",
+  },
+  {
+    what: "open the metrics",
+    click: ".tabs button:nth-child(4)",
+    done: ".chart",
+    back: ".tabs button:first-child",
+  },
+  {
+    what: "open the breakdown",
+    click: ".tabs button:nth-child(5)",
+    done: ".breakdown td",
+    back: ".tabs button:first-child",
+  },
+  {
+    what: "open the flame graph",
+    click: ".tabs button:nth-child(6)",
+    done: ".frames button",
     back: ".tabs button:first-child",
   },
   {

@@ -59,7 +59,7 @@ test("the chart searches, folds and opens, and selects what went through a box",
   const open = await page.locator(".box").count();
   await page.fill('[aria-label="Find in the chart"]', "bank");
   assert.equal(await page.locator(".box.found").count(), 1);
-  await page.click("text=Fold all");
+  await page.click("text=Collapse all");
   await page.waitForSelector(".box.fold");
   assert.equal(await page.locator(".box").count(), 4);
   await page.locator(".box.fold", { hasText: "payment" }).click();
@@ -115,7 +115,7 @@ test("a saved page opens from disk without a network, and is the same", async ()
   assert.ok(statSync(path).size < 5_000_000);
   const saved = await visit(`file://${path}`, { offline: true });
   await saved.page.waitForSelector(".whys li");
-  for (const part of [".answers", ".whys"]) {
+  for (const part of [".headline", ".whys"]) {
     assert.equal(await text(saved.page, part), await text(page, part));
   }
   await saved.page.click(".whys .link");
@@ -131,15 +131,24 @@ test("a saved page opens from disk without a network, and is the same", async ()
 test("nothing is out of reach of a keyboard or a screen reader, light or dark", async () => {
   const axe = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
   for (const colorScheme of ["light", "dark"] as const) {
-    for (const address of ["", "#tab=flow", "#tab=compare", "request"]) {
+    for (const address of [
+      "",
+      "#tab=flow",
+      "#tab=compare",
+      "#tab=metrics",
+      "#tab=breakdown",
+      "#tab=flame",
+      "request",
+    ]) {
       const { page, faults } = await visit(served.url + address.replace("request", ""), {
         bypassCSP: true,
         colorScheme,
       });
-      await page.waitForSelector(".row, .box, .compare tr");
+      await page.waitForSelector(".row, .box, .compare tr, .chart, .sortable");
       if (address === "request") {
         await page.keyboard.press("Enter");
-        await page.waitForSelector(".request .line");
+        await page.click("text=Processes");
+        await page.waitForSelector(".request .lane");
       }
       await page.addScriptTag({ path: axe });
       const found = await page.evaluate(async () => {
@@ -200,10 +209,17 @@ test("whatever stands in names and attributes stays text", async () => {
     await page.click(".whys .link");
     await page.click(".request .label");
     await page.waitForSelector(".details");
-    assert.match(await text(page, ".details"), /1,?000,?000 letters/);
-    for (const tab of ["2", "3"]) {
+    assert.match(await text(page, ".details"), /1,?000,?000 characters/);
+    await page.click("text=Processes");
+    await page.waitForSelector(".lane");
+    for (const [tab, shown] of Object.entries({
+      2: ".box",
+      3: ".compare tr",
+      5: ".breakdown td",
+      6: ".frames button",
+    })) {
       await page.keyboard.press(tab);
-      await page.waitForSelector(tab === "2" ? ".box" : ".compare tr");
+      await page.waitForSelector(shown);
     }
     assert.equal(await page.title(), title);
     assert.equal(await page.locator("#app img, #app script").count(), 0);

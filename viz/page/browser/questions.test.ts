@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { existsSync } from "node:fs";
 import { after, test } from "node:test";
 import { shop } from "./shop.ts";
-import { file, leave, raftlens, serve, visit } from "./visitor.ts";
+import { file, leave, serve, visit } from "./visitor.ts";
 
 const MAX_CLICKS = 5;
 /** What `raftlens demo` writes. */
@@ -24,19 +24,19 @@ const SHOP: Expected = {
   what: /^payment POST bank/,
   when: /^\d+ requests since \d\d:\d\d:\d\d/,
   whom: /region eu-2/,
-  why: /payment POST bank took \d+ ms of \d+ ms; \S+ ms is usual/,
+  why: /payment POST bank: \d+ ms self time of \d+ ms \(baseline \S+ ms\)/,
   one: /POST bank/,
 };
 /** Whom it concerns is a member of the cluster. */
 const LOG: Expected = {
-  what: /^Disk sync/,
-  when: /^\d+ requests all the time/,
+  what: /^Slow disk/,
+  when: /^\d+ requests throughout/,
   whom: /n1/,
-  why: /disk/,
+  why: /disk|fsync/,
   one: /quorum|get previous|process raft request/,
 };
 const CLUSTER: Expected = {
-  what: /^Quorum network/,
+  what: /^Network delay/,
   when: /\d\d:\d\d:\d\d/,
   whom: /store \d/,
   why: /network delay store \d -> store \d/,
@@ -63,10 +63,7 @@ async function answer(input: string, expected: Expected) {
     await cause.first().waitFor();
     assert.match(await cause.first().locator(".detail").innerText(), expected.when);
     // Something says why before anything is clicked.
-    assert.notEqual(
-      await page.locator(".answers .sentence, .whys .next p").first().innerText(),
-      "",
-    );
+    assert.notEqual(await page.locator(".headline .sentence").first().innerText(), "");
     clicks += 1;
     await cause.first().locator("button").first().click();
     await page.waitForSelector(".whys .next");
@@ -74,7 +71,7 @@ async function answer(input: string, expected: Expected) {
     assert.match((await whom.allInnerTexts()).join("\n"), expected.whom);
     await click(".whys li.chosen .link");
     await page.waitForSelector(".request .line");
-    assert.match(await page.locator(".request .sentence").innerText(), expected.why);
+    assert.match(await page.locator(".request .verdict").innerText(), expected.why);
     const bars = page.locator(".request .line:has(.path) .label");
     assert.match((await bars.allInnerTexts()).join("\n"), expected.one);
     assert.ok(clicks <= MAX_CLICKS);
@@ -85,34 +82,6 @@ async function answer(input: string, expected: Expected) {
 }
 
 test("a web shop's traces", () => answer(file("asked.otlp.jsonl", shop(20_000).text), SHOP));
-
-test("the first answer is what raftlens slow says first, and leads to its requests", async () => {
-  const path = file("answered.otlp.jsonl", shop(20_000).text);
-  const [said] = raftlens("slow", path).split("\n\n");
-  const [sentence, ...evidence] = (said ?? "").split("\n").filter((it) => !it.includes("see:"));
-  assert.match(sentence ?? "", /^\d+ of \d+ slow requests have region=eu-2/);
-  const served = await serve(path);
-  try {
-    const { page, faults } = await visit(served.url);
-    const first = page.locator(".answers li").first();
-    assert.equal(await first.locator(".sentence").innerText(), sentence);
-    const shown = await first.locator(".detail").allInnerTexts();
-    assert.deepEqual(
-      shown,
-      evidence.map((it) => it.replace("  - ", "")),
-    );
-    await first.locator("button").first().click();
-    const found = await page.locator(".found b").innerText();
-    assert.equal(found.replace(",", ""), /^\d+/.exec(sentence ?? "")?.[0]);
-    assert.match(await page.locator(".common .nothing").innerText(), /^Nothing else/);
-    await first.locator(".link").click();
-    await page.waitForSelector(".request .line");
-    assert.match(await page.locator(".request .sentence").innerText(), SHOP.why);
-    assert.deepEqual(faults, []);
-  } finally {
-    served.end();
-  }
-});
 
 test("the logs of an etcd cluster", () => answer(ETCD, LOG));
 

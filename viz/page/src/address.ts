@@ -1,6 +1,16 @@
 /** What is looked at, and the same as the end of the page's address, so that it can be shared. */
 
-export type Tab = "requests" | "flow" | "compare";
+/** The tabs with their titles, in the order of their number keys. */
+export const TABS = [
+  ["requests", "Requests"],
+  ["flow", "Call flow"],
+  ["compare", "Compare"],
+  ["metrics", "Metrics"],
+  ["breakdown", "Breakdown"],
+  ["flame", "Flame graph"],
+] as const;
+
+export type Tab = (typeof TABS)[number][0];
 
 /** From, to. */
 export type Range = [number, number];
@@ -33,6 +43,10 @@ export interface View {
   beside: string;
   /** Whether the functions that ran are shown in the place of waits. */
   recorded: boolean;
+  /** Whether concurrent requests are shown, in a lane per process. */
+  lanes: boolean;
+  /** The attribute of the breakdown; "" for the default. */
+  by: string;
   /** What the selection is compared with; `null` for all other requests. */
   against: Selection | null;
 }
@@ -47,6 +61,8 @@ export const START: View = {
   request: "",
   beside: "",
   recorded: false,
+  lanes: false,
+  by: "",
   against: null,
 };
 
@@ -67,6 +83,8 @@ export function writeAddress(view: View): string {
   put("request", view.request);
   put("beside", view.beside);
   put("recorded", view.recorded ? "1" : "");
+  put("lanes", view.lanes ? "1" : "");
+  put("by", view.by);
   if (view.against) {
     put("against", "1");
     putSelection(put, view.against, "against-");
@@ -92,12 +110,14 @@ export function readAddress(text: string): View {
   const tab = word("tab");
   return {
     selection: readSelection(word, ""),
-    tab: tab === "flow" || tab === "compare" ? tab : "requests",
+    tab: TABS.find(([name]) => name === tab)?.[0] ?? START.tab,
     sort: word("sort") || START.sort,
     open: word("open"),
     request: word("request"),
     beside: word("beside"),
     recorded: words.has("recorded"),
+    lanes: words.has("lanes"),
+    by: word("by"),
     against: words.has("against") ? readSelection(word, "against-") : null,
   };
 }

@@ -1,28 +1,24 @@
-/** The first answer: what sets slow requests apart, in the words of `raftlens slow`. */
+/** The findings of `raftlens slow` after the first, which is the headline. */
 
 import { useState } from "preact/hooks";
 import { Choice } from "./choice.tsx";
 import type { Answer, Overview } from "./data.ts";
 import { inShownZone } from "./moments.ts";
 import type { Store } from "./store.ts";
-import { duration, plain } from "./units.ts";
-import { counts } from "./verdict.ts";
+import { plain } from "./units.ts";
 
-/** Reasons that are shown at first. */
+/** Findings shown before the list is expanded. */
 const FEW = 2;
 
 export function Answers({ store }: { store: Store }) {
   const [isWhole, setWhole] = useState(false);
   const { data } = store;
-  if (!data?.answers) return null;
-  const { answers } = data;
+  const answers = data?.answers?.slice(1) ?? [];
+  if (!data || answers.length === 0) return null;
   const chosen = store.view.selection.answer;
   return (
-    <section class="answers" aria-label="What sets slow requests apart">
-      <h2>{counts(data).failed > 0 ? "Why slow or failed" : "Why slow"}</h2>
-      {answers.length === 0 && (
-        <p class="nothing">Nothing sets slow requests apart beyond what chance explains.</p>
-      )}
+    <section class="answers" aria-label="Other findings">
+      <h2>Other findings</h2>
       <ul>
         {answers
           .filter((answer, place) => isWhole || place < FEW || answer.word === chosen)
@@ -39,25 +35,31 @@ export function Answers({ store }: { store: Store }) {
   );
 }
 
+/** Opens the example of a finding, with lanes if its culprit is outside the request. */
+export function openExample(store: Store, { example, culprit }: Answer) {
+  const request = store.data?.rows.id[example ?? -1] ?? "";
+  store.go({ request, beside: "", lanes: culprit !== undefined });
+}
+
 function Line({ store, data, answer }: { store: Store; data: Overview; answer: Answer }) {
-  const { word, sentence, evidence, example } = answer;
-  const showOne = example !== null && (
-    <button
-      type="button"
-      class="link"
-      onClick={() => store.go({ request: data.rows.id[example] ?? "", beside: "" })}
-    >
-      Show one: {duration(data.rows.took[example] ?? 0)} ›
+  const { word, label, headline, evidence, example } = answer;
+  const open = example !== null && (
+    <button type="button" class="link" onClick={() => openExample(store, answer)}>
+      Open example ›
     </button>
   );
+  const isChosen = store.view.selection.answer === word;
   return (
-    <Choice store={store} by="answer" value={word} beside={showOne}>
-      <span class="sentence">{plain(inShownZone(sentence, BigInt(data.base_ns)))}</span>
-      {evidence.map((line) => (
-        <span key={line} class="detail" title={line}>
-          {plain(line)}
-        </span>
-      ))}
+    <Choice store={store} by="answer" value={word} beside={open}>
+      <span class="sentence">
+        <b>{plain(label)}:</b> {plain(inShownZone(headline, BigInt(data.base_ns)))}
+      </span>
+      {isChosen &&
+        evidence.map((line) => (
+          <span key={line} class="detail" title={line}>
+            {plain(line)}
+          </span>
+        ))}
     </Choice>
   );
 }

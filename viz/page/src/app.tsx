@@ -1,16 +1,20 @@
-/** The page: latency on top, causes at the left, requests and what they did at the right. */
+/** The page: the main finding and the heatmap on top, causes at the left, the views of requests at the right. */
 
 import { useEffect, useLayoutEffect, useReducer, useRef, useState } from "preact/hooks";
-import { EVERYTHING, isEverything, type Tab } from "./address.ts";
+import { EVERYTHING, isEverything, TABS } from "./address.ts";
 import { Answers } from "./answers.tsx";
+import { Breakdown } from "./breakdown.tsx";
 import { Common } from "./common.tsx";
 import { Compare } from "./compare.tsx";
 import type { Overview } from "./data.ts";
 import { closeLast, useEscape } from "./escape.ts";
+import { Flame } from "./flame.tsx";
 import { Flow } from "./flow.tsx";
 import { Header } from "./header.tsx";
+import { Headline } from "./headline.tsx";
 import { Heatmap } from "./heatmap.tsx";
 import { Limits } from "./limits.tsx";
+import { Metrics } from "./metrics.tsx";
 import { nextZone } from "./moments.ts";
 import { Request } from "./request.tsx";
 import { slowFirst } from "./selection.ts";
@@ -21,23 +25,17 @@ import { count, counted, plain } from "./units.ts";
 import { counts } from "./verdict.ts";
 import { Whys } from "./whys.tsx";
 
-const TABS: [Tab, string][] = [
-  ["requests", "Requests"],
-  ["flow", "Call flow"],
-  ["compare", "Compare"],
-];
-
 const KEYS: [string, string][] = [
   ["/", "filter"],
-  ["1 2 3", "requests, call flow, compare"],
+  ["1 to 6", "switch tabs"],
   ["j k", "next and previous request"],
-  ["Enter", "open the slowest, or the next"],
-  ["c", "beside a usual request"],
-  ["Esc", "close what is open, then show all"],
-  ["← →", "select by time, in the heatmap; move the chart"],
+  ["Enter", "open the slowest request, or the next"],
+  ["c", "compare with a typical request"],
+  ["Esc", "close, then clear the selection"],
+  ["← →", "move the time selection or the chart"],
   ["+ − 0", "zoom the chart"],
   ["t", "light or dark"],
-  ["u", "times in UTC, or your own"],
+  ["u", "UTC or local time"],
 ];
 
 export function App({ store }: { store: Store }) {
@@ -70,17 +68,18 @@ export function App({ store }: { store: Store }) {
         </p>
       )}
       {isHelp && <Help onClose={() => setHelp(false)} />}
-      {!data && !fault && <p class="nothing">Reading…</p>}
+      {!data && !fault && <p class="nothing">Loading…</p>}
       {data && data.rows.id.length === 0 && <Empty store={store} />}
       {data && data.rows.id.length > 0 && (
         <>
-          <Heatmap store={store} isLow={view.tab === "flow" && !view.request} />
+          <Headline store={store} />
+          <Heatmap store={store} isLow={view.request !== "" || view.tab === "flow"} />
           <main class={view.request ? "opened" : ""}>
             <div class="left">
-              <Limits store={store} />
               <Answers store={store} />
               <Whys store={store} />
               <Common store={store} />
+              <Limits store={store} />
               <Notes store={store} />
             </div>
             <div class="right">
@@ -122,6 +121,9 @@ function Tabs({ store }: { store: Store }) {
       {tab === "requests" && <Table store={store} />}
       {tab === "flow" && <Flow store={store} />}
       {tab === "compare" && <Compare store={store} />}
+      {tab === "metrics" && <Metrics store={store} />}
+      {tab === "breakdown" && <Breakdown store={store} />}
+      {tab === "flame" && <Flame store={store} />}
     </>
   );
 }
@@ -129,7 +131,12 @@ function Tabs({ store }: { store: Store }) {
 function Empty({ store }: { store: Store }) {
   const { live } = store.data ?? {};
   if (!live)
-    return <p class="nothing">There are no requests in {plain(store.data?.title ?? "")}.</p>;
+    return (
+      <p class="nothing">
+        There are no requests in {plain(store.data?.title ?? "")}. For the events of a log, run{" "}
+        <code>raftlens slow</code>.
+      </p>
+    );
   return (
     <div class="nothing">
       <p>Waiting for spans at {live.addresses.join(" and ")}.</p>
@@ -152,12 +159,12 @@ function Notes({ store }: { store: Store }) {
       <p>
         {counted(data.spans, "span")} in {counted(counts(data).requests, "request")}
         {data.every > 1 &&
-          `; ${count(shown)} are shown: all that were slow or failed, and each ${count(data.every)}th of the others`}
+          `; ${count(shown)} are shown: all slow and failed ones, and 1 in ${count(data.every)} of the others`}
       </p>
       {live && (
         <p>
           {counted(live.received, "span")} received, {count(live.dropped)} dropped;{" "}
-          {counted(live.let_go, "older request")} let go
+          {counted(live.let_go, "older request")} evicted
         </p>
       )}
       {data.notes.map((note) => (
@@ -205,9 +212,6 @@ function key(store: Store, event: KeyboardEvent, means: Means) {
   if (isTyping) return;
   const actions: Record<string, () => void> = {
     "/": () => means.filter?.focus(),
-    "1": () => store.go({ tab: "requests", request: "", beside: "" }),
-    "2": () => store.go({ tab: "flow", request: "", beside: "" }),
-    "3": () => store.go({ tab: "compare", request: "", beside: "" }),
     j: () => step(store, 1),
     k: () => step(store, -1),
     c: () => document.querySelector<HTMLButtonElement>(".request [title='c']")?.click(),
@@ -218,6 +222,9 @@ function key(store: Store, event: KeyboardEvent, means: Means) {
     },
     "?": means.help,
   };
+  TABS.forEach(([tab], index) => {
+    actions[index + 1] = () => store.go({ tab, request: "", beside: "" });
+  });
   const isOnControl =
     event.target instanceof Element && event.target.closest("button, a, [role=button]");
   if (event.key === "Enter" && !isOnControl) step(store, 1);

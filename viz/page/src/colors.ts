@@ -1,13 +1,21 @@
-/** A colour for each service, the same wherever it is shown. */
+/** The colours of a request. One stands for one operation or wait state, in its summary bar and its waterfall. */
 
-const COLORS = 8;
+import type { Bars } from "./data.ts";
 
-/** The class of a service, by the order in which services are known. */
-export function serviceClass(services: string[], service: string): string {
-  const place = services.indexOf(service);
-  return place < 0 ? "" : `service${place % COLORS}`;
+/** The longest this many get a colour each; all others are grey. */
+export const COLORS = 5;
+
+/** The class of an operation or wait state, by its place in `ranked`. */
+export function colorClass(ranked: string[], name: string): string {
+  const place = ranked.indexOf(name);
+  return `color${place < 0 ? COLORS : Math.min(place, COLORS)}`;
 }
 
-export function servicesOf(ops: { service: string }[]): string[] {
-  return [...new Set(ops.map((op) => op.service))].sort();
+/** What each span is coloured as: the wait state that it is part of, or else its operation. */
+export function colorNames({ spans }: Bars): string[] {
+  const waits: (string | undefined)[] = [];
+  return spans.map(({ wait, parent, service, name }, index) => {
+    waits[index] = wait ?? waits[parent];
+    return waits[index] ?? `${service} ${name}`.trim();
+  });
 }

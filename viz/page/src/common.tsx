@@ -10,8 +10,8 @@ let last: { key: string; lines: Difference[] } | null = null;
 
 export function Common({ store }: { store: Store }) {
   const { data, view } = store;
-  // Of all slow requests the answers above say it, from more than the page has.
-  if (!data || (data.answers && isEverything(view.selection))) return null;
+  // A sample from a backend favours slow requests, so its shares would contradict the findings.
+  if (!data || (data.all && isEverything(view.selection))) return null;
   const { rows, words } = store.subject();
   if (rows.length === 0 || rows.length === data.rows.id.length) return null;
   // What they were selected by is no news.
@@ -25,12 +25,12 @@ export function Common({ store }: { store: Store }) {
       <h2>
         In common{" "}
         <small>
-          {count(rows.length)} {words} against the rest
+          {count(rows.length)} {words} / the rest
         </small>
       </h2>
       {last.lines.length === 0 && (
         <p class="nothing">
-          Nothing {known.trim() ? "else " : ""}sets these requests apart beyond chance.
+          No {known.trim() ? "other " : ""}attribute is significantly correlated.
         </p>
       )}
       <ul>
@@ -44,10 +44,10 @@ export function Common({ store }: { store: Store }) {
 
 function Line({ line, onChoose }: { line: Difference; onChoose: (word: string) => void }) {
   const [mine, theirs] = [line.with / line.of, line.othersWith / line.othersOf];
-  const counts = `${count(line.with)} of ${count(line.of)}, and ${count(line.othersWith)} of ${count(line.othersOf)} others`;
+  const counts = `${count(line.with)}/${count(line.of)} against ${count(line.othersWith)}/${count(line.othersOf)}`;
   return (
     <li>
-      <button type="button" title={counts} onClick={() => onChoose(line.condition)}>
+      <button type="button" title="Add to the filter" onClick={() => onChoose(line.condition)}>
         <span class="what">
           <span class="key">{plain(line.key, 60)}</span> {plain(line.value, 60)}
         </span>
@@ -58,8 +58,9 @@ function Line({ line, onChoose }: { line: Difference; onChoose: (word: string) =
           <rect class="mine" width={mine * 100} height="3" />
           <rect class="theirs" y="3" width={theirs * 100} height="3" />
         </svg>
+        <span class="along">{counts}</span>
         {line.along.length > 0 && (
-          <span class="along">The same requests have {plain(line.along.join(", "), 120)}</span>
+          <span class="along">Also {plain(line.along.join(", "), 120)}</span>
         )}
       </button>
     </li>

@@ -46,7 +46,7 @@ export function Compare({ store }: { store: Store }) {
           <button
             type="button"
             onClick={() => store.go({ against: view.selection, selection: EVERYTHING })}
-            title="These requests stay at the right side; then select those to compare with them"
+            title="Keep this selection as B, then select A"
           >
             Compare with another selection
           </button>
@@ -71,15 +71,12 @@ export function Compare({ store }: { store: Store }) {
         <p class="nothing">All requests are selected: nothing is left to compare them with.</p>
       )}
       {view.against && isEverything(view.selection) && (
-        <p class="nothing">
-          Now select other requests, by the filter, a cause or the picture above: they are compared
-          with B.
-        </p>
+        <p class="nothing">Now select A, with the filter, a cause or the heatmap.</p>
       )}
       <table>
         <thead>
           <tr>
-            <th scope="col">Time of a mean request in</th>
+            <th scope="col">Mean self time per request</th>
             <th scope="col" class="number">
               A
             </th>
@@ -87,9 +84,9 @@ export function Compare({ store }: { store: Store }) {
               B
             </th>
             <th scope="col" class="number">
-              more in A
+              A − B
             </th>
-            <th scope="col">A above B</th>
+            <th scope="col">A (top), B</th>
           </tr>
         </thead>
         <tbody>
@@ -133,7 +130,7 @@ function perRequest(mine: Share, of: number, theirs: Share | undefined, othersOf
 function describe(data: Overview, { time, took, why, answer, find }: Selection): string {
   const base = BigInt(data.base_ns);
   const words = [
-    data.answers?.find((it) => it.word === answer)?.sentence,
+    data.answers?.find((it) => it.word === answer)?.headline,
     data.whys.find((it) => it.cause === why)?.title,
     time && period(base, time),
     took && `${duration(took[0])} to ${duration(took[1])}`,

@@ -7,6 +7,7 @@
 
 import type { Column, Overview } from "./data.ts";
 import { condition } from "./filter.ts";
+import { valuesOf } from "./values.ts";
 
 export interface Difference {
   /** The same as a filter. */
@@ -33,6 +34,8 @@ const MAX_LINES = 12;
 const MEASURED = /^wait\.|duration|latency|elapsed|[._](ns|us|ms|s|secs?|seconds|millis)$/i;
 /** Times that somebody chose may be why. */
 const CHOSEN = /timeout|limit|deadline|delay|ttl|interval|after/i;
+/** Numbers whose order means nothing, such as ephemeral ports. */
+const IDENTIFIER = /(^|[._])(port|pid|id)$/i;
 /** Of the changes of a number, so many must go up for it to be a clock. */
 const RISES = 0.9;
 /** Rows that two lines must share to be told as one. */
@@ -55,21 +58,30 @@ export function contrast(
   for (const column of [...data.columns, operations(data)]) {
     if (isMeasured(column.key)) continue;
     found.push(...values(column, rows, others));
-    const range = isClock(column, data) ? null : numbers(column, rows, others);
+    const range =
+      IDENTIFIER.test(column.key) || isClock(column, data) ? null : numbers(column, rows, others);
     if (range) found.push(range);
   }
-  found.sort((a, b) => b.lead - a.lead);
+  // Of attributes that select the same requests, show the one that a finding names.
+  const named = new Set(data.answers?.map((answer) => answer.key));
+  const rank = ({ key, lead }: Candidate) => lead + (named.has(key) ? 1 - SAME : 0);
+  found.sort((a, b) => rank(b) - rank(a));
   const told: Candidate[] = [];
   for (const candidate of found) {
     if (known.includes(candidate.condition)) continue;
     const same = told.find((it) => overlap(it, candidate, rows) >= SAME);
     if (!same) told.push(candidate);
-    else if (same.key !== candidate.key && same.along.length < 3) {
+    else if (same.key !== candidate.key && same.along.length < 3 && isAsRare(candidate, same)) {
       same.along.push(`${candidate.key} ${candidate.value}`);
     }
     if (told.length >= MAX_LINES) break;
   }
   return told;
+}
+
+/** Whether few more of the other requests have `a` than have `b`. */
+function isAsRare(a: Difference, b: Difference): boolean {
+  return a.othersWith - b.othersWith <= (1 - SAME) * (b.with + b.othersWith);
 }
 
 /** Whether an attribute is a time that was measured. */
@@ -114,7 +126,7 @@ function isNumeric({ values }: Column): boolean {
 }
 
 /** What was asked for is an attribute like any other. */
-function operations(data: Overview): Column {
+export function operations(data: Overview): Column {
   const names = [...new Set(data.ops.map((op) => op.name))];
   const places = new Map(names.map((name, index) => [name, index]));
   const of = data.ops.map((op) => places.get(op.name) ?? -1);
@@ -130,7 +142,7 @@ function values(column: Column, rows: Uint32Array, others: Uint32Array): Candida
     const lead = leadOf(counts);
     if (lead === 0) continue;
     const name = String(column.values[value]);
-    const has = (row: number) => column.of[row] === value;
+    const has = (row: number) => valuesOf(column, row).includes(value);
     found.push(candidate(column.key, name, condition(column.key, name), counts, lead, has));
   }
   return found;
@@ -139,8 +151,7 @@ function values(column: Column, rows: Uint32Array, others: Uint32Array): Candida
 function tally(column: Column, rows: Uint32Array): Uint32Array {
   const counts = new Uint32Array(column.values.length);
   for (const row of rows) {
-    const value = column.of[row] ?? -1;
-    if (value >= 0) counts[value] = (counts[value] ?? 0) + 1;
+    for (const value of valuesOf(column, row)) counts[value] = (counts[value] ?? 0) + 1;
   }
   return counts;
 }
@@ -148,18 +159,22 @@ function tally(column: Column, rows: Uint32Array): Uint32Array {
 /** The border that tells most apart, of some that lie between the values of `rows`. */
 function numbers(column: Column, rows: Uint32Array, others: Uint32Array): Candidate | null {
   if (!isNumeric(column)) return null;
-  const { values, of, key } = column;
-  const value = (row: number) => Number(values[of[row] ?? -1] ?? Number.NaN);
-  const sorted = (all: Uint32Array) =>
-    Float64Array.from(all, value)
-      .filter((it) => !Number.isNaN(it))
-      .sort();
-  const [mine, theirs] = [sorted(rows), sorted(others)];
+  const { values, key } = column;
+  // As in the filter, one value of a request is enough.
+  const extreme = (row: number, how: string) => {
+    const all = valuesOf(column, row).map((value) => Number(values[value]));
+    return all.length === 0 ? Number.NaN : how === ">=" ? Math.max(...all) : Math.min(...all);
+  };
   let best: { border: number; how: string; counts: Counts; lead: number } | null = null;
-  for (let tenth = 0; tenth < 10; tenth++) {
-    const border = mine[Math.floor((tenth * mine.length) / 10)];
-    if (border === undefined) break;
-    for (const how of [">=", "<="]) {
+  for (const how of [">=", "<="]) {
+    const sorted = (all: Uint32Array) =>
+      Float64Array.from(all, (row) => extreme(row, how))
+        .filter((it) => !Number.isNaN(it))
+        .sort();
+    const [mine, theirs] = [sorted(rows), sorted(others)];
+    for (let tenth = 0; tenth < 10; tenth++) {
+      const border = mine[Math.floor((tenth * mine.length) / 10)];
+      if (border === undefined) break;
       const among = (all: Float64Array) =>
         how === ">=" ? all.length - below(all, border, false) : below(all, border, true);
       const counts: Counts = [among(mine), rows.length, among(theirs), others.length];
@@ -169,7 +184,8 @@ function numbers(column: Column, rows: Uint32Array, others: Uint32Array): Candid
   }
   if (!best) return null;
   const { border, how, counts, lead } = best;
-  const has = (row: number) => (how === ">=" ? value(row) >= border : value(row) <= border);
+  const has = (row: number) =>
+    how === ">=" ? extreme(row, how) >= border : extreme(row, how) <= border;
   const words = `${how === ">=" ? "≥" : "≤"} ${border}`;
   return candidate(key, words, condition(key, border, how), counts, lead, has);
 }

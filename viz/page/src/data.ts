@@ -33,6 +33,8 @@ export interface Overview {
   /** What sets slow requests apart, the strongest reason first, as `raftlens slow` says it. Not there for
    * reads of a store, whose verdicts say it, and for a page that is live. */
   answers?: Answer[];
+  /** The latency of the input given with `--baseline`. */
+  baseline?: { requests: number; p50: number; p95: number; p99: number };
   columns: Column[];
   /** What the reader should know of the data: what was left out, clocks that differ. */
   notes: string[];
@@ -94,8 +96,17 @@ export interface Limit {
 export interface Answer {
   /** What it is about, the same from run to run: `attribute region=eu-2`. */
   word: string;
+  /** The kind of finding: `regression`, `N+1`, `stall`. */
+  label: string;
+  headline: string;
+  /** Label and headline, as in the JSON of `raftlens slow`. */
   sentence: string;
   evidence: string[];
+  help: string[];
+  /** The attribute that singles its requests out. */
+  key?: string;
+  /** The process or request that blocked its requests, which only the lanes show. */
+  culprit?: Culprit;
   /** The row that shows it best. */
   example: number | null;
   /** When something changed, in nanoseconds since the first request. */
@@ -104,12 +115,21 @@ export interface Answer {
   rows: number[];
 }
 
+/** A stalled service, or one in which requests wait for a lock. */
+export interface Culprit {
+  service: string;
+  /** The trace IDs of the lock holders of the examples; empty for a stall. */
+  holders: string[];
+}
+
 /** One attribute of the requests. */
 export interface Column {
   key: string;
   values: (string | number)[];
   /** Of each row, an index into `values`; -1 where it does not have the attribute. */
   of: number[];
+  /** Further values of rows whose spans or processes differ in it, as pairs of row and index. */
+  more?: [number, number][];
 }
 
 /** Every value of the spans and processes of the requests: what the filter looks through. */
@@ -150,6 +170,19 @@ export interface Work {
   /** Nanoseconds on the critical path. */
   ns: number[];
   calls: number[];
+  stacks: Stacks;
+}
+
+/** The critical paths as call stacks. */
+export interface Stacks {
+  /** Each distinct stack: its parent (-1 for none, else an earlier one), its operation, and for a wait state
+   * of a read its name. */
+  frames: [number, number, string?][];
+  /** Row `n` has the entries of `frame` and `ns` from `start[n]` to `start[n + 1]`. */
+  start: number[];
+  frame: number[];
+  /** Self time, in nanoseconds. */
+  ns: number[];
 }
 
 /** The flow of calls, placed. */
@@ -205,6 +238,23 @@ export interface Timeline extends Bars {
   /** The functions that ran, where the bars above are what it waited for. */
   recorded?: Bars;
   verdict: Verdict | null;
+  lanes: Lane[];
+}
+
+/** What one process served while the request ran. */
+export interface Lane {
+  service: string;
+  /** Its pod, host or instance ID; may be empty. */
+  instance: string;
+  spans: LaneSpan[];
+}
+
+export interface LaneSpan {
+  /** The trace ID, if it belongs to another request. */
+  trace?: string;
+  name: string;
+  at: number;
+  took: number;
 }
 
 export interface Bars {
@@ -229,6 +279,8 @@ export interface TimelineSpan {
   at: number;
   took: number;
   failed: boolean;
+  /** The wait state that it stands for, named as in `waits`. */
+  wait?: string;
   attributes: [string, string][];
   events: { at: number; name: string; attributes: [string, string][] }[];
 }

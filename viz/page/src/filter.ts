@@ -1,4 +1,4 @@
-/** The filter's language: words that all must hold, such as `region=eu took>100ms "GET /cart" -slow`. */
+/** The filter's language: words that all must hold, such as `region=eu duration>100ms "GET /cart" -slow`. */
 
 import type { Overview, Work } from "./data.ts";
 import { parseMoment } from "./moments.ts";
@@ -37,7 +37,26 @@ const WORD = /(?:[^\s"]|"(?:[^"\\]|\\.)*"?)+/g;
 const PARTS = /^((?:"(?:[^"\\]|\\.)*"|[^"=<>!])+)(!=|>=|<=|=|>|<)(.*)$/s;
 const UNIT = /^(ns|us|µs|ms|s|m|min|h)$/i;
 /** What is no attribute. */
-const OWN = ["took", "spans", "since", "until", "last", "calls", "service", "operation"];
+const OWN = [
+  "duration",
+  "status",
+  "took",
+  "spans",
+  "since",
+  "until",
+  "last",
+  "calls",
+  "service",
+  "operation",
+];
+
+/** Span status as TraceQL and Jaeger write it, and whether it means an error. */
+const STATUS = new Map([
+  ["status=error", true],
+  ["status=ok", false],
+  ["error=true", true],
+  ["error=false", false],
+]);
 
 /** Words, with what stands in quotes as one. */
 export function split(text: string): string[] {
@@ -98,6 +117,15 @@ function term(words: string, sources: Sources, found: Filter): Test | null {
   const how = parts[2] as Comparison;
   const { data } = sources;
   const own = key.toLowerCase();
+  // Programs also use these words as attributes, with other values.
+  const isError = STATUS.get(`${own}=${value.toLowerCase()}`);
+  if (isError !== undefined && (how === "=" || how === "!=")) {
+    return (row) => ((data.rows.failed[row] === 1) === isError) === (how === "=");
+  }
+  if (own === "duration") {
+    const isAttribute = parseDuration(value) === null && data.columns.some((it) => it.key === key);
+    if (!isAttribute) return number(own, how, value, data, found);
+  }
   switch (own) {
     case "took":
     case "spans":
@@ -126,16 +154,16 @@ function names(data: Overview, key: "service" | "operation"): string[] {
 }
 
 function number(
-  key: "took" | "spans",
+  key: "duration" | "took" | "spans",
   how: Comparison,
   value: string,
   data: Overview,
   found: Filter,
 ): Test | null {
-  const numbers = data.rows[key];
-  const wanted = key === "took" ? parseDuration(value) : Number(value);
+  const numbers = data.rows[key === "spans" ? key : "took"];
+  const wanted = key !== "spans" ? parseDuration(value) : Number(value);
   if (value === "" || wanted === null || Number.isNaN(wanted)) {
-    const example = key === "took" ? "a time with its unit, such as 20ms" : "a number, such as 20";
+    const example = key !== "spans" ? "a time with its unit, such as 20ms" : "a number, such as 20";
     found.fault = `${key}${how}${value}: expected ${example}`;
     return null;
   }
@@ -180,7 +208,7 @@ function attribute(
   if (!known) {
     const like = alike(key, [...values.names(), ...OWN]);
     const hint = like.length > 0 ? `; there is ${list(like)}` : "";
-    const left = values.leftOut > 0 ? " of those that there was room for" : "";
+    const left = values.leftOut > 0 ? " among those indexed" : "";
     found.fault = `no request has an attribute ${key}${left}${hint}`;
     return () => false;
   }
@@ -276,7 +304,7 @@ function word(text: string, { data, work, values }: Sources, found: Filter): Tes
   const { rows } = data;
   const wanted = text.toLowerCase();
   if (wanted === "slow") return (row) => rows.slow[row] === 1;
-  if (wanted === "failed") return (row) => rows.failed[row] === 1;
+  if (wanted === "failed" || wanted === "error") return (row) => rows.failed[row] === 1;
   if (wanted === "") return null;
   found.needsWork = true;
   found.needsValues = true;

@@ -19,8 +19,8 @@ const TITLE_LINE = 15;
 /** What can be asked for beside one service: as much as fits, all, or none. */
 const FOLDS: [string, string][] = [
   ["", "What fits"],
-  ["*", "Open all"],
-  ["-", "Fold all"],
+  ["*", "Expand all"],
+  ["-", "Collapse all"],
 ];
 
 export function Flow({ store }: { store: Store }) {
@@ -47,7 +47,7 @@ export function Flow({ store }: { store: Store }) {
     <section class="flow" aria-label="Call flow">
       <div class="tools">
         <span class="detail">
-          Where the time of {count(rows.length)} {words} requests went, on their critical paths
+          Self time on the critical paths of {count(rows.length)} requests ({words})
         </span>
         <input
           type="search"
@@ -234,7 +234,7 @@ function Canvas({ chart, look, find, onChoose }: CanvasProps) {
         setFrame((old) => old && { ...old, x: old.x + dx, y: old.y + dy });
       }}
     >
-      <svg width="100%" height="100%" role="group" aria-label="Operations and who calls them">
+      <svg width="100%" height="100%" role="group" aria-label="Call graph">
         <title>Call flow</title>
         <defs>
           <marker
@@ -305,12 +305,17 @@ function Canvas({ chart, look, find, onChoose }: CanvasProps) {
         </g>
       </svg>
       <div class="zoom">
-        <button type="button" aria-label="Larger" title="+" onClick={() => zoom(ZOOM, ...middle())}>
+        <button
+          type="button"
+          aria-label="Zoom in"
+          title="+"
+          onClick={() => zoom(ZOOM, ...middle())}
+        >
           +
         </button>
         <button
           type="button"
-          aria-label="Smaller"
+          aria-label="Zoom out"
           title="-"
           onClick={() => zoom(1 / ZOOM, ...middle())}
         >

@@ -34,7 +34,7 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
           ref={filter}
           type="search"
           list="hints"
-          placeholder="Filter: region=eu took>20ms failed …"
+          placeholder="Filter: duration>100ms status=error region=eu …"
           aria-label="Filter requests"
           aria-invalid={fault !== null}
           spellcheck={false}
@@ -54,7 +54,7 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
             {data && area(data, selection)}
             <b>{store.isSearching() ? "…" : count(rows.length)}</b>
             <button type="button" title="Escape" onClick={() => store.select(EVERYTHING)}>
-              Show all
+              Clear
             </button>
           </span>
         )}
@@ -67,7 +67,7 @@ export function Header({ store, filter, onTheme, onHelp }: Props) {
             aria-pressed={store.isPaused}
             onClick={() => store.pause()}
           >
-            {store.isPaused ? "▶ Go on" : "⏸ Pause"}
+            {store.isPaused ? "▶ Resume" : "⏸ Pause"}
           </button>
         )}
         {source.saveAs && (
@@ -108,7 +108,7 @@ function area(data: Overview, { time, took }: Selection): string {
 function Counts({ store, data }: { store: Store; data: Overview }) {
   const base = BigInt(data.base_ns);
   const { requests, slow, failed } = counts(data);
-  const limits = data.limits.slice(0, 8).map((it) => `${it.what}: from ${duration(it.from)} on`);
+  const limits = data.limits.slice(0, 8).map((it) => `${it.what}: ≥ ${duration(it.from)}`);
   return (
     <p class="counts">
       {range(base, [0, end(data)])}{" "}
@@ -116,7 +116,7 @@ function Counts({ store, data }: { store: Store; data: Overview }) {
         <button
           type="button"
           class="link"
-          title="Times in UTC, or your own (u)"
+          title="UTC or local time (u)"
           onClick={() => {
             nextZone();
             store.tell();
@@ -132,7 +132,7 @@ function Counts({ store, data }: { store: Store; data: Overview }) {
       <button
         type="button"
         class={`link ${slow ? "wrong" : ""}`}
-        title={`What is slow: ${limits.join("; ") || "not known of so few"}`}
+        title={`Slow thresholds: ${limits.join("; ") || "none"}`}
         onClick={() => store.toggle("slow")}
       >
         {count(slow)} slow
@@ -174,7 +174,7 @@ function Last({ store, data }: { store: Store; data: Overview }) {
       value={chosen}
       onChange={(event) => choose(event.currentTarget.value)}
     >
-      <option value="">All the time</option>
+      <option value="">All time</option>
       {offered.map((length) => (
         <option key={length} value={length}>
           Last {length.replace(/(?<=\d)(?=\D)/, " ")}
@@ -195,7 +195,15 @@ function hints(store: Store, data: Overview, find: string): string[] {
     column && last.includes("=")
       ? column.values.slice(0, MAX_HINTS).map((value) => condition(key, value))
       : [
-          ...["slow", "failed", "took>", "since=", "last=15min", "operation=", "service="],
+          ...[
+            "slow",
+            "status=error",
+            "duration>",
+            "since=",
+            "last=15min",
+            "operation=",
+            "service=",
+          ],
           ...new Set([...data.columns.map((it) => it.key), ...(store.values?.names() ?? [])]),
         ].map((it, place) => (place < 7 ? it : condition(it, "").slice(0, -2)));
   return words.slice(0, MAX_HINTS).map((word) => before + word);

@@ -58,7 +58,22 @@ export function Heatmap({ store, isLow }: { store: Store; isLow: boolean }) {
         aria-label={describe(data)}
         onKeyDown={(event) => move(store, event)}
       />
-      <output ref={readout} class="readout" />
+      <p class="legend">
+        <output ref={readout} class="readout" />
+        <span>
+          <i class="normal" />
+          normal (stronger colour: more requests)
+        </span>
+        <span>
+          <i class="slow" />
+          slow
+        </span>
+        <span>
+          <i class="failed" />
+          failed
+        </span>
+        <span class="hint">drag to select, click to open</span>
+      </p>
     </section>
   );
 }
@@ -90,7 +105,7 @@ const STEPS_MS = [1, 2, 5, 10, 20, 50, 100, 200, 500].concat(
 );
 
 /** At most `count` moments between two, as round as a clock has them here. */
-function moments(least_ms: number, most_ms: number, count: number): number[] {
+export function moments(least_ms: number, most_ms: number, count: number): number[] {
   const wide = (most_ms - least_ms) / Math.max(count, 1);
   const day = 86_400_000;
   const step = STEPS_MS.find((ms) => ms >= wide) ?? Math.ceil(wide / day) * day;

@@ -1,11 +1,10 @@
-/** What is slow: the kinds of requests, and from when on they are, as `raftlens slow` says it. */
+/** The slow threshold of each kind of request, as in `raftlens slow`. */
 
 import { Choice } from "./choice.tsx";
 import type { Limit, Overview } from "./data.ts";
 import { condition } from "./filter.ts";
 import type { Store } from "./store.ts";
-import { count, counted, duration, plain } from "./units.ts";
-import { counts } from "./verdict.ts";
+import { count, duration, plain } from "./units.ts";
 
 /** Kinds that are seen at once. */
 const FEW = 2;
@@ -13,7 +12,6 @@ const FEW = 2;
 export function Limits({ store }: { store: Store }) {
   const { data } = store;
   if (!data || data.limits.length === 0) return null;
-  const { failed } = counts(data);
   const first = data.limits.filter((it) => it.slow !== 0).slice(0, FEW);
   const others = data.limits.filter((it) => !first.includes(it));
   const lines = (limits: Limit[]) => (
@@ -24,17 +22,9 @@ export function Limits({ store }: { store: Store }) {
     </ul>
   );
   return (
-    <section class="limits" aria-label="What is slow">
-      <h2>{failed > 0 ? "What is slow or failed" : "What is slow"}</h2>
-      {failed > 0 && (
-        <ul>
-          <Choice store={store} by="find" value="failed">
-            <span class="what">{counted(failed, "request")} failed</span>
-          </Choice>
-        </ul>
-      )}
+    <section class="limits" aria-label="Slow thresholds">
+      <h2>Slow thresholds</h2>
       {first.length > 0 && lines(first)}
-      {first.length + failed === 0 && <p class="nothing">No kind of request.</p>}
       {others.length > 0 && (
         <details>
           <summary>{others.length} more</summary>
@@ -53,9 +43,9 @@ function Line({ store, data, limit }: { store: Store; data: Overview; limit: Lim
       <span class="what">{plain(what, 120)}</span>
       <span class="detail">
         {slow === undefined
-          ? `${count(requests)} in all, slow from ${duration(from)} on`
-          : `${count(slow)} of ${count(requests)}, from ${duration(from)} on`}
-        {median !== undefined && ` (median ${duration(median)})`}
+          ? `≥ ${duration(from)}, n=${count(requests)}`
+          : `${count(slow)}/${count(requests)} slow, ≥ ${duration(from)}`}
+        {median !== undefined && ` (p50 ${duration(median)})`}
       </span>
     </>
   );

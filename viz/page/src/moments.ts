@@ -106,7 +106,7 @@ export function parseMoment(text: string, base_ns: bigint): number | null {
 export function inShownZone(words: string, base_ns: bigint): string {
   const shown = (time: string) => clock(base_ns, parseMoment(`${time} UTC`, base_ns) ?? 0, 20e9);
   return words.replace(
-    /(\d\d:\d\d:\d\d)(?: to (\d\d:\d\d:\d\d))? UTC/g,
+    /(\d\d:\d\d:\d\d)(?:(?: to |-)(\d\d:\d\d:\d\d))? UTC/g,
     (_, from, to) => `${shown(from)}${to ? ` to ${shown(to)}` : ""} ${zone(base_ns)}`,
   );
 }

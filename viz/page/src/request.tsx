@@ -1,9 +1,11 @@
 /** One request: why it took its time, what it waited for, and its spans; or two, one above the other. */
 
-import { useEffect, useState } from "preact/hooks";
-import type { Timeline, Verdict } from "./data.ts";
-import { moment } from "./moments.ts";
+import { useEffect, useMemo, useState } from "preact/hooks";
+import { COLORS, colorClass } from "./colors.ts";
+import type { Answer, Overview, Timeline, Verdict } from "./data.ts";
+import { inShownZone, moment } from "./moments.ts";
 import { Names } from "./names.ts";
+import { rowsOf } from "./selection.ts";
 import { Copied } from "./span.tsx";
 import type { Store } from "./store.ts";
 import { Spans } from "./timeline.tsx";
@@ -12,13 +14,18 @@ import { limitOf } from "./verdict.ts";
 
 /** Parts of a bar that can be told from each other. */
 const MAX_PARTS = 400;
+/** Smaller shares of a request get no colour. */
+const MIN_SHARE = 0.02;
 
 export function Request({ store }: { store: Store }) {
   const { request, beside } = store.view;
   const first = useTimeline(store, request);
   const second = useTimeline(store, beside);
   const longest = Math.max(first.timeline?.took ?? 0, second.timeline?.took ?? 0);
-  const colors = order([first.timeline, second.timeline]);
+  const colors = useMemo(
+    () => order([first.timeline, second.timeline]),
+    [first.timeline, second.timeline],
+  );
   return (
     <section class={`request ${beside ? "two" : ""}`} aria-label="Request">
       <One store={store} id={request} loaded={first} longest={longest} colors={colors} />
@@ -74,6 +81,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
   const close = () =>
     isFirst ? store.close({ request: view.beside, beside: "" }) : store.close({ beside: "" });
   const limit_ns = data?.rows.slow[row] ? limitOf(data, row) : null;
+  const finding = data?.answers?.find((it) => it.example === row || rowsOf(data, it.word).has(row));
   return (
     <article>
       <header>
@@ -82,7 +90,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
           {timeline && <b class={timeline.verdict ? "wrong" : ""}> {duration(timeline.took)}</b>}
         </h2>
         <span class="detail">
-          {limit_ns !== null && `slow from ${duration(limit_ns)} on · `}
+          {limit_ns !== null && `slow: ≥ ${duration(limit_ns)} · `}
           {op?.service && `${plain(op.service, 60)} · `}
           {timeline && `${moment(BigInt(timeline.start_ns), 0)} · `}
           trace <Copied text={timeline?.id ?? id} />
@@ -92,10 +100,20 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
             <button
               type="button"
               aria-pressed={view.recorded}
-              title="What ran in the program, as it was recorded, in the place of what was waited for"
+              title="Show the recorded function spans instead of the waits"
               onClick={() => store.go({ recorded: !view.recorded })}
             >
-              Show the code that ran
+              Recorded spans
+            </button>
+          )}
+          {timeline && timeline.lanes.length > 0 && (
+            <button
+              type="button"
+              aria-pressed={view.lanes}
+              title="Show concurrent requests, in a lane per process"
+              onClick={() => store.go({ lanes: !view.lanes }, false)}
+            >
+              Processes
             </button>
           )}
           {isFirst && !view.beside && <Compare store={store} row={row} />}
@@ -108,12 +126,12 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
         <p class="nothing">
           {store.source.isFile
             ? "The spans of this request are not in this file, which holds those of the slow ones and of some others. raftlens view shows all."
-            : "The spans of this request are not kept any more."}
+            : "The spans of this request were evicted."}
         </p>
       )}
       {timeline && (
         <>
-          {timeline.verdict && <Reason verdict={timeline.verdict} />}
+          {data && <Reason data={data} finding={finding} verdict={timeline.verdict} />}
           <Waits timeline={timeline} longest={longest} colors={colors} />
           {bars && (
             <Spans
@@ -123,6 +141,9 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
               bars={bars}
               longest={longest}
               cause={timeline.verdict?.cause ?? ""}
+              colors={colors}
+              lanes={view.lanes ? timeline.lanes : []}
+              culprit={finding?.culprit}
             />
           )}
         </>
@@ -131,7 +152,7 @@ function One({ store, id, loaded: { timeline, state }, longest, colors }: OnePro
   );
 }
 
-/** Beside a usual request of the same operation: the one in the middle. */
+/** Opens the median normal request of the same operation below this one. */
 function Compare({ store, row }: { store: Store; row: number }) {
   const { data } = store;
   if (!data || row < 0) return null;
@@ -147,23 +168,37 @@ function Compare({ store, row }: { store: Store; row: number }) {
   };
   return (
     <button type="button" onClick={open} title="c">
-      Beside a usual one
+      Compare with typical
     </button>
   );
 }
 
-function Reason({ verdict }: { verdict: Verdict }) {
+interface ReasonProps {
+  data: Overview;
+  /** The finding of `raftlens slow` that the request is part of. */
+  finding: Answer | undefined;
+  verdict: Verdict | null;
+}
+
+function Reason({ data, finding, verdict }: ReasonProps) {
+  const headline = finding && inShownZone(finding.headline, BigInt(data.base_ns));
+  const [first, ...evidence] = [
+    ...(finding ? [`${finding.label}: ${headline}`] : []),
+    ...(verdict ? [verdict.sentence, ...verdict.evidence] : []),
+  ];
+  const help = finding?.help[0] ?? verdict?.next;
+  if (!first) return null;
   return (
     <div class="verdict">
-      <p class="sentence">{plain(verdict.sentence)}</p>
-      {verdict.evidence.length > 0 && (
+      <p class="sentence">{plain(first)}</p>
+      {evidence.length > 0 && (
         <ul>
-          {verdict.evidence.map((line) => (
+          {evidence.map((line) => (
             <li key={line}>{plain(line)}</li>
           ))}
         </ul>
       )}
-      {verdict.next && <p class="step">{plain(verdict.next)}</p>}
+      {help && <p class="step">{plain(help)}</p>}
     </div>
   );
 }
@@ -178,7 +213,7 @@ function Waits({
   if (parts.length === 0) return null;
   const names = new Names(parts.map(([name]) => name));
   const sums = sumsOf([timeline]);
-  const look = (name: string) => `wait${Math.min(colors.indexOf(name), 5)}`;
+  const look = (name: string) => colorClass(colors, name);
   return (
     <figure class="waits">
       <svg viewBox="0 0 1000 10" preserveAspectRatio="none" aria-hidden="true">
@@ -194,7 +229,7 @@ function Waits({
       </svg>
       <figcaption>
         {order([timeline])
-          .slice(0, 5)
+          .slice(0, COLORS)
           .map((name) => (
             <span key={name}>
               <i class={look(name)} />
@@ -232,9 +267,15 @@ function sumsOf(timelines: (Timeline | null)[]): Map<string, number> {
   return sums;
 }
 
-/** What was waited for, the longest first. */
+/** What took at least `MIN_SHARE` of a request, the longest first. */
 function order(timelines: (Timeline | null)[]): string[] {
-  return [...sumsOf(timelines)].sort(([, a], [, b]) => b - a).map(([name]) => name);
+  const sums = timelines.map((it) => sumsOf([it]));
+  const matters = (name: string) =>
+    timelines.some((it, side) => it && (sums[side]?.get(name) ?? 0) >= it.took * MIN_SHARE);
+  return [...sumsOf(timelines)]
+    .sort(([, a], [, b]) => b - a)
+    .map(([name]) => name)
+    .filter(matters);
 }
 
 /** The waits of a read; of any other request the operations on its critical path. */
@@ -266,7 +307,7 @@ function Apart({ first, second }: { first: Timeline | null; second: Timeline | n
       {apart.slice(0, 4).map(([name, [a, b]], index) => (
         <span key={name}>
           {index > 0 && ", "}
-          <b>{plain(name, 60)}</b> {duration(a)} against {duration(b)}
+          <b>{plain(name, 60)}</b> {duration(a)} vs {duration(b)}
         </span>
       ))}
     </p>

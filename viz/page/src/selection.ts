@@ -52,7 +52,7 @@ function apart(terms: { words: string; test: (row: number) => boolean }[], rows:
 }
 
 /** The requests that an answer is about. */
-function rowsOf(data: Overview, word: string): Set<number> {
+export function rowsOf(data: Overview, word: string): Set<number> {
   const found = new Set<number>();
   let row = 0;
   for (const distance of data.answers?.find((it) => it.word === word)?.rows ?? []) {

@@ -38,7 +38,7 @@ export function Details({ store, trace, bars, span, onZoom, onClose }: DetailsPr
             </a>
           )}
           <button type="button" title="Only the time of this span" onClick={onZoom}>
-            Zoom to it
+            Zoom to span
           </button>
           <button type="button" onClick={onClose} title="Escape">
             Close
@@ -48,8 +48,8 @@ export function Details({ store, trace, bars, span, onZoom, onClose }: DetailsPr
         <p>
           {span.service && <>{plain(span.service, 100)}</>}
           {version && <> version {plain(version, 60)}</>}
-          {host && <> on {plain(host, 100)}</>} · {duration(span.took)}, {duration(span.at)} after
-          the request began · span <Copied text={span.id} /> of trace <Copied text={trace} />
+          {host && <> on {plain(host, 100)}</>} · {duration(span.took)}, starts at{" "}
+          {duration(span.at)} · span <Copied text={span.id} /> of trace <Copied text={trace} />
         </p>
       </header>
       <Attributes store={store} all={span.attributes} />
@@ -83,7 +83,7 @@ function Attributes({ store, all }: { store: Store; all: [string, string][] }) {
           <dd>
             <button
               type="button"
-              title="Find the requests that have it"
+              title="Add to the filter"
               onClick={() => store.toggle(condition(key, asKnown(value)))}
             >
               {plain(value, 5000)}

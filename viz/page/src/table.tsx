@@ -86,7 +86,7 @@ export function Table({ store }: { store: Store }) {
         <p class="nothing">
           {store.isSearching()
             ? "Searching…"
-            : `No request is like that${fault ? `: ${plain(fault)}` : ""}.`}
+            : `No request matches${fault ? `: ${plain(fault)}` : ""}.`}
         </p>
       )}
     </div>
@@ -153,7 +153,7 @@ function Row({ data, names, heads, row, index, top, share, isOpen, onOpen }: Row
             <button
               type="button"
               class="took"
-              title={limit_ns === null ? "Show its timeline" : `Slow from ${duration(limit_ns)} on`}
+              title={limit_ns === null ? "Open" : `Slow: ≥ ${duration(limit_ns)}`}
             >
               <span class="bar" style={{ width: `${Math.max(share * 100, 0.5)}%` }} />
               <span>{duration(took[row] ?? 0)}</span>
@@ -190,7 +190,7 @@ function headsOf(data: Overview, find: string, usual: Column[]): Head[] {
   const base = BigInt(data.base_ns);
   const began = isOneDay(data)
     ? { look: "at short", title: `${day(base, 0)} (${zone(base)})` }
-    : { look: "at", title: `Began (${zone(base)})` };
+    : { look: "at", title: `Start (${zone(base)})` };
   const text = (key: string, title: string, value: Head["value"]): Head => ({
     key,
     look: key,
@@ -201,12 +201,12 @@ function headsOf(data: Overview, find: string, usual: Column[]): Head[] {
   const hasServices = rows.op.some((op) => ops[op]?.service);
   return [
     { ...text("at", "", (row) => rows.at[row] ?? 0), ...began },
-    { ...text("took", "Took", (row) => rows.took[row] ?? 0), isNumber: true },
+    { ...text("took", "Duration", (row) => rows.took[row] ?? 0), isNumber: true },
     text("operation", "Operation", (row) => ops[rows.op[row] ?? -1]?.name ?? ""),
     ...(hasServices
       ? [text("service", "Service", (row) => ops[rows.op[row] ?? -1]?.service ?? "")]
       : []),
-    text("why", "Why", (row) => verdict(data, row)),
+    text("why", "Cause", (row) => verdict(data, row)),
     ...shownColumns(data, find, usual).map((column) => ({
       ...text(
         `attribute ${column.key}`,

@@ -2,13 +2,14 @@
 
 import { useMemo, useRef, useState } from "preact/hooks";
 import type { Range } from "./address.ts";
-import { serviceClass, servicesOf } from "./colors.ts";
-import type { Bars, TimelineLink, TimelineSpan } from "./data.ts";
+import { colorClass, colorNames } from "./colors.ts";
+import type { Bars, Culprit, Lane, TimelineLink, TimelineSpan } from "./data.ts";
 import { useEscape } from "./escape.ts";
+import { Lanes } from "./lanes.tsx";
 import { Names } from "./names.ts";
 import { Details } from "./span.tsx";
 import type { Store } from "./store.ts";
-import { count, counted, duration, plain } from "./units.ts";
+import { count, counted, duration, plain, ticks } from "./units.ts";
 import { useVirtual } from "./virtual.ts";
 
 const ROW_PX = 22;
@@ -38,9 +39,13 @@ interface SpansProps {
   longest: number;
   /** The cause of its verdict, which may name an operation. */
   cause: string;
+  /** Operations or wait states, in the order of their colours. */
+  colors: string[];
+  lanes: Lane[];
+  culprit: Culprit | undefined;
 }
 
-export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
+export function Spans({ store, trace, bars, longest, cause, colors, lanes, culprit }: SpansProps) {
   const scroller = useRef<HTMLDivElement>(null);
   const tree = useMemo(() => new Tree(bars), [bars]);
   const [closed, setClosed] = useState<ReadonlySet<number>>(tree.closed);
@@ -53,9 +58,11 @@ export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
   const virtual = useVirtual(scroller, lines.length, ROW_PX);
   useEscape(range !== null, () => setRange(null));
   useEscape(detail >= 0, () => setDetail(-1));
-  const known = servicesOf(store.data?.ops ?? []);
-  // Such as the stores that a read went through.
-  const services = [...known, ...servicesOf(bars.spans).filter((it) => !known.includes(it))];
+  const names = useMemo(() => colorNames(bars), [bars]);
+  const hasServices = useMemo(
+    () => bars.spans.some((it) => it.service !== bars.spans[0]?.service),
+    [bars],
+  );
   const [from, to] = range ?? [0, Math.max(longest, 1)];
   const at = (ns: number) => ((ns - from) / (to - from)) * 100;
   const toggle = (span: number) => {
@@ -110,7 +117,7 @@ export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
             </span>
             <button
               type="button"
-              aria-label="Before"
+              aria-label="Previous"
               disabled={!found.length}
               onClick={() => step(-1)}
             >
@@ -128,11 +135,12 @@ export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
         )}
         {range && (
           <button type="button" title="Escape" onClick={() => setRange(null)}>
-            Whole time
+            Reset zoom
           </button>
         )}
       </div>
       <Scale from={from} to={to} onChoose={setRange} />
+      {lanes.length > 0 && <Lanes store={store} lanes={lanes} culprit={culprit} at={at} />}
       <div class="lines" ref={scroller}>
         <div style={{ height: `${virtual.getTotalSize()}px` }} role="tree" aria-label="Spans">
           <HandOvers bars={bars} lines={lines} at={at} />
@@ -146,8 +154,8 @@ export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
                 tree={tree}
                 top={item.start}
                 at={at}
-                hasServices={services.length > 1}
-                color={serviceClass(services, bars.spans[line.span]?.service ?? "")}
+                hasServices={hasServices}
+                color={colorClass(colors, names[line.span] ?? "")}
                 isFound={!line.other && marked.has(line.span)}
                 isChosen={!line.other && line.span === detail}
                 isCause={!line.other && isNamed(cause, bars.spans[line.span])}
@@ -161,7 +169,7 @@ export function Spans({ store, trace, bars, longest, cause }: SpansProps) {
       </div>
       {bars.left_out > 0 && (
         <p class="nothing">
-          {counted(bars.left_out, "span")} of this request are not shown: the shortest.
+          The shortest {counted(bars.left_out, "span")} omitted.
           {store.source.isFile && " raftlens view shows them."}
         </p>
       )}
@@ -234,6 +242,7 @@ function Scale({
   };
   // Moments that differ in digits which are not shown are told from the first one on.
   const isClose = to - from < Math.abs(from) / 5;
+  const origin = isClose ? from : 0;
   const marked = dragged && {
     left: `${Math.min(...dragged) * 100}%`,
     width: `${Math.abs(dragged[1] - dragged[0]) * 100}%`,
@@ -241,7 +250,7 @@ function Scale({
   return (
     <div
       class="scale"
-      title="Drag to look closer"
+      title="Drag to zoom"
       aria-hidden="true"
       onPointerDown={(event) => {
         event.currentTarget.setPointerCapture(event.pointerId);
@@ -251,13 +260,14 @@ function Scale({
       onPointerUp={end}
     >
       {marked && <i style={marked} />}
-      {[0, 0.25, 0.5, 0.75, 1].map((part) => (
-        <span key={part} style={{ left: `${part * 100}%` }}>
-          {part > 0 && isClose
-            ? `+${duration(part * (to - from))}`
-            : duration(from + part * (to - from))}
-        </span>
-      ))}
+      {ticks(from - origin, to - origin, innerWidth <= NARROW.px ? 3 : 8).map((tick) => {
+        const part = (origin + tick - from) / (to - from);
+        return (
+          <span key={tick} class={part > 0.94 ? "last" : ""} style={{ left: `${part * 100}%` }}>
+            {isClose && tick > 0 ? `+${duration(tick)}` : duration(origin + tick)}
+          </span>
+        );
+      })}
     </div>
   );
 }
@@ -381,7 +391,7 @@ function Bar(props: BarProps) {
           tabIndex={line.hasBelow ? 0 : -1}
           disabled={!line.hasBelow}
           onClick={onToggle}
-          aria-label={line.hidden ? "Open" : "Close"}
+          aria-label={line.hidden ? "Expand" : "Collapse"}
         >
           {line.hasBelow ? (line.hidden ? "▸" : "▾") : ""}
         </button>

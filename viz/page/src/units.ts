@@ -26,6 +26,18 @@ export function durations(least_ns: number, most_ns: number): number[] {
   return decades.length > 2 ? decades : between([1, 2, 5]);
 }
 
+/** Multiples of 1, 2 or 5 times a power of ten from `min` to `max`, about `count` of them (Heckbert's nice
+ * numbers). */
+export function ticks(min: number, max: number, count: number): number[] {
+  const rough = (max - min) / count;
+  if (!(rough > 0)) return [min];
+  const power = 10 ** Math.floor(Math.log10(rough));
+  const step = power * ([1, 2, 5].find((factor) => factor * power >= rough) ?? 10);
+  const first = Math.ceil(min / step);
+  const length = Math.floor(max / step) - first + 1;
+  return Array.from({ length }, (_, index) => (first + index) * step);
+}
+
 function digits(value: number): string {
   const size = Math.abs(value);
   if (size >= 99.95) return value.toFixed(0);
@@ -61,15 +73,15 @@ export function counted(value: number, what: string): string {
 }
 
 export function percent(share: number): string {
-  if (share > 0 && share < 0.005) return "<1 %";
-  if (share < 1 && share > 0.995) return ">99 %";
-  return `${Math.round(share * 100)} %`;
+  if (share > 0 && share < 0.005) return "<1%";
+  if (share < 1 && share > 0.995) return ">99%";
+  return `${Math.round(share * 100)}%`;
 }
 
 /** Characters that would change how the text around them is read, made visible; text that is longer
  * than `limit` is cut, and says so. */
 export function plain(text: string, limit = 400): string {
   const cut =
-    text.length > limit ? `${text.slice(0, limit)}… (${count(text.length)} letters)` : text;
+    text.length > limit ? `${text.slice(0, limit)}… (${count(text.length)} characters)` : text;
   return cut.replace(/(?![\t\n])[\p{Cc}\p{Bidi_Control}]/gu, "\u{fffd}");
 }

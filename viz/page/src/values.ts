@@ -1,9 +1,26 @@
 /** What requests can be found by: every value of their spans and processes. */
 
-import type { Known, Values } from "./data.ts";
+import type { Column, Known, Values } from "./data.ts";
 
 /** Longest text that is known; `viz/src/page/search.rs` cuts in the same way. */
 const MAX_TEXT = 200;
+
+const further = new WeakMap<Column, Map<number, number[]>>();
+
+/** All values that a row has in a column, as indices. */
+export function valuesOf(column: Column, row: number): number[] {
+  const first = column.of[row] ?? -1;
+  if (first < 0) return [];
+  if (!column.more) return [first];
+  let all = further.get(column);
+  if (!all) {
+    all = new Map();
+    for (const [of, value] of column.more)
+      all.set(of, [...(all.get(of) ?? [column.of[of] ?? -1]), value]);
+    further.set(column, all);
+  }
+  return all.get(row) ?? [first];
+}
 
 export class Index {
   readonly version: number;
@@ -69,8 +86,8 @@ function mark(marks: Uint8Array, known: Known, isMeant: (value: string | number)
 
 /** Text as the index has it: cut where it is long. */
 export function asKnown(text: string): string {
-  const [, begin, whole] = /^(.*)… \((\d+) letters\)$/s.exec(text) ?? [];
+  const [, begin, whole] = /^(.*)… \((\d+) characters\)$/s.exec(text) ?? [];
   const letters = [...(begin ?? text)];
   if (letters.length <= MAX_TEXT) return text;
-  return `${letters.slice(0, MAX_TEXT).join("")}… (${whole ?? letters.length} letters)`;
+  return `${letters.slice(0, MAX_TEXT).join("")}… (${whole ?? letters.length} characters)`;
 }

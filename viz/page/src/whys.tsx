@@ -5,7 +5,7 @@ import type { Overview, Why } from "./data.ts";
 import { end, terms } from "./filter.ts";
 import { clock, moment, zone } from "./moments.ts";
 import type { Store } from "./store.ts";
-import { count, counted, duration, parseDuration, plain } from "./units.ts";
+import { count, counted, duration, parseDuration, percent, plain } from "./units.ts";
 
 /** Columns of the small picture of when it happened. */
 const COLUMNS = 60;
@@ -38,18 +38,18 @@ export function Whys({ store }: { store: Store }) {
   const { why: chosen, find } = store.view.selection;
   const last = terms(find).find((it) => it.startsWith("last="));
   const new_ns = last ? parseDuration(last.slice("last=".length)) : data.live ? NEW_NS : null;
-  // Where nothing above says why, what cost most does so at once.
-  const isFirst = !data.answers && !chosen;
   const few = Math.min(FEW, worthTelling(groups));
+  const sum = (all: Group[]) => all.reduce((total, group) => total + group.total, 0);
+  const restShare = sum(groups.slice(few)) / Math.max(sum(groups), 1);
   const isNew = ({ why }: Group) => new_ns !== null && store.isNew(why.cause, new_ns);
   const isShown = (group: Group, place: number) =>
     isWhole || place < few || group.why.cause === chosen || isNew(group);
   return (
     <section class="whys" aria-label="Why requests were slow">
       <h2>
-        {data.answers ? "Where" : "Why slow"} <small>what cost most first</small>
+        {data.answers ? "Slow operations" : "Causes"} <small>by total time</small>
       </h2>
-      {groups.length === 0 && <p class="nothing">None of these was slow, and none failed.</p>}
+      {groups.length === 0 && <p class="nothing">No slow or failed requests selected.</p>}
       <ul>
         {groups.filter(isShown).map((group) => (
           <Line
@@ -58,7 +58,7 @@ export function Whys({ store }: { store: Store }) {
             group={group}
             isChosen={group.why.cause === chosen}
             isNew={isNew(group)}
-            isTold={group.why.cause === chosen || (isFirst && group === groups[0])}
+            isTold={group.why.cause === chosen}
             onChoose={(why) => store.select({ why })}
             onOpen={(request) => store.go({ request, beside: "" })}
           />
@@ -66,7 +66,7 @@ export function Whys({ store }: { store: Store }) {
       </ul>
       {groups.length > few && (
         <button type="button" class="more" onClick={() => setWhole(!isWhole)}>
-          {isWhole ? "Fewer" : `${groups.length - few} more, of little time`}
+          {isWhole ? "Fewer" : `${groups.length - few} more (${percent(restShare)} of the time)`}
         </button>
       )}
     </section>
@@ -84,7 +84,8 @@ function worthTelling(groups: Group[]): number {
   return last + 1;
 }
 
-function grouped(data: Overview, rows: Uint32Array): Group[] {
+/** Groups rows by cause, largest total time first. */
+export function grouped(data: Overview, rows: Uint32Array): Group[] {
   const { at, took, why } = data.rows;
   const last = Math.max(end(data), 1);
   const groups = new Map<number, Group>();
@@ -116,7 +117,7 @@ function period(data: Overview, { first, last }: Group): string {
   const time = (at: number) => clock(base, at, Math.max(all, 20e9));
   if (time(first) === time(last)) return `at ${time(first)} ${zone(base, first)}`;
   const [isOld, isGoingOn] = [first <= all * EDGE, last >= all * (1 - EDGE)];
-  if (isOld && isGoingOn) return "all the time";
+  if (isOld && isGoingOn) return "throughout";
   if (isGoingOn) return `since ${time(first)} ${zone(base, first)}`;
   return `${isOld ? "until" : `${time(first)} to`} ${time(last)} ${zone(base, last)}`;
 }
@@ -135,7 +136,7 @@ interface LineProps {
 function Line({ data, group, isChosen, isNew, isTold, onChoose, onOpen }: LineProps) {
   const { why, rows, total, first, slowest } = group;
   const base = BigInt(data.base_ns);
-  const said = isTold ? saidOfMost(data, rows) : null;
+  const said = isTold ? mostFrequentVerdict(data, rows) : null;
   return (
     <li class={isChosen ? "chosen" : ""}>
       <button
@@ -151,7 +152,7 @@ function Line({ data, group, isChosen, isNew, isTold, onChoose, onOpen }: LinePr
           {counted(rows.length, "request")} {period(data, group)}
           {rows.length > 1 && (
             <>
-              , <b class="total">{duration(total)}</b> in all
+              , <b class="total">{duration(total)}</b> total
             </>
           )}
         </span>
@@ -167,7 +168,7 @@ function Line({ data, group, isChosen, isNew, isTold, onChoose, onOpen }: LinePr
         </div>
       )}
       <button type="button" class="link" onClick={() => onOpen(data.rows.id[slowest] ?? "")}>
-        Show the slowest: {duration(data.rows.took[slowest] ?? 0)} ›
+        Open slowest: {duration(data.rows.took[slowest] ?? 0)} ›
       </button>
     </li>
   );
@@ -175,7 +176,7 @@ function Line({ data, group, isChosen, isNew, isTold, onChoose, onOpen }: LinePr
 
 /** What is said of most of these requests, by the one in the middle of them; sentences that differ in their
  * times alone say the same. */
-export function saidOfMost(data: Overview, rows: number[]) {
+export function mostFrequentVerdict(data: Overview, rows: number[]) {
   const kinds = new Map<string, number[]>();
   for (const row of rows) {
     const sentence = data.sentences[data.rows.sentence[row] ?? -1];

@@ -17,6 +17,8 @@ test("an address gives back what was looked at", () => {
     request: "abc",
     beside: "def",
     recorded: true,
+    lanes: true,
+    by: "region",
     against: { ...EVERYTHING, find: "a=b" },
   };
   assert.deepEqual(readAddress(`#${writeAddress(view)}`), view);

@@ -97,7 +97,18 @@ test("selections and their work add up", () => {
   assert.deepEqual([...select(sources, { ...selection, why: "disk_sync" }).rows], [1]);
   const gone = select(sources, { ...selection, why: "gone" });
   assert.deepEqual([[...gone.rows], gone.fault], [[], "no request has this cause any more"]);
-  data.answers = [{ word: "attribute a=b", sentence: "", evidence: [], example: 1, rows: [1, 1] }];
+  data.answers = [
+    {
+      word: "attribute a=b",
+      label: "",
+      headline: "",
+      help: [],
+      sentence: "",
+      evidence: [],
+      example: 1,
+      rows: [1, 1],
+    },
+  ];
   const answered = { ...selection, took: null, answer: "attribute a=b" };
   assert.deepEqual([...select(sources, answered).rows], [1, 2]);
   const all = shares(data, work(data, [0]), Uint32Array.of(0, 1));

@@ -51,7 +51,14 @@ export function overview(made: Made[]): Overview {
 
 /** Every request called its own operation; those of `others` the second one as well. */
 export function work(data: Overview, others: number[]): Work {
-  const made: Work = { version: 1, start: [0], op: [], ns: [], calls: [] };
+  const made: Work = {
+    version: 1,
+    start: [0],
+    op: [],
+    ns: [],
+    calls: [],
+    stacks: { frames: [], start: [], frame: [], ns: [] },
+  };
   data.rows.op.forEach((op, row) => {
     for (const called of others.includes(row) ? [op, 1] : [op]) {
       made.op.push(called);

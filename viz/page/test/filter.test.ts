@@ -111,8 +111,8 @@ test("what is not known yet is waited for", () => {
 test("long values are looked for as they are known", () => {
   assert.equal(asKnown("short"), "short");
   const long = "x".repeat(300);
-  assert.equal(asKnown(long), `${"x".repeat(200)}… (300 letters)`);
-  assert.equal(asKnown(`${long}… (9000 letters)`), `${"x".repeat(200)}… (9000 letters)`);
+  assert.equal(asKnown(long), `${"x".repeat(200)}… (300 characters)`);
+  assert.equal(asKnown(`${long}… (9000 characters)`), `${"x".repeat(200)}… (9000 characters)`);
 });
 
 test("a condition finds what it was made of, whatever letters are in it", () => {

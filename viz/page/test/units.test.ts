@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 import { test } from "node:test";
-import { duration, durations, parseDuration, percent, plain } from "../src/units.ts";
+import { duration, durations, parseDuration, percent, plain, ticks } from "../src/units.ts";
 
 test("durations have three digits and a unit", () => {
   const cases: [number, string][] = [
@@ -30,16 +30,16 @@ test("durations are read as they are written", () => {
 });
 
 test("few are not none, and most are not all", () => {
-  assert.deepEqual([0, 0.001, 0.5, 0.999, 1].map(percent), [
-    "0 %",
-    "<1 %",
-    "50 %",
-    ">99 %",
-    "100 %",
-  ]);
+  assert.deepEqual([0, 0.001, 0.5, 0.999, 1].map(percent), ["0%", "<1%", "50%", ">99%", "100%"]);
 });
 
 test("letters that would change the text around them are shown as such", () => {
   assert.equal(plain("a\u202eb\u0000c\td"), "a\u{fffd}b\u{fffd}c\td");
-  assert.equal(plain("x".repeat(1_000_000), 5), "xxxxx… (1,000,000 letters)");
+  assert.equal(plain("x".repeat(1_000_000), 5), "xxxxx… (1,000,000 characters)");
+});
+
+test("ticks are round", () => {
+  assert.deepEqual(ticks(0, 43.9e6, 5), [0, 10e6, 20e6, 30e6, 40e6]);
+  assert.deepEqual(ticks(130, 270, 4), [150, 200, 250]);
+  assert.deepEqual(ticks(0, 0, 4), [0]);
 });

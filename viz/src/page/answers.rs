@@ -6,12 +6,12 @@ use std::ops::Range;
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{
-    Asked, ClockPair, Explained as Found, Explainer, Reason, Reasons, RequestLimit, Settings,
+    Asked, ClockPair, Explained as Found, Explainer, Group, Reason, Reasons, RequestLimit, Settings,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 
-use super::document::{Answer, Limit};
+use super::document::{Answer, BaselineLatency, Limit};
 use super::overview::Rows;
 
 /// Maximum number of operations whose slow thresholds are reported.
@@ -27,23 +27,74 @@ pub(super) struct Explained {
     pub(super) limits: Vec<Limit>,
     /// The slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
+    /// The slow and failed reads, and the requests of logs.
+    pub(super) judged: Judged,
     /// Requests whose root is an orphan span. The page has one row per trace.
     pub(super) parts: usize,
 }
 
+/// The reads and logged requests that `raftlens slow` counts as slow or failed.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Judged {
+    pub(super) traces: HashSet<TraceId>,
+    /// Whether these are all; the analysis keeps only the slowest few thousand of each cause.
+    pub(super) is_complete: bool,
+}
+
+impl Judged {
+    fn of(explained: &Found) -> Judged {
+        let mut judged = Judged { traces: HashSet::default(), is_complete: true };
+        for (_, group) in explained.reads.groups().into_iter().chain(explained.writes.groups()) {
+            let traces = group.slowest_traces(usize::MAX);
+            judged.is_complete &= traces.len() == group.count;
+            judged.traces.extend(traces);
+        }
+        judged
+    }
+}
+
 /// Analyzes the traces, or those that start in a period, and corrects their clock skew.
-pub(super) fn explain(traces: &mut TraceSet, period_ns: Option<Range<u64>>) -> Explained {
-    // The traces are already in memory, so the window may hold them all; it returns them
-    // afterwards.
-    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
-    let mut explainer = Explainer::new(settings).with_threads(Threads::available());
+pub(super) fn explain(
+    traces: &mut TraceSet,
+    period_ns: Option<Range<u64>>,
+    baseline: Option<&Found>,
+) -> Explained {
+    let mut explainer = explainer();
     explainer.keep_requests();
     period_ns.into_iter().for_each(|period| explainer.explain_only(period));
     explainer.add(std::mem::take(traces));
     let mut explained = explainer.finish();
-    explained.explain_few();
+    match baseline {
+        Some(baseline) => explained.compare_with(baseline),
+        None => explained.explain_few(),
+    }
     *traces = explained.whole.take().unwrap_or_default();
     of(&explained)
+}
+
+/// The traces are already in memory, so the window may hold them all; it returns them afterwards.
+fn explainer() -> Explainer {
+    let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
+    Explainer::new(settings).with_threads(Threads::available())
+}
+
+/// Analyzes the traces of a healthy period, to compare others with.
+pub(super) fn baseline(traces: TraceSet) -> Found {
+    let mut explainer = explainer();
+    explainer.be_baseline();
+    explainer.add(traces);
+    let mut explained = explainer.finish();
+    explained.whole = None;
+    explained
+}
+
+/// The latency of all requests of a baseline, Raft reads included.
+pub(super) fn latency(baseline: &Found) -> Option<BaselineLatency> {
+    let mut all = baseline.paths.durations().clone();
+    all.merge(baseline.reads.durations());
+    all.merge(baseline.writes.durations());
+    let [p50, p95, p99] = [0.5, 0.95, 0.99].map(|quantile| all.quantile_ns(quantile));
+    Some(BaselineLatency { requests: all.count(), p50: p50?, p95: p95?, p99: p99? })
 }
 
 /// Converts the findings for the page.
@@ -58,7 +109,14 @@ pub(super) fn of(explained: &Found) -> Explained {
     let (mut limits, reads_ns) = limits_of_reads(explained);
     limits.extend(reasons.iter().flat_map(limits_of_requests));
     let parts = explained.paths.without_root();
-    Explained { clocks: explained.clocks.pairs(), reasons, limits, reads_ns, parts }
+    Explained {
+        clocks: explained.clocks.pairs(),
+        reasons,
+        limits,
+        reads_ns,
+        judged: Judged::of(explained),
+        parts,
+    }
 }
 
 fn limits_of_requests(reasons: &Reasons) -> Vec<Limit> {
@@ -78,6 +136,12 @@ fn limits_of_reads(explained: &Found) -> (Vec<Limit>, HashMap<(bool, Asked), u64
     let mut limits = Vec::new();
     let mut reads_ns = HashMap::default();
     for (is_write, of) in [(false, &explained.reads), (true, &explained.writes)] {
+        // A store decides by its own threshold what it logs, and all of that is slow.
+        let is_logged =
+            |group: &Group| group.slowest.iter().any(|slowest| slowest.read.facts.logged.is_some());
+        if of.groups().iter().any(|(_, group)| is_logged(group)) {
+            continue;
+        }
         for it in of.limits().filter(|limit| limit.reads > 0) {
             let kind = it.asked.as_str();
             limits.push(Limit {
@@ -111,6 +175,11 @@ pub(super) fn answers<'a>(reasons: &'a [Reason], rows: &Rows<'_>, base_ns: u64) 
         let example = examples.find_map(|id| places.get(&TraceId(id)).copied());
         Answer {
             word: format!("{} {}", reason.kind.as_str(), reason.what),
+            label: reason.kind.as_str(),
+            headline: &reason.sentence,
+            help: &[],
+            key: None,
+            culprit: None,
             sentence: &reason.sentence,
             evidence: &reason.evidence,
             example: example.or(of_requests.first().copied()),

@@ -3,8 +3,9 @@
 
 use foldhash::{HashMap, HashSet, HashSetExt as _};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::critical_path;
+use raftlens_tracer::explain::{WaitState, critical_path};
 use raftlens_tracer::model::{ArcStr, Span, SpanEvent, SpanKind, Status, TraceSet};
+use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
@@ -58,6 +59,7 @@ pub(super) fn bars<'a>(
             at: since(span.start_ns),
             took: span.duration_ns(),
             failed: matches!(span.status, Status::Error(_)),
+            wait: wait(span),
             attributes: attributes(span),
             events: span
                 .events
@@ -129,6 +131,12 @@ fn longest(assembly: &Assembly<'_>, order: Vec<usize>, max_spans: usize) -> (Vec
 /// graph.
 fn name_of(span: &Span) -> ArcStr {
     if span.kind == SpanKind::Client { span.operation() } else { span.name.clone() }
+}
+
+/// The wait state that a drawn or logged span stands for.
+fn wait(span: &Span) -> Option<&'static str> {
+    let name = span.text("wait.state")?;
+    WaitState::ALL.iter().copied().find(|state| state.as_str() == name).map(wait_label)
 }
 
 fn service(traces: &TraceSet, span: &Span) -> String {

@@ -25,6 +25,8 @@ pub(super) struct Overview<'a> {
     pub(super) log_url: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) answers: Option<Vec<Answer<'a>>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) baseline: Option<BaselineLatency>,
     pub(super) columns: Vec<Column>,
     pub(super) notes: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -72,6 +74,15 @@ pub(super) struct Reads {
     pub(super) slow: usize,
 }
 
+/// The latency percentiles of the baseline input, in nanoseconds.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct BaselineLatency {
+    pub(super) requests: u64,
+    pub(super) p50: u64,
+    pub(super) p95: u64,
+    pub(super) p99: u64,
+}
+
 /// The slow threshold for one kind of request.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Limit {
@@ -88,8 +99,15 @@ pub(super) struct Limit {
 #[derive(Debug, Serialize)]
 pub(super) struct Answer<'a> {
     pub(super) word: String,
+    pub(super) label: &'a str,
+    pub(super) headline: &'a str,
     pub(super) sentence: &'a str,
     pub(super) evidence: &'a [String],
+    pub(super) help: &'a [String],
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) key: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) culprit: Option<Culprit<'a>>,
     pub(super) example: Option<u32>,
     /// Change point, in nanoseconds since the first request.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -98,10 +116,18 @@ pub(super) struct Answer<'a> {
 }
 
 #[derive(Debug, Serialize)]
+pub(super) struct Culprit<'a> {
+    pub(super) service: &'a str,
+    pub(super) holders: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
 pub(super) struct Column {
     pub(super) key: String,
     pub(super) values: Vec<Cell>,
     pub(super) of: Vec<i32>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) more: Vec<(usize, i32)>,
 }
 
 /// The search index, fetched on the first search.
@@ -160,6 +186,23 @@ pub(super) struct Work {
     pub(super) op: Vec<u32>,
     pub(super) ns: Vec<u64>,
     pub(super) calls: Vec<u32>,
+    pub(super) stacks: Stacks,
+}
+
+#[derive(Debug, Default, Serialize)]
+pub(super) struct Stacks {
+    pub(super) frames: Vec<Frame>,
+    pub(super) start: Vec<u32>,
+    pub(super) frame: Vec<u32>,
+    pub(super) ns: Vec<u64>,
+}
+
+/// A stack as its parent stack (-1 for none), its operation, and the wait state if it is one.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize)]
+#[serde(untagged)]
+pub(super) enum Frame {
+    Call(i32, u32),
+    Wait(i32, u32, &'static str),
 }
 
 #[derive(Debug, Serialize)]
@@ -215,6 +258,23 @@ pub(super) struct Timeline<'a> {
     pub(super) recorded: Option<Bars>,
     pub(super) waits: Vec<(&'static str, i64, i64)>,
     pub(super) verdict: Option<Verdict<'a>>,
+    pub(super) lanes: Vec<Lane>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct Lane {
+    pub(super) service: String,
+    pub(super) instance: String,
+    pub(super) spans: Vec<LaneSpan>,
+}
+
+#[derive(Debug, Serialize)]
+pub(super) struct LaneSpan {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) trace: Option<String>,
+    pub(super) name: String,
+    pub(super) at: i64,
+    pub(super) took: u64,
 }
 
 #[derive(Debug, Serialize)]
@@ -237,6 +297,8 @@ pub(super) struct TimelineSpan {
     pub(super) at: i64,
     pub(super) took: u64,
     pub(super) failed: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) wait: Option<&'static str>,
     pub(super) attributes: Vec<(String, String)>,
     pub(super) events: Vec<TimelineEvent>,
 }

@@ -46,7 +46,7 @@ const MAX_CHARTS: usize = 16;
 #[derive(Debug, Error)]
 pub enum FileError {
     /// Compression failed.
-    #[error("the page's data could not be packed: {0}")]
+    #[error("the page's data could not be compressed: {0}")]
     Pack(#[from] io::Error),
     /// A part could not be written as JSON.
     #[error("the page's data could not be written: {0}")]
@@ -126,9 +126,11 @@ fn timelines(
     let mut places = Places::new();
     let mut left = room;
     for (number, together) in in_order(&rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate() {
-        let found = together
-            .iter()
-            .filter_map(|request| Some((rows.id(request), timeline(page, request, MAX_SPANS)?)));
+        let found = together.iter().filter_map(|request| {
+            // Lanes would crowd out other requests.
+            let has_lanes = request.reason.is_some();
+            Some((rows.id(request), timeline(page, request, MAX_SPANS, has_lanes)?))
+        });
         let found: BTreeMap<String, Timeline<'_>> = found.collect();
         let name = format!("timelines-{number}");
         let packed = part(&name, &pack(&found)?);

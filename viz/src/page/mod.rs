@@ -13,11 +13,11 @@
 //!
 //! Analysis: `answers.rs` runs the `raftlens slow` analysis on all spans, `requests.rs` finds the
 //! requests and their time breakdown, `reasons.rs` assigns a cause to each slow request, and
-//! `operations.rs` counts calls between operations.
+//! `operations.rs` counts calls between operations. `stacks.rs` has the stacks of the flame graph.
 //!
 //! Page data, in the schema of `document.rs`: `overview.rs` (all requests as columns), `search.rs`
 //! (the filter index), `chart.rs` (the laid-out call graph) and `timeline.rs` (one request, using
-//! the bars of `bars.rs`). `file.rs` bundles it into one file. The front end is TypeScript, in
+//! `bars.rs` and `lanes.rs`). `file.rs` bundles it into one file. The front end is TypeScript, in
 //! `viz/page`; its build output is embedded in this crate.
 
 mod answers;
@@ -26,11 +26,13 @@ mod chart;
 mod counted;
 mod document;
 mod file;
+mod lanes;
 mod operations;
 mod overview;
 mod reasons;
 mod requests;
 mod search;
+mod stacks;
 mod timeline;
 mod values;
 
@@ -40,7 +42,7 @@ use std::ops::Range;
 use foldhash::HashSet;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Reason, clocks};
+use raftlens_tracer::explain::{Explained, Reason, clocks};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
 use raftlens_tracer::view::Key;
 use serde::Serialize;
@@ -87,6 +89,8 @@ pub struct Page {
     log_url: Option<String>,
     /// The period to analyze; earlier requests are the baseline.
     period_ns: Option<Range<u64>>,
+    /// The analysis of a healthy period.
+    baseline: Option<Explained>,
     /// Database counts of all requests, if the page holds only a sample.
     all: Vec<CountedRequests>,
     /// The page's state before the latest, possibly incomplete requests.
@@ -131,6 +135,11 @@ impl Page {
     /// epoch). Earlier requests are the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
         self.period_ns = Some(period_ns);
+    }
+
+    /// Compares the traces that are added afterwards with these, from a healthy period.
+    pub fn set_baseline(&mut self, traces: TraceSet) {
+        self.baseline = Some(answers::baseline(traces));
     }
 
     /// Updates the stream statistics.
@@ -239,12 +248,11 @@ impl Page {
             traces.spans.retain(|span| span.attribute(Key::LogEvent.as_str()).is_none());
         }
         let mut batch = Batch::new(traces);
-        self.requests.extend(requests::find(
-            &batch,
-            number,
-            &mut self.operations,
-            &mut self.stores,
-        ));
+        let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
+        if let Some(judged) = &self.usual.judged {
+            requests::drop_parts(&mut found, judged);
+        }
+        self.requests.extend(found);
         let new = self.requests.get_mut(first..).unwrap_or_default();
         reasons::judge(&batch, logs, new, &self.operations, &mut self.usual);
         if let Some(live) = &mut self.live {
@@ -272,25 +280,24 @@ impl Page {
 
     /// Runs the `raftlens slow` analysis on the traces.
     fn explain(&mut self, traces: &mut TraceSet) {
-        let explained = answers::explain(traces, self.period_ns.clone());
+        let explained = answers::explain(traces, self.period_ns.clone(), self.baseline.as_ref());
         self.answer(explained);
     }
 
     fn answer(&mut self, explained: answers::Explained) {
         for pair in explained.clocks.iter().filter(|pair| pair.ahead_ns != Some(0)) {
             let note =
-                format!("the clocks of {} and {} differ: corrected", pair.node, pair.against);
+                format!("clock skew between {} and {} was corrected", pair.node, pair.against);
             self.notes.push(note);
         }
         if explained.parts > 0 {
             let count = explained.parts;
-            let note = format!(
-                "{count} spans miss their caller: the reasons count them as requests of their own"
-            );
+            let note = format!("orphan spans: {count}; the input may be incomplete");
             self.notes.push(note);
         }
         self.limits = explained.limits;
         self.usual.reads_ns = explained.reads_ns;
+        self.usual.judged = Some(explained.judged);
         let Some(found) = explained.reasons else { return };
         self.usual.slow = Some(found.slow_requests.into_iter().collect());
         self.answers.get_or_insert_default().extend(found.reasons);
@@ -340,7 +347,7 @@ impl Page {
     }
 
     fn reads(&self) -> Option<Reads> {
-        let reads = || self.requests.iter().filter(|request| request.is_read);
+        let reads = || self.requests.iter().filter(|request| request.is_read && !request.is_logged);
         let requests = reads().count();
         let slow = reads().filter(|request| request.is_slow).count();
         (self.live.is_none() && requests > 0).then_some(Reads { requests, slow })
@@ -379,7 +386,7 @@ impl Page {
 
     /// The timeline of one request, by trace ID or ID prefix, as JSON.
     pub fn timeline(&self, id: &str) -> Option<String> {
-        timeline::timeline(self, self.find(id)?, timeline::MAX_SPANS)
+        timeline::timeline(self, self.find(id)?, timeline::MAX_SPANS, true)
             .map(|timeline| json(&timeline))
     }
 

@@ -5,6 +5,8 @@ use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::model::{ArcStr, Span, SpanKind, Status, TraceSet};
 use raftlens_tracer::view::SpanView as _;
 
+use super::stacks::Frames;
+
 /// Maximum number of operations; any further ones are merged into one.
 const MAX_OPERATIONS: usize = 4_000;
 const OTHERS: &str = "(other operations)";
@@ -43,6 +45,7 @@ pub(super) struct Operations {
     pub(super) known: Vec<Operation>,
     numbers: HashMap<(ArcStr, ArcStr), u32>,
     pub(super) calls: HashMap<(u32, u32, Way), Count>,
+    pub(super) frames: Frames,
 }
 
 impl Operations {

@@ -1,12 +1,12 @@
 //! All requests in columnar form, for fast sorting and filtering in the browser.
 
 use foldhash::{HashMap, HashMapExt as _};
-use raftlens_tracer::model::ArcStr;
+use raftlens_tracer::model::Value;
 use raftlens_tracer::sorting::Order as _;
 
 use super::Page;
-use super::answers::answers;
-use super::document::{Cell, Column, Op, Overview, Rows as Columns, Why, Work};
+use super::answers::{answers, latency};
+use super::document::{Cell, Column, Op, Overview, Rows as Columns, Stacks, Why, Work};
 use super::reasons::Reason;
 use super::requests::Request;
 use super::values::{MAX_CELL, cell, shortened};
@@ -14,12 +14,9 @@ use super::values::{MAX_CELL, cell, shortened};
 /// Maximum number of rows; more would not help, and would slow the browser.
 pub(super) const MAX_ROWS: usize = 200_000;
 /// Maximum number of filterable attributes.
-const MAX_COLUMNS: usize = 60;
+const MAX_COLUMNS: usize = 100;
 /// Maximum distinct values per attribute.
 const MAX_VALUES: usize = 50_000;
-/// Prefixes of attributes that do not describe a request, such as code location and
-/// instrumentation.
-const SILENT: [&str; 5] = ["code.", "thread.", "telemetry.", "otel.", "busy_ns"];
 /// Minimum ID prefix length, in characters.
 const MIN_ID: usize = 8;
 
@@ -102,6 +99,7 @@ impl<'a> Rows<'a> {
             reads: page.reads(),
             log_url: page.log_url.as_deref(),
             answers: page.answers.as_deref().map(|reasons| answers(reasons, self, base_ns)),
+            baseline: page.baseline.as_ref().and_then(latency),
             columns: self.columns(),
             notes: &page.notes,
             live: page.live.as_ref(),
@@ -110,51 +108,21 @@ impl<'a> Rows<'a> {
 
     /// The attributes that most requests have and that differ, each as one column.
     fn columns(&self) -> Vec<Column> {
-        let mut found: HashMap<&str, usize> = HashMap::new();
-        let mut keys: Vec<(&ArcStr, usize, usize)> = Vec::new();
-        for (key, _) in self.requests.iter().flat_map(|request| &request.values) {
-            let next = keys.len();
-            let at = *found.entry(key).or_insert(next);
-            match keys.get_mut(at) {
-                Some((_, count, _)) => *count += 1,
-                None => keys.push((key, 1, next)),
-            }
-        }
-        let is_silent = |key: &str| SILENT.iter().any(|prefix| key.starts_with(prefix));
-        keys.retain(|(key, ..)| !is_silent(key));
-        keys.order_by_key(|(_, count, order)| (std::cmp::Reverse(*count), *order));
-        let columns = keys.iter().filter_map(|(key, ..)| self.column(key));
-        columns.take(MAX_COLUMNS).collect()
-    }
-
-    /// None if all requests have the same value.
-    fn column(&self, key: &ArcStr) -> Option<Column> {
-        let mut numbers: HashMap<String, i32> = HashMap::new();
-        let mut values: Vec<Cell> = Vec::new();
-        let mut of = Vec::with_capacity(self.requests.len());
-        for request in &self.requests {
-            let Some((_, value)) = request.values.iter().find(|(known, _)| known == key) else {
-                of.push(-1);
-                continue;
-            };
-            let cell = cell(value, MAX_CELL);
-            let text = match &cell {
-                Cell::Text(text) => text.clone(),
-                Cell::Whole(number) => number.to_string(),
-                Cell::Number(number) => number.to_string(),
-            };
-            let next = values.len();
-            let number = *numbers.entry(text).or_insert(next as i32);
-            if number as usize == next {
-                if next >= MAX_VALUES {
-                    return None;
+        let mut places: HashMap<&str, usize> = HashMap::new();
+        let mut keys: Vec<Occurrences<'_>> = Vec::new();
+        for (row, request) in self.requests.iter().enumerate() {
+            for (key, value) in &request.values {
+                let at = *places.entry(key).or_insert(keys.len());
+                if at == keys.len() {
+                    keys.push(Occurrences { key, rows: 0, values: Vec::new() });
                 }
-                values.push(cell);
+                let Some(known) = keys.get_mut(at) else { continue };
+                known.rows += usize::from(known.values.last().is_none_or(|(last, _)| *last != row));
+                known.values.push((row, value));
             }
-            of.push(number);
         }
-        let is_same = values.len() < 2 && !of.contains(&-1);
-        (!is_same).then(|| Column { key: shortened(key, 120), values, of })
+        keys.order_by_key(|key| std::cmp::Reverse(key.rows));
+        keys.iter().filter_map(|key| key.column(self.requests.len())).take(MAX_COLUMNS).collect()
     }
 
     pub(super) fn work(&self, page: &Page) -> Work {
@@ -164,6 +132,11 @@ impl<'a> Rows<'a> {
             op: Vec::new(),
             ns: Vec::new(),
             calls: Vec::new(),
+            stacks: Stacks {
+                frames: page.operations.frames.known.clone(),
+                start: vec![0],
+                ..Stacks::default()
+            },
         };
         for it in &self.requests {
             for part in &it.work {
@@ -172,8 +145,58 @@ impl<'a> Rows<'a> {
                 work.calls.push(part.calls);
             }
             work.start.push(work.op.len() as u32);
+            work.stacks.frame.extend(it.stacks.iter().map(|(frame, _)| frame));
+            work.stacks.ns.extend(it.stacks.iter().map(|(_, ns)| ns));
+            work.stacks.start.push(work.stacks.ns.len() as u32);
         }
         work
+    }
+}
+
+/// The values of one attribute, by row.
+struct Occurrences<'a> {
+    key: &'a str,
+    /// The number of rows that have it.
+    rows: usize,
+    values: Vec<(usize, &'a Value)>,
+}
+
+impl Occurrences<'_> {
+    /// None if all `rows` have the same values, or if there are too many values.
+    fn column(&self, rows: usize) -> Option<Column> {
+        let mut numbers: HashMap<String, (i32, usize)> = HashMap::new();
+        let mut column = Column {
+            key: shortened(self.key, MAX_CELL),
+            values: Vec::new(),
+            of: vec![-1; rows],
+            more: Vec::new(),
+        };
+        for (row, value) in &self.values {
+            let cell = cell(value, MAX_CELL);
+            let text = match &cell {
+                Cell::Text(text) => text.clone(),
+                Cell::Whole(number) => number.to_string(),
+                Cell::Number(number) => number.to_string(),
+            };
+            let next = column.values.len();
+            let (number, last_row) = numbers.entry(text).or_insert((next as i32, usize::MAX));
+            // Values that differ in their type, or behind the cut, are one here.
+            if std::mem::replace(last_row, *row) == *row {
+                continue;
+            }
+            if *number as usize == next {
+                if next >= MAX_VALUES {
+                    return None;
+                }
+                column.values.push(cell);
+            }
+            match column.of.get_mut(*row) {
+                Some(first @ -1) => *first = *number,
+                _ => column.more.push((*row, *number)),
+            }
+        }
+        let is_constant = self.rows + column.more.len() == rows * column.values.len();
+        (!is_constant).then_some(column)
     }
 }
 

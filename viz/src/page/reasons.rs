@@ -11,10 +11,12 @@ use raftlens_tracer::explain::{
     Asked, Attribution, Cause, Sketch, attribute, judge as judge_read, reads,
 };
 use raftlens_tracer::model::{Span, Status, TraceId};
+use raftlens_tracer::reader_view::cause_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::write_duration;
 
+use super::answers::Judged;
 use super::document::Limit;
 use super::operations::{Operation, Operations};
 use super::requests::{Batch, Request};
@@ -54,6 +56,8 @@ pub(super) struct Baseline {
     pub(super) slow: Option<HashSet<TraceId>>,
     /// Its slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
+    /// Its slow and failed reads; `None` for a stream.
+    pub(super) judged: Option<Judged>,
 }
 
 /// Finds the causes for new requests; `logs` holds concurrent node events.
@@ -64,7 +68,7 @@ pub(super) fn judge(
     operations: &Operations,
     usual: &mut Baseline,
 ) {
-    let mut verdicts = verdicts_of_reads(batch, logs, &usual.reads_ns);
+    let mut verdicts = verdicts_of_reads(batch, logs, usual);
     for request in requests.iter_mut() {
         request.is_read = verdicts.contains_key(&request.root);
         if !request.is_read {
@@ -100,7 +104,7 @@ pub(super) fn judge(
 fn verdicts_of_reads(
     batch: &Batch,
     logs: Logs,
-    limits_ns: &HashMap<(bool, Asked), u64>,
+    baseline: &Baseline,
 ) -> HashMap<usize, Option<Arc<Reason>>> {
     let assembly = Assembly::new(&batch.traces);
     let all: Vec<Attribution> =
@@ -110,11 +114,15 @@ fn verdicts_of_reads(
         // A store logs a request because it was slow.
         let logged = read.facts.logged.as_deref();
         let kind = (logged.is_some_and(|logged| logged.is_write), read.facts.asked);
-        let limit_ns = limits_ns.get(&kind).copied().unwrap_or_else(|| {
+        let limit_ns = baseline.reads_ns.get(&kind).copied().unwrap_or_else(|| {
             let median_ns = usual.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
             median_ns.saturating_mul(SLOW).max(MIN_NS)
         });
-        if logged.is_none() && read.duration_ns < limit_ns && read.facts.error.is_none() {
+        let is_fast = match baseline.judged.as_ref().filter(|judged| judged.is_complete) {
+            Some(judged) => !judged.traces.contains(&read.trace_id),
+            None => read.duration_ns < limit_ns,
+        };
+        if logged.is_none() && is_fast && read.facts.error.is_none() {
             return None;
         }
         let verdict = judge_read(read, &usual);
@@ -132,7 +140,7 @@ fn verdicts_of_reads(
 
 /// Converts a cause such as `lease_expired` to a title.
 fn title(cause: Cause) -> String {
-    let mut title = cause.as_str().replace('_', " ");
+    let mut title = cause_label(cause);
     if let Some(first) = title.get_mut(..1) {
         first.make_ascii_uppercase();
     }
@@ -164,7 +172,7 @@ fn failure_reason(batch: &Batch, request: &Request, operations: &Operations) -> 
         title: format!("{what} failed"),
         sentence: format!("{what} failed{said}"),
         evidence: if *name == *root { Vec::new() } else { vec![format!("{root} failed after it")] },
-        next: "see the failed span's attributes and messages".to_owned(),
+        next: "see the failed span's attributes and events".to_owned(),
     }
 }
 
@@ -241,19 +249,15 @@ impl Baseline {
         let what = format!("{service} {name}").trim().to_owned();
         let [took, usual, whole] =
             [most.ns, usual_ns(most.operation), request.took_ns].map(write_duration);
-        let is_itself = most.operation == request.operation;
-        let itself = if is_itself { " itself" } else { "" };
         // The sentence already implies a single call.
         let calls = (most.calls > 1)
-            .then(|| format!("{took} on the critical path went to {} calls of {name}", most.calls));
+            .then(|| format!("{} calls of {name}, {took} on the critical path", most.calls));
         Some(Reason {
             cause: format!("slow {service} {name}"),
-            title: format!("{what}{itself}"),
-            sentence: format!("{what}{itself} took {took} of {whole}; {usual} is usual"),
+            title: what.clone(),
+            sentence: format!("{what}: {took} self time of {whole} (baseline {usual})"),
             evidence: calls.into_iter().collect(),
-            next: format!(
-                "see what {name} waited for: its attributes and messages, and its process"
-            ),
+            next: format!("check the attributes, events and process of {name}"),
         })
     }
 }

@@ -4,16 +4,20 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{critical_path, is_store_work, reads};
+use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
+use super::answers::Judged;
 use super::operations::Operations;
 use super::reasons::Reason;
 
-/// Maximum number of filterable attributes per request.
-const MAX_VALUES: usize = 48;
-/// Maximum number of a request's spans that are scanned for attributes.
-const MAX_SCANNED_SPANS: usize = 200;
+/// Maximum number of attribute values per request, and of one key; they bound the memory of a live page.
+const MAX_VALUES: usize = 200;
+const MAX_VALUES_PER_KEY: usize = 16;
+/// Prefixes of attributes that do not describe a request, such as code location and
+/// instrumentation.
+const IGNORED_PREFIXES: [&str; 6] =
+    ["code.", "thread.", "telemetry.", "otel.", "busy_ns", "idle_ns"];
 /// Maximum number of processes remembered as stores.
 const MAX_STORES: usize = 100;
 
@@ -39,6 +43,8 @@ pub(super) struct Request {
     pub(super) has_failed: bool,
     /// Whether it is a read of a store, or a write taken from a log.
     pub(super) is_read: bool,
+    /// Whether it was taken from a log.
+    pub(super) is_logged: bool,
     /// Whether `raftlens slow` calls it slow.
     pub(super) is_slow: bool,
     pub(super) spans: u32,
@@ -46,8 +52,11 @@ pub(super) struct Request {
     pub(super) is_kept: bool,
     /// Why it took long, or failed.
     pub(super) reason: Option<Arc<Reason>>,
+    /// The distinct attribute values of its spans and their processes.
     pub(super) values: Vec<(ArcStr, Value)>,
     pub(super) work: Vec<Work>,
+    /// Self time in nanoseconds by stack.
+    pub(super) stacks: Vec<(u32, u64)>,
 }
 
 /// An operation's contribution to a request.
@@ -102,38 +111,65 @@ pub(super) fn find(
     let assembly = Assembly::new(traces);
     let numbers = operations.number(traces);
     operations.count(&assembly, &numbers);
-    let roots = roots(&assembly, stores);
+    let mut roots = Vec::from_iter(roots(&assembly, stores));
+    // Stacks are numbered in this order, and one input must give one page.
+    roots.sort_unstable();
     let mut found: Vec<Request> = Vec::with_capacity(roots.len());
-    for (trace_id, root) in roots {
+    for (trace_id, (root, is_read)) in roots {
         let Some(span) = traces.spans.get(root) else { continue };
         let places = batch.places.get(&trace_id).map_or(&[][..], Vec::as_slice);
+        let operation = numbers.get(root).copied().unwrap_or_default();
+        let path = critical_path(&assembly, root);
+        let read = is_read.then(|| attribute(&assembly, root)).flatten();
+        let stacks = match &read {
+            Some(read) => operations.frames.add_read(read, operation),
+            None => operations.frames.add_path(&assembly, &path, &numbers),
+        };
         found.push(Request {
             trace_id,
             batch: number,
             root,
             start_ns: span.start_ns,
             took_ns: span.duration_ns(),
-            operation: numbers.get(root).copied().unwrap_or_default(),
+            operation,
             has_failed: matches!(span.status, Status::Error(_)),
             is_read: false,
+            is_logged: read.is_some_and(|read| read.facts.logged.is_some()),
             is_slow: false,
             spans: places.len() as u32,
             is_kept: true,
             reason: None,
             values: values(traces, span, places),
-            work: work(&assembly, root, places, &numbers, operations),
+            work: work(&path, places, &numbers, operations),
+            stacks,
         });
     }
     found.sort_unstable_by_key(|request| (request.start_ns, request.trace_id));
     found
 }
 
+/// Drops the logged requests that `raftlens slow` counts as part of another, such as the apply of one
+/// write on each member.
+pub(super) fn drop_parts(requests: &mut Vec<Request>, judged: &Judged) {
+    let is_counted = |request: &Request| judged.traces.contains(&request.trace_id);
+    let operations: HashSet<u32> = requests
+        .iter()
+        .filter(|request| is_counted(request))
+        .map(|request| request.operation)
+        .collect();
+    requests.retain(|request| match judged.is_complete {
+        _ if !request.is_logged => true,
+        true => is_counted(request),
+        false => operations.contains(&request.operation),
+    });
+}
+
 /// Picks each trace's root: its longest read, since a client waited for that, or else its longest
-/// parentless span.
+/// parentless span. Also returns whether it is a read.
 ///
 /// Where there are reads, a store's threads also do work on behalf of many at once. Such work is
 /// not a request, because it returns no response.
-fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, usize> {
+fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId, (usize, bool)> {
     let TraceSet { resources, spans } = assembly.traces();
     let mut roots: HashMap<TraceId, (bool, u64, usize)> = HashMap::new();
     let reads = reads(assembly);
@@ -159,13 +195,12 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
             *known = candidate;
         }
     }
-    roots.into_iter().map(|(trace, (_, _, root))| (trace, root)).collect()
+    roots.into_iter().map(|(trace, (is_read, _, root))| (trace, (root, is_read))).collect()
 }
 
 /// Returns each operation's critical-path time and call count.
 fn work(
-    assembly: &Assembly<'_>,
-    root: usize,
+    path: &CriticalPath,
     places: &[u32],
     numbers: &[u32],
     operations: &mut Operations,
@@ -183,7 +218,7 @@ fn work(
             it.calls += calls;
         }
     };
-    for step in critical_path(assembly, root).steps {
+    for step in &path.steps {
         add(step.span, step.duration_ns(), 0);
     }
     for place in places {
@@ -197,26 +232,27 @@ fn work(
     work
 }
 
-/// Returns a request's attributes: its own, its process's, then those of its descendants.
-fn values(traces: &TraceSet, root: &Span, places: &[u32]) -> Vec<(ArcStr, Value)> {
-    let mut found: Vec<(ArcStr, Value)> = Vec::new();
-    let mut add = |attributes: &[Attribute]| {
-        for Attribute { key, value } in attributes {
-            let is_simple = !matches!(value, Value::Bytes(_) | Value::Array(_) | Value::Map(_));
-            if found.len() < MAX_VALUES && is_simple && !found.iter().any(|(known, _)| known == key)
-            {
-                found.push((key.clone(), value.clone()));
-            }
+/// Returns a request's distinct attribute values: those of its root span, of its processes, then of
+/// its other spans. A key has several if they differ, as `service.version` does between services.
+fn values<'a>(traces: &'a TraceSet, root: &'a Span, places: &[u32]) -> Vec<(ArcStr, Value)> {
+    let spans = || places.iter().filter_map(|index| traces.spans.get(*index as usize));
+    let mut seen = HashSet::default();
+    let processes = [root].into_iter().chain(spans()).filter(|span| seen.insert(span.resource));
+    let processes = processes.filter_map(|span| traces.resources.get(span.resource as usize));
+    let attributes = (root.attributes.iter())
+        .chain(processes.flat_map(|process| &process.attributes))
+        .chain(spans().flat_map(|span| &span.attributes));
+    let mut by_key: HashMap<&'a str, Vec<&'a Value>> = HashMap::new();
+    let is_new = |Attribute { key, value }: &&'a Attribute| {
+        let is_simple = !matches!(value, Value::Bytes(_) | Value::Array(_) | Value::Map(_));
+        if !is_simple || IGNORED_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
+            return false;
         }
+        let known = by_key.entry(key).or_default();
+        let is_new = known.len() < MAX_VALUES_PER_KEY && !known.contains(&value);
+        known.extend(is_new.then_some(value));
+        is_new
     };
-    add(&root.attributes);
-    if let Some(resource) = traces.resources.get(root.resource as usize) {
-        add(&resource.attributes);
-    }
-    for span in
-        places.iter().take(MAX_SCANNED_SPANS).filter_map(|index| traces.spans.get(*index as usize))
-    {
-        add(&span.attributes);
-    }
-    found
+    let distinct = attributes.filter(is_new).take(MAX_VALUES);
+    distinct.map(|attribute| (attribute.key.clone(), attribute.value.clone())).collect()
 }

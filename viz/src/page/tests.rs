@@ -58,7 +58,7 @@ fn slow_requests_are_attributed_to_the_operation_above_baseline() {
     assert_eq!(overview["whys"][0]["title"], "payment bank <b>");
     assert_eq!(
         overview["sentences"][0],
-        "payment bank <b> took 88.0 ms of 90.0 ms; 3.00 ms is usual"
+        "payment bank <b>: 88.0 ms self time of 90.0 ms (baseline 3.00 ms)"
     );
     assert_eq!(overview["columns"][0]["key"], "region");
 }
@@ -329,4 +329,51 @@ fn the_first_requests_of_a_stream_are_slow_once_that_is_known() {
     page.add(later);
     assert!(page.requests[3].reason.is_some() && page.requests[3].is_kept);
     assert_eq!(parse(&page.overview())["live"]["slow"], 10);
+}
+
+#[test]
+fn a_column_has_the_values_of_every_process() {
+    let mut traces = shop(20);
+    let version = |number: &str| Attribute {
+        key: "service.version".into(),
+        value: Value::Str(number.into()),
+    };
+    traces.resources.push(traces.resources[1].clone());
+    for (resource, number) in traces.resources.iter_mut().zip(["9.0", "1.4", "1.5"]) {
+        resource.attributes.push(version(number));
+    }
+    traces.spans[7].resource = 2;
+    let mut page = Page::new("shop");
+    page.add(traces);
+    let overview = parse(&page.overview());
+    let columns = overview["columns"].as_array().unwrap();
+    let column = columns.iter().find(|column| column["key"] == "service.version").unwrap();
+    assert_eq!(column["values"], serde_json::json!(["9.0", "1.4", "1.5"]));
+    assert_eq!(column["more"][3], serde_json::json!([3, 2]));
+    assert!(columns.iter().all(|column| column["key"] != "service.name"), "all rows have both");
+}
+
+#[test]
+fn the_stacks_of_a_request_add_up_to_its_duration() {
+    let mut page = Page::new("shop");
+    page.add(shop(20));
+    let stacks = parse(&page.work())["stacks"].take();
+    assert_eq!(stacks["frames"], serde_json::json!([[-1, 0], [0, 1]]));
+    assert_eq!(stacks["ns"].as_array().unwrap()[6..8], [2_000_000, 88_000_000]);
+}
+
+#[test]
+fn lanes_have_the_concurrent_requests_of_each_process() {
+    let mut page = Page::new("shop");
+    page.add(shop(20));
+    let lanes = |row: usize| {
+        let id = page.requests[row].trace_id.to_string();
+        parse(&page.timeline(&id).unwrap())["lanes"].take()
+    };
+    assert_eq!(lanes(0), serde_json::json!([]));
+    let payment = lanes(3)[1].take();
+    assert_eq!(payment["service"], "payment");
+    // The slow request lasts while eight more start.
+    assert_eq!(payment["spans"].as_array().unwrap().len(), 9);
+    assert_eq!(payment["spans"][1]["at"], 11_000_000);
 }

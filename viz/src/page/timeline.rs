@@ -10,11 +10,12 @@ use raftlens_tracer::assemble::{Assembly, HandOver};
 use raftlens_tracer::conventions::LINK_KIND;
 use raftlens_tracer::explain::{ReasonKind, WaitState, attribute, time_reasons};
 use raftlens_tracer::model::{Link, Span, TraceSet, Value};
-use raftlens_tracer::reader_view::reader_view;
+use raftlens_tracer::reader_view::{reader_view, wait_label};
 
 use super::Page;
 use super::bars::{Followed, bars};
 use super::document::{Bars, Timeline, Verdict};
+use super::lanes::lanes;
 use super::requests::{Batch, Request};
 
 /// Maximum spans of a request sent to the browser at once.
@@ -26,6 +27,7 @@ pub(super) fn timeline<'a>(
     page: &'a Page,
     request: &'a Request,
     max_spans: usize,
+    has_lanes: bool,
 ) -> Option<Timeline<'a>> {
     let batch = page.batch(request.batch).filter(|_| request.is_kept)?;
     let (traces, root) = with_linked(batch, request)?;
@@ -70,29 +72,11 @@ pub(super) fn timeline<'a>(
         recorded,
         waits: shares
             .iter()
-            .map(|wait| (in_words(wait.state), since(wait.from_ns), since(wait.to_ns)))
+            .map(|wait| (wait_label(wait.state), since(wait.from_ns), since(wait.to_ns)))
             .collect(),
         verdict,
+        lanes: if has_lanes { lanes(page, request) } else { Vec::new() },
     })
-}
-
-/// Describes a wait state for readers unfamiliar with the read path.
-fn in_words(state: WaitState) -> &'static str {
-    match state {
-        WaitState::LocalReader => "the caller's own thread",
-        WaitState::Mailbox => "in the store's mailbox",
-        WaitState::PollBatch => "behind other messages of the raft thread",
-        WaitState::Propose => "raft thread decides",
-        WaitState::AskLeader => "question to the leader on its way",
-        WaitState::HopMailbox => "message between stores held up",
-        WaitState::LeaderAnswer => "answer of the leader on its way",
-        WaitState::ApplyLag => "data not applied yet",
-        WaitState::HeadOfLine => "behind another read",
-        WaitState::Answer => "raft thread answers",
-        WaitState::Wake => "answered, the caller's thread not awake",
-        WaitState::Unattributed => "not recorded",
-        other => other.as_str(),
-    }
 }
 
 /// Returns the time attributable to call patterns, such as N+1 calls.

@@ -65,7 +65,7 @@ pub(super) fn shortened(text: &str, max: usize) -> String {
     match text.char_indices().nth(max) {
         None => text.to_owned(),
         Some((end, _)) => {
-            format!("{}… ({} letters)", &text[..end], text.chars().count())
+            format!("{}… ({} characters)", &text[..end], text.chars().count())
         }
     }
 }
