@@ -124,6 +124,7 @@ bench: setup
 	$(BUILD) bench --locked -p raftlens --bench spans
 	$(BUILD) bench --locked -p raftlens --bench growth
 	$(CARGO) bench --locked -p raftlens-tracer --bench recorder
+	$(CARGO) bench --locked -p raftlens-raft-rs --bench read_index
 	$(BUILD) bench --locked -p raftlens-core --features sim --bench sim
 	$(CARGO) bench --locked -p raftlens-viz --bench layout
 	$(CARGO) bench --locked -p raftlens-viz --features source --bench source

@@ -32,6 +32,7 @@ pub(crate) fn read(input: &str) -> Result<TraceSet> {
     for warning in &report.warnings {
         note!("{name}: {warning}");
     }
+    raftlens_tracer::assemble::remove_superseded(&mut report.traces);
     Ok(redacted(report.traces))
 }
 

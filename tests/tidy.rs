@@ -176,12 +176,13 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// What the crates must not know; a name that ends in `*` stands for all that begin like it.
-const FORBIDDEN: [(&str, &[&str]); 3] = [
+const FORBIDDEN: [(&str, &[&str]); 4] = [
     (
         "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
     ),
     ("tracer", &["raftlens", "raftlens-core", "raftlens-viz", "raft", "rocksdb"]),
+    ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-viz", "rocksdb"]),
     (
         "viz",
         &["raftlens", "raftlens-core", "raft", "rocksdb", "opentelemetry*", "tracing*", "tokio"],
@@ -263,7 +264,10 @@ fn a_forbidden_dependency_is_noticed() {
 /// A library that only one place may name: the beginnings of its crates' names, and that place. A protocol
 /// has two: where it is heard and where it is spoken.
 const ONE_PLACE: [(&[&str], &[&str]); 6] = [
-    (&["opentelemetry", "tracing_opentelemetry"], &["tracer/record/src/otel/"]),
+    (
+        &["opentelemetry", "tracing_opentelemetry"],
+        &["tracer/record/src/otel/", "tracer/record/src/otel_ids.rs"],
+    ),
     (&["opentelemetry_proto"], &["tracer/net/src/receiver/", "tracer/net/src/forward/"]),
     (
         &["tonic"],

@@ -71,6 +71,7 @@
 //!   need neither `tracing` nor OpenTelemetry.
 //! - `recorder` (default): the flight recorder. Needs `tracing`, but not OpenTelemetry.
 //! - `simulated`: recording of simulations. Needs only `tracing`.
+//! - `tower`: layers for axum and tonic that trace requests and propagate `traceparent`.
 //! - `otlp`: OTLP/HTTP export to a collector or Jaeger. Off by default, because its HTTP
 //!   client more than doubles the build time of the crate and its dependencies.
 //! - `otlp-grpc`: OTLP/gRPC export.
@@ -104,6 +105,8 @@ pub use raftlens_record::Destination;
 pub use raftlens_record::TimeSource;
 #[cfg(feature = "simulated")]
 pub use raftlens_record::simulated;
+#[cfg(feature = "tower")]
+pub use raftlens_record::tower;
 #[cfg(feature = "otel")]
 pub use raftlens_record::{
     Counts, ExportError, Guard, Init, InitError, MemoryHandle, init, otel_resource, span_data,

@@ -8,9 +8,10 @@ use std::io::BufReader;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use opentelemetry_sdk::trace::{InMemorySpanExporter, SimpleSpanProcessor};
+use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SimpleSpanProcessor};
 use raftlens_tracer::format::{Format, read};
-use raftlens_tracer::recorder::{DumpTo, FlightRecorder};
+use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::recorder::{Builder, DumpTo, FlightRecorder, KeptCursor, Reason};
 use raftlens_tracer::{ToExporter, ToProcessor, TraceContext};
 use tracing::level_filters::LevelFilter;
 use tracing::{Subscriber, info_span};
@@ -237,4 +238,138 @@ fn one_builder_sets_up_the_recorder_and_where_its_traces_go() {
     assert_eq!((guard.level(), recorder.counts().traces), (LevelFilter::INFO, 2));
     let counts = guard.shutdown().unwrap();
     assert_eq!((counts.started, counts.ended, counts.dropped), (2, 2, 0));
+}
+
+fn names(traces: &TraceSet) -> Vec<&str> {
+    let mut names: Vec<_> = traces.spans.iter().map(|span| &*span.name).collect();
+    names.sort_unstable();
+    names
+}
+
+/// A recorder that keeps only what it is told to.
+fn selective() -> Builder {
+    let builder = FlightRecorder::builder().no_percentile().normal_per_second(0);
+    builder.memory_bytes(1 << 20).poll_every(None)
+}
+
+#[test]
+fn every_process_keeps_its_fragments_of_a_kept_trace() {
+    let (leader, voter) = (selective().build(), selective().build());
+    let step = |recorder: &FlightRecorder, span: fn() -> tracing::Span, cause| {
+        tracing::subscriber::with_default(recorder.clone(), || {
+            let span = span();
+            TraceContext::follow(&span, cause, "message");
+            TraceContext::of(&span).unwrap()
+        })
+    };
+    let mut contexts = Vec::new();
+    for is_kept in [false, true, false] {
+        let read = tracing::subscriber::with_default(leader.clone(), || info_span!("read"));
+        let context = TraceContext::of(&read).unwrap();
+        let heartbeat = step(&voter, || info_span!("heartbeat"), context);
+        step(&leader, || info_span!("ack"), heartbeat);
+        assert!(!is_kept || leader.keep(&read));
+        contexts.push(context);
+    }
+    assert_eq!(names(&leader.kept()), ["ack", "read"]);
+    assert_eq!(names(&voter.kept()), [""; 0]);
+
+    let ids = leader.kept_ids_since(&mut KeptCursor::default(), 10);
+    assert_eq!(ids, [contexts[1].trace_id]);
+    voter.keep_traces(&ids);
+    step(&voter, || info_span!("late heartbeat"), contexts[1]);
+    let kept = voter.kept();
+    assert_eq!(names(&kept), ["heartbeat", "late heartbeat"]);
+    assert!(kept.spans.iter().all(|span| span.trace_id == ids[0]));
+}
+
+#[test]
+fn requests_under_an_accept_loop_are_kept() {
+    let hour = Duration::from_secs(3600);
+    // With a threshold alone, the first requests fill the loop's own trace.
+    for (builder, first) in [
+        (selective().request_span("request"), 0),
+        (selective().keep_slower_than("request", hour), 100),
+    ] {
+        let recorder = builder.most_blocks_per_trace(2).build();
+        tracing::subscriber::with_default(recorder.clone(), || {
+            let _accept = info_span!("accept").entered();
+            for number in 0..first + 50 {
+                let _request = info_span!("request").entered();
+                let _query = info_span!("query").entered();
+                if number >= first && number % 10 == 0 {
+                    tracing::error!("failed");
+                }
+            }
+            let kept =
+                recorder.kept_traces().into_iter().filter(|it| it.reasons.has(Reason::Error));
+            assert_eq!(kept.map(|trace| trace.spans.len()).collect::<Vec<_>>(), [2; 5]);
+        });
+    }
+}
+
+#[test]
+#[cfg_attr(miri, ignore = "OpenTelemetry starts threads and reads the environment")]
+fn beside_opentelemetry_the_layer_uses_the_same_ids() {
+    use opentelemetry::trace::TracerProvider as _;
+    use tracing_opentelemetry::OpenTelemetrySpanExt as _;
+
+    let (recorder, exporter) = (recorder(), InMemorySpanExporter::default());
+    let provider = SdkTracerProvider::builder().with_simple_exporter(exporter.clone()).build();
+    let otel = tracing_opentelemetry::layer().with_tracer(provider.tracer("test"));
+    let subscriber = tracing_subscriber::registry().with(otel).with(recorder.layer());
+    let remote: TraceContext =
+        "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".parse().unwrap();
+    let sent = tracing::subscriber::with_default(subscriber, || {
+        let request = info_span!("request");
+        assert!(TraceContext::continue_from(&request, remote));
+        let call = request.in_scope(|| info_span!("call"));
+        let job = info_span!("job");
+        job.set_parent(call.context()).unwrap();
+        job.in_scope(|| {});
+        call.in_scope(|| TraceContext::of(&call).unwrap())
+    });
+    let (kept, exported) = (recorder.kept(), exporter.get_finished_spans().unwrap());
+    assert_eq!(names(&kept), ["call", "job", "request"]);
+    for span in &kept.spans {
+        let same = exported.iter().find(|other| other.name == *span.name).unwrap();
+        assert_eq!(span.trace_id, remote.trace_id);
+        assert_eq!(span.trace_id.to_string(), same.span_context.trace_id().to_string());
+        assert_eq!(span.span_id.to_string(), same.span_context.span_id().to_string());
+        assert!(span.links.is_empty());
+        if &*span.name != "job" {
+            assert_eq!(span.parent_span_id.unwrap().to_string(), same.parent_span_id.to_string());
+        }
+        assert_eq!(span.span_id == sent.span_id, &*span.name == "call");
+    }
+}
+
+#[test]
+#[cfg_attr(miri, ignore = "OpenTelemetry starts threads and reads the environment")]
+fn another_layer_keeps_its_own_level() {
+    let emit =
+        || drop((tracing::debug_span!("debug"), info_span!("info"), tracing::warn_span!("warn")));
+    for (level, expected) in
+        [(LevelFilter::DEBUG, &["debug", "info", "warn"][..]), (LevelFilter::WARN, &["warn"])]
+    {
+        let logs: [Names; 3] = Default::default();
+        let (layer, guard) = raftlens_tracer::init().memory().layer().unwrap();
+        let subscriber = tracing_subscriber::registry().with(layer);
+        tracing::subscriber::with_default(
+            subscriber.with(logs[0].clone().with_filter(level)),
+            emit,
+        );
+        assert_eq!(names(&guard.memory().snapshot()), ["info", "warn"]);
+
+        let (layered, teed) = (recorder(), recorder());
+        let logger =
+            |log: &Names| tracing_subscriber::registry().with(log.clone().with_filter(level));
+        tracing::subscriber::with_default(logger(&logs[1]).with(layered.layer()), emit);
+        tracing::subscriber::with_default(teed.tee(logger(&logs[2])), emit);
+        assert_eq!(names(&layered.kept()), ["info", "warn"]);
+        assert_eq!(names(&teed.kept()), ["info", "warn"]);
+        for log in logs {
+            assert_eq!(*log.0.lock().unwrap(), expected);
+        }
+    }
 }

@@ -8,7 +8,7 @@
 //!   call.
 //! - A cycle of parents is broken at its first span.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 use std::hash::BuildHasher as _;
 use std::sync::OnceLock;
 
@@ -16,7 +16,7 @@ use foldhash::fast::RandomState;
 use hashbrown::HashTable;
 
 use crate::shared_ids::{Call, calls};
-use crate::view::{LinkView, SpanSet, SpanView};
+use crate::view::{Key, LinkView, SpanSet, SpanView};
 use crate::{SpanId, TraceId, TraceSet};
 
 /// An asynchronous handoff: a link between two spans of the set.
@@ -244,20 +244,34 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         self.by_id.find(self.traces, (trace_id, span_id))
     }
 
-    /// Returns the duplicates: spans equal to an earlier one in ids, parent, name, kind, resource
-    /// and timestamps. Exporters resend unacknowledged batches.
+    /// Returns the redundant copies of spans with the same ids, parent, name, kind and resource.
+    ///
+    /// Exporters resend unacknowledged batches, so of two copies with equal timestamps the later one
+    /// is redundant. The flight recorder exports a long trace while it is open and again when it
+    /// ends, so the spans of such a snapshot are redundant if a later version differs.
     #[doc(hidden)]
     pub fn sent_again(&self) -> impl Iterator<Item = usize> + '_ {
-        let is_same = |(one, other): &&(u32, u32)| {
-            let [one, other] = [one, other].map(|index| self.traces.view(*index as usize));
-            one.zip(other).is_some_and(|(one, other)| {
-                (one.start_ns(), one.end_ns()) == (other.start_ns(), other.end_ns())
-                    && one.parent_span_id() == other.parent_span_id()
-                    && one.name() == other.name()
-                    && (one.kind(), one.resource()) == (other.kind(), other.resource())
-            })
-        };
-        self.by_id.again.iter().filter(is_same).map(|(again, _)| *again as usize)
+        self.by_id.again.iter().filter_map(|(later, first)| {
+            let (later, first) = (*later as usize, *first as usize);
+            let (one, other) = self.traces.view(later).zip(self.traces.view(first))?;
+            let is_copy = one.parent_span_id() == other.parent_span_id()
+                && one.name() == other.name()
+                && (one.kind(), one.resource()) == (other.kind(), other.resource());
+            match (one.start_ns(), one.end_ns()) == (other.start_ns(), other.end_ns()) {
+                true => is_copy.then_some(later),
+                false => (is_copy && self.is_in_open_snapshot(first)).then_some(first),
+            }
+        })
+    }
+
+    /// Whether `span` was exported while its local trace was open.
+    fn is_in_open_snapshot(&self, span: usize) -> bool {
+        /// Bounds the time spent on malformed input.
+        const MAX_DEPTH: usize = 64;
+        let resource = self.traces.view(span).map(SpanView::resource);
+        let ancestors = std::iter::successors(Some(span), |at| self.parent(*at)).take(MAX_DEPTH);
+        let spans = ancestors.filter_map(|at| self.traces.view(at));
+        spans.take_while(|it| Some(it.resource()) == resource).any(|it| it.has(Key::WaitsIn))
     }
 
     /// Returns the position of `span` in its trace.
@@ -354,4 +368,22 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
 /// The trees of all traces; see [`Assembly`] for the links between them.
 pub fn trees(traces: &TraceSet) -> Vec<SpanTree> {
     Assembly::new(traces).trees()
+}
+
+/// Removes the flight recorder's snapshots of open traces where a later version follows.
+#[doc(hidden)]
+pub fn remove_superseded(traces: &mut TraceSet) {
+    /// Each pass removes one version, and a trace is exported whenever its age doubles.
+    const MAX_VERSIONS: usize = 32;
+    for _ in 0..MAX_VERSIONS {
+        if !traces.views().any(|span| span.has(Key::WaitsIn)) {
+            return;
+        }
+        let redundant: HashSet<usize> = Assembly::new(traces).sent_again().collect();
+        if redundant.is_empty() {
+            return;
+        }
+        let mut indices = 0..;
+        traces.spans.retain(|_| indices.next().is_some_and(|at| !redundant.contains(&at)));
+    }
 }

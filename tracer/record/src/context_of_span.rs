@@ -30,7 +30,7 @@ impl TraceContext {
     /// belong to another process. `kind` becomes the link's `link.kind`.
     pub fn link(span: &Span, from: TraceContext, kind: &str) {
         #[cfg(all(feature = "recorder", feature = "otel"))]
-        if recorder::link(span, from, kind) {
+        if recorder::link(span, from, kind) && !recorder::is_layer(span) {
             return;
         }
         #[cfg(all(feature = "recorder", not(feature = "otel")))]
@@ -51,6 +51,10 @@ impl TraceContext {
     pub fn follow(span: &Span, from: TraceContext, kind: &str) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::follow(span, from, kind) {
+            #[cfg(feature = "otel")]
+            if recorder::is_layer(span) {
+                otel::follow(span, from, kind);
+            }
             return joined;
         }
         #[cfg(feature = "otel")]
@@ -66,6 +70,10 @@ impl TraceContext {
     pub fn continue_from(span: &Span, parent: TraceContext) -> bool {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::continue_from(span, parent) {
+            #[cfg(feature = "otel")]
+            if recorder::is_layer(span) {
+                otel::continue_from(span, parent);
+            }
             return joined;
         }
         #[cfg(feature = "otel")]

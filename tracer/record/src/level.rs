@@ -35,6 +35,11 @@ impl LevelSwitch {
         let _ = self.dispatch.set(dispatch.downgrade());
     }
 
+    /// Returns the subscriber that uses this filter.
+    pub(crate) fn dispatch(&self) -> Option<Dispatch> {
+        self.dispatch.get().and_then(WeakDispatch::upgrade)
+    }
+
     pub(crate) fn get(&self) -> LevelFilter {
         LEVELS[usize::from(self.level.load(Ordering::Acquire)) % LEVELS.len()]
     }
@@ -42,8 +47,7 @@ impl LevelSwitch {
     /// Changes the level for every callsite, at once.
     pub(crate) fn set(&self, level: LevelFilter) {
         let old = self.level.swap(number(level), Ordering::AcqRel);
-        let dispatch = self.dispatch.get().and_then(WeakDispatch::upgrade);
-        if let (true, Some(dispatch)) = (old != number(level), dispatch) {
+        if let (true, Some(dispatch)) = (old != number(level), self.dispatch()) {
             // With a single subscriber, callsites query the calling thread's default, which may be
             // unset.
             dispatcher::with_default(&dispatch, tracing::callsite::rebuild_interest_cache);

@@ -13,9 +13,13 @@ pub(crate) mod level;
 #[cfg(feature = "otel")]
 pub(crate) mod otel;
 #[cfg(feature = "recorder")]
+mod otel_ids;
+#[cfg(feature = "recorder")]
 pub mod recorder;
 #[cfg(feature = "simulated")]
 pub mod simulated;
+#[cfg(feature = "tower")]
+pub mod tower;
 
 #[cfg(any(feature = "recorder", feature = "simulated"))]
 pub use clock::TimeSource;

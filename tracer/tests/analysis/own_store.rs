@@ -252,3 +252,20 @@ fn a_mapping_gives_existing_spans_their_roles() {
         assert!(text.parse::<SpanMapping>().unwrap_err().to_string().contains(advice));
     }
 }
+
+#[test]
+fn a_snapshot_of_an_open_read_gives_way_to_its_final_version() {
+    let mut traces = Cluster::new().with_slow_quorum().traces();
+    let first = traces.spans.iter().rposition(|span| &*span.name == "raft.read").unwrap();
+    let (expected, read) = (traces.clone(), traces.spans[first..first + 2].to_vec());
+    for age_ms in [200, 100] {
+        let mut snapshot = read.clone();
+        snapshot.iter_mut().for_each(|span| span.end_ns = (T + age_ms) * MS);
+        let waits_in = Value::Str("raft.read_index".into());
+        snapshot[0].attributes.push(Attribute { key: "raftlens.waits_in".into(), value: waits_in });
+        traces.spans.splice(first..first, snapshot);
+    }
+    assert_eq!(verdicts(traces.clone()), [(Cause::QuorumNetwork, SLOW_LINK.to_owned())]);
+    raftlens_tracer::assemble::remove_superseded(&mut traces);
+    assert_eq!(traces, expected);
+}

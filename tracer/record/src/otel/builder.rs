@@ -11,9 +11,9 @@ use opentelemetry_sdk::trace::{SdkTracerProvider, TracerProviderBuilder};
 use tracing::Subscriber;
 use tracing::level_filters::LevelFilter;
 use tracing_opentelemetry::OpenTelemetryLayer;
-use tracing_subscriber::Registry;
 use tracing_subscriber::layer::SubscriberExt as _;
 use tracing_subscriber::registry::LookupSpan;
+use tracing_subscriber::{Layer, Registry};
 
 use super::error::InitError;
 use super::guard::{Guard, SpanSource};
@@ -154,6 +154,29 @@ impl Init {
     pub fn build(
         self,
     ) -> Result<(impl Subscriber + for<'a> LookupSpan<'a> + Send + Sync, Guard), InitError> {
+        let (level, layers, guard) = self.layers()?;
+        Ok((Registry::default().with(level).with(layers), guard))
+    }
+
+    /// Builds a layer for the program's own registry. Its level applies to this layer alone, whereas
+    /// that of [`build`](Self::build) also caps the layers that are added to its subscriber.
+    ///
+    /// # Errors
+    ///
+    /// As for [`build`](Self::build).
+    pub fn layer<S>(self) -> Result<(impl Layer<S> + Send + Sync, Guard), InitError>
+    where
+        S: Subscriber + for<'a> LookupSpan<'a> + Send + Sync,
+    {
+        let (level, layers, guard) = self.layers()?;
+        // The inner copy learns the subscriber, and sees only the callsites that the filter passes.
+        Ok((level.clone().and_then(layers).with_filter(level), guard))
+    }
+
+    fn layers<S>(self) -> Result<(LevelLayer, impl Layer<S> + Send + Sync, Guard), InitError>
+    where
+        S: Subscriber + for<'a> LookupSpan<'a> + Send + Sync,
+    {
         let resource = self.resource();
         let memory = Arc::new(Store::new(self.most_spans, resource.clone()));
         let sinks = self.sinks(&resource, &memory)?;
@@ -175,11 +198,10 @@ impl Init {
             .with_target(false)
             .with_tracked_inactivity(false)
             .with_context_activation(false);
-        let subscriber =
-            Registry::default().with(level.clone()).with(TypedLayer::default()).with(bridge);
         let memory = MemoryHandle(memory);
-        let span_source = SpanSource::Sdk(provider, level);
-        Ok((subscriber, Guard { pipeline, span_source, memory, is_shut_down: false }))
+        let span_source = SpanSource::Sdk(provider, level.clone());
+        let guard = Guard { pipeline, span_source, memory, is_shut_down: false };
+        Ok((level, TypedLayer::default().and_then(bridge), guard))
     }
 
     /// Builds a subscriber and installs it as the global default.

@@ -1,4 +1,4 @@
-//! The level filter as a layer for the whole subscriber.
+//! The level filter as a layer for the whole subscriber, or as a filter for single layers.
 //!
 //! It decides at callsite registration, not per span, so a disabled callsite costs one load and one
 //! comparison.
@@ -11,7 +11,7 @@ use tracing::level_filters::LevelFilter;
 use tracing::subscriber::Interest;
 use tracing::{Metadata, Subscriber};
 use tracing_subscriber::Layer;
-use tracing_subscriber::layer::Context;
+use tracing_subscriber::layer::{Context, Filter};
 
 use crate::level::LevelSwitch;
 
@@ -43,6 +43,20 @@ impl<S: Subscriber> Layer<S> for LevelLayer {
     }
 
     fn enabled(&self, metadata: &Metadata<'_>, _: Context<'_, S>) -> bool {
+        self.admits(metadata)
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        Some(self.get())
+    }
+}
+
+impl<S: Subscriber> Filter<S> for LevelLayer {
+    fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
+        Layer::<S>::register_callsite(self, metadata)
+    }
+
+    fn enabled(&self, metadata: &Metadata<'_>, _: &Context<'_, S>) -> bool {
         self.admits(metadata)
     }
 

@@ -3,6 +3,8 @@
 //! Inside an entered span, the thread first leases cells (`lease.rs`) and writes the fields in
 //! place. Otherwise it writes them to its scratch buffer, and copies them once their size is known.
 
+use std::time::Duration;
+
 use tracing::span::Attributes;
 
 use crate::recorder::callsites;
@@ -17,6 +19,10 @@ use crate::recorder::memory::lease::Room;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
 use crate::recorder::memory::thread::Thread;
 use crate::recorder::recording::{Parent, Recording};
+
+/// The age from which a span with a full trace counts as long-lived: the default age at which an open
+/// trace is reported.
+const LONG_LIVED: Duration = Duration::from_secs(1);
 
 impl Recording {
     /// Records a new span with the fields that `visit` writes. Returns its address, or
@@ -44,6 +50,9 @@ impl Recording {
         attributes: &Attributes<'_>,
     ) -> SpanRef {
         let callsite = callsites::number(attributes.metadata());
+        let is_request = |name: &String| name == attributes.metadata().name();
+        let parent =
+            if self.rules.request_spans.iter().any(is_request) { Parent::None } else { parent };
         let room = match parent {
             Parent::Span(parent) => self.room(thread, parent),
             Parent::None => None,
@@ -111,9 +120,26 @@ impl Recording {
             },
             Parent::Span(parent) => match self.pool.claim(parent, cells, thread, self) {
                 Ok(Place { at, .. }) => at,
+                Err(NoPlace::TraceFull) if self.is_request_under(parent, callsite) => {
+                    return self.begin_new_trace(thread, callsite, &fields, words);
+                }
                 Err(why) => return self.not_recorded(parent, why),
             },
         };
+        self.copy_span(thread, span, (parent, callsite), &fields, words)
+    }
+
+    /// Copies `words` of fields into the cells claimed at `span`, and completes the span.
+    #[inline(always)]
+    fn copy_span(
+        &self,
+        thread: &Thread,
+        span: SpanRef,
+        (parent, callsite): (Parent, u32),
+        fields: &Fields<'_>,
+        words: usize,
+    ) -> SpanRef {
+        let cells = cells_of(SPAN_WORDS + words);
         let block = self.pool.block(span.block());
         block.copy_in(span.cell() * CELL_WORDS + SPAN_WORDS, fields.written(words));
         let entry = block.cell(span.cell());
@@ -123,7 +149,7 @@ impl Recording {
             Tag::new(span.generation(), Kind::Span, cells, words),
         );
         thread.began(self.number, span);
-        self.check_watched_fields(span, callsite, &fields, words);
+        self.check_watched_fields(span, callsite, fields, words);
         span
     }
 
@@ -144,6 +170,33 @@ impl Recording {
         // Read the clock last, to exclude the recorder's overhead from the span.
         entry[START].store(self.timer.clock.now(), Ordering::Relaxed);
         entry[0].store(tag.0, Ordering::Release);
+    }
+
+    /// Whether a span that does not fit its trace is a request under a long-lived span, and not
+    /// part of one oversized request: it has its own latency threshold, or its parent is old.
+    #[cold]
+    fn is_request_under(&self, parent: SpanRef, callsite: u32) -> bool {
+        let has_threshold = callsites::find(callsite)
+            .is_some_and(|callsite| self.rules.limits.contains_key(callsite.name()));
+        has_threshold
+            || self.span(parent).is_some_and(|(block, at)| {
+                let age = self.timer.clock.now().saturating_sub(block.get(at + START));
+                age >= self.timer.scale().ticks(LONG_LIVED)
+            })
+    }
+
+    #[cold]
+    fn begin_new_trace(
+        &self,
+        thread: &Thread,
+        callsite: u32,
+        fields: &Fields<'_>,
+        words: usize,
+    ) -> SpanRef {
+        match self.pool.open(thread.number(), cells_of(SPAN_WORDS + words)) {
+            Some(root) => self.copy_span(thread, root, (Parent::None, callsite), fields, words),
+            None => self.no_room(),
+        }
     }
 
     #[cold]

@@ -22,6 +22,7 @@ use crate::recorder::rules::kept::{KeptList, Store};
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::Reason;
+use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{Limits, Rules};
 use crate::recorder::ticks::{Clock, Timer};
 use crate::recorder::{Filter, FlightRecorder, Shared};
@@ -67,6 +68,7 @@ impl Default for Builder {
             stage_percentile: None,
             flags: Vec::new(),
             keep_errors: true,
+            request_spans: Vec::new(),
         };
         Builder {
             bytes: DEFAULT_BYTES,
@@ -115,6 +117,15 @@ impl Builder {
     /// Keeps a trace if any span named `name`, root or not, takes longer than `limit`.
     pub fn keep_slower_than(mut self, name: impl Into<String>, limit: Duration) -> Self {
         self.rules.limits.insert(name.into(), limit);
+        self
+    }
+
+    /// Makes every span named `name` start its own trace, even inside another span.
+    ///
+    /// Use it for requests under a long-lived span, such as an accept loop. Without it, they are
+    /// part of that span's trace until the trace is full, and only later ones start their own.
+    pub fn request_span(mut self, name: impl Into<String>) -> Self {
+        self.rules.request_spans.push(name.into());
         self
     }
 
@@ -253,6 +264,7 @@ impl Builder {
             parked: Parked::new(blocks / 8),
             kept: KeptList::new(blocks / 2),
             counters: Counters::new(),
+            kept_ids: KeptIds::default(),
         };
         let store = Store::new(self.bytes / 8 * 3);
         let resource = Resource { attributes: self.resource };

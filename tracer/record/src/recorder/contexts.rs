@@ -9,7 +9,22 @@ use crate::recorder::recording::Recording;
 use crate::recorder::rules::reasons::SHARED;
 use raftlens_model::{SpanId, TraceId};
 
+/// The `link.kind` of the entry that holds a span's adopted id. The decoder removes it.
+pub(super) const ADOPTED_ID: &str = "raftlens.id";
+
 impl Recording {
+    /// Gives a span, and its trace, the ids that another tracer has assigned to it.
+    pub(super) fn adopt(&self, span: SpanRef, ids: TraceContext) {
+        let Some((block, _)) = self.span(span) else { return };
+        let root = self.pool.block(SpanRef(block.get(HEAD_ROOT)).block());
+        // A descendant may have been moved to another trace; the root decides.
+        if block.get(HEAD_ROOT) == span.0 || root.get(HEAD_TRACE_LOW) == 0 {
+            root.set(HEAD_TRACE_HIGH, (ids.trace_id.0 >> 64) as u64);
+            root.set(HEAD_TRACE_LOW, ids.trace_id.0 as u64);
+        }
+        self.link_here(span, ids, ADOPTED_ID);
+    }
+
     /// Returns the context of a span, and marks its trace as a possible link target.
     pub(super) fn context_of(&self, span: SpanRef) -> Option<TraceContext> {
         let (block, _) = self.span(span)?;
@@ -22,7 +37,7 @@ impl Recording {
         })
     }
 
-    fn trace_id(&self, root_block: &Block, root: SpanRef) -> TraceId {
+    pub(super) fn trace_id(&self, root_block: &Block, root: SpanRef) -> TraceId {
         let (high, low) = (root_block.get(HEAD_TRACE_HIGH), root_block.get(HEAD_TRACE_LOW));
         TraceId(match u128::from(high) << 64 | u128::from(low) {
             0 => self.mixer.trace_id(root),

@@ -7,7 +7,7 @@
 use crate::recorder::memory::address::{GENERATION_MASK, SpanRef};
 use crate::recorder::memory::block::{
     CELL_WORDS, CELLS, FIRST_CELL, HEAD_ATTACHED, HEAD_FLAGS, HEAD_FOLLOWS, HEAD_KEPT, HEAD_LIST,
-    HEAD_ROOT, HEAD_USED, State,
+    HEAD_ROOT, HEAD_TRACE_LOW, HEAD_USED, State,
 };
 use crate::recorder::memory::entry::{END, HandleCount, Kind, LINK_SPAN, START, TIES, Tag};
 use crate::recorder::memory::pool::OnEnd;
@@ -134,9 +134,10 @@ impl Recording {
     #[inline]
     fn decide(&self, root: SpanRef, reasons: Reasons, list: usize) {
         let admitted = self.quotas.admit(reasons);
+        let block = self.pool.block(root.block());
         if !admitted.is_empty() {
             self.keep(root, admitted, MAX_LINK_DEPTH, list);
-        } else if self.pool.block(root.block()).get(HEAD_FLAGS) & SHARED != 0 {
+        } else if block.get(HEAD_FLAGS) & SHARED != 0 || block.get(HEAD_TRACE_LOW) != 0 {
             if let Some(oldest) = self.parked.put(&self.pool, root) {
                 self.pool.recycle(oldest, list);
             }
@@ -161,6 +162,32 @@ impl Recording {
         }
     }
 
+    /// Keeps the parked fragments of the traces that this process or another one has kept.
+    pub(super) fn keep_parked_fragments(&self) {
+        if self.kept_ids.is_empty() {
+            return;
+        }
+        let with_id = |root: SpanRef| (self.trace_id(self.pool.block(root.block()), root), root);
+        let mut fragments: Vec<_> = self.parked.roots().map(with_id).collect();
+        self.kept_ids.retain_kept(&mut fragments);
+        let list = thread::with(thread::Thread::number);
+        for (_, root) in fragments {
+            self.keep_parked(root, MAX_LINK_DEPTH, list);
+        }
+    }
+
+    /// Keeps the trace that contains `span` if it is parked, and returns whether it was.
+    fn keep_parked(&self, span: SpanRef, steps: u32, list: usize) -> bool {
+        let Some(block) = self.parked.take_trace_of(&self.pool, span) else { return false };
+        let admitted = self.quotas.admit(Reasons::of(Reason::Linked));
+        if admitted.is_empty() {
+            self.pool.recycle(block, list);
+        } else {
+            self.keep(SpanRef(self.pool.block(block).get(HEAD_ROOT)), admitted, steps, list);
+        }
+        true
+    }
+
     fn mark_kept(&self, root: u32, generation: u64) {
         self.pool.block(root).set(HEAD_KEPT, generation + 1);
         for number in self.pool.attached(root) {
@@ -175,15 +202,7 @@ impl Recording {
     fn keep_linked(&self, root: u32, generation: u64, steps: u32, list: usize) {
         for linked in self.links_of(root, generation) {
             let span = self.mixer.address(linked);
-            if let Some(other) = self.parked.take_trace_of(&self.pool, span) {
-                let other = SpanRef(self.pool.block(other).get(HEAD_ROOT));
-                let admitted = self.quotas.admit(Reasons::of(Reason::Linked));
-                if admitted.is_empty() {
-                    self.pool.recycle(other.block(), list);
-                } else {
-                    self.keep(other, admitted, steps, list);
-                }
-            } else {
+            if !self.keep_parked(span, steps, list) {
                 self.keep_when_it_ends(span, Reason::Linked);
             }
         }

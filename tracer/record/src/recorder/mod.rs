@@ -39,6 +39,8 @@
 //! - Work that was handed off (`TraceContext::follow`) is recorded in its own blocks, and shares
 //!   the sampling decision of the originating trace. Traces that a kept trace links to are kept
 //!   too, even if they finished earlier.
+//! - When a trace is kept, so are its other fragments in this process, such as the handling of a
+//!   response from another node. [`FlightRecorder::keep_traces`] extends that across processes.
 //! - A long-running trace is reported while it is still open, with the stage that it is waiting in.
 //!
 //! # When a span ends
@@ -85,6 +87,7 @@ pub use frontend::tee::Tee;
 pub use kind::Kind;
 pub use rules::kept::KeptTrace;
 pub use rules::reasons::{Reason, Reasons};
+pub use rules::shared_ids::KeptCursor;
 
 use self::collect::collector::Collector;
 use self::memory::address::SpanRef;
@@ -92,7 +95,7 @@ use self::recording::Recording;
 use self::rules::kept::trace_set;
 use crate::context::TraceContext;
 use crate::level::LevelSwitch;
-use raftlens_model::TraceSet;
+use raftlens_model::{TraceId, TraceSet};
 
 /// The flight recorder, a [`tracing::Subscriber`]. Clones share its state.
 #[derive(Clone)]
@@ -136,6 +139,14 @@ impl FlightRecorder {
     /// Returns a builder with the default settings.
     pub fn builder() -> Builder {
         Builder::default()
+    }
+
+    /// Returns the recorder in this thread's default subscriber, if it has one.
+    pub fn current() -> Option<FlightRecorder> {
+        tracing::dispatcher::get_default(|dispatch| {
+            let as_layer = || Some(&dispatch.downcast_ref::<frontend::layer::Lookup>()?.recorder);
+            dispatch.downcast_ref::<FlightRecorder>().or_else(as_layer).cloned()
+        })
     }
 
     /// Returns the kept traces that have not been taken or evicted, oldest first. Each root span
@@ -243,6 +254,22 @@ impl FlightRecorder {
         })
     }
 
+    /// Returns up to `limit` ids of the traces kept since `cursor`, and advances it. Send them to
+    /// other processes, which pass them to [`keep_traces`](Self::keep_traces), with one cursor for
+    /// each. The latest 4,096 ids are retained, including those received from others.
+    pub fn kept_ids_since(&self, cursor: &mut KeptCursor, limit: usize) -> Vec<TraceId> {
+        self.0.recording.kept_ids.since(cursor, limit)
+    }
+
+    /// Keeps this process's fragments of traces that another process has kept, whether they have
+    /// finished or finish later.
+    ///
+    /// A finished fragment is held until newer ones evict it: the latest 1,024 with the default
+    /// [memory budget](Builder::memory_bytes), and proportionally more with a larger one.
+    pub fn keep_traces(&self, ids: &[TraceId]) {
+        self.0.recording.kept_ids.extend(ids);
+    }
+
     /// Keeps every trace that ends within the next `length`.
     pub fn keep_all_for(&self, length: Duration) {
         let Recording { timer, counters, .. } = &self.0.recording;
@@ -339,7 +366,19 @@ fn with_recorder<T>(
 
 /// Returns the context of a span, if a flight recorder has it.
 pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
-    with_recorder(span, |recorder, address| recorder.0.recording.context_of(address)).flatten()
+    let own = with_recorder(span, |recorder, address| recorder.0.recording.context_of(address))??;
+    let adopted = span.with_subscriber(|(id, dispatch)| {
+        dispatch.downcast_ref::<frontend::layer::Lookup>()?;
+        crate::otel_ids::otel_context(id, dispatch)
+    });
+    adopted.flatten().or(Some(own))
+}
+
+/// Whether a span's recorder is a layer, so that other layers may record the span too.
+#[cfg(feature = "otel")]
+pub(crate) fn is_layer(span: &tracing::Span) -> bool {
+    let has_lookup = |dispatch: &tracing::Dispatch| dispatch.is::<frontend::layer::Lookup>();
+    span.with_subscriber(|(_, dispatch)| has_lookup(dispatch)) == Some(true)
 }
 
 /// Links `span` to `from`. Returns whether a flight recorder has the span.

@@ -29,6 +29,7 @@ use crate::recorder::rules::kept::KeptList;
 use crate::recorder::rules::parked::Parked;
 use crate::recorder::rules::quota::Quotas;
 use crate::recorder::rules::reasons::{Reason, Reasons};
+use crate::recorder::rules::shared_ids::KeptIds;
 use crate::recorder::rules::{ERROR_FIELDS, Limits, Rules};
 use crate::recorder::ticks::Timer;
 
@@ -48,6 +49,7 @@ pub(super) struct Recording {
     pub(super) kept: KeptList,
     pub(super) quotas: Quotas,
     pub(super) mixer: Mixer,
+    pub(super) kept_ids: KeptIds,
 }
 
 /// The parent of a new span.

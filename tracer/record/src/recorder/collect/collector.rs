@@ -92,6 +92,12 @@ impl Collector {
             self.update(recording, since_update);
         }
         let mut traces = self.collect(recording);
+        let triggers = traces.iter().filter(|trace| trace.reasons != Reasons::of(Reason::Linked));
+        let ids: Vec<_> =
+            triggers.filter_map(|trace| Some(trace.spans.first()?.trace_id)).collect();
+        recording.kept_ids.extend(&ids);
+        recording.keep_parked_fragments();
+        traces.extend(self.collect(recording));
         if scan_open {
             self.looked = Instant::now();
             traces.extend(self.find_open(recording));

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use crate::recorder::callsites::{self, Callsite};
 use crate::recorder::collect::attributes::{Named, name_event, name_span, set};
+use crate::recorder::contexts::ADOPTED_ID;
 use crate::recorder::memory::address::{Mixer, SpanRef};
 use crate::recorder::memory::block::{
     HEAD_DROPPED, HEAD_FLAGS, HEAD_REMOTE_PARENT, HEAD_TRACE_HIGH, HEAD_TRACE_LOW,
@@ -78,6 +79,7 @@ impl Decoder {
                 }
             }
         }
+        use_adopted_ids(&mut spans);
         for (index, marks) in marks {
             let stages = self.stages(&spans[index], &marks);
             spans.extend(stages);
@@ -228,6 +230,22 @@ impl Decoder {
             })
         });
         stages.collect()
+    }
+}
+
+/// Replaces the recorder's span ids by those adopted from another tracer.
+fn use_adopted_ids(spans: &mut [Span]) {
+    let is_id = |link: &mut Link| {
+        link.attributes.first().and_then(|kind| kind.value.as_str()) == Some(ADOPTED_ID)
+    };
+    let mut adopted = HashMap::new();
+    for span in spans.iter_mut() {
+        if let Some(link) = span.links.extract_if(.., is_id).last() {
+            adopted.insert(std::mem::replace(&mut span.span_id, link.span_id), link.span_id);
+        }
+    }
+    for parent in spans.iter_mut().filter_map(|span| span.parent_span_id.as_mut()) {
+        *parent = adopted.get(parent).copied().unwrap_or(*parent);
     }
 }
 

@@ -15,6 +15,7 @@ use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
+use crate::otel_ids::otel_context;
 use crate::recorder::FlightRecorder;
 use crate::recorder::callsites;
 use crate::recorder::memory::address::SpanRef;
@@ -29,7 +30,7 @@ pub struct RecorderLayer<S> {
 
 /// Maps a registry span to its address in the recorder.
 pub(crate) struct Lookup {
-    recorder: FlightRecorder,
+    pub(crate) recorder: FlightRecorder,
     find: fn(&Dispatch, &Id) -> Option<SpanRef>,
 }
 
@@ -42,8 +43,14 @@ impl Lookup {
 /// The span extension that holds the recorder's address.
 struct Recorded(SpanRef);
 
+/// The span extension that marks a span whose OpenTelemetry ids the recorder has adopted.
+struct Adopted;
+
 impl FlightRecorder {
     /// The recorder as a layer on a registry.
+    ///
+    /// Beside a `tracing-opentelemetry` layer, and with the feature `otel`, the recorder uses that
+    /// layer's trace and span ids, and [`TraceContext`](crate::TraceContext) acts on both.
     pub fn layer<S>(&self) -> RecorderLayer<S>
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
@@ -69,6 +76,20 @@ where
     let span = context.span(id)?;
     let extensions = span.extensions();
     extensions.get::<Recorded>().map(|recorded| recorded.0)
+}
+
+impl<S: Subscriber + for<'a> LookupSpan<'a>> RecorderLayer<S> {
+    /// Adopts the ids of a `tracing-opentelemetry` layer. Reading them fixes them, so this waits
+    /// until the span has run, when the program can no longer call `set_parent`.
+    fn adopt_ids(&self, id: &Id, address: SpanRef, context: &Context<'_, S>) {
+        let shared = &self.lookup.recorder.0;
+        let Some(ids) = shared.level.dispatch().and_then(|it| otel_context(id, &it)) else {
+            return;
+        };
+        if context.span(id).is_some_and(|span| span.extensions_mut().replace(Adopted).is_none()) {
+            shared.recording.adopt(address, ids);
+        }
+    }
 }
 
 impl<S> Layer<S> for RecorderLayer<S>
@@ -140,11 +161,13 @@ where
     fn on_exit(&self, id: &Id, context: Context<'_, S>) {
         if let Some(span) = address(&context, id) {
             self.lookup.recorder.0.recording.end(span);
+            self.adopt_ids(id, span, &context);
         }
     }
 
     fn on_close(&self, id: Id, context: Context<'_, S>) {
         if let Some(span) = address(&context, &id) {
+            self.adopt_ids(&id, span, &context);
             let recording = &self.lookup.recorder.0.recording;
             thread::with(|thread| recording.drop_handle(thread, span));
         }

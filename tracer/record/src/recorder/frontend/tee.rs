@@ -41,6 +41,9 @@ pub struct Tee<S> {
 
 impl FlightRecorder {
     /// The recorder together with `other`.
+    ///
+    /// `other` is hidden from downcasts, so `set_parent` of `tracing-opentelemetry` cannot reach it.
+    /// Beside that crate, use [`layer`](Self::layer).
     pub fn tee<S: Subscriber>(&self, other: S) -> Tee<S> {
         Tee {
             recorder: self.clone(),

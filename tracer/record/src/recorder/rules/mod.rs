@@ -4,6 +4,7 @@ pub(crate) mod kept;
 pub(crate) mod parked;
 pub(crate) mod quota;
 pub(crate) mod reasons;
+pub(crate) mod shared_ids;
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -36,6 +37,8 @@ pub(crate) struct Rules {
     /// Fields that cause a trace to be kept.
     pub(crate) flags: Vec<String>,
     pub(crate) keep_errors: bool,
+    /// The names of spans that always start a trace.
+    pub(crate) request_spans: Vec<String>,
 }
 
 /// The rules, resolved per callsite.

@@ -2,7 +2,8 @@
 //!
 //! A ReadIndex round finishes before the reads that waited for it, and a batch leader before the
 //! reads batched with it. Whether to keep such a trace is known only when those finish. A trace
-//! whose context was requested therefore stays in a ring buffer until newer ones evict it.
+//! whose context was requested therefore stays in a ring buffer until newer ones evict it. So does a
+//! fragment of another process's trace, which that process may still keep.
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{HEAD_PARKED, HEAD_ROOT};
@@ -30,6 +31,14 @@ impl Parked {
         let place = self.next.fetch_add(1, Ordering::Relaxed) as usize % self.ring.len();
         let old = self.ring[place].swap(root.0, Ordering::AcqRel);
         (old != 0 && take(pool, SpanRef(old))).then(|| SpanRef(old).block())
+    }
+
+    /// Iterates over the roots that may still be parked. A root's header is valid only if
+    /// [`take_trace_of`](Self::take_trace_of) succeeds after it was read.
+    #[cfg(not(loom))]
+    pub(crate) fn roots(&self) -> impl Iterator<Item = SpanRef> {
+        let roots = self.ring.iter().map(|root| root.load(Ordering::Acquire));
+        roots.filter(|root| *root != 0).map(SpanRef)
     }
 
     /// Removes the parked trace that contains `span`, and returns its root block.

@@ -1,0 +1,140 @@
+//! One store: a counter replicated with raft-rs. The lines marked `raftlens` are the tracing.
+
+use std::collections::HashMap;
+use std::sync::mpsc as blocking;
+use std::thread;
+use std::time::Duration;
+
+use anyhow::Result;
+use prost::Message as _;
+use raft::eraftpb::{Entry, Message};
+use raft::storage::MemStorage;
+use raft::{Config, RawNode};
+use raftlens_raft_rs::{ApplyTracer, ReadAttempt, TracedNode};
+use tokio::sync::{mpsc, oneshot, watch};
+use tokio::time::timeout;
+
+use crate::fault::{DELAY, Injector};
+use crate::harness::{GET, Network, PUT, RAFT};
+
+const TICK: Duration = Duration::from_millis(50);
+
+/// A request for a read index.
+type ReadRequest = (oneshot::Sender<u64>, ReadAttempt);
+
+/// Serves one linearizable read. raft-rs drops a ReadIndex request during an election, so it retries.
+#[tracing::instrument(name = "raft.read", skip_all)] // raftlens
+async fn read(
+    raft: mpsc::UnboundedSender<ReadRequest>,
+    mut applied: watch::Receiver<u64>,
+) -> Option<()> {
+    let index = loop {
+        let (respond, response) = oneshot::channel();
+        raft.send((respond, ReadAttempt::start())).ok()?; // raftlens
+        if let Ok(index) = timeout(DELAY * 5 / 2, response).await {
+            break index.ok()?;
+        }
+    };
+    applied.wait_for(|applied| *applied >= index).await.ok().map(drop)
+}
+
+/// Applies committed entries on a thread of its own.
+fn apply(
+    committed: &blocking::Receiver<Vec<Entry>>,
+    applied: &watch::Sender<u64>,
+    tracer: &ApplyTracer,
+    faults: &Injector,
+) {
+    for entries in committed {
+        let _applying = tracer.apply(&entries); // raftlens
+        if let Some(last) = entries.last() {
+            faults.apply_delay().into_iter().for_each(thread::sleep);
+            applied.send_replace(last.index);
+        }
+    }
+}
+
+struct Store {
+    node: TracedNode<MemStorage>, // raftlens
+    network: Network,
+    /// The reads that wait for their index, by request context.
+    reads: HashMap<Vec<u8>, oneshot::Sender<u64>>,
+    committed: blocking::Sender<Vec<Entry>>,
+}
+
+impl Store {
+    fn send(&mut self, messages: Vec<Message>) {
+        for message in messages {
+            let message = self.node.outgoing(message); // raftlens
+            self.network.send(message.to, &message.encode_to_vec());
+        }
+    }
+
+    fn handle_ready(&mut self) -> Result<()> {
+        let mut ready = self.node.ready();
+        self.send(ready.take_messages());
+        for state in ready.take_read_states() {
+            if let Some(respond) = self.reads.remove(&state.request_ctx) {
+                // The reader may have timed out.
+                let _ = respond.send(state.index);
+            }
+        }
+        self.committed.send(ready.take_committed_entries())?;
+        let persisting = self.node.persist_span(&ready); // raftlens
+        self.node.store().wl().append(ready.entries())?;
+        if let Some(state) = ready.hs() {
+            self.node.store().wl().set_hardstate(state.clone());
+        }
+        if ready.must_sync() {
+            self.network.faults.fsync_delay().into_iter().for_each(thread::sleep);
+        }
+        drop(persisting);
+        self.send(ready.take_persisted_messages());
+        let mut light = self.node.advance(ready);
+        self.send(light.take_messages());
+        Ok(self.committed.send(light.take_committed_entries())?)
+    }
+}
+
+pub(crate) async fn run(network: Network) -> Result<()> {
+    let election_tick = (network.faults.election_timeout().as_millis() / TICK.as_millis()) as usize;
+    let config = Config { election_tick, heartbeat_tick: 1, ..Config::new(network.id) };
+    let storage = MemStorage::new_with_conf_state((vec![1, 2, 3], vec![]));
+    let logger = slog::Logger::root(slog::Discard, slog::o!());
+    let mut node = TracedNode::new(RawNode::new(&config, storage, &logger)?); // raftlens
+    if network.id == 1 {
+        node.campaign()?;
+    }
+    let (committed, to_apply) = blocking::channel();
+    let (publish, applied) = watch::channel(0);
+    let (tracer, faults) = (node.apply_tracer(), network.faults.clone()); // raftlens
+    thread::spawn(move || apply(&to_apply, &publish, &tracer, &faults));
+
+    let (read_sender, mut read_requests) = mpsc::unbounded_channel::<ReadRequest>();
+    let mut store = Store { node, network: network.clone(), reads: HashMap::new(), committed };
+    let mut ticks = tokio::time::interval(TICK);
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    for serial in 0_u64.. {
+        tokio::select! {
+            _ = ticks.tick() => drop(store.node.tick()),
+            Some((respond, attempt)) = read_requests.recv() => {
+                let context = [network.id.to_be_bytes(), serial.to_be_bytes()].concat();
+                store.reads.insert(context.clone(), respond);
+                store.node.read_index(context, attempt); // raftlens
+            }
+            // Stale messages and writes without a leader are dropped.
+            datagram = network.receive() => match datagram? {
+                (RAFT, body, _) => drop(store.node.step(Message::decode(&body[..])?)),
+                (PUT, ..) => drop(store.node.propose(Vec::new(), vec![1])),
+                (GET, body, client) => {
+                    network.serve(body, client, read(read_sender.clone(), applied.clone()));
+                }
+                _ => {}
+            }
+        }
+        if store.node.has_ready() {
+            store.handle_ready()?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,93 @@
+//! The `raft.apply` and `raft.apply_wait` spans.
+
+use std::collections::VecDeque;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use raft::eraftpb::Entry;
+use tracing::{Span, info_span};
+
+use crate::attribute;
+
+/// Maximum number of open apply waits. Beyond it, the oldest span ends early.
+const MAX_WAITS: usize = 65_536;
+
+/// Traces the application of entries. Clones share their state and may move to an apply thread.
+#[derive(Clone, Debug)]
+pub struct ApplyTracer {
+    store_id: i64,
+    progress: Arc<Mutex<Progress>>,
+}
+
+#[derive(Debug)]
+struct Progress {
+    applied: u64,
+    /// The read index and span of each waiting read.
+    waits: VecDeque<(u64, Span)>,
+}
+
+/// Marks a batch of entries as applied when it is dropped.
+#[derive(Debug)]
+#[must_use = "hold the guard while the entries are applied"]
+pub struct ApplyGuard<'a> {
+    tracer: &'a ApplyTracer,
+    last_index: u64,
+    _span: Span,
+}
+
+impl ApplyTracer {
+    pub(crate) fn new(store_id: i64, applied: u64) -> ApplyTracer {
+        let progress = Progress { applied, waits: VecDeque::new() };
+        ApplyTracer { store_id, progress: Arc::new(Mutex::new(progress)) }
+    }
+
+    /// Starts applying `entries`. Pass all committed entries, including empty ones and
+    /// configuration changes: a read counts as waiting until its index has been passed here.
+    pub fn apply(&self, entries: &[Entry]) -> ApplyGuard<'_> {
+        let span = match entries.len() {
+            0 => Span::none(),
+            count => info_span!(
+                parent: None, "raft.apply", raft.store_id = self.store_id, entries = attribute(count)
+            ),
+        };
+        let last_index = entries.last().map_or(0, |entry| entry.index);
+        ApplyGuard { tracer: self, last_index, _span: span }
+    }
+
+    /// Advances the applied index. Call it after installing a snapshot.
+    pub fn applied_to(&self, index: u64) {
+        let mut progress = self.progress();
+        progress.applied = progress.applied.max(index);
+        progress.waits.retain(|(read_index, _)| *read_index > index);
+    }
+
+    /// Opens an apply wait below `read`, unless `index` is already applied.
+    pub(crate) fn wait_for(&self, read: &Span, index: u64) {
+        let mut progress = self.progress();
+        if progress.applied >= index {
+            return;
+        }
+        let span = info_span!(
+            parent: read,
+            "raft.apply_wait",
+            read.index = attribute(index),
+            raft.applied_index = attribute(progress.applied),
+        );
+        if progress.waits.len() >= MAX_WAITS {
+            progress.waits.pop_front();
+        }
+        progress.waits.push_back((index, span));
+    }
+
+    fn progress(&self) -> MutexGuard<'_, Progress> {
+        // A panic in a subscriber leaves the state consistent.
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for ApplyGuard<'_> {
+    fn drop(&mut self) {
+        if self.last_index > 0 {
+            self.tracer.applied_to(self.last_index);
+        }
+    }
+}

@@ -1,0 +1,58 @@
+//! Traces the reads of a raft-rs store, so that `raftlens slow` can explain the slow ones.
+//!
+//! [`TracedNode`] wraps a [`RawNode`](raft::RawNode) and records the spans of the raftlens span
+//! convention with `tracing`. A host makes five changes:
+//!
+//! 1. Wrap the node: [`TracedNode::new`].
+//! 2. Put a span `raft.read` around each read, and pass a [`ReadAttempt`] from there to
+//!    [`TracedNode::read_index`].
+//! 3. Pass outgoing messages through [`TracedNode::outgoing`].
+//! 4. Append to the log in [`TracedNode::persist_span`].
+//! 5. Apply entries under [`ApplyTracer::apply`].
+//!
+//! ```
+//! use raft::{Config, RawNode, storage::MemStorage};
+//! use raftlens_raft_rs::{ReadAttempt, TracedNode};
+//!
+//! # fn send(_: raft::eraftpb::Message) {}
+//! # let logger = slog::Logger::root(slog::Discard, slog::o!());
+//! let storage = MemStorage::new_with_conf_state((vec![1], vec![]));
+//! let mut node = TracedNode::new(RawNode::new(&Config::new(1), storage, &logger)?);
+//! let applier = node.apply_tracer();
+//!
+//! // In the request handler, on any thread:
+//! let read = tracing::info_span!("raft.read");
+//! let attempt = read.in_scope(ReadAttempt::start);
+//!
+//! // In the Raft loop:
+//! node.read_index(b"request 1".to_vec(), attempt);
+//! let mut ready = node.ready();
+//! for message in ready.take_messages() {
+//!     send(node.outgoing(message));
+//! }
+//! node.persist_span(&ready).in_scope(|| node.store().wl().append(ready.entries()))?;
+//!
+//! // Wherever entries are applied:
+//! let entries = ready.take_committed_entries();
+//! let _applying = applier.apply(&entries);
+//! # Ok::<(), raft::Error>(())
+//! ```
+//!
+//! Trace context travels in fields of heartbeat and ReadIndex messages that raft-rs ignores, so the
+//! transport does not change, and traced and untraced nodes can share a group. With the flight
+//! recorder, heartbeats also carry the ids of kept traces, and every node keeps its part of them.
+
+mod apply;
+mod envelope;
+mod node;
+mod read;
+mod stall;
+
+pub use apply::{ApplyGuard, ApplyTracer};
+pub use node::TracedNode;
+pub use read::ReadAttempt;
+
+/// Converts an id, an index or a duration to the signed integer of a span attribute.
+fn attribute(number: impl TryInto<i64>) -> i64 {
+    number.try_into().unwrap_or(i64::MAX)
+}

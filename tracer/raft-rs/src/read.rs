@@ -1,0 +1,36 @@
+//! The `raft.read_index` span of one ReadIndex attempt.
+
+use std::time::Instant;
+
+use tracing::field::Empty;
+use tracing::{Span, info_span};
+
+/// One ReadIndex attempt on its way from a request handler to the Raft loop.
+#[derive(Debug)]
+pub struct ReadAttempt {
+    /// The enclosing span, which becomes the parent of an apply wait.
+    pub(crate) read: Span,
+    pub(crate) span: Span,
+    pub(crate) started: Instant,
+}
+
+impl ReadAttempt {
+    /// Starts an attempt in the current span, which should be `raft.read` or one below it. Start
+    /// another for each retry.
+    pub fn start() -> ReadAttempt {
+        let span = info_span!(
+            "raft.read_index",
+            raft.store_id = Empty,
+            raft.region_id = Empty,
+            raft.role = Empty,
+            wait.mailbox_ns = Empty,
+            "error.type" = Empty,
+        );
+        ReadAttempt { read: Span::current(), span, started: Instant::now() }
+    }
+
+    /// Marks the attempt as failed, with an `error.type` of the span convention.
+    pub(crate) fn fail(&self, error_type: &'static str) {
+        self.span.record("error.type", error_type);
+    }
+}

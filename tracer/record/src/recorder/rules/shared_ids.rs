@@ -1,0 +1,105 @@
+//! Retroactive sampling across processes: the ids of recently kept traces.
+//!
+//! The method is that of Hindsight (Zhang et al., "The Benefit of Hindsight: Tracing Edge-Cases in
+//! Distributed Systems", NSDI 2023). Every process records its fragment of every trace and parks it
+//! briefly. When one process keeps a trace, the id is passed on, and the others keep their parked
+//! fragments of it. Only the collector thread matches fragments against ids, so recording does no
+//! extra work.
+
+use std::collections::{HashSet, VecDeque};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use raftlens_model::TraceId;
+
+/// The number of ids retained: 40 seconds at the default quota of one reason.
+const CAPACITY: usize = 4_096;
+
+/// A position in the sequence of kept trace ids; see
+/// [`FlightRecorder::kept_ids_since`](crate::recorder::FlightRecorder::kept_ids_since). The default
+/// is the start.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub struct KeptCursor(u64);
+
+/// The most recent distinct ids of traces that this process or another one has kept.
+#[derive(Default)]
+pub(crate) struct KeptIds {
+    recent: Mutex<Recent>,
+    /// The number of ids ever added. It is written under the lock and may be read without it.
+    added: AtomicU64,
+}
+
+#[derive(Default)]
+struct Recent {
+    order: VecDeque<TraceId>,
+    set: HashSet<TraceId>,
+}
+
+impl KeptIds {
+    fn recent(&self) -> MutexGuard<'_, Recent> {
+        // Nothing that can panic happens under the lock.
+        self.recent.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Adds the ids that are new. Ignoring known ones stops an id from echoing between processes.
+    pub(crate) fn extend(&self, ids: &[TraceId]) {
+        if ids.is_empty() {
+            return;
+        }
+        let mut recent = self.recent();
+        for id in ids {
+            if !recent.set.insert(*id) {
+                continue;
+            }
+            recent.order.push_back(*id);
+            self.added.fetch_add(1, Ordering::Relaxed);
+            if recent.order.len() > CAPACITY
+                && let Some(oldest) = recent.order.pop_front()
+            {
+                recent.set.remove(&oldest);
+            }
+        }
+    }
+
+    /// Returns up to `limit` retained ids after `cursor`, oldest first, and advances it.
+    pub(crate) fn since(&self, cursor: &mut KeptCursor, limit: usize) -> Vec<TraceId> {
+        if self.added.load(Ordering::Relaxed) <= cursor.0 {
+            return Vec::new();
+        }
+        let recent = self.recent();
+        let first = self.added.load(Ordering::Relaxed) - recent.order.len() as u64;
+        let skipped = cursor.0.saturating_sub(first);
+        let ids: Vec<_> = recent.order.iter().skip(skipped as usize).take(limit).copied().collect();
+        cursor.0 = first + skipped + ids.len() as u64;
+        ids
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.added.load(Ordering::Relaxed) == 0
+    }
+
+    /// Retains the items whose trace is kept.
+    pub(crate) fn retain_kept<T>(&self, items: &mut Vec<(TraceId, T)>) {
+        let recent = self.recent();
+        items.retain(|(id, _)| recent.set.contains(id));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_cursor_gets_each_retained_id_once() {
+        let (ids, mut cursor) = (KeptIds::default(), KeptCursor::default());
+        ids.extend(&[1, 2, 1, 3].map(TraceId));
+        assert_eq!(ids.since(&mut cursor, 2), [1, 2].map(TraceId));
+        assert_eq!(ids.since(&mut cursor, 2), [TraceId(3)]);
+        ids.extend(&[TraceId(2)]);
+        assert_eq!(ids.since(&mut cursor, 2), []);
+        let flood: Vec<_> = (10..10 + 2 * CAPACITY as u128).map(TraceId).collect();
+        ids.extend(&flood);
+        assert_eq!(ids.since(&mut cursor, usize::MAX), flood[CAPACITY..]);
+        assert_eq!(ids.recent().set.len(), CAPACITY);
+    }
+}
