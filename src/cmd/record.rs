@@ -134,7 +134,8 @@ pub(crate) fn run(args: &RecordArgs) -> Result<ExitCode> {
         note!("{line}");
     }
     // A write, rename or delete failed, or the forwarder crashed, so the output may be incomplete.
-    let has_crashed = forwarded.iter().flat_map(|it| it.signals.values()).any(|it| it.has_crashed);
+    let has_crashed =
+        forwarded.iter().flat_map(|all| all.signals.values()).any(|signal| signal.has_crashed);
     Ok(if counts.last_fault.is_some() || has_crashed {
         ExitCode::FAILURE
     } else {

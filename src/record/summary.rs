@@ -39,8 +39,8 @@ pub(crate) fn lines(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Vec<S
     if let_go > 0 {
         lines.push(format!("{let_go} requests were dropped by sampling"));
     }
-    for it in forwarded.iter().flat_map(|stats| top_causes(&stats.causes)) {
-        let CauseCount { verdict, operation, cause, requests, .. } = it;
+    for count in forwarded.iter().flat_map(|stats| top_causes(&stats.causes)) {
+        let CauseCount { verdict, operation, cause, requests, .. } = count;
         lines.push(format!("{requests} x {operation} {verdict}: {cause}"));
     }
     lines
@@ -85,7 +85,8 @@ fn signal_summary(signal: Signal, counts: &SignalCounts) -> Vec<String> {
             true => format!("{} spans", counts.waiting_spans),
             false => format!("{} bytes of {}", counts.waiting_bytes, signal.name()),
         };
-        let reason = counts.stopped_by.as_ref().map(|it| format!(" ({it})")).unwrap_or_default();
+        let reason =
+            counts.stopped_by.as_ref().map(|error| format!(" ({error})")).unwrap_or_default();
         lines.push(format!("{waiting} remain queued on disk for the next start{reason}"));
     }
     if counts.damaged_bytes > 0 {
@@ -108,7 +109,8 @@ pub(crate) fn json(counts: &Counts, forwarded: Option<&ForwardCounts>) -> Value 
     });
     if let Some(forwarded) = forwarded {
         let signals = forwarded.signals.iter();
-        let signals = signals.map(|(signal, it)| (signal.name().to_owned(), signal_json(it)));
+        let signals =
+            signals.map(|(signal, counts)| (signal.name().to_owned(), signal_json(counts)));
         summary["forwarded"] = Value::Object(signals.collect());
         let causes = forwarded.causes.iter().map(|cause| {
             json!({

@@ -158,12 +158,16 @@ impl ReportedCauses {
     /// Messages for the causes that started or ended.
     fn changes(&mut self, ongoing: &[Ongoing], now: Instant) -> Vec<String> {
         let mut messages = Vec::new();
-        for it in ongoing {
-            match self.causes.iter_mut().find(|known| known.name == it.cause) {
+        for current in ongoing {
+            match self.causes.iter_mut().find(|known| known.name == current.cause) {
                 Some(known) => known.seen = now,
-                None if self.last.contains(&it.cause) => {
-                    messages.push(format!("since {}: {}", clock(it.since_ns), it.sentence));
-                    self.causes.push(Cause { name: it.cause.clone(), seen: now });
+                None if self.last.contains(&current.cause) => {
+                    messages.push(format!(
+                        "since {}: {}",
+                        clock(current.since_ns),
+                        current.sentence
+                    ));
+                    self.causes.push(Cause { name: current.cause.clone(), seen: now });
                 }
                 None => {}
             }

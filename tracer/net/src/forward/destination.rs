@@ -166,11 +166,11 @@ impl Destinations {
 
     /// Host and port of the trace backend.
     pub(super) fn authority(&self) -> String {
-        self.0.first().map(|(_, it)| it.authority()).unwrap_or_default()
+        self.0.first().map(|(_, destination)| destination.authority()).unwrap_or_default()
     }
 
     pub(super) fn describe(&self) -> String {
-        let protocol = self.0.first().map(|(_, it)| it.protocol);
+        let protocol = self.0.first().map(|(_, destination)| destination.protocol);
         let protocol = if protocol == Some(Protocol::Grpc) { "gRPC" } else { "HTTP" };
         format!("{} over {protocol}", self.authority())
     }
@@ -202,13 +202,13 @@ impl Address {
         let grpc_rest = text.strip_prefix("grpc");
         let grpc_rest =
             grpc_rest.filter(|rest| rest.starts_with("://") || rest.starts_with("s://"));
-        let whole = match grpc_rest {
+        let url = match grpc_rest {
             Some(rest) => format!("http{rest}"),
             None if text.contains("://") => text.to_owned(),
             None => format!("http://{text}"),
         };
         let uri: Uri =
-            whole.parse().map_err(|error| format!("{error}; expected an address {example}"))?;
+            url.parse().map_err(|error| format!("{error}; expected an address {example}"))?;
         let parts = uri.into_parts();
         let (Some(scheme), Some(authority)) = (parts.scheme, parts.authority) else {
             return Err(format!("expected an address {example}"));
@@ -217,7 +217,7 @@ impl Address {
             return Err(format!("unsupported scheme {scheme}; expected an address {example}"));
         }
         if authority.as_str().contains('@') {
-            return Err("the endpoint must not contain a password: set it in \
+            return Err("the endpoint must not contain a password: set destination in \
                         OTEL_EXPORTER_OTLP_HEADERS, as authorization=..."
                 .to_owned());
         }

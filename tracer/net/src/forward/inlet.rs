@@ -1,12 +1,12 @@
 //! Appends received export requests to the forwarding queues, within their shared size limit.
 
 use std::collections::BTreeMap;
-use std::io::ErrorKind;
+use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use super::queue::{Queue, disk_bytes};
 use crate::receiver::Signal;
-use crate::receiver::sink::{ForwardSink, Request, SinkError};
+use crate::receiver::sink::{ForwardSink, Request};
 
 /// Write side of the queues; committed requests are on disk.
 #[derive(Debug)]
@@ -35,7 +35,10 @@ impl Inlet {
     fn fits(&self) -> bool {
         let (mut total, mut others, mut has_others) = (0, 0, false);
         for (signal, (queue, staged)) in &self.queues {
-            let bytes = queue.file_bytes() + staged.iter().map(disk_bytes).sum::<u64>();
+            let mut bytes = queue.file_bytes();
+            for request in staged {
+                bytes += disk_bytes(request);
+            }
             total += bytes;
             if *signal != Signal::Traces {
                 others += bytes;
@@ -79,21 +82,18 @@ impl ForwardSink for Inlet {
         self.staged_bytes = 0;
     }
 
-    fn commit(&mut self) -> Result<(), SinkError> {
+    fn commit(&mut self) -> io::Result<()> {
         let append = |(queue, staged): &(Arc<Queue>, Vec<Request>)| {
-            let result = queue.append(staged, self.is_synced).or_else(|error| {
+            queue.append(staged, self.is_synced).or_else(|error| {
                 if !matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded) {
                     return Err(error);
                 }
                 self.reclaim();
                 queue.append(staged, self.is_synced)
-            });
-            result.map_err(SinkError::Disk)
+            })
         };
-        let result = match self.has_capacity() {
-            true => self.queues.values().filter(|it| !it.1.is_empty()).try_for_each(append),
-            false => Err(SinkError::Full),
-        };
+        let result =
+            self.queues.values().filter(|(_, staged)| !staged.is_empty()).try_for_each(append);
         self.clear();
         result
     }

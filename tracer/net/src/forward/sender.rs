@@ -92,7 +92,9 @@ impl Source {
         while bytes < MAX_BATCH_BYTES {
             let entry = match self {
                 Source::Passthrough(reader) => reader.next_entry()?,
-                Source::WithCauses(explained, counts) => explained.take(|it| counts.count(it)),
+                Source::WithCauses(explained, counts) => {
+                    explained.take(|cause| counts.count(cause))
+                }
             };
             let Some(Entry { request, end, size }) = entry else { break };
             bytes += request.body.len() + 1;
@@ -208,7 +210,11 @@ impl Sender {
             }
             Failure::Rejected if count > 1 => {
                 // One invalid request must not take the others with it.
-                return self.pending.iter_mut().take(count).for_each(|it| it.is_isolated = true);
+                return self
+                    .pending
+                    .iter_mut()
+                    .take(count)
+                    .for_each(|part| part.is_isolated = true);
             }
             // Wrong credentials get fixed, but a trace-only backend never accepts other signals.
             Failure::Misconfigured if self.signal == Signal::Traces => None,
@@ -245,7 +251,8 @@ impl Sender {
             bytes += part.body.len();
             part.is_mergeable() && bytes <= self.limit.min(MAX_BATCH_BYTES)
         };
-        let bodies: Vec<&[u8]> = self.pending.iter().take_while(fits).map(|it| &*it.body).collect();
+        let bodies: Vec<&[u8]> =
+            self.pending.iter().take_while(fits).map(|part| &*part.body).collect();
         match bodies.len() {
             0 | 1 => (1, self.pending.front().map(|part| part.body.clone()).unwrap_or_default()),
             count => (count, bodies.concat().into()),

@@ -43,7 +43,7 @@ enum Reply {
     WebPage,
 }
 
-/// What the mock backend has seen.
+/// The calls and spans that the mock backend received.
 #[derive(Default)]
 struct Log {
     stored: BTreeSet<u64>,
@@ -142,7 +142,9 @@ fn request(ids: std::ops::Range<u64>) -> Request {
 /// Whether the request was acknowledged.
 fn submit(inlet: &mut Inlet, signal: Signal, ids: std::ops::Range<u64>) -> bool {
     inlet.stage(signal, request(ids));
-    inlet.commit().is_ok()
+    let is_acknowledged = inlet.has_capacity() && inlet.commit().is_ok();
+    inlet.clear();
+    is_acknowledged
 }
 
 async fn wait_for(forwarder: &Forwarder, is_done: impl Fn(&SignalCounts) -> bool) -> SignalCounts {
@@ -162,7 +164,8 @@ async fn drained(forwarder: &Forwarder) -> SignalCounts {
 }
 
 fn segment_bytes(folder: &Path) -> u64 {
-    let files = ["traces", "logs"].into_iter().flat_map(|it| folder.join(it).read_dir().unwrap());
+    let files =
+        ["traces", "logs"].into_iter().flat_map(|name| folder.join(name).read_dir().unwrap());
     let segments = files.flatten().filter(|file| file.path().extension().is_some());
     segments.filter_map(|file| file.metadata().ok()).map(|metadata| metadata.len()).sum()
 }

@@ -25,9 +25,9 @@ pub(super) async fn read_body(
     body: &mut Incoming,
     declared: Option<usize>,
     max_bytes: usize,
-    share: &mut Reservation,
+    reservation: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
-    timeout(BODY_TIMEOUT, read_all(body, declared, max_bytes, share))
+    timeout(BODY_TIMEOUT, read_all(body, declared, max_bytes, reservation))
         .await
         .unwrap_or_else(|_| Err(Refusal::new(Reason::Incomplete, "timed out reading the body")))
 }
@@ -60,14 +60,14 @@ async fn read_all(
     body: &mut Incoming,
     declared: Option<usize>,
     max_bytes: usize,
-    share: &mut Reservation,
+    reservation: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     if let Some(length) = declared {
         if length > max_bytes {
             return Err(too_large(max_bytes));
         }
         // Reserve it all up front, so that requests do not deadlock on partial reservations.
-        share.grow_to(length).await?;
+        reservation.grow_to(length).await?;
     }
     // A growing `Vec` may allocate twice its length.
     let mut bytes = Vec::with_capacity(declared.unwrap_or_default());
@@ -77,7 +77,7 @@ async fn read_all(
         if bytes.len() + data.len() > max_bytes {
             return Err(too_large(max_bytes));
         }
-        share.grow_to(bytes.len() + data.len()).await?;
+        reservation.grow_to(bytes.len() + data.len()).await?;
         bytes.extend_from_slice(data);
     }
     bytes.shrink_to_fit();
@@ -88,12 +88,12 @@ async fn read_all(
 pub(super) async fn decompress(
     compressed: &[u8],
     max_bytes: usize,
-    share: &mut Reservation,
+    reservation: &mut Reservation,
 ) -> Result<Vec<u8>, Refusal> {
     let mut bytes = Vec::new();
     let mut decoder = MultiGzDecoder::new(compressed);
     loop {
-        share.grow_by(DECOMPRESS_CHUNK_BYTES).await?;
+        reservation.grow_by(DECOMPRESS_CHUNK_BYTES).await?;
         let mut step = decoder.by_ref().take(DECOMPRESS_CHUNK_BYTES as u64);
         let read = step
             .read_to_end(&mut bytes)

@@ -53,7 +53,7 @@ impl Plan {
     }
 
     /// Sequence numbers of the existing completed files, oldest first.
-    fn numbers_there(&self) -> io::Result<Vec<u64>> {
+    fn existing_numbers(&self) -> io::Result<Vec<u64>> {
         let (stem, ending) = self.split_name();
         let number_of = |name: OsString| -> Option<u64> {
             let name = name.into_string().ok()?;
@@ -101,7 +101,7 @@ impl Files {
         if plan.path.file_name().is_none() {
             return Err(fault(io::Error::new(io::ErrorKind::InvalidInput, "it names no file")));
         }
-        let numbers = plan.numbers_there().map_err(fault)?;
+        let numbers = plan.existing_numbers().map_err(fault)?;
         let next_number = numbers.last().map_or(1, |last| last + 1);
         let completed = Vec::new();
         let mut files = Files { plan, part: None, next_number, completed, continued_bytes: None };
@@ -135,10 +135,10 @@ impl Files {
         let path = self.plan.part_path();
         let fault = |source| ReceiverError::Output { path: path.clone(), source };
         let mut file = open_locked(&path)?;
-        if !self.plan.rotates() && !is_of_recorder(&mut file).map_err(fault)? {
+        if !self.plan.rotates() && !is_recording(&mut file).map_err(fault)? {
             return Err(ReceiverError::OutputLeft(path));
         }
-        let bytes = whole_lines(&mut file).map_err(fault)?;
+        let bytes = complete_lines(&mut file).map_err(fault)?;
         file.set_len(bytes).map_err(fault)?;
         self.part = Some(Part { file, bytes, first_write: None });
         if self.plan.rotates() {
@@ -163,10 +163,10 @@ impl Files {
             return Err(ReceiverError::OutputExists(path));
         }
         let mut file = open_locked(&path)?;
-        if !is_of_recorder(&mut file).map_err(fault)? {
+        if !is_recording(&mut file).map_err(fault)? {
             return Err(ReceiverError::OutputExists(path));
         }
-        let bytes = whole_lines(&mut file).map_err(fault)?;
+        let bytes = complete_lines(&mut file).map_err(fault)?;
         file.set_len(bytes).map_err(fault)?;
         fs::rename(&path, &part).map_err(fault)?;
         self.part = Some(Part { file, bytes, first_write: None });
@@ -282,7 +282,7 @@ impl Files {
 
     fn remove_oldest(&mut self) -> io::Result<()> {
         let (Some(most), true) = (self.plan.most_files, self.plan.rotates()) else { return Ok(()) };
-        let numbers = self.plan.numbers_there()?;
+        let numbers = self.plan.existing_numbers()?;
         for number in &numbers[..numbers.len().saturating_sub(most)] {
             let path = self.plan.numbered(*number);
             fs::remove_file(&path)?;
@@ -302,17 +302,17 @@ pub(super) enum Appended {
 
 /// Whether an open file is the one at this path.
 pub(crate) fn is_at(file: &File, path: &Path) -> bool {
-    let there = fs::metadata(path);
+    let existing = fs::metadata(path);
     #[cfg(unix)]
     {
         use std::os::unix::fs::MetadataExt as _;
         let id = |it: fs::Metadata| (it.dev(), it.ino());
-        there.ok().map(id) == file.metadata().ok().map(id)
+        existing.ok().map(id) == file.metadata().ok().map(id)
     }
     #[cfg(not(unix))]
     {
         let _ = file;
-        there.is_ok()
+        existing.is_ok()
     }
 }
 
@@ -328,7 +328,7 @@ fn open_locked(path: &Path) -> Result<File, ReceiverError> {
 }
 
 /// Whether the file is empty or was written by a recorder.
-fn is_of_recorder(file: &mut File) -> io::Result<bool> {
+fn is_recording(file: &mut File) -> io::Result<bool> {
     let mut start = Vec::new();
     file.seek(SeekFrom::Start(0))?;
     Read::by_ref(file).take(LINE_START.len() as u64).read_to_end(&mut start)?;
@@ -336,7 +336,7 @@ fn is_of_recorder(file: &mut File) -> io::Result<bool> {
 }
 
 /// Length in bytes up to and including the last newline.
-fn whole_lines(file: &mut File) -> io::Result<u64> {
+fn complete_lines(file: &mut File) -> io::Result<u64> {
     let mut end = file.seek(SeekFrom::End(0))?;
     let mut block = vec![0; 1 << 16];
     while end > 0 {

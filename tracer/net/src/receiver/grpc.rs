@@ -88,16 +88,18 @@ async fn forward(
     headers: &HeaderMap,
     body: &mut Incoming,
 ) -> Result<(), Refusal> {
-    let mut share = intake.budget.begin().await?;
-    let most = intake.most_request_bytes + FRAME_BYTES;
-    let framed = Bytes::from(read_body(body, None, most, &mut share).await?);
+    let mut reservation = intake.budget.begin().await?;
+    let max_bytes = intake.most_request_bytes + FRAME_BYTES;
+    let framed = Bytes::from(read_body(body, None, max_bytes, &mut reservation).await?);
     let Some((is_compressed, message)) = message(&framed) else {
         return Err(Refusal::new(Reason::Malformed, "incomplete gRPC message"));
     };
     let is_gzip = headers.get(ENCODING_HEADER).is_some_and(|encoding| encoding == "gzip");
     let message = match (is_compressed, is_gzip) {
         (false, _) => message,
-        (true, true) => decompress(&message, intake.most_request_bytes, &mut share).await?.into(),
+        (true, true) => {
+            decompress(&message, intake.most_request_bytes, &mut reservation).await?.into()
+        }
         (true, false) => {
             return Err(Refusal::new(
                 Reason::Encoding,
@@ -106,7 +108,7 @@ async fn forward(
         }
     };
     let payload = Payload::Other(signal, Encoding::Protobuf, message);
-    intake.queue.write(payload, share).await.map(drop)
+    intake.queue.write(payload, reservation).await.map(drop)
 }
 
 /// Parses a gRPC frame into its compression flag and message.
@@ -123,25 +125,25 @@ async fn read(
     request: Request<Incoming>,
 ) -> Result<Request<Full<Bytes>>, Refusal> {
     let (mut head, mut body) = request.into_parts();
-    let mut share = intake.budget.begin().await?;
-    let most = intake.most_request_bytes + FRAME_BYTES;
-    let bytes = read_body(&mut body, None, most, &mut share).await?;
+    let mut reservation = intake.budget.begin().await?;
+    let max_bytes = intake.most_request_bytes + FRAME_BYTES;
+    let bytes = read_body(&mut body, None, max_bytes, &mut reservation).await?;
     let encoding = head.headers.get(ENCODING_HEADER);
     if encoding.is_some_and(|encoding| encoding != "identity") {
         // Tonic decompresses it; until then, reserve the maximum size.
-        share.grow_by(intake.most_request_bytes).await?;
+        reservation.grow_by(intake.most_request_bytes).await?;
     }
     let bytes = Bytes::from(bytes);
     let message = message(&bytes).filter(|(is_compressed, _)| !is_compressed).map(|frame| frame.1);
-    let share = Arc::new(Mutex::new(Some(share)));
-    head.extensions.insert(CallContext { share, message });
+    let reservation = Arc::new(Mutex::new(Some(reservation)));
+    head.extensions.insert(CallContext { reservation, message });
     Ok(Request::from_parts(head, Full::new(bytes)))
 }
 
 /// State passed through tonic as a request extension, which must be `Clone`.
 #[derive(Clone)]
 struct CallContext {
-    share: Arc<Mutex<Option<Reservation>>>,
+    reservation: Arc<Mutex<Option<Reservation>>>,
     /// The original message bytes, unless they were compressed.
     message: Option<Bytes>,
 }
@@ -172,16 +174,18 @@ impl Traces {
         mut request: tonic::Request<ExportTraceServiceRequest>,
     ) -> Result<Accepted, Refusal> {
         let context = request.extensions_mut().remove::<CallContext>();
-        let (share, message) = context.map(|context| (context.share, context.message)).unzip();
-        let share = share.and_then(|slot| slot.lock().map_or(None, |mut share| share.take()));
-        let mut share = match share {
-            Some(share) => share,
+        let (reservation, message) =
+            context.map(|context| (context.reservation, context.message)).unzip();
+        let reservation = reservation
+            .and_then(|slot| slot.lock().map_or(None, |mut reservation| reservation.take()));
+        let mut reservation = match reservation {
+            Some(reservation) => reservation,
             None => self.0.budget.begin().await?,
         };
         let request = request.into_inner();
-        share.set_to(request.encoded_len().saturating_mul(DECODED_FACTOR)).await?;
+        reservation.set_to(request.encoded_len().saturating_mul(DECODED_FACTOR)).await?;
         let payload = Payload::Message(Box::new(request), message.flatten());
-        self.0.queue.write(payload, share).await
+        self.0.queue.write(payload, reservation).await
     }
 }
 

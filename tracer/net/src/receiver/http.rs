@@ -156,11 +156,11 @@ async fn accept(
             return Err(Refusal::new(Reason::Encoding, message));
         }
     };
-    let mut share = intake.budget.begin().await?;
+    let mut reservation = intake.budget.begin().await?;
     let stated = text(&head.headers, &CONTENT_LENGTH).and_then(|length| length.parse().ok());
-    let mut body = read_body(body, stated, intake.most_request_bytes, &mut share).await?;
+    let mut body = read_body(body, stated, intake.most_request_bytes, &mut reservation).await?;
     if is_compressed {
-        body = decompress(&body, intake.most_request_bytes, &mut share).await?;
+        body = decompress(&body, intake.most_request_bytes, &mut reservation).await?;
     }
     let body = Bytes::from(body);
     let payload = match (other, form) {
@@ -169,7 +169,7 @@ async fn accept(
         (None, Form::Protobuf) => Payload::Protobuf(body),
         (None, Form::Json) => Payload::Json(body),
     };
-    intake.queue.write(payload, share).await
+    intake.queue.write(payload, reservation).await
 }
 
 fn text_response(status: StatusCode, kind: &'static str, content: String) -> Response<Body> {

@@ -12,7 +12,7 @@ use super::writer::Writer;
 /// Receiver statistics, shared by all connections.
 pub(super) struct Health {
     written: Arc<Mutex<Counts>>,
-    fails: Arc<AtomicBool>,
+    is_failing: Arc<AtomicBool>,
     refusals: Arc<Refusals>,
     hosts: Arc<HostFilter>,
     forwarder: Option<Box<dyn Monitor>>,
@@ -31,10 +31,10 @@ impl Health {
         hosts: &Arc<HostFilter>,
         forwarder: Option<Box<dyn Monitor>>,
     ) -> Health {
-        let (written, fails) = writer.watch();
+        let (written, is_failing) = writer.watch();
         Health {
             written,
-            fails,
+            is_failing,
             refusals: Arc::clone(refusals),
             hosts: Arc::clone(hosts),
             forwarder,
@@ -43,12 +43,12 @@ impl Health {
 
     /// Returns whether acknowledged data is being kept, and the status as JSON.
     pub(super) fn check(&self) -> (bool, String) {
-        let fails = self.fails.load(Ordering::Relaxed);
-        let fault = self.written().last_fault.filter(|_| fails);
+        let is_failing = self.is_failing.load(Ordering::Relaxed);
+        let fault = self.written().last_fault.filter(|_| is_failing);
         let fault = fault.or_else(|| self.forwarder.as_ref()?.fault());
-        let fails = fails || fault.is_some();
-        let status = if fails { "failing" } else { "ok" };
-        (!fails, serde_json::json!({ "status": status, "fault": fault }).to_string())
+        let is_failing = is_failing || fault.is_some();
+        let status = if is_failing { "failing" } else { "ok" };
+        (!is_failing, serde_json::json!({ "status": status, "fault": fault }).to_string())
     }
 
     fn written(&self) -> Counts {

@@ -26,14 +26,6 @@ pub(crate) struct Request {
     pub(crate) body: Bytes,
 }
 
-/// Failure to queue a request for forwarding.
-#[derive(Debug)]
-pub(crate) enum SinkError {
-    /// The queue is full.
-    Full,
-    Disk(io::Error),
-}
-
 /// A sink for requests to forward. They are staged individually and committed together.
 pub(crate) trait ForwardSink: Debug + Send {
     /// Stages a request.
@@ -48,8 +40,9 @@ pub(crate) trait ForwardSink: Debug + Send {
     /// Discards the staged requests.
     fn clear(&mut self);
 
-    /// Commits the staged requests, after which they are durable.
-    fn commit(&mut self) -> Result<(), SinkError>;
+    /// Commits the staged requests, after which they are durable. The caller checks the capacity
+    /// first.
+    fn commit(&mut self) -> io::Result<()>;
 }
 
 /// The forwarder's contribution to the monitoring endpoints.

@@ -18,7 +18,7 @@ use super::budget::Reservation;
 use super::counts::Counts;
 use super::files::{Appended, Files};
 use super::refusal::{Reason, Refusal};
-use super::sink::{Encoding, ForwardSink, Request, SinkError, span_count};
+use super::sink::{Encoding, ForwardSink, Request, span_count};
 use super::{ReceiverError, Signal, decode};
 use raftlens_formats::format::{self, Format, Interner, Notice};
 use raftlens_model::TraceSet;
@@ -50,8 +50,8 @@ type Outcome = Result<Accepted, Refusal>;
 struct Job {
     payload: Payload,
     /// Held until the request is written.
-    _share: Reservation,
-    answer: oneshot::Sender<Outcome>,
+    _reservation: Reservation,
+    reply: oneshot::Sender<Outcome>,
 }
 
 /// Channel to the writer thread.
@@ -60,10 +60,10 @@ pub(super) struct Queue(Sender<Job>);
 
 impl Queue {
     /// Queues a request and waits until it is written.
-    pub(super) async fn write(&self, payload: Payload, share: Reservation) -> Outcome {
-        let (answer, written) = oneshot::channel();
+    pub(super) async fn write(&self, payload: Payload, reservation: Reservation) -> Outcome {
+        let (reply, written) = oneshot::channel();
         let ended = || Refusal::new(Reason::NotWritten, "the recorder is shutting down");
-        self.0.send(Job { payload, _share: share, answer }).map_err(|_| ended())?;
+        self.0.send(Job { payload, _reservation: reservation, reply }).map_err(|_| ended())?;
         written.await.map_err(|_| ended())?
     }
 }
@@ -73,7 +73,7 @@ impl Queue {
 pub(super) struct Writer {
     thread: JoinHandle<Result<(), ReceiverError>>,
     counts: Arc<Mutex<Counts>>,
-    fails: Arc<AtomicBool>,
+    is_failing: Arc<AtomicBool>,
     /// Number of spans written; the channel closes when the thread exits.
     pub(super) spans: watch::Receiver<u64>,
 }
@@ -87,20 +87,27 @@ impl Writer {
         let (queue, jobs) = channel();
         let counts = Arc::new(Mutex::new(Counts::default()));
         let (progress, spans) = watch::channel(0);
-        let fails = Arc::new(AtomicBool::new(false));
-        let (shared_counts, shared_fails) = (Arc::clone(&counts), Arc::clone(&fails));
+        let is_failing = Arc::new(AtomicBool::new(false));
+        let (shared_counts, shared_fails) = (Arc::clone(&counts), Arc::clone(&is_failing));
         let thread =
             thread::Builder::new().name("raftlens-record".to_owned()).spawn(move || {
                 let (interner, lines) = (Interner::default(), Vec::new());
-                Work { files, sink, counts: shared_counts, fails: shared_fails, interner, lines }
-                    .run(&jobs, &progress)
+                Worker {
+                    files,
+                    sink,
+                    counts: shared_counts,
+                    is_failing: shared_fails,
+                    interner,
+                    lines,
+                }
+                .run(&jobs, &progress)
             })?;
-        Ok((Queue(queue), Writer { thread, counts, fails, spans }))
+        Ok((Queue(queue), Writer { thread, counts, is_failing, spans }))
     }
 
     /// Shared handles to the statistics, and to the flag that the last write failed.
     pub(super) fn watch(&self) -> (Arc<Mutex<Counts>>, Arc<AtomicBool>) {
-        (Arc::clone(&self.counts), Arc::clone(&self.fails))
+        (Arc::clone(&self.counts), Arc::clone(&self.is_failing))
     }
 
     pub(super) fn counts(&self) -> Counts {
@@ -115,13 +122,13 @@ impl Writer {
     }
 }
 
-struct Work {
+struct Worker {
     /// None if requests are only forwarded.
     files: Option<Files>,
     sink: Option<Box<dyn ForwardSink>>,
     counts: Arc<Mutex<Counts>>,
     /// Whether the last request could not be written.
-    fails: Arc<AtomicBool>,
+    is_failing: Arc<AtomicBool>,
     interner: Interner,
     /// Lines that are not written yet.
     lines: Vec<u8>,
@@ -130,7 +137,7 @@ struct Work {
 /// Requests whose lines are not written yet.
 type PendingAcks = Vec<(oneshot::Sender<Outcome>, Accepted, u64)>;
 
-impl Work {
+impl Worker {
     fn run(
         mut self,
         jobs: &Receiver<Job>,
@@ -150,10 +157,10 @@ impl Work {
                 Err(RecvTimeoutError::Disconnected) => break,
             }
             let rotated = self.files.as_mut().map_or(Ok(()), Files::rotate_if_due);
-            self.note(rotated);
+            self.update_counts(rotated);
         }
         let finished = self.files.as_mut().map_or(Ok(()), Files::finish);
-        self.note(Ok(()));
+        self.update_counts(Ok(()));
         finished
     }
 
@@ -161,16 +168,16 @@ impl Work {
     fn write(&mut self, first: Job, jobs: &Receiver<Job>) -> u64 {
         let mut pending_acks = PendingAcks::new();
         // Hold the reservations until the write, because the lines use memory too.
-        let mut shares = Vec::new();
+        let mut reservations = Vec::new();
         let mut next = Some(first);
-        while let Some(Job { payload, _share: share, answer }) = next {
-            match self.take(payload) {
+        while let Some(Job { payload, _reservation: reservation, reply }) = next {
+            match self.stage(payload) {
                 Ok((accepted, spans)) => {
-                    pending_acks.push((answer, accepted, spans));
-                    shares.push(share);
+                    pending_acks.push((reply, accepted, spans));
+                    reservations.push(reservation);
                 }
                 // The client may have disconnected.
-                Err(refusal) => drop(answer.send(Err(refusal))),
+                Err(refusal) => drop(reply.send(Err(refusal))),
             }
             let staged = self.sink.as_ref().map_or(0, |sink| sink.staged_bytes());
             let is_full = self.lines.len().max(staged) >= BATCH_BYTES;
@@ -182,7 +189,7 @@ impl Work {
         let bytes = self.lines.len() as u64;
         self.lines.clear();
         self.lines.shrink_to(2 * BATCH_BYTES);
-        self.answer(pending_acks, outcome, bytes)
+        self.acknowledge(pending_acks, outcome, bytes)
     }
 
     /// Writes the lines, then commits the requests for forwarding. The order matters: a failed
@@ -213,25 +220,22 @@ impl Work {
                 return Err(not_written("the file", error));
             }
         }
-        match self.sink.as_mut().map_or(Ok(()), |sink| sink.commit()) {
-            Ok(()) => Ok(()),
-            Err(SinkError::Full) => Err(queue_full()),
-            Err(SinkError::Disk(error)) => Err(not_written("the queue", error)),
-        }
+        let queued = self.sink.as_mut().map_or(Ok(()), |sink| sink.commit());
+        queued.map_err(|error| not_written("the queue", error))
     }
 
-    fn answer(
+    fn acknowledge(
         &mut self,
         pending_acks: PendingAcks,
         outcome: Result<(), Refusal>,
         bytes: u64,
     ) -> u64 {
-        self.fails.store(outcome.is_err(), Ordering::Relaxed);
+        self.is_failing.store(outcome.is_err(), Ordering::Relaxed);
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         if let Err(Refusal { reason, message }) = outcome {
             counts.last_fault = Some(message.clone());
-            for (answer, ..) in pending_acks {
-                let _ = answer.send(Err(Refusal::new(reason, message.clone())));
+            for (reply, ..) in pending_acks {
+                let _ = reply.send(Err(Refusal::new(reason, message.clone())));
             }
             return 0;
         }
@@ -242,14 +246,14 @@ impl Work {
             pending_acks.iter().map(|(_, accepted, _)| accepted.rejected_spans).sum::<u64>();
         counts.bytes += bytes;
         drop(counts);
-        for (answer, accepted, _) in pending_acks {
-            let _ = answer.send(Ok(accepted));
+        for (reply, accepted, _) in pending_acks {
+            let _ = reply.send(Ok(accepted));
         }
         spans
     }
 
     /// Stages a request for writing and forwarding. Returns the result and the number of spans.
-    fn take(&mut self, payload: Payload) -> Result<(Accepted, u64), Refusal> {
+    fn stage(&mut self, payload: Payload) -> Result<(Accepted, u64), Refusal> {
         let (request, body) = match payload {
             Payload::Message(request, body) => (*request, body),
             Payload::Protobuf(body) if self.files.is_none() => {
@@ -266,7 +270,7 @@ impl Work {
                     .map_err(|error| Refusal::new(Reason::Malformed, error.to_string()))?;
                 (request, Some(body))
             }
-            Payload::Json(body) => return self.take_json(&body),
+            Payload::Json(body) => return self.stage_json(&body),
             Payload::Other(signal, encoding, body) => {
                 self.forward(signal, encoding, body, 0);
                 return Ok((Accepted { rejected_spans: 0 }, 0));
@@ -289,7 +293,7 @@ impl Work {
         Ok(accepted)
     }
 
-    fn take_json(&mut self, bytes: &Bytes) -> Result<(Accepted, u64), Refusal> {
+    fn stage_json(&mut self, bytes: &Bytes) -> Result<(Accepted, u64), Refusal> {
         // A file may hold an array of requests, but a request body is one object.
         if bytes.iter().find(|byte| !byte.is_ascii_whitespace()) == Some(&b'[') {
             let message = "expected a JSON object, found an array";
@@ -340,7 +344,7 @@ impl Work {
     }
 
     /// Updates the statistics with the completed files and any error.
-    fn note(&mut self, outcome: io::Result<()>) {
+    fn update_counts(&mut self, outcome: io::Result<()>) {
         let Some(files) = &self.files else { return };
         let mut counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
         counts.files.clone_from(&files.completed);

@@ -151,7 +151,7 @@ fn run(window: &Weak<Mutex<Window>>, results: &watch::Sender<Verdicts>) {
         drop(now);
         drop(window);
         if let Some(view) = view {
-            let found = Arc::new(analyse(view.whole()));
+            let found = Arc::new(analyse(view.complete_traces()));
             results.send_replace(Verdicts { complete_to, found });
         }
         let took = start.elapsed();

@@ -133,7 +133,7 @@ impl Explained {
             let Some(entry) = self.reader.next_entry()? else {
                 let is_final = *self.is_stopping.borrow();
                 let mut window = self.analysis.window();
-                window.is_complete_to(if is_final { u64::MAX } else { now_ms() });
+                window.advance_watermark(if is_final { u64::MAX } else { now_ms() });
                 window.is_urgent = is_final;
                 return Ok(true);
             };
@@ -148,7 +148,7 @@ impl Explained {
             let spans = traces.spans.len();
             let mut window = self.analysis.window();
             let number = window.add(traces, arrived_ms);
-            window.is_complete_to(arrived_ms);
+            window.advance_watermark(arrived_ms);
             drop(window);
             self.held_bytes += entry.request.body.len();
             self.held_spans += spans;
@@ -158,7 +158,7 @@ impl Explained {
         let middle = self.held.get(self.held.len() / 2);
         let arrived_ms = middle.map_or(u64::MAX, |held| held.entry.request.arrived_ms);
         let mut window = self.analysis.window();
-        window.is_complete_to(arrived_ms.saturating_add(in_ms(self.settle)));
+        window.advance_watermark(arrived_ms.saturating_add(in_ms(self.settle)));
         window.is_urgent = true;
         Ok(false)
     }

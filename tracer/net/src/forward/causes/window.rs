@@ -17,7 +17,7 @@ use raftlens_model::{Span, TraceId, TraceSet};
 /// Capacity of the window, in spans; older ones are evicted.
 pub(super) const MAX_SPANS: usize = 120_000;
 /// Capacity of each of the two generations of the map from trace to first batch.
-const MAX_BEGUN: usize = 100_000;
+const MAX_TRACKED_TRACES: usize = 100_000;
 
 /// The spans of one export request.
 #[derive(Debug)]
@@ -26,7 +26,7 @@ struct Batch {
     arrived_ms: u64,
     traces: TraceSet,
     /// For each span, the number of the batch in which its trace first appeared.
-    begun: Vec<u64>,
+    first_batch: Vec<u64>,
 }
 
 /// Recent spans in arrival order.
@@ -39,7 +39,7 @@ pub(super) struct Window {
     /// Number of the last batch whose traces are complete.
     complete_to: u64,
     /// First batch of each trace: the current and the previous generation.
-    begun: [ByTrace<u64>; 2],
+    first_batch: [ByTrace<u64>; 2],
     /// Time allowed for the rest of a trace to arrive after its first part.
     settle: Duration,
     /// Whether the consumer's buffer is full and waiting for results.
@@ -55,8 +55,13 @@ impl Window {
     pub(super) fn add(&mut self, traces: TraceSet, arrived_ms: u64) -> u64 {
         self.last += 1;
         self.spans += traces.spans.len();
-        let begun = traces.spans.iter().map(|span| self.begun(span.trace_id)).collect();
-        self.batches.push_back(Arc::new(Batch { number: self.last, arrived_ms, traces, begun }));
+        let first_batch = traces.spans.iter().map(|span| self.first_batch(span.trace_id)).collect();
+        self.batches.push_back(Arc::new(Batch {
+            number: self.last,
+            arrived_ms,
+            traces,
+            first_batch,
+        }));
         while self.spans > MAX_SPANS && self.batches.len() > 1 {
             let oldest = self.batches.pop_front();
             self.spans -= oldest.map_or(0, |batch| batch.traces.spans.len());
@@ -64,23 +69,24 @@ impl Window {
         self.last
     }
 
-    fn begun(&mut self, trace: TraceId) -> u64 {
-        if let Some(known) = self.begun.iter().find_map(|generation| generation.get(&trace)) {
+    fn first_batch(&mut self, trace: TraceId) -> u64 {
+        if let Some(known) = self.first_batch.iter().find_map(|generation| generation.get(&trace)) {
             return *known;
         }
-        if self.begun[0].len() >= MAX_BEGUN {
-            self.begun[1] = mem::take(&mut self.begun[0]);
+        if self.first_batch[0].len() >= MAX_TRACKED_TRACES {
+            self.first_batch[1] = mem::take(&mut self.first_batch[0]);
         }
-        self.begun[0].insert(trace, self.last);
+        self.first_batch[0].insert(trace, self.last);
         self.last
     }
 
     /// Advances the watermark: everything that arrived up to `moment_ms`, in milliseconds since the
     /// Unix epoch, has been added.
-    pub(super) fn is_complete_to(&mut self, moment_ms: u64) {
+    pub(super) fn advance_watermark(&mut self, watermark_ms: u64) {
         let settle_ms = in_ms(self.settle);
-        let is_whole = |it: &&Arc<Batch>| it.arrived_ms.saturating_add(settle_ms) <= moment_ms;
-        let last = self.batches.iter().rev().find(is_whole).map_or(0, |batch| batch.number);
+        let is_complete =
+            |item: &&Arc<Batch>| item.arrived_ms.saturating_add(settle_ms) <= watermark_ms;
+        let last = self.batches.iter().rev().find(is_complete).map_or(0, |batch| batch.number);
         self.complete_to = self.complete_to.max(last);
     }
 
@@ -106,20 +112,23 @@ pub(super) struct View {
 
 impl View {
     /// The complete traces, plus long traces whose earlier spans were evicted.
-    pub(super) fn whole(&self) -> Vec<TraceSet> {
+    pub(super) fn complete_traces(&self) -> Vec<TraceSet> {
         let spans = self.batches.iter().flat_map(|batch| &batch.traces.spans);
-        let is_long = |it: &&Span| {
-            it.parent_span_id.is_none() && u128::from(it.duration_ns()) >= self.settle.as_nanos()
+        let is_long = |item: &&Span| {
+            item.parent_span_id.is_none()
+                && u128::from(item.duration_ns()) >= self.settle.as_nanos()
         };
         let long: HashSet<TraceId, RandomState> =
             spans.filter(is_long).map(|span| span.trace_id).collect();
         let first = self.batches.first().map_or(0, |batch| batch.number);
         let whole = |batch: &Arc<Batch>| {
-            let Batch { traces: TraceSet { resources, spans }, begun, .. } = &**batch;
-            let is_whole = |(span, begun): &(&Span, &u64)| {
-                **begun <= self.complete_to && (**begun >= first || long.contains(&span.trace_id))
+            let Batch { traces: TraceSet { resources, spans }, first_batch, .. } = &**batch;
+            let is_complete = |(span, first_batch): &(&Span, &u64)| {
+                **first_batch <= self.complete_to
+                    && (**first_batch >= first || long.contains(&span.trace_id))
             };
-            let spans = spans.iter().zip(begun).filter(is_whole).map(|(it, _)| it.clone());
+            let spans =
+                spans.iter().zip(first_batch).filter(is_complete).map(|(item, _)| item.clone());
             TraceSet { resources: resources.clone(), spans: spans.collect() }
         };
         self.batches.iter().map(whole).collect()
@@ -131,18 +140,18 @@ mod tests {
     use super::*;
     use raftlens_model::SpanId;
 
-    fn part(traces: &[u128], took_ns: u64) -> TraceSet {
+    fn part(traces: &[u128], duration_ns: u64) -> TraceSet {
         let span = |id: &u128| Span {
             trace_id: TraceId(*id),
             span_id: SpanId(1),
-            end_ns: took_ns,
+            end_ns: duration_ns,
             ..Span::default()
         };
         TraceSet { resources: Vec::new(), spans: traces.iter().map(span).collect() }
     }
 
     fn seen(window: &Window) -> Vec<u128> {
-        let view = window.view().whole();
+        let view = window.view().complete_traces();
         view.iter().flat_map(|batch| &batch.spans).map(|span| span.trace_id.0).collect()
     }
 
@@ -151,11 +160,11 @@ mod tests {
         let mut window = Window::new(Duration::from_secs(6));
         window.add(part(&[1, 2], 0), 1_000);
         window.add(part(&[2, 3], 0), 3_000);
-        window.is_complete_to(6_999);
+        window.advance_watermark(6_999);
         assert!(seen(&window).is_empty());
-        window.is_complete_to(7_000);
+        window.advance_watermark(7_000);
         assert_eq!((seen(&window), window.complete_to()), (vec![1, 2, 2], 1));
-        window.is_complete_to(9_000);
+        window.advance_watermark(9_000);
         assert_eq!(seen(&window), [1, 2, 2, 3]);
     }
 
@@ -167,7 +176,7 @@ mod tests {
         window.add(part(&all[2..], 0), 2_000);
         window.add(part(&[1], 0), 2_000);
         window.add(part(&[2], 7_000_000_000), 2_000);
-        window.is_complete_to(u64::MAX);
+        window.advance_watermark(u64::MAX);
         assert_eq!(seen(&window).last(), Some(&2));
         assert!(!seen(&window).contains(&1));
     }

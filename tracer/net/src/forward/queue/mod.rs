@@ -78,9 +78,11 @@ struct State {
     first: Position,
     /// Position after the last record.
     end: Position,
-    waiting: Backlog,
+    backlog: Backlog,
     /// Size of each segment file by number, including consumed records.
     segments: BTreeMap<u64, u64>,
+    /// The sum of `segments`.
+    file_bytes: u64,
     /// Bytes lost to corruption.
     damaged_bytes: u64,
     position: File,
@@ -125,11 +127,12 @@ impl Queue {
         fs::create_dir_all(folder)?;
         let Some(lock) = lock(folder)? else { return Err(OpenError::InUse) };
         version::check(folder)?;
-        let recover::Recovered { first, end, waiting, segments } = recover::recover(folder)?;
+        let recover::Recovered { first, end, backlog, segments } = recover::recover(folder)?;
         let mut position = recover::open_position(folder)?;
         // Allocates the file while there is space. On a full disk the queue must open regardless.
         let _ = recover::write_position(&mut position, first);
-        let state = State { first, end, waiting, segments, damaged_bytes: 0, position };
+        let file_bytes = segments.values().sum();
+        let state = State { first, end, backlog, segments, file_bytes, damaged_bytes: 0, position };
         Ok(Arc::new(Queue {
             folder: folder.to_owned(),
             segment_bytes: (max_bytes / 8).clamp(1, MAX_SEGMENT_BYTES),
@@ -158,12 +161,12 @@ impl Queue {
     }
 
     pub(crate) fn backlog(&self) -> Backlog {
-        self.state().waiting
+        self.state().backlog
     }
 
     /// Total size of the segment files, in bytes.
     pub(crate) fn file_bytes(&self) -> u64 {
-        self.state().segments.values().sum()
+        self.state().file_bytes
     }
 
     /// Bytes lost to disk corruption or external modification.
@@ -180,12 +183,12 @@ impl Queue {
     /// consumed segments.
     pub(crate) fn commit(&self, position: Position, consumed: Backlog) -> io::Result<()> {
         let mut state = self.state();
-        state.waiting.bytes = state.waiting.bytes.saturating_sub(consumed.bytes);
-        state.waiting.spans = state.waiting.spans.saturating_sub(consumed.spans);
+        state.backlog.bytes = state.backlog.bytes.saturating_sub(consumed.bytes);
+        state.backlog.spans = state.backlog.spans.saturating_sub(consumed.spans);
         let is_drained = position == state.end;
         if is_drained {
             // The backlog may have included corrupt bytes.
-            state.waiting = Backlog::default();
+            state.backlog = Backlog::default();
         }
         let saved = self.save_checkpoint(state, position);
         if is_drained && position.byte >= RECLAIM_BYTES.min(self.segment_bytes) {
@@ -212,8 +215,11 @@ impl Queue {
     fn save_checkpoint(&self, mut state: MutexGuard<'_, State>, at: Position) -> io::Result<()> {
         state.first = at;
         let mut result = recover::write_position(&mut state.position, at);
-        while let Some(oldest) = state.segments.first_entry().filter(|it| *it.key() < at.file) {
-            match fs::remove_file(file_path(&self.folder, oldest.remove_entry().0)) {
+        while let Some(oldest) = state.segments.first_entry().filter(|entry| *entry.key() < at.file)
+        {
+            let (number, bytes) = oldest.remove_entry();
+            state.file_bytes -= bytes;
+            match fs::remove_file(file_path(&self.folder, number)) {
                 Err(error) if error.kind() != io::ErrorKind::NotFound => result = Err(error),
                 _ => {}
             }
@@ -264,8 +270,9 @@ impl Queue {
         end.byte += added.bytes;
         let mut state = self.state();
         state.end = end;
-        state.segments.insert(end.file, end.byte);
-        state.waiting = state.waiting + added;
+        *state.segments.entry(end.file).or_default() += added.bytes;
+        state.file_bytes += added.bytes;
+        state.backlog = state.backlog + added;
         drop(state);
         self.added.notify_waiters();
         Ok(())

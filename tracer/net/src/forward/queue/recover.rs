@@ -16,7 +16,7 @@ const POSITION_BYTES: usize = 8 + 8 + 4;
 pub(super) struct Recovered {
     pub(super) first: Position,
     pub(super) end: Position,
-    pub(super) waiting: Backlog,
+    pub(super) backlog: Backlog,
     /// Size of each segment file by number.
     pub(super) segments: BTreeMap<u64, u64>,
 }
@@ -49,7 +49,7 @@ pub(super) fn recover(folder: &Path) -> io::Result<Recovered> {
             true => Position { file: number + 1, byte: 0 },
             false => Position { file: number, byte: valid.end },
         };
-        found.waiting = found.waiting + valid.waiting;
+        found.backlog = found.backlog + valid.backlog;
     }
     // After a power failure the checkpoint may be ahead of the data.
     found.first = found.first.min(found.end);
@@ -72,7 +72,7 @@ fn numbers(folder: &Path) -> io::Result<Vec<u64>> {
 struct ValidPrefix {
     /// Offset after the last valid record.
     end: u64,
-    waiting: Backlog,
+    backlog: Backlog,
     /// Whether corrupt data follows, as opposed to a record truncated by a kill.
     is_damaged: bool,
 }
@@ -83,7 +83,7 @@ fn valid_prefix(path: &Path, from: u64) -> io::Result<ValidPrefix> {
     let length = file.get_ref().metadata()?.len();
     let end = from.min(length);
     file.seek(SeekFrom::Start(end))?;
-    let mut valid = ValidPrefix { end, waiting: Backlog::default(), is_damaged: false };
+    let mut valid = ValidPrefix { end, backlog: Backlog::default(), is_damaged: false };
     let mut head = [0; HEADER_BYTES];
     while valid.end + HEADER_BYTES as u64 <= length {
         file.read_exact(&mut head)?;
@@ -98,8 +98,8 @@ fn valid_prefix(path: &Path, from: u64) -> io::Result<ValidPrefix> {
             break;
         }
         valid.end += head.disk_bytes();
-        valid.waiting.bytes += head.disk_bytes();
-        valid.waiting.spans += u64::from(head.spans);
+        valid.backlog.bytes += head.disk_bytes();
+        valid.backlog.spans += u64::from(head.spans);
     }
     Ok(valid)
 }

@@ -125,7 +125,7 @@ impl<'a> Source<'a> {
         };
         for [name, value] in found {
             self.caveat(format!(
-                "results may be partial: the server enforces {name}={value}; set it to throw"
+                "results may be partial: the server enforces {name}={value}; set request to throw"
             ));
         }
         Ok(())
@@ -316,10 +316,10 @@ impl<'a> Source<'a> {
         let mut ids: Vec<String> = ids.into_iter().map(str::to_owned).collect();
         ids.order();
         let mut periods = self.times_of(&ids)?;
-        for it in requests {
-            let start_ns = u64::try_from(it.start_ns).unwrap_or(0);
-            let end_ns = start_ns.saturating_add(u64::try_from(it.duration_ns).unwrap_or(0));
-            periods.entry(it.trace_id.clone()).or_insert_with(|| {
+        for request in requests {
+            let start_ns = u64::try_from(request.start_ns).unwrap_or(0);
+            let end_ns = start_ns.saturating_add(u64::try_from(request.duration_ns).unwrap_or(0));
+            periods.entry(request.trace_id.clone()).or_insert_with(|| {
                 start_ns.saturating_sub(MARGIN_NS)..end_ns.saturating_add(MARGIN_NS)
             });
         }
@@ -327,8 +327,9 @@ impl<'a> Source<'a> {
         if self.query.service.is_none() {
             return Ok(traces);
         }
-        let entry =
-            |it: &RequestRow| Some((it.id()?, SpanId(u64::from_str_radix(&it.span_id, 16).ok()?)));
+        let entry = |request: &RequestRow| {
+            Some((request.id()?, SpanId(u64::from_str_radix(&request.span_id, 16).ok()?)))
+        };
         Ok(super::subtrees::subtrees(traces, &requests.iter().filter_map(entry).collect()))
     }
 

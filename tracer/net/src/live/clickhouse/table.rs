@@ -86,7 +86,8 @@ impl Table {
             let time_table = query.table_named(&format!("{}_trace_id_ts", query.table));
             return Ok(Table { name, time_table, columns });
         }
-        let matches = |it: &&Schema| it.required.iter().all(|name| columns.contains_key(*name));
+        let matches =
+            |schema: &&Schema| schema.required.iter().all(|name| columns.contains_key(*name));
         let Some(schema) = SCHEMAS.iter().find(matches) else {
             return Err(ClickHouseError::Answer(format!(
                 "the table {name} has no column {}; expected a span table of the OpenTelemetry \
@@ -106,14 +107,19 @@ impl Table {
         let (mut columns, mut list) = (BTreeMap::new(), Vec::new());
         for (name, default) in [("Timestamp", "")].into_iter().chain(SPAN_COLUMNS) {
             let mut candidates = schema.columns.iter();
-            let found = candidates.find(|it| it.0 == name && actual.contains_key(it.1));
+            let found = candidates
+                .find(|(target, source, _)| *target == name && actual.contains_key(*source));
             // Conditions use the scalar columns and the attribute maps even if they are empty.
             let default = match default {
                 "[]" if found.is_none() => continue,
                 "map()" => "CAST(map(), 'Map(String, String)')",
                 other => other,
             };
-            list.push(format!("{} AS {}", found.map_or(default, |it| it.2), sql::name(name)));
+            list.push(format!(
+                "{} AS {}",
+                found.map_or(default, |(.., expression)| expression),
+                sql::name(name)
+            ));
             let kind = if default.contains("Map") { "Map" } else { "" };
             columns.insert(name.to_owned(), kind.to_owned());
         }
@@ -155,7 +161,7 @@ impl Table {
         columns
             .iter()
             .all(is_map)
-            .then(|| columns.map(|it| format!("CAST({it}, 'Array(Tuple(String, String))')")))
+            .then(|| columns.map(|name| format!("CAST({name}, 'Array(Tuple(String, String))')")))
     }
 
     /// The `SELECT` list for complete spans.

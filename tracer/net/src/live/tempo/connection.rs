@@ -173,7 +173,8 @@ fn is_oversized(error: &TempoError) -> bool {
 fn embedded_error(body: &[u8]) -> Option<String> {
     /// A larger body is data, and is not parsed twice.
     const MAX_BYTES: usize = 8 << 10;
-    let json: Value = serde_json::from_slice(Some(body).filter(|it| it.len() < MAX_BYTES)?).ok()?;
+    let json: Value =
+        serde_json::from_slice(Some(body).filter(|body| body.len() < MAX_BYTES)?).ok()?;
     let message = json.get("message").filter(|_| json["status"] == "error");
     match json.get("error").or(message)? {
         Value::Null => None,
