@@ -19,7 +19,7 @@ use crate::backend::{
 use crate::input_names::{source_name, source_names};
 use crate::output::{in_words, note};
 use crate::progress::Progress;
-use crate::redaction;
+use crate::{input_format, redaction, terminal};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -106,8 +106,10 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
     if Path::new(input).is_dir() {
         return read_folder(input);
     }
-    let (mut report, notices) =
-        format::read_with_threads(reader(input)?, ReadOptions::default(), Threads::available());
+    let (mut report, notices) = match stream(reader(input)?, ReadOptions::default()) {
+        Ok(stream) => stream.with_threads(Threads::available()).read_to_end(),
+        Err(error) => (ReadReport { error: Some(error), ..empty_report() }, Vec::new()),
+    };
     name_file(&mut report.traces, &source_name(input));
     print_notices(&source_name(input), &notices);
     if report.error.is_none() && report.traces.spans.is_empty() {
@@ -121,6 +123,14 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
     Ok(report)
 }
 
+fn stream<R: BufRead>(input: R, options: ReadOptions) -> Result<SpanStream<R>, FormatError> {
+    format::stream_as(input, input_format::selected(), options)
+}
+
+fn empty_report() -> ReadReport {
+    ReadReport { traces: TraceSet::default(), format: None, warnings: Vec::new(), error: None }
+}
+
 fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Error {
     let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
     let has = |is_it: fn(&Notice) -> bool| notices.iter().any(is_it);
@@ -128,6 +138,8 @@ fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Erro
         "logs and metrics name no calls; export the traces as well"
     } else if has(|notice| matches!(notice, Notice::WithoutId(_))) {
         "spans need a traceId and a spanId of their own, and zeros are none"
+    } else if !input_format::selected().is_detected() {
+        "check that --input-format or --mapping fits the file"
     } else {
         "the search that gave it may have found nothing"
     };
@@ -137,15 +149,23 @@ fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Erro
 /// Prints notices about skipped data and assumptions.
 fn print_notices(name: &str, notices: &[Notice]) {
     for notice in notices {
-        note!("{name}: {notice}");
+        match notice {
+            Notice::InferredMapping(toml) => print_mapping(name, toml),
+            notice => note!("{name}: {notice}"),
+        }
     }
+}
+
+/// Prints an inferred mapping without the prefix of diagnostics, so that it can be copied.
+fn print_mapping(name: &str, toml: &str) {
+    note!("{name}: inferred mapping; to correct it, save it and pass it with --mapping FILE:");
+    eprint!("{}", terminal::document(toml));
 }
 
 /// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact
 /// part is used.
 fn read_folder(folder: &str) -> Result<ReadReport> {
-    let mut all =
-        ReadReport { traces: TraceSet::default(), format: None, warnings: Vec::new(), error: None };
+    let mut all = empty_report();
     let (files, mut deduplicator) = (files_of(folder)?, Deduplicator::default());
     for (index, file) in files.iter().enumerate() {
         let mut report = match read_partial(file) {
@@ -193,7 +213,14 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
                 continue;
             }
             let file = path.to_string_lossy().into_owned();
-            match reader(&file).ok().and_then(|input| format::stream(input).ok()) {
+            let spans =
+                reader(&file).ok().and_then(|input| stream(input, ReadOptions::default()).ok());
+            match spans {
+                // A chosen format opens any file, so only reading it shows whether it has spans.
+                Some(mut spans) if !input_format::selected().is_detected() => match spans.next() {
+                    Some(Ok(_)) => files.push(file),
+                    _ => others += 1,
+                },
                 Some(spans) if spans.is_inferred() => inferred.push(file),
                 Some(_) => files.push(file),
                 None => others += 1,
@@ -250,7 +277,7 @@ pub(crate) struct Inputs {
     /// `None` for a single input, and after the last batch.
     deduplicator: Option<Deduplicator>,
     /// Warnings from exhausted inputs, each with the input's name.
-    warnings: Vec<(String, String)>,
+    warnings: Vec<(String, Diagnostic)>,
 }
 
 struct Open {
@@ -286,7 +313,7 @@ impl Source {
         }
         let mut options = ReadOptions::default();
         options.most_item_bytes = options.most_item_bytes.max(most_item_bytes);
-        let stream = format::stream_with(reader(input)?, options);
+        let stream = stream(reader(input)?, options);
         let mut stream = stream.with_context(|| source_name(input))?;
         if let Some(threads) = threads {
             stream = stream.with_threads(threads);
@@ -301,18 +328,29 @@ impl Source {
         }
     }
 
-    /// The source's warnings and notices, formatted.
-    fn said(&self) -> Vec<String> {
-        match self {
-            Source::Stream(stream) => {
-                let warnings = stream.warnings().into_iter().map(|warning| warning.to_string());
-                warnings
-                    .chain(stream.notices().into_iter().map(|notice| notice.to_string()))
-                    .collect()
-            }
-            Source::Fetched(_, warnings) => warnings.iter().map(ToString::to_string).collect(),
-        }
+    /// Returns the source's warnings and notices.
+    fn diagnostics(&self) -> Vec<Diagnostic> {
+        let (warnings, notices) = match self {
+            Source::Stream(stream) => (stream.warnings(), stream.notices()),
+            Source::Fetched(_, warnings) => (warnings.clone(), Vec::new()),
+        };
+        let notices = notices.into_iter().map(|notice| match notice {
+            Notice::InferredMapping(toml) => Diagnostic::Mapping(toml),
+            notice => Diagnostic::Line(notice.to_string()),
+        });
+        warnings
+            .iter()
+            .map(|warning| Diagnostic::Line(warning.to_string()))
+            .chain(notices)
+            .collect()
     }
+}
+
+/// A message about an input. Inputs with an equal one are reported together.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Diagnostic {
+    Line(String),
+    Mapping(String),
 }
 
 /// Maximum number of files open at once.
@@ -402,8 +440,12 @@ impl Inputs {
                 }
                 None => {
                     next.has_ended = true;
-                    self.warnings
-                        .extend(source.said().into_iter().map(|said| (next.name.clone(), said)));
+                    self.warnings.extend(
+                        source
+                            .diagnostics()
+                            .into_iter()
+                            .map(|message| (next.name.clone(), message)),
+                    );
                     next.source = None;
                 }
             }
@@ -418,12 +460,15 @@ impl Inputs {
                 note!("{}: {warning}", source_names(&names));
             }
         }
-        let mut told = std::collections::BTreeMap::new();
-        for (name, said) in &self.warnings {
-            told.entry(said).or_insert_with(Vec::new).push(name);
+        let mut inputs = std::collections::BTreeMap::new();
+        for (name, message) in &self.warnings {
+            inputs.entry(message).or_insert_with(Vec::new).push(name);
         }
-        for (said, names) in told {
-            note!("{}: {said}", source_names(&names));
+        for (message, names) in inputs {
+            match message {
+                Diagnostic::Line(line) => note!("{}: {line}", source_names(&names)),
+                Diagnostic::Mapping(toml) => print_mapping(&source_names(&names), toml),
+            }
         }
     }
 }

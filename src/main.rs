@@ -12,6 +12,7 @@ mod cmd;
 mod demo;
 mod help;
 mod input;
+mod input_format;
 mod input_names;
 mod interrupt;
 mod output;
@@ -37,6 +38,7 @@ use std::process::ExitCode;
 
 use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
+use input_format::WithInputFormat;
 use redaction::Redacted;
 use span_mapping::Mapped;
 
@@ -55,19 +57,19 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum Verb {
     /// Check charts against the source that they document, and against a run.
-    Check(Redacted<Mapped<cmd::check::CheckArgs>>),
+    Check(WithInputFormat<Redacted<Mapped<cmd::check::CheckArgs>>>),
     /// Print completions for a shell.
     Completions(cmd::completions::CompletionsArgs),
     /// Convert traces to another format, and report what it cannot hold.
-    Convert(cmd::convert::ConvertArgs),
+    Convert(WithInputFormat<cmd::convert::ConvertArgs>),
     /// Inject faults into a three-node Raft cluster, and find them in its traces.
     Demo(cmd::demo::DemoArgs),
     /// Compare two runs or two charts: added, removed, slower, faster.
-    Diff(Redacted<cmd::diff::DiffArgs>),
+    Diff(WithInputFormat<Redacted<cmd::diff::DiffArgs>>),
     /// Draw a call-flow chart from traces, Rust source or DOT.
-    Draw(Box<Redacted<cmd::draw::DrawArgs>>),
+    Draw(Box<WithInputFormat<Redacted<cmd::draw::DrawArgs>>>),
     /// Show the cause and the span tree of one slow request.
-    Explain(Redacted<Mapped<cmd::explain::ExplainArgs>>),
+    Explain(WithInputFormat<Redacted<Mapped<cmd::explain::ExplainArgs>>>),
     /// Write the man pages.
     Man(cmd::completions::ManArgs),
     /// Receive OTLP over gRPC and HTTP; write it to a file or forward it.
@@ -75,35 +77,38 @@ enum Verb {
     /// Run deterministic cluster simulations with faults, and explain violations.
     Sim(cmd::sim::SimArgs),
     /// Rank the causes of slow and failed requests, from traces or logs (etcd, TiDB).
-    Slow(Redacted<Mapped<cmd::slow::SlowArgs>>),
+    Slow(WithInputFormat<Redacted<Mapped<cmd::slow::SlowArgs>>>),
     /// Explore requests in a browser: heatmap, causes, flame graph, waterfalls.
-    View(Redacted<Mapped<cmd::view::ViewArgs>>),
+    View(WithInputFormat<Redacted<Mapped<cmd::view::ViewArgs>>>),
 }
 
 fn main() -> ExitCode {
     let words =
         help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
     let cli = Cli::from_arg_matches(&words).unwrap_or_else(|error| error.exit());
-    let result = match cli.verb {
-        Verb::Check(args) => cmd::check::run(args.select().select()),
-        Verb::Completions(args) => cmd::completions::completions(&args, Cli::command()),
-        Verb::Convert(args) => cmd::convert::run(&args),
-        Verb::Demo(args) => cmd::demo::run(&args),
-        Verb::Diff(args) => cmd::diff::run(args.select()),
-        Verb::Draw(args) => cmd::draw::run(args.select()),
-        Verb::Explain(args) => cmd::explain::run(args.select().select()),
-        Verb::Man(args) => cmd::completions::man(&args, Cli::command()),
-        Verb::Record(args) => cmd::record::run(args.select()),
-        Verb::Sim(args) => cmd::sim::run(&args),
-        Verb::Slow(args) => cmd::slow::run(args.select().select()),
-        Verb::View(args) => cmd::view::run(args.select().select()),
-    };
-    match result {
+    match run(cli.verb) {
         Ok(code) => code,
         Err(error) => {
             output::error(&error);
             ExitCode::from(error.downcast_ref::<cmd::Usage>().map_or(1, |_| 2))
         }
+    }
+}
+
+fn run(verb: Verb) -> anyhow::Result<ExitCode> {
+    match verb {
+        Verb::Check(args) => cmd::check::run(args.select_format()?.select().select()),
+        Verb::Completions(args) => cmd::completions::completions(&args, Cli::command()),
+        Verb::Convert(args) => cmd::convert::run(args.select_format()?),
+        Verb::Demo(args) => cmd::demo::run(&args),
+        Verb::Diff(args) => cmd::diff::run(args.select_format()?.select()),
+        Verb::Draw(args) => cmd::draw::run(args.select_format()?.select()),
+        Verb::Explain(args) => cmd::explain::run(args.select_format()?.select().select()),
+        Verb::Man(args) => cmd::completions::man(&args, Cli::command()),
+        Verb::Record(args) => cmd::record::run(args.select()),
+        Verb::Sim(args) => cmd::sim::run(&args),
+        Verb::Slow(args) => cmd::slow::run(args.select_format()?.select().select()),
+        Verb::View(args) => cmd::view::run(args.select_format()?.select().select()),
     }
 }
 

@@ -7,6 +7,8 @@
 
 #[path = "tidy/imports.rs"]
 mod imports;
+#[path = "tidy/nested_imports.rs"]
+mod nested_imports;
 #[path = "../core/tests/walk/mod.rs"]
 mod walk;
 

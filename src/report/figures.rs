@@ -60,15 +60,9 @@ pub(crate) fn time_of_day_ms(epoch_ns: u64) -> String {
 ///
 /// This is `civil_from_days` of <https://howardhinnant.github.io/date_algorithms.html>.
 pub(crate) fn date(epoch_ns: u64) -> String {
-    let days = epoch_ns / NS_PER_S / S_PER_DAY + 719_468;
-    let (era, day_of_era) = (days / 146_097, days % 146_097);
-    let year_of_era =
-        (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = (month_from_march + 2) % 12 + 1;
-    format!("{}-{month:02}-{day:02}", era * 400 + year_of_era + u64::from(month <= 2))
+    // Every `u64` of nanoseconds is in jiff's range.
+    let timestamp = jiff::Timestamp::from_nanosecond(epoch_ns.into()).unwrap_or_default();
+    jiff::tz::Offset::UTC.to_datetime(timestamp).date().to_string()
 }
 
 /// A time range: `19:52:59-19:53:39 UTC`. It has dates only if it crosses midnight.

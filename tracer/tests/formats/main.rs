@@ -12,6 +12,7 @@ mod kept_spans;
 mod kubernetes_logs;
 #[path = "../made/mod.rs"]
 mod made;
+mod mappings;
 mod other_programs;
 mod other_tracers;
 mod otlp_protobuf;

@@ -3,10 +3,10 @@
 use std::io;
 use std::path::PathBuf;
 
-use super::Format;
-use super::input::unpack::Packing;
+use super::file_format::Format;
+use super::input::decompress::Packing;
 use super::input::window::Position;
-use super::parse::fault::{Fault, FaultKind};
+use crate::fault::{Fault, FaultKind};
 
 /// An error that prevented reading a trace file, or reading it to the end.
 #[derive(Debug, thiserror::Error)]
@@ -212,37 +212,11 @@ impl FormatError {
             FaultKind::Invalid(reason) => {
                 FormatError::Invalid { format, position, whole_spans, reason: reason.into_owned() }
             }
-            FaultKind::NoRoom(reason) => {
+            FaultKind::OutOfMemory(reason) => {
                 FormatError::Io(io::Error::new(io::ErrorKind::OutOfMemory, reason))
             }
         }
     }
-}
-
-/// Returns serde's message without its line and column, which are relative to where it started.
-pub(super) fn reason_of(error: &serde_json::Error) -> String {
-    let text = error.to_string();
-    let place = format!(" at line {} column {}", error.line(), error.column());
-    text.strip_suffix(&place).unwrap_or(&text).to_owned()
-}
-
-/// Converts serde's line and column to a byte offset in `document`, since a trace is often a single
-/// line of many megabytes.
-pub(super) fn position_of(document: &[u8], error: &serde_json::Error) -> Position {
-    let line_start = document
-        .iter()
-        .enumerate()
-        .filter(|(_, byte)| **byte == b'\n')
-        .map(|(index, _)| index + 1)
-        .nth(error.line().saturating_sub(2))
-        .filter(|_| error.line() > 1)
-        .unwrap_or(0);
-    // serde's column is the last byte consumed, counted from 1.
-    let byte = (line_start + error.column().saturating_sub(1)).min(document.len());
-    let byte = if error.is_eof() { document.len() } else { byte };
-    let column =
-        if error.is_eof() { byte - line_start.min(byte) + 1 } else { error.column().max(1) };
-    Position { byte, line: error.line().max(1), column, is_unpacked: false }
 }
 
 /// An error while writing a trace file. No partial file is left behind.

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::fmt;
 
-use super::Format;
+use super::file_format::Format;
 use super::jaeger::tags::UNKNOWN_SERVICE;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, TraceSet, Value};
 
@@ -80,7 +80,7 @@ pub fn losses(traces: &TraceSet, format: Format) -> Losses {
 }
 
 impl Detail {
-    /// All details, in the order of the table in [`crate::format`].
+    /// All details, in the order of the table in [`super`].
     pub const ALL: [Detail; 9] = [
         Detail::UnusedResources,
         Detail::SpansWithoutId,

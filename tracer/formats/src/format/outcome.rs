@@ -1,7 +1,7 @@
 //! Derives a span's error status from the field names and values that different producers use.
 //!
 //! A producer reports failure in one of three ways: a status field, an error field that is present
-//! or true on failure, or a success flag. Field names are normalized as in [`Record`](super::flat):
+//! or true on failure, or a success flag. Field names are normalized as in [`Record`](super::generic):
 //! lowercase, without separators.
 
 use raftlens_model::{Attribute, Value};
@@ -125,7 +125,7 @@ const BAD: &[&str] = &[
 const GOOD: &[&str] = &["ok", "success", "succeeded", "successful", "passed"];
 
 /// Status words for work that was scheduled but never started.
-const NOT_BEGUN: &[&str] = &[
+const NOT_STARTED: &[&str] = &[
     "notexecuted",
     "notbuilt",
     "notstarted",
@@ -137,13 +137,13 @@ const NOT_BEGUN: &[&str] = &[
 ];
 
 /// Returns whether a status means that the work never started.
-pub(super) fn was_not_begun(value: &Value) -> bool {
+pub(super) fn was_not_started(value: &Value) -> bool {
     value.as_str().is_some_and(|text| {
-        let letters = text
+        let characters = text
             .chars()
             .filter(|character| character.is_alphanumeric())
             .flat_map(char::to_lowercase);
-        NOT_BEGUN.contains(&&*letters.collect::<String>())
+        NOT_STARTED.contains(&&*characters.collect::<String>())
     })
 }
 
@@ -251,7 +251,7 @@ pub(super) fn is_harmless(text: &str) -> bool {
     ];
     words(text).first().is_none_or(|first| {
         first.starts_with(|character: char| character.is_ascii_digit())
-            || [HARMLESS, GOOD, NOT_BEGUN].iter().any(|known| known.contains(&&**first))
+            || [HARMLESS, GOOD, NOT_STARTED].iter().any(|known| known.contains(&&**first))
     })
 }
 

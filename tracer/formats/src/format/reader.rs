@@ -2,26 +2,19 @@
 //! [`Builder`].
 
 use super::builder::Builder;
-use super::parse::fault::{Fault, Parsed};
+use super::parse::chunk::Chunk;
+use crate::fault::{Fault, Parsed};
 use raftlens_model::TraceSet;
 use raftlens_model::threads::Threads;
 
-/// A chunk of the input that is in memory.
-#[derive(Clone, Copy)]
-pub(crate) struct Piece<'a> {
-    pub(crate) bytes: &'a [u8],
-    /// Offset of the chunk in the input, in bytes.
-    pub(crate) before: usize,
-}
-
 /// An incremental reader for one format.
 pub(crate) trait Reader: Send {
-    /// Parses `piece` into `builder` until that has `max_spans` spans or a fault occurs. Reaching
+    /// Parses `chunk` into `builder` until that has `max_spans` spans or a fault occurs. Reaching
     /// the end of the chunk is always a fault ([`Fault::cut`]). Returns the number of bytes
     /// consumed; the next chunk starts there.
     fn advance(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>);
@@ -31,7 +24,7 @@ pub(crate) trait Reader: Send {
     /// # Errors
     ///
     /// Returns a fault if the input may not end here.
-    fn end(&mut self, rest: Piece<'_>, _builder: &mut Builder) -> Parsed<()> {
+    fn end(&mut self, rest: Chunk<'_>, _builder: &mut Builder) -> Parsed<()> {
         // A fragment of an array may end with a comma.
         let is_blank = |byte: &u8| byte.is_ascii_whitespace() || *byte == b',';
         match !self.is_inside() && rest.bytes.iter().all(is_blank) {
@@ -65,9 +58,9 @@ pub(crate) trait Reader: Send {
         None
     }
 
-    /// Optionally parses `piece` on other threads, so that [`advance`](Self::advance) can reuse the
+    /// Optionally parses `chunk` on other threads, so that [`advance`](Self::advance) can reuse the
     /// results.
-    fn parse_ahead(&mut self, _piece: Piece<'_>, _threads: &Threads) {}
+    fn parse_ahead(&mut self, _chunk: Chunk<'_>, _threads: &Threads) {}
 
     /// Allows the reader to defer building spans; the caller will call
     /// [`build_deferred`](Self::build_deferred).

@@ -76,22 +76,7 @@ pub(super) fn unnamed(line: &str) -> Option<Vec<(String, String)>> {
 
 /// The cells of a row; the last one may be cut off.
 fn cells(line: &str, separator: char) -> Vec<String> {
-    let (mut cells, mut cell, mut is_quoted) = (Vec::new(), String::new(), false);
-    let mut letters = line.chars().peekable();
-    while let Some(letter) = letters.next() {
-        match letter {
-            '"' if is_quoted && letters.peek() == Some(&'"') => {
-                cell.push('"');
-                letters.next();
-            }
-            '"' if is_quoted => is_quoted = false,
-            '"' if cell.is_empty() => is_quoted = true,
-            letter if letter == separator && !is_quoted => cells.push(std::mem::take(&mut cell)),
-            letter => cell.push(letter),
-        }
-    }
-    cells.push(cell);
-    cells
+    crate::delimited::cells(line.as_bytes(), separator as u8)
 }
 
 #[cfg(test)]

@@ -4,6 +4,9 @@
 //! `2006/01/02 15:04:05`, `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
 //! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
+use crate::calendar::days_since_epoch;
+pub(super) use crate::calendar::year_of;
+
 const SECOND_NS: u64 = 1_000_000_000;
 /// The days of a mean year.
 pub(super) const YEAR_DAYS: f64 = 365.2425;
@@ -113,15 +116,9 @@ impl Reader<'_> {
 
 /// Returns the days from 1970 to a date, or `None` if the month or day is invalid.
 fn days(year: u64, month: u64, day: u64) -> Option<u64> {
-    if !(1970..=2500).contains(&year) || !(1..=12).contains(&month) || !(1..=31).contains(&day) {
-        return None;
-    }
-    // Years start in March here, so that the leap day comes last.
-    let (year, month) = if month > 2 { (year, month - 3) } else { (year - 1, month + 9) };
-    let before = year * 365 + year / 4 - year / 100 + year / 400;
-    let from_march = (month * 153 + 2) / 5 + day - 1;
-    // From 1 March of year 0 until 1970.
-    (before + from_march).checked_sub(719_468)
+    let [year, month, day] = [year, month, day].map(|number| i64::try_from(number).ok());
+    let days = days_since_epoch(year.filter(|year| *year <= 2500)?, month?, day?)?;
+    u64::try_from(days).ok()
 }
 
 fn moment(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> Option<Moment> {
@@ -129,16 +126,6 @@ fn moment(days: u64, (of_day, resolution_ns): (u64, u64), east: Option<i64>) -> 
     let utc_offset_ns = east.unwrap_or(0).checked_mul(SECOND_NS as i64)?;
     let ns = ns.checked_add_signed(-utc_offset_ns)?;
     Some(Moment { ns, resolution_ns, is_local: east.is_none() })
-}
-
-/// Returns the year of a timestamp in nanoseconds since the Unix epoch.
-pub(super) fn year_of(ns: u64) -> Option<u64> {
-    let day = ns / (86_400 * SECOND_NS);
-    let year = 1970 + (day as f64 / YEAR_DAYS) as u64;
-    // The mean may be a day off at the turn of a year.
-    (year.saturating_sub(1)..=year + 1)
-        .rev()
-        .find(|candidate| days(*candidate, 1, 1).is_some_and(|first| first <= day))
 }
 
 /// Parses the timestamp at the start of `bytes`. `year` is the default year.

@@ -5,9 +5,9 @@
 
 use std::collections::HashMap;
 
-use super::notices::{Meaning, Notices};
 use super::open_spans::Ids;
-use super::plain_durations::PlainDurations;
+use super::unitless_durations::UnitlessDurations;
+use crate::format::notice::{Meaning, Notices};
 use raftlens_model::Span;
 use raftlens_model::sorting::Order as _;
 
@@ -64,12 +64,12 @@ impl LoggedTimes {
     pub(crate) fn settle(
         &mut self,
         spans: &mut [Span],
-        durations: &mut PlainDurations,
+        durations: &mut UnitlessDurations,
         notices: &mut Notices,
     ) {
         let mut held = std::mem::take(&mut self.held);
         held.retain(|at| *at < spans.len());
-        self.are_ends = self.are_ends.or_else(|| by_callers(&held, spans));
+        self.are_ends = self.are_ends.or_else(|| by_parents(&held, spans));
         if self.are_ends == Some(true) {
             durations.anchor_at_ends(&held);
             end_at_starts(&held, spans);
@@ -98,16 +98,16 @@ fn end_at_starts(held: &[usize], spans: &mut [Span]) {
 /// Returns whether parent-child pairs indicate end times: no child starts before its parent, and
 /// most end before it. Because of clock skew, only pairs within one service count as evidence for
 /// end times.
-fn by_callers(held: &[usize], spans: &[Span]) -> Option<bool> {
+fn by_parents(held: &[usize], spans: &[Span]) -> Option<bool> {
     let held = || held.iter().map(|at| &spans[*at]);
     let known: HashMap<Ids, &Span> =
         held().map(|span| ((span.trace_id, span.span_id), span)).collect();
     let mut votes = Votes::default();
     for span in held() {
-        let caller = span.parent_span_id.and_then(|id| known.get(&(span.trace_id, id)));
-        if let Some(caller) = caller.filter(|caller| caller.start_ns != span.start_ns) {
-            let is_earlier = span.start_ns < caller.start_ns;
-            votes.add(!is_earlier, is_earlier && span.resource == caller.resource);
+        let parent = span.parent_span_id.and_then(|id| known.get(&(span.trace_id, id)));
+        if let Some(parent) = parent.filter(|parent| parent.start_ns != span.start_ns) {
+            let is_earlier = span.start_ns < parent.start_ns;
+            votes.add(!is_earlier, is_earlier && span.resource == parent.resource);
         }
     }
     (votes.pairs > 0).then(|| votes.are_for_ends(1))

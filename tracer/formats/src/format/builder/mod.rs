@@ -1,222 +1,35 @@
 //! The trace set that readers build, with interned strings and deduplicated resources.
-//!
-//! Keys, names and most values repeat in every span, so a large trace only fits in memory if they
-//! are shared.
 
 mod logged_times;
-pub(crate) mod named_callers;
-pub(crate) mod notices;
 pub(crate) mod open_spans;
-pub(crate) mod own_clocks;
-pub(crate) mod plain_durations;
+pub(crate) mod parent_references;
+pub(crate) mod relative_clocks;
 mod relative_starts;
 pub(super) mod report;
-mod short_texts;
+mod sequential_starts;
 pub(super) mod span_parts;
-mod starts_in_turn;
+pub(crate) mod unitless_durations;
 
 use std::collections::HashMap;
-use std::hash::{BuildHasher, Hasher};
-use std::str;
+use std::sync::Arc;
 
-use foldhash::fast::{FixedState, RandomState};
+use foldhash::fast::RandomState;
 
+use super::mapping::Mapping;
+use super::notice::{Notice, Notices};
+pub use super::parse::interner::Interner;
+use super::parse::interner::Values;
+use super::time::Unit;
 use logged_times::LoggedTimes;
-use named_callers::NamedCallers;
-use notices::{Notice, Notices};
 use open_spans::OpenSpans;
-use own_clocks::OwnClocks;
-use plain_durations::{PlainDurations, Settled, Unit};
+use parent_references::ParentReferences;
 use raftlens_model::resource_numbers::ResourceNumbers;
-use raftlens_model::static_texts::lasting;
-use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet};
+use raftlens_model::{Attribute, Resource, Span, TraceSet};
+use relative_clocks::RelativeClocks;
 use relative_starts::RelativeStarts;
 use report::Warning;
-use starts_in_turn::StartsInTurn;
-
-/// Maximum length of an interned string in bytes. Longer ones rarely repeat.
-const MAX_SHARED_BYTES: usize = 128;
-/// Log2 of the cache capacities. Names fit into the L1 cache, and values fit into the L2 cache
-/// together with the input chunk.
-const NAME_SLOTS_LOG2: u32 = 9;
-const VALUE_SLOTS_LOG2: u32 = 11;
-/// Log2 of the initial capacity, which is low because most inputs are small and each needs its own
-/// cache.
-const INITIAL_SLOTS_LOG2: u32 = 6;
-/// Associativity of the cache: the number of slots per set.
-const SLOTS_PER_SET: usize = 2;
-
-/// A string interner. Strings that occur twice are made [permanent](lasting).
-pub struct Interner {
-    names: StringCache,
-    values: StringCache,
-}
-
-impl Default for Interner {
-    fn default() -> Self {
-        Interner {
-            names: StringCache::new(NAME_SLOTS_LOG2),
-            values: StringCache::new(VALUE_SLOTS_LOG2),
-        }
-    }
-}
-
-impl Interner {
-    /// Interns `text`, sharing it with earlier equal strings where that pays off.
-    pub fn text(&mut self, text: &str) -> ArcStr {
-        // A `str` is UTF-8.
-        self.value(text.as_bytes()).unwrap_or_default()
-    }
-
-    /// Interns a low-cardinality string, such as a key or a span name. Returns `None` for invalid
-    /// UTF-8.
-    #[inline]
-    pub(crate) fn name(&mut self, bytes: &[u8]) -> Option<ArcStr> {
-        self.names.text(bytes)
-    }
-
-    /// Interns a string that may have high cardinality. Returns `None` for invalid UTF-8.
-    #[inline]
-    pub(crate) fn value(&mut self, bytes: &[u8]) -> Option<ArcStr> {
-        self.values.text(bytes)
-    }
-}
-
-/// A set-associative string cache.
-///
-/// A string is admitted on its second occurrence and evicts an older one. Strings that occur once,
-/// such as ids in values, leave only a hash fingerprint, so they use no memory, do not grow the
-/// table and evict nothing.
-struct StringCache {
-    sets: Box<[CacheSet]>,
-    /// A fixed seed is safe: crafted collisions only reduce sharing.
-    hasher: FixedState,
-    shift: u32,
-    /// Number of cache misses, and the maximum capacity.
-    added: usize,
-    most_places_log2: u32,
-}
-
-/// One set of the cache, half a CPU cache line in size.
-#[derive(Default)]
-#[repr(align(32))]
-struct CacheSet {
-    /// Hash fingerprint of each string.
-    hashes: [u32; SLOTS_PER_SET],
-    /// Fingerprint of the most recent miss.
-    seen_once: u32,
-    /// The cached strings, initially empty.
-    texts: [ArcStr; SLOTS_PER_SET],
-}
-
-impl StringCache {
-    fn new(most_places_log2: u32) -> Self {
-        let mut known = StringCache {
-            sets: Box::default(),
-            hasher: FixedState::default(),
-            shift: 0,
-            added: 0,
-            most_places_log2,
-        };
-        known.resize_cache(INITIAL_SLOTS_LOG2.min(most_places_log2));
-        known
-    }
-
-    /// Resizes and clears the cache. This is rare, so losing the entries costs little.
-    fn resize_cache(&mut self, slots_log2: u32) {
-        let sets_log2 = slots_log2 - SLOTS_PER_SET.ilog2();
-        self.sets = (0..1 << sets_log2).map(|_| CacheSet::default()).collect();
-        self.shift = u64::BITS - sets_log2;
-        self.added = 0;
-    }
-
-    /// Interns `bytes`. A cache hit skips UTF-8 validation.
-    fn text(&mut self, bytes: &[u8]) -> Option<ArcStr> {
-        match bytes.len() {
-            8..=16 => self.intern_words(bytes, short_texts::load_8_to_16),
-            17..=32 => self.intern_words(bytes, short_texts::load_16_to_32),
-            4..8 => self.intern_words(bytes, short_texts::load_4_to_8),
-            0..4 => self.intern_words(bytes, short_texts::load_0_to_4),
-            _ => self.long_text(bytes),
-        }
-    }
-
-    /// Interns a short string, comparing it as the machine words that `words` loads.
-    #[inline(always)]
-    fn intern_words<const N: usize>(
-        &mut self,
-        bytes: &[u8],
-        words: impl Fn(&[u8]) -> [u64; N],
-    ) -> Option<ArcStr> {
-        let found = words(bytes);
-        let hash = short_texts::hash(found, bytes.len());
-        // The high bits select the set; the low bits are the fingerprint.
-        let Some(places) = self.sets.get((hash >> self.shift) as usize) else {
-            return self.add(bytes, hash);
-        };
-        for (known, text) in places.hashes.iter().zip(&places.texts) {
-            if *known == hash as u32
-                && text.len() == bytes.len()
-                && let Some(same_length) = text.as_bytes().get(..bytes.len())
-                && short_texts::are_equal(words(same_length), found)
-            {
-                return Some(ArcStr::clone(text));
-            }
-        }
-        self.add(bytes, hash)
-    }
-
-    #[inline(never)]
-    fn long_text(&mut self, bytes: &[u8]) -> Option<ArcStr> {
-        if bytes.len() > MAX_SHARED_BYTES {
-            return str::from_utf8(bytes).ok().map(ArcStr::from);
-        }
-        let mut hasher = self.hasher.build_hasher();
-        hasher.write(bytes);
-        let hash = hasher.finish();
-        let places = &self.sets[(hash >> self.shift) as usize];
-        for (known, text) in places.hashes.iter().zip(&places.texts) {
-            if *known == hash as u32 && text.as_bytes() == bytes {
-                return Some(ArcStr::clone(text));
-            }
-        }
-        self.add(bytes, hash)
-    }
-
-    #[inline(never)]
-    fn add(&mut self, bytes: &[u8], hash: u64) -> Option<ArcStr> {
-        let places = self.sets.len() * SLOTS_PER_SET;
-        if self.added >= places && places < 1 << self.most_places_log2 {
-            self.resize_cache((places.ilog2() + 2).min(self.most_places_log2));
-        }
-        self.added += 1;
-        self.sets[(hash >> self.shift) as usize].add(bytes, hash as u32)
-    }
-}
-
-impl CacheSet {
-    fn add(&mut self, bytes: &[u8], hash: u32) -> Option<ArcStr> {
-        let text = ArcStr::from(str::from_utf8(bytes).ok()?);
-        if std::mem::replace(&mut self.seen_once, hash) != hash {
-            return Some(text);
-        }
-        let text = lasting(text);
-        // Insert at the front and shift the older entries back.
-        self.hashes.rotate_right(1);
-        self.texts.rotate_right(1);
-        self.hashes[0] = hash;
-        self.texts[0] = text.clone();
-        Some(text)
-    }
-}
-
-/// Shared state for parsing attribute values.
-pub(crate) struct Values<'a> {
-    pub(crate) interner: &'a mut Interner,
-    /// Collects a list's attributes until its length is known, so that each list takes one
-    /// exact-size allocation. Nested lists use it as a stack.
-    pub(crate) scratch: &'a mut Vec<Attribute>,
-}
+use sequential_starts::StartsInTurn;
+use unitless_durations::{Settled, UnitlessDurations};
 
 /// A trace set under construction.
 #[derive(Default)]
@@ -233,32 +46,34 @@ pub struct Builder {
     /// Number of server spans that shared their client's id.
     pub(super) shared_ids: usize,
     /// Number of spans emitted in earlier batches.
-    pub(super) handed_out: usize,
+    pub(super) emitted: usize,
     /// Warnings raised by the reader.
     pub(crate) noticed: Vec<Warning>,
     /// Skipped data and assumptions.
     pub(crate) notices: Notices,
     /// Durations without a unit.
-    pub(crate) plain_durations: PlainDurations,
+    pub(crate) unitless_durations: UnitlessDurations,
     /// Timestamps that may be end times.
     pub(crate) logged_times: LoggedTimes,
     /// Start times relative to another span.
     pub(crate) relative_starts: RelativeStarts,
     /// Timestamps with an unknown origin and unit.
-    pub(crate) own_clocks: OwnClocks,
+    pub(crate) relative_clocks: RelativeClocks,
     /// Trace id and span id of the last span whose id normally means "none", since some producers
     /// count from zero.
-    pub(crate) odd_root: Option<(String, String)>,
+    pub(crate) placeholder_root: Option<(String, String)>,
     /// Spans without a start.
-    pub(crate) starts_in_turn: StartsInTurn,
+    pub(crate) sequential_starts: StartsInTurn,
     /// Fields that may reference parents.
-    pub(crate) named_callers: NamedCallers,
+    pub(crate) parent_references: ParentReferences,
     /// Spans without an end.
     pub(crate) open_spans: OpenSpans,
     /// Number of spans that were given generated ids.
-    pub(crate) made_ids: u64,
+    pub(crate) generated_ids: u64,
     /// Number of bytes that a reader may buffer while it infers the format of a column.
     pub(crate) lookahead_bytes: usize,
+    /// The mapping that the caller supplied.
+    pub(crate) mapping: Option<Arc<Mapping>>,
 }
 
 impl Builder {
@@ -287,7 +102,7 @@ impl Builder {
 
     /// Returns the number of complete spans read so far.
     pub(crate) fn whole_spans(&self) -> usize {
-        self.handed_out + self.traces.spans.len()
+        self.emitted + self.traces.spans.len()
     }
 
     /// Adds the warnings that occurred.
@@ -333,12 +148,12 @@ impl Builder {
     /// Returns a notice for each unit that was guessed.
     fn settled_units(&self) -> impl Iterator<Item = Notice> {
         let own = self
-            .own_clocks
+            .relative_clocks
             .settled()
             .map(|Settled { unit, count }| Notice::UnitSettled { spans: count, unit: unit.name() });
         // If both inferred a unit, the one inferred from the clock wins.
         let has_own = own.is_some();
-        let durations = self.plain_durations.settled().filter(move |_| !has_own);
+        let durations = self.unitless_durations.settled().filter(move |_| !has_own);
         let settled = durations.map(|Settled { unit, count }| match unit {
             Unit::Nanos => Notice::WithoutUnit(count),
             unit => Notice::UnitSettled { spans: count, unit: unit.name() },
@@ -348,35 +163,35 @@ impl Builder {
 
     /// Returns whether more spans may supply data that the buffered ones lack.
     pub(super) fn wants_more(&self) -> bool {
-        self.plain_durations.is_open()
+        self.unitless_durations.is_open()
             || self.logged_times.wants_more(self.traces.spans.len())
-            || self.own_clocks.is_open()
+            || self.relative_clocks.is_open()
             || self.relative_starts.is_open()
-            || self.starts_in_turn.wants_more(self.traces.spans.len())
-            || self.named_callers.wants_more(self.traces.spans.len())
+            || self.sequential_starts.wants_more(self.traces.spans.len())
+            || self.parent_references.wants_more(self.traces.spans.len())
             || self.open_spans.wants_more(self.traces.spans.len())
     }
 
     /// Resolves the times that depend on other spans.
     pub(super) fn settle(&mut self) {
         self.relative_starts.settle(&mut self.traces.spans);
-        self.named_callers.settle(&mut self.traces.spans, &mut self.notices);
+        self.parent_references.settle(&mut self.traces.spans, &mut self.notices);
         self.logged_times.settle(
             &mut self.traces.spans,
-            &mut self.plain_durations,
+            &mut self.unitless_durations,
             &mut self.notices,
         );
-        self.own_clocks.settle(&mut self.traces.spans);
-        self.notices.in_turn +=
-            self.starts_in_turn.settle(&mut self.traces.spans, &mut self.open_spans);
+        self.relative_clocks.settle(&mut self.traces.spans);
+        self.notices.sequential +=
+            self.sequential_starts.settle(&mut self.traces.spans, &mut self.open_spans);
         self.open_spans.settle(&mut self.traces.spans);
-        self.named_callers.count_unnamed(&self.traces.spans, &mut self.notices);
+        self.parent_references.count_unnamed(&self.traces.spans, &mut self.notices);
     }
 
     /// Returns the current batch and starts a new one, keeping the interned strings.
     pub(crate) fn take_batch(&mut self) -> TraceSet {
         self.settle();
-        self.handed_out += self.traces.spans.len();
+        self.emitted += self.traces.spans.len();
         self.resources.clear();
         // The next batch is likely to be as large.
         let spans = Vec::with_capacity(self.traces.spans.len());
@@ -387,65 +202,10 @@ impl Builder {
     pub(crate) fn take_batch_without(&mut self, stays: impl Fn(&Span) -> bool) -> TraceSet {
         let mut batch = self.take_batch();
         self.traces.spans.extend(batch.spans.extract_if(.., |span| stays(span)));
-        self.handed_out -= self.traces.spans.len();
+        self.emitted -= self.traces.spans.len();
         self.traces.resources.clone_from(&batch.resources);
         let numbers = self.traces.resources.iter().map(|resource| self.numbers.of(resource));
         self.resources.extend(numbers.zip(0..));
         batch
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn repeated_strings_are_shared() {
-        let mut interner = Interner::default();
-        let first = interner.text("store-1");
-        let second = interner.text("store-1");
-        let third = interner.text("store-1");
-        assert_eq!((&*first, &*second), ("store-1", "store-1"));
-        assert!(ArcStr::ptr_eq(&second, &third), "known from the second time on");
-    }
-
-    #[test]
-    fn unique_strings_evict_nothing() {
-        let mut interner = Interner::default();
-        // Enough strings to grow the cache to its maximum size.
-        for number in 0..100_000 {
-            interner.text(&format!("/api/orders/{number}"));
-        }
-        interner.text("GET");
-        let known = interner.text("GET");
-        for number in 0..100_000 {
-            interner.text(&format!("/api/carts/{number}"));
-        }
-        assert!(ArcStr::ptr_eq(&known, &interner.text("GET")));
-    }
-
-    #[test]
-    fn invalid_utf8_is_always_rejected() {
-        let mut interner = Interner::default();
-        for _ in 0..3 {
-            assert!(interner.value(b"\xff").is_none());
-            assert!(interner.name(&[0xc3; 200]).is_none());
-            assert_eq!(&*interner.name(b"").unwrap(), "");
-        }
-    }
-
-    #[test]
-    fn strings_of_any_length_are_distinguished() {
-        let mut interner = Interner::default();
-        for length in 0..140 {
-            let text = vec![b'a'; length];
-            for at in 0..length {
-                let mut other = text.clone();
-                other[at] = b'b';
-                for text in [&text, &other, &text, &other, &text, &other] {
-                    assert_eq!(interner.value(text).unwrap().as_bytes(), text, "{length}, {at}");
-                }
-            }
-        }
     }
 }

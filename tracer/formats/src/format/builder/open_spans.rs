@@ -63,9 +63,9 @@ impl OpenSpans {
         for _ in 0..self.open.len().min(16) {
             let mut ends: HashMap<Ids, u64> = HashMap::new();
             for span in spans.iter() {
-                let caller = span.parent_span_id.map(|id| (span.trace_id, id));
-                if let Some(caller) = caller.filter(|caller| self.open.contains_key(caller)) {
-                    let end_ns = ends.entry(caller).or_default();
+                let parent = span.parent_span_id.map(|id| (span.trace_id, id));
+                if let Some(parent) = parent.filter(|parent| self.open.contains_key(parent)) {
+                    let end_ns = ends.entry(parent).or_default();
                     *end_ns = (*end_ns).max(span.end_ns);
                 }
             }

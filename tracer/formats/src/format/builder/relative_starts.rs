@@ -48,11 +48,11 @@ impl RelativeStarts {
         let first_of_all = first.values().min().copied();
         for Relative { span, since } in self.0.drain(..) {
             let Some(span) = spans.get_mut(span) else { continue };
-            let lasted_ns = span.duration_ns();
+            let duration_ns = span.duration_ns();
             let since = starts.get(&(span.trace_id, since)).filter(|since| **since != 0);
             let since = since.or_else(|| first.get(&span.trace_id)).copied().or(first_of_all);
             span.start_ns = since.unwrap_or(0).saturating_add(span.start_ns);
-            span.end_ns = span.start_ns.saturating_add(lasted_ns);
+            span.end_ns = span.start_ns.saturating_add(duration_ns);
         }
     }
 }

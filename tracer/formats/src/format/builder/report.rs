@@ -7,9 +7,10 @@ use std::hash::BuildHasher;
 use foldhash::fast::RandomState;
 
 use super::Builder;
-use super::notices::Notice;
-use crate::format::together::{complete, part_shared_ids};
-use crate::format::{Format, FormatError};
+use crate::format::complete::{complete, part_shared_ids};
+use crate::format::error::FormatError;
+use crate::format::file_format::Format;
+use crate::format::notice::Notice;
 use raftlens_model::TraceSet;
 use raftlens_model::conventions::is_of_log;
 

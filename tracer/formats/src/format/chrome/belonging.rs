@@ -90,7 +90,7 @@ impl Grouping {
         let of_events = matches!(event.phase, 's' | 't' | 'f').then_some((&*event.name, id));
         let of_slices = event.flow.as_deref().map(|id| ("", id));
         for flow in of_events.into_iter().chain(of_slices) {
-            let (flow, may_wait) = (hash(flow), event.phase == 'f' && !event.binds_around);
+            let (flow, may_wait) = (hash(flow), event.phase == 'f' && !event.binds_enclosing);
             self.flows.push(InFlow { flow, place, may_wait });
         }
     }

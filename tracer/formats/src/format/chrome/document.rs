@@ -7,19 +7,19 @@ use foldhash::fast::RandomState;
 
 use super::event::Event;
 use super::ids::Ids;
-use super::not_work;
 use super::packed::Packed;
 use super::slices::Found;
 use super::spans::Spans;
 use super::tracks::ByTrack;
 use super::value::{label, value};
-use super::{ANCHOR, RESOURCE};
-use crate::format::Warning;
-use crate::format::builder::{Builder, Values};
-use crate::format::giving_back::shrink_drained;
+use super::{ANCHOR, RESOURCE, not_work};
+use crate::fault::{Fault, FaultKind, Parsed};
+use crate::format::builder::Builder;
+use crate::format::builder::report::Warning;
 use crate::format::input::free_memory::low_memory_mb;
-use crate::format::parse::fault::{Fault, FaultKind, Parsed};
+use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
+use crate::format::shrink::shrink_drained;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Value, find};
 
@@ -253,22 +253,22 @@ impl Document {
         let mut ids = Ids::default();
         let mut reading = Reading { builder, document: self };
         // The enclosing slice of each skipped slice. Parents precede their children.
-        let mut around: HashMap<usize, Option<usize>> = HashMap::new();
+        let mut enclosing: HashMap<usize, Option<usize>> = HashMap::new();
         for index in 0.. {
             let Some(mut slice) = slices.pop() else { break };
             shrink_drained(&mut slices);
-            if let Some(outer) = slice.parent.and_then(|parent| around.get(&parent)) {
+            if let Some(outer) = slice.parent.and_then(|parent| enclosing.get(&parent)) {
                 slice.parent = *outer;
             }
             if slice.begin.own.is_none() && not_work::is_ignored(&slice.begin) {
-                around.insert(index, slice.parent);
+                enclosing.insert(index, slice.parent);
                 slice.end_ns = None;
             }
             reading.add(slice, &found.tracks, &mut ids, &mut spans);
         }
         found.loose_events += reading.place(own_events, &mut spans);
         let Reading { builder, document } = reading;
-        document.not_carried += around.len();
+        document.not_carried += enclosing.len();
         document.odd.iter_mut().zip(found.odd()).for_each(|(sum, count)| *sum += count);
         found.flows.link(&mut spans.spans, &spans.span_of);
         let spans = spans.in_order();
@@ -298,5 +298,5 @@ pub(super) fn check_memory(events: usize, at: usize) -> Parsed<()> {
         "its trace events may come in any order, so they are in memory, and the {free_mb} MB that are free \
          do not suffice for their spans; free some, or record for a shorter time"
     );
-    Err(Box::new(Fault { at, kind: FaultKind::NoRoom(reason) }))
+    Err(Box::new(Fault { at, kind: FaultKind::OutOfMemory(reason) }))
 }

@@ -1,9 +1,9 @@
 //! Parses one trace event. Numbers may be quoted, and ids may be numbers.
 
 use super::value::{label, more_entries, value};
-use crate::format::builder::Values;
-use crate::format::parse::fault::Parsed;
+use crate::fault::Parsed;
 use crate::format::parse::ids::hexadecimal;
+use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
 use raftlens_model::{ArcStr, Attribute, SpanId, TraceId, Value};
@@ -28,7 +28,7 @@ pub(super) struct Event {
     pub(super) is_local: bool,
     pub(super) scope: ArcStr,
     /// Whether a flow end binds to the enclosing slice instead of the next one.
-    pub(super) binds_around: bool,
+    pub(super) binds_enclosing: bool,
     /// The flow that the event itself takes part in.
     pub(super) flow: Option<ArcStr>,
     pub(super) flow_in: bool,
@@ -71,7 +71,7 @@ impl Event {
             id: None,
             is_local: false,
             scope: ArcStr::default(),
-            binds_around: false,
+            binds_enclosing: false,
             flow: None,
             flow_in: false,
             flow_out: false,
@@ -110,7 +110,7 @@ impl Event {
                 b"dur" => event.duration_ns = time(cursor, values)?,
                 b"id" => event.id = again(cursor, values, &mut last.id)?,
                 b"id2" => take_id2(&mut event, &value(cursor, values, 0)?),
-                b"bp" => event.binds_around = value(cursor, values, 0)?.as_str() == Some("e"),
+                b"bp" => event.binds_enclosing = value(cursor, values, 0)?.as_str() == Some("e"),
                 b"bind_id" => event.flow = text(cursor, values)?,
                 b"flow_in" => event.flow_in = is_true(&value(cursor, values, 0)?),
                 b"flow_out" => event.flow_out = is_true(&value(cursor, values, 0)?),
@@ -166,11 +166,11 @@ fn again(
 }
 
 fn phase(cursor: &mut Cursor<'_>) -> Parsed<char> {
-    if let Some([b'"', letter, b'"']) = cursor.bytes.get(cursor.at..cursor.at + 3)
-        && letter.is_ascii_alphabetic()
+    if let Some([b'"', character, b'"']) = cursor.bytes.get(cursor.at..cursor.at + 3)
+        && character.is_ascii_alphabetic()
     {
         cursor.at += 3;
-        return Ok(char::from(*letter));
+        return Ok(char::from(*character));
     }
     Ok(cursor.label()?.0.chars().next().unwrap_or(' '))
 }

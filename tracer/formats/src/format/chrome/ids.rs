@@ -32,8 +32,8 @@ impl Ids {
         // Writing to a `String` cannot fail.
         let _ = write!(self.text, "\0{}\0{}", slice.start_ns, slice.begin.name);
         // Runs of one program start alike: Clang's all start at zero, on thread 0 of process 1.
-        if let Some(lasted_ns) = slice.begin.duration_ns.filter(|_| slice.parent.is_none()) {
-            let _ = write!(self.text, "\0{lasted_ns}");
+        if let Some(duration_ns) = slice.begin.duration_ns.filter(|_| slice.parent.is_none()) {
+            let _ = write!(self.text, "\0{duration_ns}");
         }
         let place = fnv1a_128_after(of_track, &self.text);
         let mut id = folded(place);

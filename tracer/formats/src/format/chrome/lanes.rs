@@ -10,14 +10,14 @@ use std::collections::{BinaryHeap, HashMap};
 use raftlens_model::{Span, SpanId, TraceId};
 
 /// The span tree of a set, with constant-time ancestor queries.
-pub(super) struct Callers {
+pub(super) struct Parents {
     /// The span's parent, if it is in the set.
     parents: Vec<Option<usize>>,
     /// Entry and exit times of each span in a depth-first traversal from the roots.
     visits: Vec<(usize, usize)>,
 }
 
-impl Callers {
+impl Parents {
     pub(super) fn new(spans: &[Span], positions: &HashMap<(TraceId, SpanId), usize>) -> Self {
         let parent_of = |(position, span): (usize, &Span)| {
             let parent = *positions.get(&(span.trace_id, span.parent_span_id?))?;
@@ -52,7 +52,7 @@ impl Callers {
                 }
             }
         }
-        Callers { parents, visits }
+        Parents { parents, visits }
     }
 
     /// Returns the span's parent.
@@ -65,8 +65,8 @@ impl Callers {
         self.visits[span].0 != usize::MAX
     }
 
-    fn has_called(&self, caller: usize, span: usize) -> bool {
-        let ((enter, leave), (inner_enter, inner_leave)) = (self.visits[caller], self.visits[span]);
+    fn has_called(&self, parent: usize, span: usize) -> bool {
+        let ((enter, leave), (inner_enter, inner_leave)) = (self.visits[parent], self.visits[span]);
         enter != usize::MAX && enter < inner_enter && inner_leave < leave
     }
 }
@@ -117,23 +117,23 @@ impl Lane {
 }
 
 /// Assigns `spans` to tracks and returns the steps of each in time order.
-pub(super) fn lanes(mut spans: Vec<Seen>, callers: &Callers) -> Vec<Vec<Step>> {
+pub(super) fn lanes(mut spans: Vec<Seen>, parents: &Parents) -> Vec<Vec<Step>> {
     spans.sort_by_key(|seen| {
-        (seen.start_ns, Reverse(seen.end_ns), callers.visits[seen.span].0, seen.span)
+        (seen.start_ns, Reverse(seen.end_ns), parents.visits[seen.span].0, seen.span)
     });
     let mut lanes: Vec<Lane> = Vec::new();
     let mut lane_of = HashMap::new();
     // When the outermost span of each track ends, the track is free again.
     let mut free_at = BinaryHeap::new();
     for seen in spans {
-        let beside_caller = caller_lane(&seen, callers, &lane_of).filter(|lane| {
+        let beside_parent = parent_lane(&seen, parents, &lane_of).filter(|lane| {
             let lane = &mut lanes[*lane];
             lane.close_before(&seen);
             lane.open.last().is_some_and(|top| {
-                top.end_ns >= seen.end_ns && callers.has_called(top.span, seen.span)
+                top.end_ns >= seen.end_ns && parents.has_called(top.span, seen.span)
             })
         });
-        let lane = beside_caller.unwrap_or_else(|| {
+        let lane = beside_parent.unwrap_or_else(|| {
             let is_free = free_at.peek().is_some_and(|Reverse((end, _))| *end <= seen.start_ns);
             let free = if is_free { free_at.pop() } else { None };
             let lane = free.map_or(lanes.len(), |Reverse((_, lane))| lane);
@@ -145,7 +145,7 @@ pub(super) fn lanes(mut spans: Vec<Seen>, callers: &Callers) -> Vec<Vec<Step>> {
         });
         lane_of.insert(seen.span, lane);
         let lane = &mut lanes[lane];
-        if beside_caller.is_none() {
+        if beside_parent.is_none() {
             while let Some(top) = lane.open.pop() {
                 lane.steps.push(Step::End(top.span));
             }
@@ -162,13 +162,13 @@ pub(super) fn lanes(mut spans: Vec<Seen>, callers: &Callers) -> Vec<Vec<Step>> {
 }
 
 /// Returns the track of the nearest ancestor that has one on this node.
-fn caller_lane(seen: &Seen, callers: &Callers, lane_of: &HashMap<usize, usize>) -> Option<usize> {
+fn parent_lane(seen: &Seen, parents: &Parents, lane_of: &HashMap<usize, usize>) -> Option<usize> {
     /// Limit on the ancestors visited. Few are on other nodes, and a file with more is not worth a
     /// long search.
     const MAX_STEPS: usize = 32;
     let mut span = seen.span;
     for _ in 0..MAX_STEPS {
-        span = callers.parent(span)?;
+        span = parents.parent(span)?;
         if let Some(lane) = lane_of.get(&span) {
             return Some(*lane);
         }
@@ -198,13 +198,13 @@ mod tests {
             .enumerate()
             .map(|(at, span)| ((span.trace_id, span.span_id), at))
             .collect();
-        let callers = Callers::new(&spans, &positions);
+        let parents = Parents::new(&spans, &positions);
         let seen = spans.iter().enumerate().map(|(span, it)| Seen {
             span,
             start_ns: it.start_ns,
             end_ns: it.end_ns,
         });
-        lanes(seen.collect(), &callers)
+        lanes(seen.collect(), &parents)
     }
 
     #[test]
@@ -225,7 +225,7 @@ mod tests {
     }
 
     #[test]
-    fn a_child_that_outlives_its_caller_gets_its_own_track() {
+    fn a_child_that_outlives_its_parent_gets_its_own_track() {
         assert_eq!(spread(&[(1, 0, 0, 10), (2, 1, 5, 15)]).len(), 2);
         assert_eq!(spread(&[(1, 0, 0, 10), (2, 1, 10, 10)]).len(), 1, "a point at the very end");
         assert_eq!(spread(&[(1, 0, 5, 5), (2, 1, 5, 5)]).len(), 1);

@@ -12,8 +12,8 @@ use super::document::{Document, EVENTS_PER_MEMORY_CHECK, PART_EVENTS, check_memo
 use super::event::Event;
 use super::packed::Packed;
 use super::tracks::ByTrack;
+use crate::fault::Parsed;
 use crate::format::builder::Builder;
-use crate::format::parse::fault::Parsed;
 
 /// A fully read document whose spans are still to be built.
 pub(super) struct LongDocument {

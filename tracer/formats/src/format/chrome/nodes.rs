@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::NODE_KEYS;
-use super::lanes::Callers;
+use super::lanes::Parents;
 use super::value::label;
 use raftlens_model::{Attribute, TraceSet, find};
 
@@ -16,8 +16,8 @@ pub(super) struct Node {
 }
 
 /// The nodes of a set, and for each span the index of its node.
-pub(super) fn nodes(traces: &TraceSet, callers: &Callers) -> (Vec<Node>, Vec<usize>) {
-    let labels = labels(traces, callers);
+pub(super) fn nodes(traces: &TraceSet, parents: &Parents) -> (Vec<Node>, Vec<usize>) {
+    let labels = labels(traces, parents);
     let mut nodes: Vec<Node> = Vec::new();
     let mut indexes = HashMap::new();
     let mut names = HashMap::new();
@@ -36,7 +36,7 @@ pub(super) fn nodes(traces: &TraceSet, callers: &Callers) -> (Vec<Node>, Vec<usi
 
 /// Returns each span's node label, inherited if necessary from the nearest ancestor in the same
 /// resource.
-fn labels(traces: &TraceSet, callers: &Callers) -> Vec<Option<String>> {
+fn labels(traces: &TraceSet, parents: &Parents) -> Vec<Option<String>> {
     let spans = &traces.spans;
     let mut labels: Vec<Option<Option<String>>> = vec![None; spans.len()];
     for first in 0..spans.len() {
@@ -50,11 +50,11 @@ fn labels(traces: &TraceSet, callers: &Callers) -> Vec<Option<String>> {
             if let Some(own) = node_label(&spans[at].attributes) {
                 break Some(own);
             }
-            let caller = callers.parent(at).filter(|caller| {
-                callers.is_rooted(at) && spans[*caller].resource == spans[at].resource
+            let parent = parents.parent(at).filter(|parent| {
+                parents.is_rooted(at) && spans[*parent].resource == spans[at].resource
             });
-            match caller {
-                Some(caller) => at = caller,
+            match parent {
+                Some(parent) => at = parent,
                 None => break None,
             }
         };

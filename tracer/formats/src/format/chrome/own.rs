@@ -4,9 +4,9 @@
 use super::args::kind_name;
 use super::event::Event;
 use super::*;
-use crate::format::builder::Interner;
 use crate::format::builder::span_parts::{new_link, new_span};
 use crate::format::parse::ids::all_hexadecimal;
+use crate::format::parse::interner::Interner;
 use raftlens_model::{
     ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, Status, TraceId, Value,
 };

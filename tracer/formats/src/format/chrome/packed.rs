@@ -63,7 +63,7 @@ impl Writer<'_> {
     fn event(&mut self, event: &Event) {
         let flags = [
             event.is_local,
-            event.binds_around,
+            event.binds_enclosing,
             event.flow_in,
             event.flow_out,
             event.id.is_some(),
@@ -99,7 +99,7 @@ impl Writer<'_> {
     fn name(&mut self, text: &ArcStr) {
         let number = match self.numbers.get(text) {
             Some(number) => *number,
-            None if self.texts.len() == TEXTS_MAX => return self.letters(text),
+            None if self.texts.len() == TEXTS_MAX => return self.characters(text),
             None => {
                 self.numbers.insert(text.clone(), self.texts.len());
                 self.texts.push(text.clone());
@@ -111,11 +111,11 @@ impl Writer<'_> {
 
     /// Writes any string. Readers make frequently repeated strings permanent.
     fn text(&mut self, text: &ArcStr) {
-        if ArcStr::is_static(text) { self.name(text) } else { self.letters(text) }
+        if ArcStr::is_static(text) { self.name(text) } else { self.characters(text) }
     }
 
     /// Writes a string inline: twice its length plus one, then its bytes.
-    fn letters(&mut self, text: &str) {
+    fn characters(&mut self, text: &str) {
         self.number(2 * text.len() as u128 + 1);
         self.bytes.extend_from_slice(text.as_bytes());
     }
@@ -171,7 +171,7 @@ struct Reader<'a> {
 impl Reader<'_> {
     fn event(&mut self, own: &mut VecDeque<Box<OwnIds>>) -> Option<Box<Event>> {
         let flags = *self.bytes.split_off_first()?;
-        let [is_local, binds_around, flow_in, flow_out, has_id, has_flow, has_duration, has_own] =
+        let [is_local, binds_enclosing, flow_in, flow_out, has_id, has_flow, has_duration, has_own] =
             std::array::from_fn(|bit| flags >> bit & 1 == 1);
         Some(Box::new(Event {
             phase: char::from_u32(self.number()? as u32)?,
@@ -188,7 +188,7 @@ impl Reader<'_> {
             args: self.attributes()?,
             own: if has_own { own.pop_front() } else { None },
             is_local,
-            binds_around,
+            binds_enclosing,
             flow_in,
             flow_out,
         }))

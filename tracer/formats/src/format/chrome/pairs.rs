@@ -71,12 +71,12 @@ impl Pairs {
     pub(super) fn each_parent(&mut self, mut take: impl FnMut(usize, Option<usize>)) {
         // A monotonic stack: an earlier slice only matters if it ends after all slices that began
         // later. The stack stays sorted, and each slice is popped once.
-        let mut around: Vec<&Pair> = Vec::new();
+        let mut enclosing: Vec<&Pair> = Vec::new();
         let end = |pair: &Pair| pair.end.unwrap_or(usize::MAX);
         for pair in &self.pairs {
-            while around.pop_if(|outer| end(outer) < end(pair)).is_some() {}
-            take(pair.slice, around.last().map(|outer| outer.slice));
-            around.push(pair);
+            while enclosing.pop_if(|outer| end(outer) < end(pair)).is_some() {}
+            take(pair.slice, enclosing.last().map(|outer| outer.slice));
+            enclosing.push(pair);
         }
         self.pairs.clear();
         self.open.clear();

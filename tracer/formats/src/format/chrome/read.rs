@@ -13,12 +13,13 @@ use std::collections::VecDeque;
 use super::document::Document;
 use super::event::{Event, Last};
 use super::long_document::LongDocument;
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::foreign_documents::Keys;
 use crate::format::parse::ahead::Ahead;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::Cursor;
-use crate::format::reader::{Piece, Reader};
+use crate::format::reader::Reader;
 use raftlens_model::threads::Threads;
 
 /// The reader's position in the document structure.
@@ -36,7 +37,7 @@ enum Place {
 
 /// Incremental reader for trace events.
 #[derive(Default)]
-pub(in crate::format) struct ChromeJson {
+pub(crate) struct ChromeJson {
     place: Place,
     document: Document,
     /// Nesting depth below the outermost object, when searching it for documents.
@@ -51,10 +52,10 @@ pub(in crate::format) struct ChromeJson {
 
 impl ChromeJson {
     /// Maximum depth at which nested documents are searched for.
-    pub(in crate::format) const MAX_DEPTH: usize = 2;
+    pub(crate) const MAX_DEPTH: usize = 2;
 
     /// Creates a reader for documents nested in an object, such as one per file of a build.
-    pub(in crate::format) fn for_nested_documents() -> Self {
+    pub(crate) fn for_nested_documents() -> Self {
         ChromeJson { depth: Some(0), ..ChromeJson::default() }
     }
 
@@ -72,7 +73,7 @@ impl ChromeJson {
     }
 
     /// Creates a reader for events without an enclosing array.
-    pub(in crate::format) fn for_lines() -> Self {
+    pub(crate) fn for_lines() -> Self {
         ChromeJson { place: Place::Lines, ..ChromeJson::default() }
     }
 }
@@ -80,15 +81,15 @@ impl ChromeJson {
 impl Reader for ChromeJson {
     fn advance(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut cursor = Cursor::new(piece.bytes);
+        let mut cursor = Cursor::new(chunk.bytes);
         let is_streamed = max_spans != usize::MAX;
         while !is_streamed || builder.traces.spans.len() < max_spans {
             let before = cursor.at;
-            match self.step(&mut cursor, piece.before, builder) {
+            match self.step(&mut cursor, chunk.before, builder) {
                 Ok(place) => self.place = place,
                 Err(fault) => return (before, Err(fault)),
             }
@@ -99,15 +100,15 @@ impl Reader for ChromeJson {
         (cursor.at, Ok(()))
     }
 
-    fn parse_ahead(&mut self, piece: Piece<'_>, threads: &Threads) {
+    fn parse_ahead(&mut self, chunk: Chunk<'_>, threads: &Threads) {
         if matches!(self.place, Place::Events { .. } | Place::Lines) {
-            self.ahead.parse(piece, threads, |cursor, values, last| {
+            self.ahead.parse(chunk, threads, |cursor, values, last| {
                 Event::read(cursor, values, last).ok()
             });
         }
     }
 
-    fn end(&mut self, rest: Piece<'_>, _: &mut Builder) -> Parsed<()> {
+    fn end(&mut self, rest: Chunk<'_>, _: &mut Builder) -> Parsed<()> {
         let text = rest.bytes.trim_ascii();
         let is_whole = match self.place {
             Place::Between => text.is_empty(),

@@ -4,11 +4,12 @@ use std::collections::HashSet;
 
 use super::event::Event;
 use super::flows::{Bind, Flows};
-use super::own::{self, OwnEvent};
+use super::own;
+use super::own::OwnEvent;
 use super::pairs::Pairs;
 use super::tracks::Track;
-use crate::format::Warning;
-use crate::format::builder::Interner;
+use crate::format::builder::report::Warning;
+use crate::format::parse::interner::Interner;
 use raftlens_model::{Attribute, SpanEvent};
 
 /// A time interval on a track. Parents always precede their children.
@@ -107,8 +108,8 @@ impl Found {
     }
 
     /// Adds an event to the slice around it.
-    pub(super) fn happens(&mut self, event: Box<Event>, around: Option<usize>) {
-        let Some(index) = around else {
+    pub(super) fn happens(&mut self, event: Box<Event>, enclosing: Option<usize>) {
+        let Some(index) = enclosing else {
             self.loose_events += 1;
             return;
         };

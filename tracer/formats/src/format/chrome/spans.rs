@@ -6,7 +6,8 @@ use foldhash::fast::RandomState;
 
 use super::document::{Process, Reading};
 use super::ids::{Ids, trace};
-use super::own::{self, Own, OwnEvent};
+use super::own;
+use super::own::{Own, OwnEvent};
 use super::slices::Slice;
 use super::tracks::Track;
 use crate::format::builder::span_parts::new_span;
@@ -71,10 +72,10 @@ impl Reading<'_> {
             None => {
                 let mut span = new_span();
                 span.span_id = ids.span(&slice, track);
-                let caller = slice.parent.map(|parent| spans.ids[parent]);
-                span.parent_span_id = caller.map(|(_, span_id)| span_id);
+                let parent = slice.parent.map(|parent| spans.ids[parent]);
+                span.parent_span_id = parent.map(|(_, span_id)| span_id);
                 span.trace_id =
-                    caller.map_or_else(|| trace(span.span_id, track), |(trace_id, _)| trace_id);
+                    parent.map_or_else(|| trace(span.span_id, track), |(trace_id, _)| trace_id);
                 span.attributes = std::mem::take(&mut slice.begin.args);
                 self.add_place(&mut span.attributes, &slice, track);
                 span

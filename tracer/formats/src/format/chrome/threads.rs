@@ -68,8 +68,8 @@ impl Found {
                 Met::Other(event) => walk.meet(event),
                 Met::Slice(position) => {
                     if let Some(slice) = loose[position].take() {
-                        let around = slice.parent.and_then(|parent| indexes[parent]);
-                        indexes[position] = Some(walk.enter(slice, around, track_index));
+                        let enclosing = slice.parent.and_then(|parent| indexes[parent]);
+                        indexes[position] = Some(walk.enter(slice, enclosing, track_index));
                     }
                 }
             }
@@ -133,8 +133,8 @@ struct Walk<'a> {
 }
 
 impl Walk<'_> {
-    /// Adds a slice; `around` is the enclosing `B`.
-    fn enter(&mut self, slice: Loose, around: Option<usize>, track: usize) -> usize {
+    /// Adds a slice; `enclosing` is the enclosing `B`.
+    fn enter(&mut self, slice: Loose, enclosing: Option<usize>, track: usize) -> usize {
         let start_ns = slice.begin.time_ns.unwrap_or_default();
         let end_ns = slice.end_ns.unwrap_or(i128::MAX);
         let is_over = |found: &Found, index: usize| {
@@ -143,10 +143,10 @@ impl Walk<'_> {
         while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
         if slice.is_complete {
             // A thread runs one thing at a time, so an overlap without nesting is an anomaly.
-            let is_cut = |found: &Found, index: usize| {
+            let is_truncated = |found: &Found, index: usize| {
                 found.slices[index].end_ns.is_some_and(|outer_ns| outer_ns < end_ns)
             };
-            while self.open.pop_if(|top| is_cut(self.found, *top)).is_some() {
+            while self.open.pop_if(|top| is_truncated(self.found, *top)).is_some() {
                 self.found.overlapping += 1;
             }
         }
@@ -155,7 +155,7 @@ impl Walk<'_> {
                 self.found.slices[*top].end_ns.is_none_or(|outer_ns| outer_ns >= end_ns)
             });
         // Of the two, the one that began later is inside the other.
-        let parent = top.max(around);
+        let parent = top.max(enclosing);
         let index = self.found.push(Slice {
             begin: slice.begin,
             track,
@@ -178,16 +178,17 @@ impl Walk<'_> {
             found.slices[index].end_ns.is_some_and(|end_ns| end_ns < time_ns)
         };
         while self.open.pop_if(|top| is_over(self.found, *top)).is_some() {}
-        let around = self.open.last().copied();
+        let enclosing = self.open.last().copied();
         let Some(kind) = bind_kind(&event) else {
-            self.found.happens(event, around);
+            self.found.happens(event, enclosing);
             return;
         };
-        let begins_now = around.is_some_and(|index| self.found.slices[index].start_ns == time_ns);
-        if event.phase == 'f' && !event.binds_around && !begins_now {
+        let begins_now =
+            enclosing.is_some_and(|index| self.found.slices[index].start_ns == time_ns);
+        if event.phase == 'f' && !event.binds_enclosing && !begins_now {
             self.waiting.push(event);
         } else {
-            self.found.flows.bind(&event, Some(kind), around);
+            self.found.flows.bind(&event, Some(kind), enclosing);
         }
     }
 

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 
 use super::event::Event;
-use crate::format::giving_back::shrink_drained;
+use crate::format::shrink::shrink_drained;
 use raftlens_model::ArcStr;
 
 /// A timeline on which slices nest.

@@ -9,8 +9,8 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
-use crate::format::builder::Values;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::fault::{Fault, Parsed};
+use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::{digits, non_finite_name};
 use raftlens_model::{ArcStr, Attribute, Value};

@@ -6,7 +6,7 @@ use std::io::{self, Write};
 use serde::Serialize;
 
 use super::args::{ArrowArgs, EventArgs, EventJson, Only, ProcessJson, SpanArgs};
-use super::lanes::{Callers, Seen, Step, lanes};
+use super::lanes::{Parents, Seen, Step, lanes};
 use super::nodes::{Node, nodes};
 use super::{ANCHOR, SPAN};
 use crate::format::otlp::json_write::groups;
@@ -14,14 +14,14 @@ use raftlens_model::conventions::LINK_KIND;
 use raftlens_model::{Link, Span, SpanEvent, SpanId, TraceId, TraceSet, Value, find};
 
 /// Writes all traces into one document.
-pub(in crate::format) fn document(traces: &TraceSet, output: impl Write) -> io::Result<()> {
+pub(crate) fn document(traces: &TraceSet, output: impl Write) -> io::Result<()> {
     let spans = &traces.spans;
     let mut positions = HashMap::new();
     for (position, span) in spans.iter().enumerate() {
         positions.entry((span.trace_id, span.span_id)).or_insert(position);
     }
-    let callers = Callers::new(spans, &positions);
-    let (nodes, node_of) = nodes(traces, &callers);
+    let parents = Parents::new(spans, &positions);
+    let (nodes, node_of) = nodes(traces, &parents);
     // Zero means unset. As the origin, it would cost all other times their nanosecond precision.
     let started = spans.iter().map(|span| span.start_ns).filter(|start_ns| *start_ns != 0);
     let times = Times { anchor_ns: started.min().unwrap_or(0) };
@@ -32,7 +32,7 @@ pub(in crate::format) fn document(traces: &TraceSet, output: impl Write) -> io::
     for of_trace in groups(0..spans.len(), |span| spans[*span].trace_id) {
         for of_node in groups(of_trace, |span| node_of[*span]) {
             let seen = of_node.into_iter().map(|span| times.seen(span, &spans[span])).collect();
-            for (number, steps) in lanes(seen, &callers).iter().enumerate() {
+            for (number, steps) in lanes(seen, &parents).iter().enumerate() {
                 file.lane(number, steps)?;
             }
         }

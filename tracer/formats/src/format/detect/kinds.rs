@@ -2,45 +2,55 @@
 
 use std::time::SystemTime;
 
-use super::beginning::{InputPrefix, TopKeys, has_one, value_in};
+use super::embedded::{EMBEDDED, EmbeddedJson, STORE_LOG, first_document};
 use super::look_alikes::{only_looks_like_jaeger, only_looks_like_otlp, only_looks_like_zipkin};
-use super::protobuf::{Framing, framing_of};
-use crate::format::Format;
-use crate::format::among_text::{AMONG, AmongText, STORE_LOG, first_document};
-use crate::format::app_map::{self, AppMap};
-use crate::format::builds::cargo_timings::{self, CargoTimings};
-use crate::format::builds::go_tests::{self, GoTests};
-use crate::format::builds::ninja_log::{self, NinjaLog};
+use super::yaml;
+use super::yaml::Yaml;
+use crate::format::adapters::app_map::AppMap;
+use crate::format::adapters::builds::cargo_timings::CargoTimings;
+use crate::format::adapters::builds::go_tests::GoTests;
+use crate::format::adapters::builds::ninja_log::NinjaLog;
+use crate::format::adapters::builds::{cargo_timings, go_tests, ninja_log};
+use crate::format::adapters::cpp_spans::CppSpans;
+use crate::format::adapters::field_lines::FieldLines;
+use crate::format::adapters::graphql_tracing::GraphQlTracing;
+use crate::format::adapters::har::HarFile;
+use crate::format::adapters::logfmt::Logfmt;
+use crate::format::adapters::normalized_log::{NormalizedLog, normalized};
+use crate::format::adapters::playwright::PlaywrightTrace;
+use crate::format::adapters::printed_spans::PrintedSpans;
+use crate::format::adapters::ruby_spans::RubySpans;
+use crate::format::adapters::slow_log::SlowLog;
+use crate::format::adapters::span_log::SpanLog;
+use crate::format::adapters::store_log::StoreLog;
+use crate::format::adapters::tidb_trace::TidbTrace;
+use crate::format::adapters::tidb_trace_rows::TidbTraceRows;
+use crate::format::adapters::{
+    app_map, cpp_spans, field_lines, graphql_tracing, har, logfmt, playwright, printed_spans,
+    ruby_spans, span_log, tidb_trace, tidb_trace_rows,
+};
 use crate::format::chrome::ChromeJson;
-use crate::format::cpp_spans::{self, CppSpans};
-use crate::format::field_lines::{self, FieldLines};
-use crate::format::flat::inferred::{self, InferredSpans};
-use crate::format::flat::{FlatSpans, has_spans};
-use crate::format::graphql_tracing::{self, GraphQlTracing};
-use crate::format::har::{self, HarFile};
+use crate::format::file_format::Format;
+use crate::format::generic::{GenericSpans, has_spans};
 use crate::format::jaeger::read::JaegerJson;
-use crate::format::logfmt::{self, Logfmt};
+use crate::format::mapped::MappedSpans;
 use crate::format::otlp::json_read::OtlpJson;
 use crate::format::otlp::proto_read::OtlpProtobuf;
-use crate::format::otlp::text_read::{self, OtlpText};
-use crate::format::playwright::{self, PlaywrightTrace};
-use crate::format::printed_spans::{self, PrintedSpans};
+use crate::format::otlp::text_read;
+use crate::format::otlp::text_read::OtlpText;
+use crate::format::probe::prefix::{InputPrefix, TopKeys, has_one, value_in};
+use crate::format::probe::protobuf::{Framing, framing_of};
 use crate::format::reader::Reader;
-use crate::format::ruby_spans::{self, RubySpans};
-use crate::format::slow_log::SlowLog;
-use crate::format::span_log::{self, SpanLog};
-use crate::format::store_log::StoreLog;
-use crate::format::table::{self, TableOfSpans};
-use crate::format::tidb_trace::{self, TidbTrace};
-use crate::format::tidb_trace_rows::{self, TidbTraceRows};
-use crate::format::tidied::{Tidied, tidied};
-use crate::format::yaml::{self, Yaml};
+use crate::format::table::TableOfSpans;
 use crate::format::zipkin::read::ZipkinJson;
+use crate::format::{mapped, table};
 use crate::logs::is_log;
 use crate::logs::tidb::{PlanReader, RowsReader, SlowLogReader, are_rows, is_plan, is_slow_log};
 
 /// An input kind, with its detection predicate and its reader.
 pub(crate) struct Kind {
+    /// The name by which a caller selects it. Variants of one format share it.
+    pub(crate) id: &'static str,
     /// The display name.
     pub(crate) name: &'static str,
     /// Its format, or the format whose spans it contains.
@@ -55,56 +65,65 @@ pub(crate) struct Kind {
 /// spans come last.
 pub(crate) static KINDS: &[Kind] = &[
     Kind {
-        name: "OTLP as protobuf's text",
+        id: "otlp-text",
+        name: "OTLP in protobuf text format",
         format: Format::OtlpJson,
         recognizes: text_read::recognizes,
         reader: |_| Box::new(OtlpText),
     },
     Kind {
-        name: "spans as C++ prints them",
+        id: "otel-cpp",
+        name: "C++ console exporter output",
         format: Format::OtlpJson,
         recognizes: cpp_spans::recognizes,
         reader: |_| Box::new(CppSpans::default()),
     },
     Kind {
-        name: "spans as Ruby prints them",
+        id: "otel-ruby",
+        name: "Ruby console exporter output",
         format: Format::OtlpJson,
         recognizes: ruby_spans::recognizes,
         reader: |_| Box::new(RubySpans),
     },
     Kind {
-        name: AMONG,
+        id: "embedded-json",
+        name: EMBEDDED,
         format: Format::OtlpJson,
         recognizes: |input| is_interrupted(input) && first_document(input.text).is_some(),
-        reader: |prefix| Box::new(AmongText::new(prefix)),
+        reader: |prefix| Box::new(EmbeddedJson::new(prefix)),
     },
     Kind {
+        id: "store-log",
         name: STORE_LOG,
         format: Format::OtlpJson,
         recognizes: |input| {
-            input.has_any(&LOGS) && !input.has_any(&SPANS) && is_log(&tidied(input.bytes))
+            input.has_any(&LOGS) && !input.has_any(&SPANS) && is_log(&normalized(input.bytes))
         },
-        reader: |prefix| Tidied::around(prefix, |prefix| Box::new(StoreLog::new(prefix))),
+        reader: |prefix| NormalizedLog::enclosing(prefix, |prefix| Box::new(StoreLog::new(prefix))),
     },
     Kind {
+        id: "otlp-jsonl",
         name: "OTLP JSON lines",
         format: Format::OtlpJsonLines,
         recognizes: |input| is_otlp(input) && input.lists == 0 && is_lines(input.text),
         reader: |_| Box::new(OtlpJson::default()),
     },
     Kind {
+        id: "otlp-json",
         name: "OTLP JSON",
         format: Format::OtlpJson,
         recognizes: is_otlp,
         reader: |_| Box::new(OtlpJson::default()),
     },
     Kind {
+        id: "otlp-proto",
         name: "OTLP protobuf",
         format: Format::OtlpProtobuf,
         recognizes: |input| input.text.is_empty() && framing_of(input.bytes).is_some(),
         reader: |prefix| Box::new(OtlpProtobuf::new(framing_of(prefix).unwrap_or(Framing::None))),
     },
     Kind {
+        id: "chrome",
         name: "Chrome trace events",
         format: Format::ChromeJson,
         recognizes: |input| {
@@ -114,147 +133,177 @@ pub(crate) static KINDS: &[Kind] = &[
         reader: |_| Box::new(ChromeJson::default()),
     },
     Kind {
-        name: "Chrome trace events on lines",
+        id: "chrome",
+        name: "Chrome trace events as JSON lines",
         format: Format::ChromeJson,
         recognizes: |input| input.lists == 0 && input.has("ph") && input.has_any(&["ts", "pid"]),
         reader: |_| Box::new(ChromeJson::for_lines()),
     },
     Kind {
+        id: "jaeger",
         name: "Jaeger JSON",
         format: Format::JaegerJson,
         recognizes: |input| is_jaeger(input) && !only_looks_like_jaeger(input),
         reader: |_| Box::new(JaegerJson::default()),
     },
     Kind {
+        id: "zipkin",
         name: "Zipkin JSON",
         format: Format::ZipkinJson,
         recognizes: |input| is_zipkin(input) && !only_looks_like_zipkin(input),
         reader: |_| Box::new(ZipkinJson::default()),
     },
     Kind {
-        name: "a trace of TiDB",
+        id: "tidb-trace",
+        name: "a TiDB trace",
         format: Format::OtlpJson,
         recognizes: tidb_trace::recognizes,
         reader: |_| Box::new(TidbTrace),
     },
     Kind {
-        name: "the slow log of TiDB",
+        id: "tidb-slow-log",
+        name: "a TiDB slow log",
         format: Format::OtlpJson,
-        recognizes: |input| !input.is_json() && is_slow_log(&tidied(input.text)),
-        reader: |prefix| Tidied::around(prefix, |_| Box::new(SlowLog(SlowLogReader::default()))),
-    },
-    Kind {
-        name: "rows of TiDB's slow_query",
-        format: Format::OtlpJson,
-        recognizes: |input| !input.is_json() && are_rows(&tidied(input.text)),
-        reader: |prefix| Tidied::around(prefix, |_| Box::new(SlowLog(RowsReader::default()))),
-    },
-    Kind {
-        name: "a plan of TiDB that ran",
-        format: Format::OtlpJson,
-        recognizes: |input| !input.is_json() && is_plan(&tidied(input.text)),
+        recognizes: |input| !input.is_json() && is_slow_log(&normalized(input.text)),
         reader: |prefix| {
-            Tidied::around(prefix, |_| Box::new(SlowLog(PlanReader::new(SystemTime::now()))))
+            NormalizedLog::enclosing(prefix, |_| Box::new(SlowLog(SlowLogReader::default())))
         },
     },
     Kind {
-        name: STORE_LOG,
+        id: "tidb-slow-query",
+        name: "rows of TiDB's slow_query",
         format: Format::OtlpJson,
-        recognizes: |input| is_log(&tidied(input.bytes)) && !may_quote_log(input),
-        reader: |prefix| Tidied::around(prefix, |prefix| Box::new(StoreLog::new(prefix))),
+        recognizes: |input| !input.is_json() && are_rows(&normalized(input.text)),
+        reader: |prefix| {
+            NormalizedLog::enclosing(prefix, |_| Box::new(SlowLog(RowsReader::default())))
+        },
     },
     Kind {
-        name: "a trace of Playwright",
+        id: "tidb-explain",
+        name: "TiDB EXPLAIN ANALYZE output",
+        format: Format::OtlpJson,
+        recognizes: |input| !input.is_json() && is_plan(&normalized(input.text)),
+        reader: |prefix| {
+            NormalizedLog::enclosing(prefix, |_| {
+                Box::new(SlowLog(PlanReader::new(SystemTime::now())))
+            })
+        },
+    },
+    Kind {
+        id: "store-log",
+        name: STORE_LOG,
+        format: Format::OtlpJson,
+        recognizes: |input| is_log(&normalized(input.bytes)) && !may_quote_log(input),
+        reader: |prefix| NormalizedLog::enclosing(prefix, |prefix| Box::new(StoreLog::new(prefix))),
+    },
+    Kind {
+        id: "playwright",
+        name: "a Playwright trace",
         format: Format::OtlpJson,
         recognizes: playwright::recognizes,
         reader: |_| Box::new(PlaywrightTrace::default()),
     },
     Kind {
+        id: "har",
         name: "a HAR file",
         format: Format::OtlpJson,
         recognizes: har::recognizes,
         reader: |_| Box::new(HarFile),
     },
     Kind {
+        id: "appmap",
         name: "an AppMap",
         format: Format::OtlpJson,
         recognizes: app_map::recognizes,
         reader: |_| Box::new(AppMap),
     },
     Kind {
-        name: "the log of Ninja",
+        id: "ninja",
+        name: "a Ninja log",
         format: Format::OtlpJson,
         recognizes: ninja_log::recognizes,
         reader: |_| Box::new(NinjaLog::default()),
     },
     Kind {
-        name: "the timings of Cargo",
+        id: "cargo-timings",
+        name: "Cargo timings",
         format: Format::OtlpJson,
         recognizes: cargo_timings::recognizes,
         reader: |_| Box::new(CargoTimings),
     },
     Kind {
-        name: "what go test -json prints",
+        id: "go-test",
+        name: "go test -json output",
         format: Format::OtlpJson,
         recognizes: go_tests::recognizes,
         reader: |_| Box::new(GoTests::default()),
     },
     Kind {
-        name: "replies of GraphQL with tracing",
+        id: "graphql",
+        name: "GraphQL responses with tracing",
         format: Format::OtlpJson,
         recognizes: graphql_tracing::recognizes,
         reader: |_| Box::new(GraphQlTracing),
     },
     Kind {
-        name: "a log of tracing-subscriber",
+        id: "tracing-subscriber",
+        name: "a tracing-subscriber log",
         format: Format::OtlpJson,
         recognizes: span_log::recognizes,
         reader: |_| Box::new(SpanLog::default()),
     },
     Kind {
-        name: "a table of TiDB's trace",
+        id: "tidb-trace-rows",
+        name: "TiDB trace rows",
         format: Format::OtlpJson,
         recognizes: tidb_trace_rows::recognizes,
         reader: |_| Box::new(TidbTraceRows::new(SystemTime::now())),
     },
     Kind {
-        name: FLAT,
+        id: "json",
+        name: GENERIC,
         format: Format::OtlpJson,
         recognizes: |input| input.is_json() && has_spans(input.text),
-        reader: |_| Box::new(FlatSpans::default()),
+        reader: |_| Box::new(GenericSpans::default()),
     },
     Kind {
+        id: "csv",
         name: TABLE,
         format: Format::OtlpJson,
         recognizes: table::recognizes,
         reader: |_| Box::new(TableOfSpans::default()),
     },
     Kind {
-        name: "a log with spans as keys and values",
+        id: "logfmt",
+        name: "logfmt",
         format: Format::OtlpJson,
         recognizes: logfmt::recognizes,
         reader: |_| Box::new(Logfmt),
     },
     Kind {
+        id: "otel-debug",
         name: "printed spans",
         format: Format::OtlpJson,
         recognizes: printed_spans::recognizes,
         reader: |_| Box::new(PrintedSpans::default()),
     },
     Kind {
+        id: "yaml",
         name: "YAML",
         format: Format::OtlpJson,
         recognizes: yaml::recognizes,
         reader: |_| Box::new(Yaml),
     },
     Kind {
-        name: AMONG,
+        id: "embedded-json",
+        name: EMBEDDED,
         format: Format::OtlpJson,
         recognizes: |input| !input.is_json() && first_document(input.text).is_some(),
-        reader: |prefix| Box::new(AmongText::new(prefix)),
+        reader: |prefix| Box::new(EmbeddedJson::new(prefix)),
     },
     Kind {
-        name: "Chrome trace events inside of an object",
+        id: "chrome",
+        name: "nested Chrome trace events",
         format: Format::ChromeJson,
         recognizes: |input| {
             input.lists == 0 && has_events_inside(input.text, ChromeJson::MAX_DEPTH)
@@ -262,22 +311,33 @@ pub(crate) static KINDS: &[Kind] = &[
         reader: |_| Box::new(ChromeJson::for_nested_documents()),
     },
     Kind {
-        name: "spans with a field in each line",
+        id: "field-lines",
+        name: "spans with one field per line",
         format: Format::OtlpJson,
         recognizes: field_lines::recognizes,
         reader: |_| Box::new(FieldLines::default()),
     },
 ];
 
-pub(crate) const FLAT: &str = "spans of another program";
+pub(crate) const GENERIC: &str = "JSON spans";
 pub(crate) const TABLE: &str = "a table of spans";
 
 /// The fallback for an input that matches no other kind.
 pub(crate) static INFERRED: Kind = Kind {
-    name: "spans of no known format",
+    id: "infer",
+    name: "an unknown format",
     format: Format::OtlpJson,
-    recognizes: inferred::recognizes,
-    reader: |_| Box::new(InferredSpans::default()),
+    recognizes: mapped::recognizes,
+    reader: |_| Box::new(MappedSpans::default()),
+};
+
+/// An input that is read with the caller's mapping.
+pub(crate) static MAPPED: Kind = Kind {
+    id: "mapping",
+    name: "a mapped format",
+    format: Format::OtlpJson,
+    recognizes: |_| true,
+    reader: |_| Box::new(MappedSpans::default()),
 };
 
 /// The collector's keys for logs, and for spans.
@@ -331,7 +391,7 @@ fn is_lines(text: &[u8]) -> bool {
 /// Returns whether log messages may merely be quoted in spans, or in a document that may turn out
 /// to have spans.
 fn may_quote_log(input: &InputPrefix<'_>) -> bool {
-    const CALLERS: [&str; 5] = [
+    const PARENT_KEYS: [&str; 5] = [
         "\"parent_id\"",
         "\"parentId\"",
         "\"parent_span_id\"",
@@ -339,7 +399,7 @@ fn may_quote_log(input: &InputPrefix<'_>) -> bool {
         "\"ParentSpanId\"",
     ];
     input.is_json()
-        && CALLERS.iter().any(|key| memchr::memmem::find(input.text, key.as_bytes()).is_some())
+        && PARENT_KEYS.iter().any(|key| memchr::memmem::find(input.text, key.as_bytes()).is_some())
         && (input.is_open() || has_spans(input.text))
 }
 
@@ -391,9 +451,9 @@ fn is_zipkin(input: &InputPrefix<'_>) -> bool {
 /// Returns whether other lines are interleaved with the first documents, as in program output.
 fn is_interrupted(input: &InputPrefix<'_>) -> bool {
     let mut rest = input.rest.filter(|_| input.lists == 0);
-    while let Some(behind) = rest {
-        let next = behind.trim_ascii_start();
-        let is_new_line = behind[..behind.len() - next.len()].contains(&b'\n');
+    while let Some(tail) = rest {
+        let next = tail.trim_ascii_start();
+        let is_new_line = tail[..tail.len() - next.len()].contains(&b'\n');
         match next.first() {
             Some(b'{') => {
                 let mut keys = TopKeys::new(next);

@@ -1,8 +1,8 @@
 //! Recognizes custom formats that reuse OTLP, Zipkin or Jaeger key names. Those readers would skip
 //! the extra fields and misread the times, so such inputs go to the generic span reader.
 
-use super::beginning::{InputPrefix, TopKeys, has_one, value_in};
-use crate::format::flat::has_spans;
+use crate::format::generic::has_spans;
+use crate::format::probe::prefix::{InputPrefix, TopKeys, has_one, value_in};
 
 /// Keys that neither format has in a span.
 const FOREIGN: [&str; 14] = [
@@ -29,8 +29,8 @@ pub(super) fn only_looks_like_otlp(input: &InputPrefix<'_>) -> bool {
     /// Number of attribute lists checked: those of the resource, the scope and the first spans.
     const FIRST: usize = 4;
     let is_object = |at: usize| {
-        let behind = input.text[at + KEY.len()..].trim_ascii_start().strip_prefix(b":");
-        let inside = behind.and_then(|text| text.trim_ascii_start().strip_prefix(b"{"));
+        let rest = input.text[at + KEY.len()..].trim_ascii_start().strip_prefix(b":");
+        let inside = rest.and_then(|text| text.trim_ascii_start().strip_prefix(b"{"));
         inside.is_some_and(|text| text.trim_ascii_start().starts_with(b"\""))
     };
     memchr::memmem::find_iter(input.text, KEY).take(FIRST).any(is_object)

@@ -2,26 +2,29 @@
 //! both its own format and OTLP as `.json`.
 //!
 //! [`KINDS`] lists every supported kind with its detection predicate and its reader. To add a kind,
-//! add a row and a [`Reader`](crate::format::reader::Reader).
+//! add a row and a [`Reader`](super::reader::Reader).
 
-mod beginning;
+mod embedded;
+mod input_format;
 mod kinds;
 mod look_alikes;
-pub(super) mod protobuf;
-mod refused;
+mod unsupported;
+mod yaml;
 
-use crate::format::flat::inferred::finds_more;
-use crate::format::{Format, FormatError};
+use super::error::FormatError;
+use super::file_format::Format;
+use super::mapped::finds_more;
 
-pub(crate) use beginning::InputPrefix;
-pub(crate) use kinds::{FLAT, INFERRED, KINDS, Kind, TABLE};
+use super::probe::prefix::InputPrefix;
+pub use input_format::{InputFormat, UnknownInputFormat};
+pub(crate) use kinds::{GENERIC, INFERRED, KINDS, Kind, TABLE};
 
 /// Detects the format of the input that starts with `prefix`; 64 KB suffice for most inputs. The
-/// prefix must be decompressed, which [`read`](crate::format::read()) and
-/// [`stream`](crate::format::stream()) do automatically.
+/// prefix must be decompressed, which [`read`](super::read()) and
+/// [`stream`](super::stream()) do automatically.
 ///
 /// An input without its own [`Format`] variant, such as an SDK's console output, is reported as the
-/// format whose spans it contains. [`SpanStream::kind`](crate::format::SpanStream::kind) is more
+/// format whose spans it contains. [`SpanStream::kind`](super::SpanStream::kind) is more
 /// specific.
 ///
 /// # Errors
@@ -35,12 +38,12 @@ pub fn detect(prefix: &[u8]) -> Result<Format, FormatError> {
 /// Detects the kind of the input that starts with `prefix`.
 pub(crate) fn kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     let better = |kind: &'static Kind| {
-        let is_match = kind.name == FLAT && finds_more(&InputPrefix::new(prefix));
+        let is_match = kind.name == GENERIC && finds_more(&InputPrefix::new(prefix));
         if is_match { &INFERRED } else { kind }
     };
     known_kind(prefix).map(better).or_else(|error| {
-        let is_match =
-            refused::leaves_doubt(&error) && (INFERRED.recognizes)(&InputPrefix::new(prefix));
+        let is_match = unsupported::allows_inference(&error)
+            && (INFERRED.recognizes)(&InputPrefix::new(prefix));
         if is_match { Ok(&INFERRED) } else { Err(error) }
     })
 }
@@ -52,13 +55,7 @@ pub(crate) fn known_kind(prefix: &[u8]) -> Result<&'static Kind, FormatError> {
     if let Some(kind) = KINDS.iter().find(|kind| (kind.recognizes)(&beginning)) {
         return Ok(kind);
     }
-    Err(refused::why(&beginning))
-}
-
-/// Returns the primary kind of `format`, not one that merely contains such spans.
-pub(crate) fn kind_of(format: Format) -> &'static Kind {
-    let name = format.to_string();
-    KINDS.iter().find(|kind| kind.format == format && kind.name == name).unwrap_or(&KINDS[0])
+    Err(unsupported::why(&beginning))
 }
 
 /// Returns whether a longer `prefix` may identify the format.

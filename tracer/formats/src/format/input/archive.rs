@@ -9,7 +9,7 @@ use flate2::Crc;
 use flate2::bufread::DeflateDecoder;
 use memchr::memmem;
 
-use crate::format::builder::notices::{Notice, Notices, printable};
+use crate::format::notice::{Notice, Notices, printable};
 
 /// The signature of a local file header, with which an archive begins.
 pub(crate) const ZIP: [u8; 4] = *b"PK\x03\x04";
@@ -159,8 +159,8 @@ impl<'a> Header<'a> {
         if content.len() > limit {
             return Err(MemberError::TooLarge);
         }
-        let behind = &self.data[length..];
-        let in_descriptor = || number(behind.strip_prefix(DESCRIPTOR).unwrap_or(behind), 0, 4);
+        let rest = &self.data[length..];
+        let in_descriptor = || number(rest.strip_prefix(DESCRIPTOR).unwrap_or(rest), 0, 4);
         let stated = self.crc.or_else(in_descriptor).ok_or(MemberError::Damaged)?;
         let mut crc = Crc::new();
         crc.update(content);
@@ -182,9 +182,9 @@ fn central_directory(archive: &[u8]) -> Option<Vec<Header<'_>>> {
     };
     let (mut rest, mut headers) = (archive.get(start..end)?, Vec::new());
     while rest.starts_with(ENTRY) {
-        let (header, behind) = Header::central(rest, archive)?;
+        let (header, tail) = Header::central(rest, archive)?;
         headers.push(header);
-        rest = behind;
+        rest = tail;
     }
     (!headers.is_empty() && (rest.is_empty() || rest.starts_with(END_64))).then_some(headers)
 }

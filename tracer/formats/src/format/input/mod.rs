@@ -1,7 +1,7 @@
 //! The input layer: decompression and a sliding window over the bytes.
 
 pub(super) mod archive;
+pub(super) mod decompress;
 pub(super) mod free_memory;
-pub(super) mod unpack;
 mod utf16;
 pub(super) mod window;

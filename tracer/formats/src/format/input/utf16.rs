@@ -65,9 +65,9 @@ impl<R: Read> Utf16<R> {
         self.rest.drain(..2 * units.len());
         self.text.clear();
         self.given = 0;
-        for letter in char::decode_utf16(units) {
-            let letter = letter.unwrap_or(char::REPLACEMENT_CHARACTER);
-            self.text.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
+        for character in char::decode_utf16(units) {
+            let character = character.unwrap_or(char::REPLACEMENT_CHARACTER);
+            self.text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
         }
         Ok(())
     }
@@ -89,9 +89,9 @@ mod tests {
     use super::*;
 
     /// Returns a few bytes per read, splitting characters.
-    struct Pieces<'a>(&'a [u8]);
+    struct Chunks<'a>(&'a [u8]);
 
-    impl Read for Pieces<'_> {
+    impl Read for Chunks<'_> {
         fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
             let bytes = buffer.len().min(7);
             self.0.read(&mut buffer[..bytes])
@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[test]
-    fn any_order_and_any_pieces_give_the_text() {
+    fn any_order_and_any_chunks_give_the_text() {
         let text = "\u{feff}{ \"a\": \"ä€🦀\" }".repeat(3000);
         for (order, bytes) in [
             (Order::LowFirst, text.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<u8>>()),
@@ -108,7 +108,7 @@ mod tests {
             assert_eq!(order_of(&bytes), Some(order));
             assert_eq!(order_of(&bytes[2..]), Some(order), "without a mark");
             let mut decoded = String::new();
-            Utf16::new(Pieces(&bytes), order)
+            Utf16::new(Chunks(&bytes), order)
                 .read_to_string(&mut decoded)
                 .expect("reads from memory");
             assert_eq!(decoded, text);

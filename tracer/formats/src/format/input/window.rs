@@ -38,7 +38,7 @@ pub(crate) struct Window<R> {
     has_ended: bool,
     error: Option<io::Error>,
     /// Maximum window size and minimum fill size, in bytes.
-    most_bytes: usize,
+    max_bytes: usize,
     least_bytes: usize,
     /// Bytes and line breaks of the input before the buffer, and where the last line begins.
     bytes_before: usize,
@@ -62,8 +62,8 @@ pub(crate) enum Filled {
 }
 
 impl<R: Input> Window<R> {
-    /// Creates a window of at most `most_bytes` over `input`, but no smaller than one chunk.
-    pub(crate) fn new(input: R, most_bytes: usize, is_unpacked: bool) -> Self {
+    /// Creates a window of at most `max_bytes` over `input`, but no smaller than one chunk.
+    pub(crate) fn new(input: R, max_bytes: usize, is_unpacked: bool) -> Self {
         Window {
             input,
             is_in_place: true,
@@ -72,7 +72,7 @@ impl<R: Input> Window<R> {
             end: 0,
             has_ended: false,
             error: None,
-            most_bytes: most_bytes.max(CHUNK_BYTES),
+            max_bytes: max_bytes.max(CHUNK_BYTES),
             least_bytes: 1,
             bytes_before: 0,
             lines_before: 0,
@@ -84,7 +84,7 @@ impl<R: Input> Window<R> {
 
     /// Sets the fill size to `bytes`, within the size limit.
     pub(crate) fn fill_with(&mut self, bytes: usize) {
-        self.least_bytes = bytes.clamp(1, self.most_bytes);
+        self.least_bytes = bytes.clamp(1, self.max_bytes);
     }
 
     /// Marks the input as binary, which disables line counting.
@@ -142,11 +142,11 @@ impl<R: Input> Window<R> {
         if self.has_ended {
             return Filled::End;
         }
-        if self.rest_bytes() >= self.most_bytes {
+        if self.rest_bytes() >= self.max_bytes {
             return Filled::Full;
         }
         self.move_to_front();
-        let wanted = (2 * self.end).clamp(self.least_bytes, self.most_bytes);
+        let wanted = (2 * self.end).clamp(self.least_bytes, self.max_bytes);
         if self.is_in_place && self.see_more(wanted) {
             return Filled::More;
         }

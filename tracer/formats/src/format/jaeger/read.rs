@@ -10,12 +10,13 @@ use memchr::{memmem, memrchr};
 
 use super::span::{RawSpan, Tag, attributes_of, into_span, tags};
 use super::tags::UNKNOWN_SERVICE;
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::foreign_documents::Keys;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::{Cursor, serde_value};
 use crate::format::parse::plain::Text;
-use crate::format::reader::{Piece, Reader};
+use crate::format::reader::Reader;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::{ArcStr, Attribute, Value};
 
@@ -75,11 +76,11 @@ pub(crate) struct JaegerJson {
 impl Reader for JaegerJson {
     fn advance(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut cursor = Cursor::new(piece.bytes);
+        let mut cursor = Cursor::new(chunk.bytes);
         while builder.traces.spans.len() < max_spans || !self.may_pause() {
             let before = cursor.at;
             if let Err(fault) = self.step(&mut cursor, builder) {

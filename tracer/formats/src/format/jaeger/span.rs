@@ -6,17 +6,18 @@ use base64::engine::general_purpose::STANDARD;
 
 use super::read::RawProcess;
 use super::tags::*;
+use crate::fault::Parsed;
+use crate::format::builder::Builder;
 use crate::format::builder::span_parts::{new_link, new_span};
-use crate::format::builder::{Builder, Interner};
 use crate::format::otlp::json_read::{attributes_from_text, links_from_text};
-use crate::format::parse::fault::Parsed;
-use crate::format::parse::ids::{ForeignId, keep_odd_ids};
+use crate::format::parse::ids::{ForeignId, keep_nonstandard_ids};
+use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
 
 /// Initial capacity, which suffices for the tags of most spans.
-const USUAL_TAGS: usize = 16;
+const COMMON_TAGS: usize = 16;
 
 /// A parsed span. Keys may come in any order, unknown keys are ignored, and `null` means absent.
 #[derive(Default)]
@@ -116,12 +117,12 @@ pub(super) fn tags<'a>(cursor: &mut Cursor<'a>) -> Parsed<Vec<Tag<'a>>> {
     let mut tags = Vec::new();
     cursor.list("a list of tags", |cursor| {
         if tags.is_empty() {
-            tags.reserve_exact(USUAL_TAGS);
+            tags.reserve_exact(COMMON_TAGS);
         }
         tags.push(Tag::default());
         let Some(tag) = tags.last_mut() else { return Ok(()) };
         let start = cursor.at;
-        if usual_tag(cursor, tag).is_some() {
+        if common_tag(cursor, tag).is_some() {
             return Ok(());
         }
         cursor.at = start;
@@ -142,7 +143,7 @@ pub(super) fn tags<'a>(cursor: &mut Cursor<'a>) -> Parsed<Vec<Tag<'a>>> {
 /// Fast path for a tag in Jaeger's own layout, which compares keys instead of parsing them. Returns
 /// `None` for other layouts.
 #[inline]
-fn usual_tag<'a>(cursor: &mut Cursor<'a>, tag: &mut Tag<'a>) -> Option<()> {
+fn common_tag<'a>(cursor: &mut Cursor<'a>, tag: &mut Tag<'a>) -> Option<()> {
     cursor.take(b"{\"key\":")?;
     tag.key = cursor.label().ok()?;
     tag.kind = Some(Text(match cursor.take(b",\"type\":\"string\",\"value\":") {
@@ -187,7 +188,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, builder: &mut Builder) -> Option<Span>
     for log in raw.logs {
         span.events.push(event(log, interner));
     }
-    keep_odd_ids(&mut span, [&raw.trace_id, &raw.span_id], interner);
+    keep_nonstandard_ids(&mut span, [&raw.trace_id, &raw.span_id], interner);
     Some(span)
 }
 

@@ -3,9 +3,10 @@
 use std::io::{BufRead, Read};
 
 use crate::format::builder::Builder;
-use crate::format::input::unpack::without_byte_order_mark;
+use crate::format::error::FormatError;
+use crate::format::file_format::Format;
+use crate::format::input::decompress::without_byte_order_mark;
 use crate::format::input::window::Position;
-use crate::format::{Format, FormatError};
 use raftlens_model::TraceSet;
 
 /// Default line length limit in bytes, above any request that an exporter sends.

@@ -9,11 +9,13 @@
 
 use super::groups::Groups;
 use super::json_span::{attributes, has_ids, links, resource, scope, span};
-use crate::format::builder::{Builder, Interner, Values};
+use crate::fault::{Fault, Parsed};
+use crate::format::builder::Builder;
 use crate::format::foreign_documents::Keys;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::chunk::Chunk;
+use crate::format::parse::interner::{Interner, Values};
 use crate::format::parse::json::Cursor;
-use crate::format::reader::{Piece, Reader};
+use crate::format::reader::Reader;
 use raftlens_model::{Attribute, Link, TraceSet};
 
 /// Maximum envelope nesting, well above what any producer writes; `result` inside `result` is
@@ -70,11 +72,11 @@ pub(crate) struct OtlpJson {
 impl Reader for OtlpJson {
     fn advance(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut cursor = Cursor::new(piece.bytes);
+        let mut cursor = Cursor::new(chunk.bytes);
         while builder.traces.spans.len() < max_spans {
             let before = cursor.at;
             if let Err(fault) = self.step(&mut cursor, builder) {
@@ -285,10 +287,10 @@ fn is_other_signal(key: &[u8]) -> bool {
 /// Reads requests that fill the whole of `bytes`.
 pub(crate) fn document(bytes: &[u8], builder: &mut Builder) -> Parsed<()> {
     let mut reader = OtlpJson::default();
-    let (at, outcome) = reader.advance(Piece { bytes, before: 0 }, builder, usize::MAX);
+    let (at, outcome) = reader.advance(Chunk { bytes, before: 0 }, builder, usize::MAX);
     let outcome = match outcome {
-        Err(fault) if fault.is_cut() => reader
-            .end(Piece { bytes: &bytes[at..], before: at }, builder)
+        Err(fault) if fault.is_truncated() => reader
+            .end(Chunk { bytes: &bytes[at..], before: at }, builder)
             .map_err(|_| Fault::cut(bytes.len())),
         outcome => outcome,
     };

@@ -3,9 +3,9 @@
 use std::borrow::Cow;
 use std::str;
 
-use crate::format::builder::Interner;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::fault::{Fault, Parsed};
 use crate::format::parse::ids::{foreign_span_id, foreign_trace_id, otlp_id};
+use crate::format::parse::interner::Interner;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::{Integer, digits};
 use raftlens_model::{ArcStr, SpanId, TraceId};
@@ -56,7 +56,7 @@ impl<'a> Cursor<'a> {
                 let text = self.number()?;
                 match digits(text) {
                     Some(number) => self.in_range(i128::from(number)),
-                    None => self.odd_int(text),
+                    None => self.nonstandard_int(text),
                 }
             }
             b'n' => self.null().map(|_| T::default()),
@@ -89,7 +89,7 @@ impl<'a> Cursor<'a> {
     /// Parses a number with a sign, fraction or exponent. `5.0` and `1e3` are valid JSON integers.
     /// Beyond 53 bits a float is inexact, and guessing would shift a timestamp by hundreds of
     /// nanoseconds.
-    fn odd_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
+    fn nonstandard_int<T: Integer>(&self, text: &[u8]) -> Parsed<T> {
         const EXACT: f64 = 9_007_199_254_740_992.0;
         let text = String::from_utf8_lossy(text);
         if let Ok(wide) = text.parse::<i128>() {
@@ -124,20 +124,23 @@ impl<'a> Cursor<'a> {
         let text = self.id_text()?;
         match otlp_id::<16>(&text) {
             Some(id) => Ok(TraceId(id)),
-            None => Ok(self.odd_id(&text).map(|text| foreign_trace_id(&text)).unwrap_or_default()),
+            None => Ok(self
+                .nonstandard_id(&text)
+                .map(|text| foreign_trace_id(&text))
+                .unwrap_or_default()),
         }
     }
 
     /// Returns a non-standard id string, unless it means "no id".
     #[cold]
-    fn odd_id(&mut self, text: &[u8]) -> Option<String> {
+    fn nonstandard_id(&mut self, text: &[u8]) -> Option<String> {
         let text = String::from_utf8_lossy(text).into_owned();
         let is_none =
             ["null", "none", "undefined"].iter().any(|word| text.eq_ignore_ascii_case(word));
         if is_none {
             return None;
         }
-        self.odd_ids.push(text.clone());
+        self.nonstandard_ids.push(text.clone());
         Some(text)
     }
 
@@ -154,7 +157,7 @@ impl<'a> Cursor<'a> {
         match otlp_id::<8>(&text) {
             Some(0) => Ok(None),
             Some(id) => Ok(Some(SpanId(id as u64))),
-            None => Ok(self.odd_id(&text).map(|text| foreign_span_id(&text))),
+            None => Ok(self.nonstandard_id(&text).map(|text| foreign_span_id(&text))),
         }
     }
 

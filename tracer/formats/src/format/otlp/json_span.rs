@@ -1,12 +1,12 @@
 //! Parses one OTLP JSON span. Keys may come in any order, unknown keys are ignored, the last
 //! duplicate wins, and `null` means absent.
 
-use crate::format::builder::Values;
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::span_parts::{new_event, new_link};
-use crate::format::parse::fault::{Fault, Parsed};
 use crate::format::parse::ids::{
     ORIGINAL_SPAN_ID, ORIGINAL_TRACE_ID, base64_bytes, foreign_span_id, foreign_trace_id,
 };
+use crate::format::parse::interner::Values;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::number::digits;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanKind, Status, Value};
@@ -27,13 +27,13 @@ const STATUS_CODES: [&str; 3] = ["STATUS_CODE_UNSET", "STATUS_CODE_OK", "STATUS_
 pub(super) fn span(cursor: &mut Cursor<'_>, values: &mut Values<'_>, blank: Span) -> Parsed<Span> {
     let mut span = blank;
     if cursor.take(b"{\"traceId\":").is_some() {
-        usual_fields(cursor, &mut span, values)?;
+        common_fields(cursor, &mut span, values)?;
         cursor.rest_of_object(|cursor, key| span_field(cursor, key, &mut span, values))?;
     } else {
         cursor.object("a span", |cursor, key| span_field(cursor, key, &mut span, values))?;
     }
-    if !cursor.odd_ids.is_empty() {
-        keep_odd_ids(&mut span, std::mem::take(&mut cursor.odd_ids), values);
+    if !cursor.nonstandard_ids.is_empty() {
+        keep_nonstandard_ids(&mut span, std::mem::take(&mut cursor.nonstandard_ids), values);
     }
     Ok(span)
 }
@@ -41,7 +41,7 @@ pub(super) fn span(cursor: &mut Cursor<'_>, values: &mut Values<'_>, blank: Span
 /// Fast path for the trace id and the following fields in the collector's order. Keys are compared
 /// instead of parsed.
 #[inline]
-fn usual_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'_>) -> Parsed<()> {
+fn common_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'_>) -> Parsed<()> {
     span.trace_id = cursor.trace_id()?;
     if cursor.take(b",\"spanId\":").is_some() {
         span.span_id = cursor.span_id()?;
@@ -73,9 +73,9 @@ fn usual_fields(cursor: &mut Cursor<'_>, span: &mut Span, values: &mut Values<'_
 /// Keeps the span's own non-standard ids as attributes. The others may belong to its parent or its
 /// links.
 #[cold]
-fn keep_odd_ids(span: &mut Span, odd_ids: Vec<String>, values: &mut Values<'_>) {
-    let of_trace = odd_ids.iter().find(|id| foreign_trace_id(id) == span.trace_id);
-    let of_span = odd_ids.iter().find(|id| foreign_span_id(id) == span.span_id);
+fn keep_nonstandard_ids(span: &mut Span, nonstandard_ids: Vec<String>, values: &mut Values<'_>) {
+    let of_trace = nonstandard_ids.iter().find(|id| foreign_trace_id(id) == span.trace_id);
+    let of_span = nonstandard_ids.iter().find(|id| foreign_span_id(id) == span.span_id);
     for (key, text) in [(ORIGINAL_TRACE_ID, of_trace), (ORIGINAL_SPAN_ID, of_span)] {
         if let Some(text) = text.filter(|_| span.attribute(key).is_none()) {
             let value = Value::Str(values.interner.text(text));

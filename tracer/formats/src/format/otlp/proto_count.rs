@@ -1,8 +1,8 @@
 //! Counts the spans of a request without decoding them, for callers that forward requests
 //! unchanged.
 
-use super::super::parse::fault::Parsed;
-use super::super::parse::protobuf::{BYTES, Tag, Wire};
+use crate::fault::Parsed;
+use crate::protobuf::{BYTES, Tag, Wire};
 
 /// Tags of a request's resources, their scopes, and their spans.
 const RESOURCE: Tag = Tag { field: 1, layout: BYTES };

@@ -6,11 +6,12 @@
 
 use super::groups::Groups;
 use super::proto_span::{last_span, map, scope};
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
-use crate::format::detect::protobuf::{Framing, is_other_signal};
-use crate::format::parse::fault::{Fault, Parsed};
-use crate::format::parse::protobuf::{BYTES, Tag, Wire};
-use crate::format::reader::{Piece, Reader};
+use crate::format::parse::chunk::Chunk;
+use crate::format::probe::protobuf::{Framing, is_other_signal};
+use crate::format::reader::Reader;
+use crate::protobuf::{BYTES, Tag, Wire};
 use raftlens_model::TraceSet;
 
 /// The type of an open outer message.
@@ -40,7 +41,7 @@ pub(crate) struct OtlpProtobuf {
 impl Reader for OtlpProtobuf {
     fn advance(
         &mut self,
-        Piece { bytes, before }: Piece<'_>,
+        Chunk { bytes, before }: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
@@ -60,7 +61,7 @@ impl Reader for OtlpProtobuf {
         (wire.at(), Ok(()))
     }
 
-    fn end(&mut self, rest: Piece<'_>, _: &mut Builder) -> Parsed<()> {
+    fn end(&mut self, rest: Chunk<'_>, _: &mut Builder) -> Parsed<()> {
         match self.is_between(rest.before) && rest.bytes.is_empty() {
             true => Ok(()),
             false => Err(Fault::cut(rest.bytes.len())),
@@ -137,7 +138,7 @@ impl OtlpProtobuf {
     ) -> Parsed<()> {
         match outcome {
             Ok(_) => builder.notices.without_id += 1,
-            Err(fault) if fault.is_cut() || !is_other_signal(message) => return Err(fault),
+            Err(fault) if fault.is_truncated() || !is_other_signal(message) => return Err(fault),
             Err(_) => builder.notices.other_signals += 1,
         }
         wire.go_on_at(rest);

@@ -2,10 +2,11 @@
 //! skipped, and the last duplicate wins.
 
 use super::json_span::{Scope, kind, no_value, push_event, status_of};
+use crate::fault::{Fault, Parsed};
+use crate::format::builder::Builder;
 use crate::format::builder::span_parts::new_link;
-use crate::format::builder::{Builder, Interner, Values};
-use crate::format::parse::fault::{Fault, Parsed};
-use crate::format::parse::protobuf::{BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint};
+use crate::format::parse::interner::{Interner, Values};
+use crate::protobuf::{BYTES, FIXED32, FIXED64, Tag, VARINT, Wire, whole_varint};
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, Status, TraceId, Value};
 
 /// Decodes a span into the last span of `builder`, which must be empty, and advances past it.

@@ -4,7 +4,7 @@
 use std::io::{self, Write};
 
 use super::json_write::{batches, groups, kind, resource_attributes};
-use crate::format::parse::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
+use crate::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value};
 
 /// Writes all spans as one request, one resource at a time.

@@ -6,10 +6,11 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 
 use super::json_read::document;
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
-use crate::format::detect::InputPrefix;
-use crate::format::parse::fault::{Fault, Parsed};
-use crate::format::reader::{Piece, Reader};
+use crate::format::parse::chunk::Chunk;
+use crate::format::probe::prefix::InputPrefix;
+use crate::format::reader::Reader;
 
 /// Repeated fields, which become JSON arrays.
 const REPEATED: [&str; 8] = [
@@ -36,11 +37,11 @@ pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
 pub(crate) struct OtlpText;
 
 impl Reader for OtlpText {
-    fn advance(&mut self, piece: Piece<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
-        (0, Err(Fault::cut(piece.bytes.len())))
+    fn advance(&mut self, chunk: Chunk<'_>, _: &mut Builder, _: usize) -> (usize, Parsed<()>) {
+        (0, Err(Fault::cut(chunk.bytes.len())))
     }
 
-    fn end(&mut self, rest: Piece<'_>, builder: &mut Builder) -> Parsed<()> {
+    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
         let mut json = String::from("{");
         let converted = Text { bytes: rest.bytes, at: 0 }.write_json(&mut json);
         // Keep the complete spans before a fault. An offset into the JSON would be meaningless to
@@ -59,15 +60,15 @@ impl<'a> Text<'a> {
     /// Writes all fields into an open JSON object and closes it.
     fn write_json(&mut self, json: &mut String) -> Parsed<()> {
         // The last field of the current message and of each enclosing one.
-        let (mut last, mut around) = ("", Vec::new());
+        let (mut last, mut enclosing) = ("", Vec::new());
         loop {
             let is_closed = self.take(b"}>");
             if is_closed || self.at == self.bytes.len() {
-                if is_closed == around.is_empty() {
+                if is_closed == enclosing.is_empty() {
                     return Err(self.unexpected("the name of a field"));
                 }
                 json.push_str(if REPEATED.contains(&last) { "]}" } else { "}" });
-                let Some(outer) = around.pop() else { return Ok(()) };
+                let Some(outer) = enclosing.pop() else { return Ok(()) };
                 last = outer;
                 continue;
             }
@@ -79,7 +80,7 @@ impl<'a> Text<'a> {
             self.take(b":");
             if self.take(b"{<") {
                 json.push('{');
-                around.push(std::mem::take(&mut last));
+                enclosing.push(std::mem::take(&mut last));
             } else {
                 json.push_str(&self.value(name)?);
             }

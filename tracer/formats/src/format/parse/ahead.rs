@@ -10,18 +10,18 @@ use std::sync::Mutex;
 
 use memchr::{memchr, memmem};
 
+use super::chunk::Chunk;
+use super::interner::{Interner, Values};
 use super::json::Cursor;
-use crate::format::builder::{Interner, Values};
-use crate::format::reader::Piece;
 use raftlens_model::threads::{Threads, lock};
 
 /// Chunk size in bytes that makes starting threads worthwhile.
-pub(crate) const PIECE_BYTES: usize = 2 << 20;
+pub(crate) const READ_AHEAD_BYTES: usize = 2 << 20;
 /// Bytes per unit of work of a thread.
 const SECTION_BYTES: usize = 64 << 10;
 /// Objects are recognized by their prefix up to the first colon, which must be within this many
 /// bytes.
-const BEGINNING_BYTES: usize = 64;
+const PREFIX_BYTES: usize = 64;
 
 /// Parses the next object, or returns `None` to leave it to the reader. `K` is state kept between
 /// objects.
@@ -46,34 +46,34 @@ impl<T> Default for Ahead<T> {
 }
 
 impl<T: Send + Sync> Ahead<T> {
-    /// Parses the objects in `piece`, which starts at an object boundary, if threads are idle and
+    /// Parses the objects in `chunk`, which starts at an object boundary, if threads are idle and
     /// it has not been parsed yet.
     pub(crate) fn parse<K: Default>(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         threads: &Threads,
         parse: Parse<T, K>,
     ) {
-        let end = piece.before + piece.bytes.len();
+        let end = chunk.before + chunk.bytes.len();
         let section_bytes = threads.section_bytes(SECTION_BYTES);
-        if end < self.until.max(piece.before) + 2 * section_bytes || !threads.has_idle() {
+        if end < self.until.max(chunk.before) + 2 * section_bytes || !threads.has_idle() {
             return;
         }
         self.until = end;
-        let section = |range: &Range<usize>| self.section(piece, range, parse);
-        self.sections = threads.map(&sections(piece.bytes, section_bytes), section).into();
+        let section = |range: &Range<usize>| self.section(chunk, range, parse);
+        self.sections = threads.map(&sections(chunk.bytes, section_bytes), section).into();
     }
 
     /// The objects that begin in `range`, up to the first that cannot be parsed.
     fn section<K: Default>(
         &self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         range: &Range<usize>,
         parse: Parse<T, K>,
     ) -> Items<T> {
         let mut interner = lock(&self.interners).pop().unwrap_or_default();
         let mut values = Values { interner: &mut interner, scratch: &mut Vec::new() };
-        let mut cursor = Cursor::new(piece.bytes);
+        let mut cursor = Cursor::new(chunk.bytes);
         cursor.at = range.start;
         let (mut items, mut kept) = (Items::new(), K::default());
         while let Ok(next) = cursor.peek()
@@ -84,7 +84,7 @@ impl<T: Send + Sync> Ahead<T> {
                 b',' | b'[' | b']' => cursor.at += 1,
                 _ => match parse(&mut cursor, &mut values, &mut kept) {
                     Some(item) => {
-                        items.push_back((piece.before + start..piece.before + cursor.at, item));
+                        items.push_back((chunk.before + start..chunk.before + cursor.at, item));
                     }
                     None => break,
                 },
@@ -118,13 +118,13 @@ impl<T: Send + Sync> Ahead<T> {
 /// Splits `bytes` into sections that each start with the first object's prefix.
 fn sections(bytes: &[u8], section_bytes: usize) -> Vec<Range<usize>> {
     let Some(mut start) = memchr(b'{', bytes) else { return Vec::new() };
-    let first = &bytes[start..bytes.len().min(start + BEGINNING_BYTES)];
+    let first = &bytes[start..bytes.len().min(start + PREFIX_BYTES)];
     let Some(colon) = memchr(b':', first) else { return Vec::new() };
-    let beginning = memmem::Finder::new(&first[..=colon]);
+    let prefix = memmem::Finder::new(&first[..=colon]);
     let mut sections = Vec::new();
     while start < bytes.len() {
         let least = bytes.len().min(start + section_bytes);
-        let end = beginning.find(&bytes[least..]).map_or(bytes.len(), |at| least + at);
+        let end = prefix.find(&bytes[least..]).map_or(bytes.len(), |at| least + at);
         sections.push(start..end);
         start = end;
     }
@@ -143,17 +143,17 @@ mod tests {
     fn found(item: &str, threads: usize) -> (usize, usize) {
         let count = 8 * SECTION_BYTES / item.len();
         let text = vec![item; count].join(",\n");
-        let piece = Piece { bytes: text.as_bytes(), before: 7 };
+        let chunk = Chunk { bytes: text.as_bytes(), before: 7 };
         let threads = Threads::new(NonZeroUsize::new(threads).unwrap());
         let mut ahead = Ahead::default();
-        ahead.parse(piece, &threads, |cursor, _, ()| {
+        ahead.parse(chunk, &threads, |cursor, _, ()| {
             let start = cursor.at;
             cursor.object("", |cursor, _| cursor.skip()).ok().map(|()| start)
         });
-        let (mut cursor, mut found) = (Cursor::new(piece.bytes), 0);
+        let (mut cursor, mut found) = (Cursor::new(chunk.bytes), 0);
         for start in (0..count).map(|at| at * (item.len() + 2)) {
             cursor.at = start;
-            if let Some(parsed_at) = ahead.take(&mut cursor, piece.before) {
+            if let Some(parsed_at) = ahead.take(&mut cursor, chunk.before) {
                 assert_eq!((parsed_at, cursor.at), (start, start + item.len()));
                 found += 1;
             }

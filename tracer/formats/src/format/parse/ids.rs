@@ -6,7 +6,7 @@ use std::borrow::Cow;
 use base64::Engine as _;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD, URL_SAFE, URL_SAFE_NO_PAD};
 
-use crate::format::builder::Interner;
+use super::interner::Interner;
 use raftlens_model::{Attribute, Span, SpanId, TraceId, Value};
 
 /// Attributes that preserve a span's original ids if they are not OpenTelemetry ids.
@@ -78,11 +78,11 @@ fn eight_hexadecimal(word: u64) -> Option<u32> {
             & !word.wrapping_add(ONES * u64::from(127 - most))
             & HIGH
     };
-    let letters = between(word | (ONES * 0x20), b'a', b'f');
-    if word & HIGH != 0 || between(word, b'0', b'9') | letters != HIGH {
+    let characters = between(word | (ONES * 0x20), b'a', b'f');
+    if word & HIGH != 0 || between(word, b'0', b'9') | characters != HIGH {
         return None;
     }
-    let digits = (word & (ONES * 0xf)) + (letters >> 7) * 9;
+    let digits = (word & (ONES * 0xf)) + (characters >> 7) * 9;
     let pairs = (digits | digits >> 4) & 0x00ff_00ff_00ff_00ff;
     let fours = (pairs | pairs >> 8) & 0x0000_ffff_0000_ffff;
     Some((fours | fours >> 16) as u32)
@@ -146,7 +146,11 @@ impl ForeignId<'_> {
 
 /// Keeps a span's ids as attributes if they are not hexadecimal.
 #[inline]
-pub(crate) fn keep_odd_ids(span: &mut Span, ids: [&ForeignId<'_>; 2], interner: &mut Interner) {
+pub(crate) fn keep_nonstandard_ids(
+    span: &mut Span,
+    ids: [&ForeignId<'_>; 2],
+    interner: &mut Interner,
+) {
     if ids.iter().any(|id| matches!(id, ForeignId::Text(_))) {
         let [of_trace, of_span] = ids.map(ForeignId::as_written);
         keep_foreign_ids(span, [&of_trace, &of_span], interner);
@@ -205,6 +209,26 @@ pub(crate) fn fnv1a_128(text: &str) -> u128 {
 pub(crate) fn fnv1a_128_after(hash: u128, text: &str) -> u128 {
     const PRIME: u128 = 0x0000000001000000000000000000013b;
     text.bytes().fold(hash, |hash, byte| (hash ^ u128::from(byte)).wrapping_mul(PRIME)).max(1)
+}
+
+/// Normalizes an id: strips UUID dashes and X-Ray's version prefix, and decodes the base64 of
+/// protobuf JSON.
+pub(crate) fn bare_id(text: &str) -> String {
+    if matches!((text.len(), text.ends_with('=')), (12 | 24, true))
+        && let Ok(bytes) = base64_bytes(text.as_bytes())
+    {
+        return bytes.iter().map(|byte| format!("{byte:02x}")).collect();
+    }
+    // A leading dash is a sign.
+    if text.starts_with('-') {
+        return text.to_owned();
+    }
+    let digits = text.strip_prefix("1-").filter(|rest| rest.len() == 33).unwrap_or(text);
+    let bare: String = digits.chars().filter(|character| *character != '-').collect();
+    match bare.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+        true => bare,
+        false => text.to_owned(),
+    }
 }
 
 #[cfg(test)]

@@ -9,8 +9,7 @@ use std::borrow::Cow;
 
 use serde_json::error::Category;
 
-use super::fault::{Fault, Parsed};
-use crate::format::error::{position_of, reason_of};
+use crate::fault::{Fault, Parsed};
 
 /// Maximum nesting depth of objects and arrays, which bounds the parser's stack.
 const MAX_DEPTH: usize = 128;
@@ -26,12 +25,12 @@ pub(crate) struct Cursor<'a> {
     /// Bytes of the text that are known to be UTF-8.
     pub(super) checked: &'a str,
     /// Non-standard id strings seen since this list was last drained.
-    pub(crate) odd_ids: Vec<String>,
+    pub(crate) nonstandard_ids: Vec<String>,
 }
 
 impl<'a> Cursor<'a> {
     pub(crate) fn new(bytes: &'a [u8]) -> Self {
-        Cursor { bytes, at: 0, depth: 0, checked: "", odd_ids: Vec::new() }
+        Cursor { bytes, at: 0, depth: 0, checked: "", nonstandard_ids: Vec::new() }
     }
 
     /// Skips whitespace and returns the next byte without consuming it.
@@ -327,9 +326,9 @@ impl<'a> Cursor<'a> {
                 end += 6;
             }
         }
-        let letter =
+        let character =
             char::from_u32(code).ok_or_else(|| Fault::syntax(at, "half of a surrogate pair"))?;
-        text.extend_from_slice(letter.encode_utf8(&mut [0; 4]).as_bytes());
+        text.extend_from_slice(character.encode_utf8(&mut [0; 4]).as_bytes());
         Ok(end)
     }
 
@@ -432,12 +431,35 @@ pub(crate) fn serde_value<'a, T: serde::Deserialize<'a>>(cursor: &mut Cursor<'a>
 /// Converts serde's error for `text`, which starts at byte `at`, to a fault.
 #[cold]
 pub(crate) fn serde_fault(at: usize, text: &[u8], error: &serde_json::Error) -> Box<Fault> {
-    let at = at + position_of(text, error).byte;
+    let at = at + offset_of(text, error);
     match error.classify() {
         Category::Eof => Fault::cut(at),
         Category::Data => Fault::invalid(at, reason_of(error)),
         Category::Syntax | Category::Io => Fault::syntax(at, reason_of(error)),
     }
+}
+
+/// Returns serde's message without its line and column, which are relative to where it started.
+fn reason_of(error: &serde_json::Error) -> String {
+    let text = error.to_string();
+    let place = format!(" at line {} column {}", error.line(), error.column());
+    text.strip_suffix(&place).unwrap_or(&text).to_owned()
+}
+
+/// Converts serde's line and column to a byte offset in `document`, since a trace is often a single
+/// line of many megabytes.
+fn offset_of(document: &[u8], error: &serde_json::Error) -> usize {
+    let line_start = document
+        .iter()
+        .enumerate()
+        .filter(|(_, byte)| **byte == b'\n')
+        .map(|(index, _)| index + 1)
+        .nth(error.line().saturating_sub(2))
+        .filter(|_| error.line() > 1)
+        .unwrap_or(0);
+    // serde's column is the last byte consumed, counted from 1.
+    let byte = (line_start + error.column().saturating_sub(1)).min(document.len());
+    if error.is_eof() { document.len() } else { byte }
 }
 
 /// Finds the first quote, backslash or control character from `at` on. It scans eight bytes at a

@@ -3,10 +3,10 @@
 use std::borrow::Cow;
 use std::str;
 
-use super::fault::{Fault, Parsed};
 use super::ids::{ForeignId, hexadecimal};
 use super::json::{Cursor, serde_value};
 use super::number::{Integer, digits};
+use crate::fault::{Fault, Parsed};
 
 /// A string. `null` is empty, and an integer is its digits.
 #[derive(Clone, Debug, Default, PartialEq)]
@@ -106,11 +106,11 @@ impl<'a> Cursor<'a> {
 
     /// Parses an id in any notation.
     #[inline]
-    pub(crate) fn foreign_id(&mut self, most_digits: usize) -> Parsed<ForeignId<'a>> {
+    pub(crate) fn foreign_id(&mut self, max_digits: usize) -> Parsed<ForeignId<'a>> {
         let start = self.at;
         if self.peek()? == b'"' {
             let text = self.string()?;
-            if let Some(number) = hexadecimal(&text, most_digits) {
+            if let Some(number) = hexadecimal(&text, max_digits) {
                 return Ok(ForeignId::Number(number));
             }
             self.at = start;

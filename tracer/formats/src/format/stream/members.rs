@@ -4,11 +4,17 @@ use std::io::{self, Cursor};
 use std::{mem, vec};
 
 use super::{ReadOptions, SpanStream};
+use crate::format::adapters::playwright;
 use crate::format::builder::Builder;
-use crate::format::detect::{self, InputPrefix, Kind};
-use crate::format::input::archive::{self, Member, ZIP};
-use crate::format::together::complete;
-use crate::format::{Format, FormatError, Notice, playwright};
+use crate::format::complete::complete;
+use crate::format::detect;
+use crate::format::detect::{InputFormat, Kind};
+use crate::format::error::FormatError;
+use crate::format::file_format::Format;
+use crate::format::input::archive;
+use crate::format::input::archive::{Member, ZIP};
+use crate::format::notice::Notice;
+use crate::format::probe::prefix::InputPrefix;
 use crate::logs::{Deduplicator, IN_ARCHIVE, name_file};
 use raftlens_model::TraceSet;
 
@@ -16,8 +22,8 @@ use raftlens_model::TraceSet;
 pub(super) struct Members {
     pending: vec::IntoIter<Member>,
     current: Option<Current>,
-    /// The format of all members, if the caller names one.
-    format: Option<Format>,
+    /// The format of all members.
+    format: InputFormat,
     options: ReadOptions,
     /// Rotated logs in one archive may overlap.
     deduplicator: Option<Deduplicator>,
@@ -40,7 +46,7 @@ impl Members {
     /// members are added to `outer`.
     pub(super) fn open(
         archive: &[u8],
-        format: Option<Format>,
+        format: &InputFormat,
         options: ReadOptions,
         outer: &mut Builder,
     ) -> Result<(Members, &'static Kind), FormatError> {
@@ -49,7 +55,7 @@ impl Members {
             deduplicator: (extracted.len() > 1).then(Deduplicator::default),
             pending: extracted.into_iter(),
             current: None,
-            format,
+            format: format.clone(),
             options,
             error: None,
             has_intact_member: false,
@@ -141,12 +147,14 @@ impl Members {
                 outer.notices.skip_member(&name, "it is a nested archive; extract it first");
                 continue;
             }
-            if self.format.is_some() && detect::known_kind(&content).is_err() {
+            if self.format.format().is_some() && detect::known_kind(&content).is_err() {
                 outer.notices.other_member(&name);
                 continue;
             }
-            let stream = SpanStream::open(Cursor::new(content), self.format, self.options);
-            match stream.map(|mut stream| (stream.has_known_kind(), stream)) {
+            let stream = SpanStream::open(Cursor::new(content), &self.format, self.options);
+            match stream
+                .map(|mut stream| (!self.format.is_detected() || stream.has_known_kind(), stream))
+            {
                 Ok((true, stream)) => {
                     self.current = Some(Current { name, stream, error: None });
                     return;

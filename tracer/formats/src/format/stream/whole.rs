@@ -2,19 +2,34 @@
 
 use std::io::{self, BufRead};
 
-use super::SpanStream;
-use crate::format::builder::notices::Notice;
-use crate::format::builder::report::{self, ReadReport};
+use super::{SpanStream, enclosed};
+use crate::format::builder::report;
+use crate::format::builder::report::ReadReport;
+use crate::format::error::FormatError;
+use crate::format::file_format::Format;
 use crate::format::input::free_memory::low_memory_mb;
 use crate::format::input::window::CHUNK_BYTES;
-use crate::format::{Format, FormatError};
+use crate::format::notice::Notice;
 
 /// Number of spans between checks for available memory.
 const SPANS_PER_MEMORY_CHECK: usize = 1 << 15;
 
 impl<R: BufRead> SpanStream<R> {
-    /// Reads everything into one set.
-    pub(in crate::format) fn read_whole(mut self) -> (ReadReport, Vec<Notice>) {
+    /// Reads all remaining spans into one report, up to the first error, and returns it with the
+    /// notices. Call it instead of iterating.
+    pub fn read_to_end(self) -> (ReadReport, Vec<Notice>) {
+        let (mut report, notices) = self.read_whole();
+        let displayed = report.traces.spans.len();
+        report.traces = enclosed::open(report.traces);
+        let recorded = report.traces.spans.len();
+        if recorded != displayed {
+            report.error = report.error.map(|error| error.with_whole_spans(recorded));
+        }
+        (report, notices)
+    }
+
+    /// Like `read_to_end`, but keeps display spans; see [`enclosed`].
+    pub(crate) fn read_whole(mut self) -> (ReadReport, Vec<Notice>) {
         let error = self.fill_whole().err();
         report::finish(self.builder, self.format, error)
     }
@@ -24,7 +39,7 @@ impl<R: BufRead> SpanStream<R> {
             return members.read_whole(&mut self.builder);
         }
         if self.packing.is_some() {
-            self.most_bytes = self.options.most_unpacked_bytes;
+            self.max_bytes = self.options.most_unpacked_bytes;
         }
         // A Jaeger list is only recognized as one after its first trace.
         let may_be_list = self.sections.is_some() && self.format == Format::JaegerJson;

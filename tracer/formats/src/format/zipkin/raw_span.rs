@@ -1,13 +1,13 @@
 //! Parses a Zipkin span from JSON of either version, or from version 1 Thrift printed as JSON. Keys
 //! may come in any order, unknown keys are ignored, and `null` means absent.
 
-use crate::format::parse::fault::Parsed;
+use crate::fault::Parsed;
 use crate::format::parse::ids::ForeignId;
 use crate::format::parse::json::Cursor;
 use crate::format::parse::plain::{Plain, Text};
 
 /// Initial capacity, which suffices for the tags of most spans.
-const USUAL_TAGS: usize = 16;
+const COMMON_TAGS: usize = 16;
 
 /// A parsed span, before conversion to the model.
 #[derive(Clone, Default)]
@@ -74,7 +74,7 @@ impl<'a> RawSpan<'a> {
                 b"remoteEndpoint" => span.remote_endpoint = endpoint(cursor)?,
                 b"annotations" => span.annotations = list(cursor, annotation)?,
                 b"tags" => {
-                    span.tags.reserve_exact(USUAL_TAGS);
+                    span.tags.reserve_exact(COMMON_TAGS);
                     cursor.named("an object of tags", |cursor, key| {
                         span.tags.push((key, cursor.plain_value()?));
                         Ok(())

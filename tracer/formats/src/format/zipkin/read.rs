@@ -2,7 +2,7 @@
 //! [`super::version_1`] converts version 1 spans to version 2.
 //!
 //! The client and server side of a call may share a span id, and either may lack a start time. Both
-//! cases are resolved once the trace is complete ([`together`](crate::format::together)). An array
+//! cases are resolved once the trace is complete ([`together`](crate::format::complete)). An array
 //! does not mark the end of a trace, so from a long array, traces without recent spans are emitted.
 
 use std::collections::HashSet;
@@ -12,12 +12,13 @@ use foldhash::fast::RandomState;
 use super::raw_span::RawSpan;
 use super::span::{OfService, into_span};
 use super::version_1;
+use crate::fault::{Fault, Parsed};
 use crate::format::builder::Builder;
 use crate::format::builder::report::Warning;
 use crate::format::parse::ahead::Ahead;
-use crate::format::parse::fault::{Fault, Parsed};
+use crate::format::parse::chunk::Chunk;
 use crate::format::parse::json::Cursor;
-use crate::format::reader::{Piece, Reader};
+use crate::format::reader::Reader;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::threads::Threads;
 use raftlens_model::{Attribute, TraceId, TraceSet, Value};
@@ -48,14 +49,14 @@ pub(crate) struct ZipkinJson {
 impl Reader for ZipkinJson {
     fn advance(
         &mut self,
-        piece: Piece<'_>,
+        chunk: Chunk<'_>,
         builder: &mut Builder,
         max_spans: usize,
     ) -> (usize, Parsed<()>) {
-        let mut cursor = Cursor::new(piece.bytes);
+        let mut cursor = Cursor::new(chunk.bytes);
         while builder.traces.spans.len() < max_spans || !self.may_pause() {
             let before = cursor.at;
-            if let Err(fault) = self.step(&mut cursor, piece.before, builder) {
+            if let Err(fault) = self.step(&mut cursor, chunk.before, builder) {
                 return (before, Err(fault));
             }
             self.bytes += cursor.at - before;
@@ -63,8 +64,8 @@ impl Reader for ZipkinJson {
         (cursor.at, Ok(()))
     }
 
-    fn parse_ahead(&mut self, piece: Piece<'_>, threads: &Threads) {
-        self.ahead.parse(piece, threads, |cursor, values, ()| {
+    fn parse_ahead(&mut self, chunk: Chunk<'_>, threads: &Threads) {
+        self.ahead.parse(chunk, threads, |cursor, values, ()| {
             let raw = RawSpan::read(cursor).ok().filter(|span| !version_1::is_version_1(span))?;
             Some(into_span(raw, values.interner))
         });

@@ -4,12 +4,12 @@
 use std::net::Ipv4Addr;
 
 use super::raw_span::{Endpoint, RawSpan};
-use crate::format::builder::Interner;
 use crate::format::builder::span_parts::new_span;
 use crate::format::jaeger::tags::{
     ERROR, LIBRARY_NAME, LIBRARY_VERSION, SCOPE_NAME, SCOPE_VERSION, STATUS_CODE, TRACE_STATE,
 };
-use crate::format::parse::ids::keep_odd_ids;
+use crate::format::parse::ids::keep_nonstandard_ids;
+use crate::format::parse::interner::Interner;
 use crate::format::parse::plain::{Plain, Text};
 use raftlens_model::{ArcStr, Attribute, Span, SpanEvent, SpanKind, Status, Value};
 
@@ -61,7 +61,7 @@ pub(super) fn into_span(raw: RawSpan<'_>, interner: &mut Interner) -> Option<OfS
     if raw.debug == Some(true) {
         add(&mut span, DEBUG, Value::Bool(true), interner);
     }
-    keep_odd_ids(&mut span, [&raw.trace_id, &raw.id], interner);
+    keep_nonstandard_ids(&mut span, [&raw.trace_id, &raw.id], interner);
     Some(OfService { span, service: name(&local.service_name.0, interner), lacks_time })
 }
 

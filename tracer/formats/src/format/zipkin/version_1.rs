@@ -62,9 +62,9 @@ pub(super) fn sides(mut raw: RawSpan<'_>) -> Vec<RawSpan<'_>> {
         let (begin, end) = (time(side.begin), time(side.end));
         // Most consumers record only one timestamp.
         let begin = begin.or(end.filter(|_| side.kind == "CONSUMER"));
-        let lasted = begin.zip(end).and_then(|(begin, end)| end.checked_sub(begin));
+        let duration = begin.zip(end).and_then(|(begin, end)| end.checked_sub(begin));
         span.timestamp = span.timestamp.or(begin);
-        span.duration = span.duration.or(lasted);
+        span.duration = span.duration.or(duration);
         let endpoint = at(side.begin)
             .or_else(|| at(side.end))
             .and_then(|annotation| annotation.endpoint.clone());

@@ -4,8 +4,8 @@
 //!
 //! It accepts almost anything, so it is only used for inputs without a strict format.
 
-use super::fault::{Fault, Parsed};
-use crate::format::builder::Interner;
+use super::interner::Interner;
+use crate::fault::{Fault, Parsed};
 use raftlens_model::{Attribute, Value};
 
 /// Maximum nesting depth of objects and arrays.

@@ -34,10 +34,10 @@ fn truncated_and_malformed_values_are_errors() {
     let text = b"{ a: [ 'b', { c: \"\\u00e4\" } ] }";
     for end in 1..text.len() {
         let fault = Loose::new(&text[..end], 0, &mut interner).value().unwrap_err();
-        assert!(fault.is_cut(), "{end}: {fault:?}");
+        assert!(fault.is_truncated(), "{end}: {fault:?}");
     }
     for broken in ["{ a b }", "{ a: ) }", &"[".repeat(200)] {
         let fault = Loose::new(broken.as_bytes(), 0, &mut interner).value().unwrap_err();
-        assert!(!fault.is_cut(), "{broken}: {fault:?}");
+        assert!(!fault.is_truncated(), "{broken}: {fault:?}");
     }
 }

@@ -2,6 +2,7 @@
 //! `explain.proto`, Snappy-compressed and base64-encoded.
 
 use super::{OPERATORS_MAX, Operator};
+use crate::protobuf::{BYTES, FIXED64, VARINT, Wire};
 
 /// Maximum operator depth; deeper operators are omitted.
 const DEPTH_MAX: usize = 100;
@@ -38,55 +39,28 @@ impl<'a> Value<'a> {
 }
 
 /// Iterates over a message's field numbers and values, up to the first malformed one.
-struct Fields<'a>(&'a [u8]);
-
-impl Fields<'_> {
-    fn varint(&mut self) -> Option<u64> {
-        let mut number = 0_u64;
-        for shift in (0..64).step_by(7) {
-            let (byte, rest) = self.0.split_first()?;
-            self.0 = rest;
-            number |= u64::from(byte & 0x7f) << shift;
-            if *byte < 0x80 {
-                return Some(number);
-            }
-        }
-        None
-    }
-}
-
-impl<'a> Iterator for Fields<'a> {
-    type Item = (u64, Value<'a>);
-
-    fn next(&mut self) -> Option<Self::Item> {
-        let tag = self.varint()?;
-        let value = match tag & 7 {
-            0 => Value::Number(self.varint()?),
-            1 => {
-                let (bytes, rest) = self.0.split_first_chunk()?;
-                self.0 = rest;
-                Value::Number(u64::from_le_bytes(*bytes))
-            }
-            2 => {
-                let length = usize::try_from(self.varint()?).ok()?;
-                let (bytes, rest) = self.0.split_at_checked(length)?;
-                self.0 = rest;
-                Value::Bytes(bytes)
-            }
+fn fields(message: &[u8]) -> impl Iterator<Item = (u32, Value<'_>)> {
+    let mut wire = Wire::new(message);
+    std::iter::from_fn(move || {
+        let tag = wire.has_more().then(|| wire.tag())?.ok()?;
+        let value = match tag.layout {
+            VARINT => Value::Number(wire.varint().ok()?),
+            FIXED64 => Value::Number(wire.fixed64().ok()?),
+            BYTES => Value::Bytes(wire.bytes().ok()?),
             _ => return None,
         };
-        Some((tag >> 3, value))
-    }
+        Some((tag.field, value))
+    })
 }
 
 /// Decodes the operators of a decompressed plan.
 pub(super) fn operators(bytes: &[u8]) -> Vec<Operator> {
     // Without runtime statistics, the counters are zeros rather than absent.
-    let has_run = Fields(bytes).any(|(field, value)| field == 3 && value.number() != 0);
+    let has_run = fields(bytes).any(|(field, value)| field == 3 && value.number() != 0);
     let mut found = Vec::new();
     // Common table expressions and subqueries follow the main plan.
     for part in [1, 2, 5] {
-        for (_, value) in Fields(bytes).filter(|(field, _)| *field == part) {
+        for (_, value) in fields(bytes).filter(|(field, _)| *field == part) {
             take(value.bytes(), 0, &mut found);
         }
     }
@@ -103,7 +77,7 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
     }
     let mut operator = Operator { depth, is_in_store: true, rows: Some(0), ..Operator::default() };
     let mut counted: Vec<String> = Vec::new();
-    for (field, value) in Fields(bytes) {
+    for (field, value) in fields(bytes) {
         match field {
             1 => operator.name = value.text(),
             5 => operator.expected_rows = f64::from_bits(value.number()),
@@ -122,7 +96,7 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
     counted.retain(|text| !text.is_empty());
     operator.info = counted.join(", ");
     found.push(operator);
-    for (_, child) in Fields(bytes).filter(|(field, _)| *field == 2) {
+    for (_, child) in fields(bytes).filter(|(field, _)| *field == 2) {
         take(child.bytes(), depth + 1, found);
     }
 }
@@ -130,12 +104,12 @@ fn take(bytes: &[u8], depth: usize, found: &mut Vec<Operator>) {
 /// Formats an operator's access object like `EXPLAIN`: `table:orders, index:by_day(day)`.
 fn object(bytes: &[u8]) -> String {
     let mut words = Vec::new();
-    for (kind, value) in Fields(bytes) {
+    for (kind, value) in fields(bytes) {
         match kind {
             1 => scanned(value.bytes(), &mut words),
             2 => {
-                for (_, part) in Fields(value.bytes()).filter(|(field, _)| *field == 1) {
-                    let table = Fields(part.bytes()).find(|(field, _)| *field == 2);
+                for (_, part) in fields(value.bytes()).filter(|(field, _)| *field == 1) {
+                    let table = fields(part.bytes()).find(|(field, _)| *field == 2);
                     words.extend(table.map(|(_, table)| format!("table:{}", table.text())));
                 }
             }
@@ -147,12 +121,12 @@ fn object(bytes: &[u8]) -> String {
 }
 
 fn scanned(bytes: &[u8], words: &mut Vec<String>) {
-    for (field, value) in Fields(bytes) {
+    for (field, value) in fields(bytes) {
         match field {
             2 => words.push(format!("table:{}", value.text())),
             3 => {
                 let (mut name, mut columns) = (String::new(), Vec::new());
-                for (field, value) in Fields(value.bytes()) {
+                for (field, value) in fields(value.bytes()) {
                     match field {
                         1 => name = value.text(),
                         2 => columns.push(value.text()),

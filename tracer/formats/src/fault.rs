@@ -1,0 +1,69 @@
+//! Low-level parse errors. A fault has only an offset into the parser's slice;
+//! the caller converts that to a position in the input.
+
+use std::borrow::Cow;
+
+/// A parse result. The fault is boxed, because results are passed around a lot and faults are rare.
+pub(crate) type Parsed<T> = Result<T, Box<Fault>>;
+
+/// A parse error.
+#[derive(Debug)]
+pub(crate) struct Fault {
+    /// The byte offset at which parsing stopped.
+    pub(crate) at: usize,
+    pub(crate) kind: FaultKind,
+}
+
+/// The category of a parse error.
+#[derive(Debug)]
+pub(crate) enum FaultKind {
+    /// The chunk ended. More bytes may follow in the input.
+    Cut,
+    /// The bytes are not well-formed.
+    Syntax(Cow<'static, str>),
+    /// The bytes are well-formed but violate the schema.
+    Invalid(Cow<'static, str>),
+    /// There is not enough memory.
+    OutOfMemory(String),
+}
+
+impl Fault {
+    pub(crate) fn cut(at: usize) -> Box<Self> {
+        Box::new(Fault { at, kind: FaultKind::Cut })
+    }
+
+    pub(crate) fn syntax(at: usize, reason: impl Into<Cow<'static, str>>) -> Box<Self> {
+        Box::new(Fault { at, kind: FaultKind::Syntax(reason.into()) })
+    }
+
+    pub(crate) fn invalid(at: usize, reason: impl Into<Cow<'static, str>>) -> Box<Self> {
+        Box::new(Fault { at, kind: FaultKind::Invalid(reason.into()) })
+    }
+
+    /// Mentions invalid UTF-8 before the fault, if there is any, as a possible cause.
+    pub(crate) fn name_encoding(&mut self, bytes: &[u8]) {
+        /// Maximum length of a UTF-8 character, in bytes.
+        const BEHIND: usize = 4;
+        let seen = &bytes[..bytes.len().min(self.at + BEHIND)];
+        let is_other = str::from_utf8(seen).is_err_and(|error| error.error_len().is_some());
+        if let (true, FaultKind::Syntax(reason) | FaultKind::Invalid(reason)) =
+            (is_other, &mut self.kind)
+        {
+            *reason = format!("{reason}; the text is not UTF-8, so save the file as UTF-8").into();
+        }
+    }
+
+    /// Mentions the input kind if the format does not identify it: a table has the format of the
+    /// spans in it.
+    pub(crate) fn name_kind(&mut self, kind: &str, format: impl ToString) {
+        if let (true, FaultKind::Syntax(reason) | FaultKind::Invalid(reason)) =
+            (kind != format.to_string(), &mut self.kind)
+        {
+            *reason = format!("in {kind}, {reason}").into();
+        }
+    }
+
+    pub(crate) fn is_truncated(&self) -> bool {
+        matches!(self.kind, FaultKind::Cut)
+    }
+}

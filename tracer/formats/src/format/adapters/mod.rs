@@ -1,0 +1,18 @@
+//! Readers for formats that need logic or have a syntax of their own, one module each.
+
+pub(crate) mod app_map;
+pub(crate) mod builds;
+pub(crate) mod cpp_spans;
+pub(crate) mod field_lines;
+pub(crate) mod graphql_tracing;
+pub(crate) mod har;
+pub(crate) mod logfmt;
+pub(crate) mod normalized_log;
+pub(crate) mod playwright;
+pub(crate) mod printed_spans;
+pub(crate) mod ruby_spans;
+pub(crate) mod slow_log;
+pub(crate) mod span_log;
+pub(crate) mod store_log;
+pub(crate) mod tidb_trace;
+pub(crate) mod tidb_trace_rows;

@@ -1,0 +1,40 @@
+//! Reader adapter for TiDB's slow log; [`tidb`](crate::logs::tidb) converts its statements to
+//! spans.
+
+use crate::fault::{Fault, Parsed};
+use crate::format::builder::Builder;
+use crate::format::parse::chunk::Chunk;
+use crate::format::reader::Reader;
+use crate::logs::tidb::ReadStatements;
+use raftlens_model::TraceSet;
+
+/// Reader for a slow log, or for table rows with the same fields.
+pub(crate) struct SlowLog<R>(pub(crate) R);
+
+impl<R: ReadStatements> Reader for SlowLog<R> {
+    fn advance(
+        &mut self,
+        chunk: Chunk<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let progress = self.0.advance(chunk.bytes, &mut builder.traces, max_spans);
+        builder.notices.add_unread(self.0.take_unread());
+        match progress {
+            (taken, true) => (taken, Err(Fault::cut(taken))),
+            (taken, false) => (taken, Ok(())),
+        }
+    }
+
+    /// Reads the last statement, which has no successor to end it.
+    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
+        self.0.finish(rest.bytes, &mut builder.traces);
+        builder.notices.add_unread(self.0.take_unread());
+        Ok(())
+    }
+
+    fn take_batch(&mut self, builder: &mut Builder) -> TraceSet {
+        self.0.batch_is_taken();
+        builder.take_batch()
+    }
+}

@@ -1,0 +1,155 @@
+//! Reads JSON logs of `tracing-subscriber` with span close events (`FmtSpan::CLOSE`), which have
+//! each span's busy time, idle time and ancestors.
+//!
+//! These logs have no ids. A span's parent is the next span to close that has the expected name and
+//! fields and encloses it in time. Each root span starts a trace.
+
+use std::collections::HashMap;
+
+use crate::fault::Parsed;
+use crate::format::builder::Builder;
+use crate::format::builder::span_parts::new_span;
+use crate::format::generic::next_object;
+use crate::format::parse::chunk::Chunk;
+use crate::format::parse::ids::{fnv1a_128, foreign_span_id};
+use crate::format::parse::loose::Loose;
+use crate::format::probe::prefix::InputPrefix;
+use crate::format::reader::Reader;
+use crate::format::time::values::{duration_ns, timestamp};
+use raftlens_model::{Attribute, Span, SpanId, SpanKind, TraceId, Value, find};
+
+/// Returns whether the input is such a log and has a close event.
+pub(crate) fn recognizes(input: &InputPrefix<'_>) -> bool {
+    let is_log = input.has("level") && input.has_any(&["fields", "message"]);
+    is_log && memchr::memmem::find(input.text, b"\"time.busy\"").is_some()
+}
+
+/// Line-by-line reader for span close events.
+#[derive(Default)]
+pub(crate) struct SpanLog {
+    /// Indices of closed spans whose parent is still open, by ancestor path.
+    inside: HashMap<String, Vec<usize>>,
+    /// The parent of each span.
+    parents: Vec<Option<usize>>,
+}
+
+impl Reader for SpanLog {
+    fn advance(
+        &mut self,
+        chunk: Chunk<'_>,
+        builder: &mut Builder,
+        _: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        loop {
+            at = next_object(chunk.bytes, at);
+            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            match text.value() {
+                Ok(value) => {
+                    at = text.at;
+                    if let Some(Value::Map(line)) = value {
+                        let is_end = self.take(&line, builder).is_some();
+                        builder.notices.no_spans += usize::from(!is_end);
+                    }
+                }
+                Err(fault) => return (at, Err(fault)),
+            }
+        }
+    }
+
+    fn finish(&mut self, builder: &mut Builder) {
+        let spans = &mut builder.traces.spans;
+        // Parents close later, so they come after their children.
+        for index in (0..self.parents.len()).rev() {
+            let parent = self.parents[index];
+            let (trace_id, parent) = match parent {
+                Some(parent) => (spans[parent].trace_id, Some(spans[parent].span_id)),
+                None => (TraceId(fnv1a_128(&format!("trace of {}", spans[index].span_id))), None),
+            };
+            (spans[index].trace_id, spans[index].parent_span_id) = (trace_id, parent);
+        }
+        self.parents.clear();
+        self.inside.clear();
+    }
+
+    /// A span's parent closes after it.
+    fn may_pause(&self) -> bool {
+        self.parents.is_empty()
+    }
+}
+
+impl SpanLog {
+    /// Adds the span of a close event; returns `None` for any other line.
+    fn take(&mut self, line: &[Attribute], builder: &mut Builder) -> Option<()> {
+        let fields = match find(line, "fields") {
+            Some(Value::Map(fields)) => fields,
+            _ => line,
+        };
+        if find(fields, "message")?.as_str()? != "close" {
+            return None;
+        }
+        let part = |key| find(fields, key).and_then(Value::as_str).and_then(duration_ns);
+        let (busy_ns, idle_ns) = (part("time.busy")?, part("time.idle").unwrap_or(0));
+        let (end_ns, _) = timestamp(find(line, "timestamp")?)?;
+        let Value::Map(itself) = find(line, "span")? else { return None };
+        let mut enclosing: Vec<&Value> = match find(line, "spans") {
+            Some(Value::Array(spans)) => spans.iter().collect(),
+            _ => Vec::new(),
+        };
+        // Some versions list a span among its own ancestors.
+        enclosing.pop_if(|last| matches!(last, Value::Map(last) if last == itself));
+        let path: String = enclosing.iter().map(|it| format!("{it:?}\n")).collect();
+        let inside = format!("{path}{:?}\n", Value::Map(itself.clone()));
+
+        let index = builder.traces.spans.len();
+        let mut span = new_span();
+        // Prefer the tracing-opentelemetry name to the name in the code.
+        let name = find(itself, "otel.name").or_else(|| find(itself, "name"));
+        span.name = builder.interner.text(name.and_then(Value::as_str).unwrap_or("span"));
+        span.kind = match find(itself, "otel.kind").and_then(Value::as_str) {
+            Some(kind) if kind.eq_ignore_ascii_case("server") => SpanKind::Server,
+            Some(kind) if kind.eq_ignore_ascii_case("client") => SpanKind::Client,
+            Some(kind) if kind.eq_ignore_ascii_case("producer") => SpanKind::Producer,
+            Some(kind) if kind.eq_ignore_ascii_case("consumer") => SpanKind::Consumer,
+            _ => SpanKind::Internal,
+        };
+        span.start_ns = end_ns.saturating_sub(busy_ns.saturating_add(idle_ns));
+        span.end_ns = end_ns;
+        span.span_id = SpanId(foreign_span_id(&format!("{index} {inside}{end_ns}")).0);
+        span.attributes = itself
+            .iter()
+            .filter(|entry| !matches!(&*entry.key, "name" | "otel.name" | "otel.kind"))
+            .cloned()
+            .collect();
+        for (key, value) in [("busy_ns", busy_ns), ("idle_ns", idle_ns)] {
+            let value = Value::Int(i64::try_from(value).unwrap_or(i64::MAX));
+            span.attributes.push(Attribute { key: builder.interner.text(key), value });
+        }
+        span.scope_name = find(line, "target")
+            .and_then(Value::as_str)
+            .map(|target| builder.interner.text(target))
+            .unwrap_or_default();
+        span.resource = builder.resource(Vec::new());
+        self.adopt(&inside, index, &span, &builder.traces.spans);
+        self.inside.entry(path).or_default().push(index);
+        self.parents.push(None);
+        builder.traces.spans.push(span);
+        Some(())
+    }
+
+    /// Makes the spans that closed inside `span` its children.
+    fn adopt(&mut self, path: &str, parent: usize, span: &Span, spans: &[Span]) {
+        /// Tolerance in nanoseconds, since two lines are timestamped sequentially.
+        const SLACK_NS: u64 = 1_000_000;
+        let Some(waiting) = self.inside.remove(path) else { return };
+        let begins_inside = |index: &usize| spans[*index].start_ns + SLACK_NS >= span.start_ns;
+        let (inside, others): (Vec<usize>, Vec<usize>) =
+            waiting.into_iter().partition(begins_inside);
+        for index in inside {
+            self.parents[index] = Some(parent);
+        }
+        if !others.is_empty() {
+            self.inside.insert(path.to_owned(), others);
+        }
+    }
+}

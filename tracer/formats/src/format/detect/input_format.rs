@@ -1,0 +1,96 @@
+//! The caller's choice of a reader, which overrides detection.
+
+use std::str::FromStr;
+use std::sync::Arc;
+
+use raftlens_model::sorting::Order as _;
+
+use super::kinds::{INFERRED, KINDS, Kind, MAPPED};
+use crate::format::file_format::Format;
+use crate::format::mapping::{BUILT_IN, Mapping};
+use crate::format::probe::prefix::InputPrefix;
+
+/// The format in which to read an input: detected (the default), a [`Format`], any reader by its
+/// [name](Self::names), or a [`Mapping`].
+#[derive(Clone, Debug, Default)]
+pub struct InputFormat(Choice);
+
+#[derive(Clone, Debug, Default)]
+enum Choice {
+    #[default]
+    Detect,
+    Format(Format),
+    /// The id of a [`Kind`].
+    Reader(&'static str),
+    Mapping(Arc<Mapping>),
+}
+
+/// The error for an unknown name of an [`InputFormat`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("unknown input format {0:?}; expected one of: {names}", names = InputFormat::names().join(", "))]
+pub struct UnknownInputFormat(pub String);
+
+impl InputFormat {
+    /// Returns the names that [`FromStr`] accepts, in alphabetical order.
+    pub fn names() -> Vec<&'static str> {
+        let readers = KINDS.iter().chain([&INFERRED]).map(|kind| kind.id);
+        let mut names: Vec<_> = readers.chain(BUILT_IN.map(|(name, _)| name)).collect();
+        names.order();
+        names.dedup();
+        names
+    }
+
+    /// Returns whether the format is left to detection.
+    pub fn is_detected(&self) -> bool {
+        matches!(self.0, Choice::Detect)
+    }
+
+    /// Returns the standard format, if one was chosen.
+    pub(crate) fn format(&self) -> Option<Format> {
+        if let Choice::Format(format) = self.0 { Some(format) } else { None }
+    }
+
+    pub(crate) fn mapping(&self) -> Option<Arc<Mapping>> {
+        if let Choice::Mapping(mapping) = &self.0 { Some(Arc::clone(mapping)) } else { None }
+    }
+
+    /// Returns the chosen kind, in the variant that fits `prefix`.
+    pub(crate) fn kind(&self, prefix: &[u8]) -> Option<&'static Kind> {
+        let id = match &self.0 {
+            Choice::Detect => return None,
+            Choice::Format(format) => {
+                return KINDS.iter().find(|kind| kind.id == format.name());
+            }
+            Choice::Reader(id) => id,
+            Choice::Mapping(mapping) if mapping.is_partial => "json",
+            Choice::Mapping(_) => return Some(&MAPPED),
+        };
+        let prefix = InputPrefix::new(prefix);
+        let variants = || KINDS.iter().chain([&INFERRED]).filter(|kind| kind.id == id);
+        variants().skip(1).find(|kind| (kind.recognizes)(&prefix)).or_else(|| variants().next())
+    }
+}
+
+impl From<Format> for InputFormat {
+    fn from(format: Format) -> Self {
+        InputFormat(Choice::Format(format))
+    }
+}
+
+impl From<Mapping> for InputFormat {
+    fn from(mapping: Mapping) -> Self {
+        InputFormat(Choice::Mapping(Arc::new(mapping)))
+    }
+}
+
+impl FromStr for InputFormat {
+    type Err = UnknownInputFormat;
+
+    fn from_str(name: &str) -> Result<Self, UnknownInputFormat> {
+        let built_in = BUILT_IN.iter().find(|(known, _)| *known == name);
+        let mapping = built_in.and_then(|(_, text)| text.parse::<Mapping>().ok());
+        let kind = KINDS.iter().chain([&INFERRED]).find(|kind| kind.id == name);
+        let reader = kind.map(|kind| InputFormat(Choice::Reader(kind.id)));
+        reader.or(mapping.map(InputFormat::from)).ok_or_else(|| UnknownInputFormat(name.to_owned()))
+    }
+}

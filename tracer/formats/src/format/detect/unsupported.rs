@@ -1,0 +1,323 @@
+//! Formats that are recognized but unsupported, each with advice for the user.
+
+use crate::format::error::FormatError;
+use crate::format::generic::can_be_spans;
+use crate::format::input::decompress::detect_compression;
+use crate::format::probe::prefix::InputPrefix;
+use crate::format::probe::protobuf::other_message;
+use crate::format::table::lacks_names;
+
+/// A recognized but unsupported format.
+struct Unsupported {
+    dialect: &'static str,
+    advice: &'static str,
+    recognizes: fn(&InputPrefix<'_>) -> bool,
+}
+
+const LOG: &str = "a log whose lines name spans";
+const UNTIMED: &str = "a list of spans whose times are missing or in a form of their own";
+const FROM_A_COLLECTOR: &str = "send it to a collector and export OTLP from there";
+const UNPACK: &str = "unpack it first; gzip and zstd are read as they are";
+const PROFILE: &str = "it has samples and no spans; a trace of the same program has them";
+
+const UNSUPPORTED: &[Unsupported] = &[
+    Unsupported {
+        dialect: "Jaeger's protobuf JSON (base64 ids, times as texts)",
+        advice: "ask its api_v3 for OTLP JSON, or download the trace from its UI",
+        recognizes: |input| {
+            !input.is_open()
+                && (input.has_inside("result", &["spans"])
+                    || input.has_inside("spans", &["traceId"]))
+        },
+    },
+    Unsupported {
+        dialect: "an answer of Elasticsearch without spans",
+        advice: "ask for the documents of jaeger-span-* or traces-apm*, with their _source",
+        // Its documents may come later.
+        recognizes: |input| {
+            !input.is_open() && input.has_any(&["startTimeMillis", "_source", "hits"])
+        },
+    },
+    Unsupported {
+        dialect: "a reply of Tempo's search without spans",
+        advice: "fetch the trace itself: /api/traces/ID",
+        // Its spans may come later.
+        recognizes: |input| {
+            !input.is_open() && input.has_inside("traces", &["rootTraceName", "rootServiceName"])
+        },
+    },
+    Unsupported {
+        dialect: "a speedscope profile",
+        advice: PROFILE,
+        recognizes: |input| {
+            input
+                .value("$schema")
+                .is_some_and(|value| value.starts_with(b"\"https://www.speedscope"))
+        },
+    },
+    Unsupported {
+        dialect: "a Firefox profile",
+        advice: "open it in profiler.firefox.com; a trace from OpenTelemetry has spans",
+        recognizes: |input| input.has("meta") && input.has_any(&["threads", "libs"]),
+    },
+    Unsupported {
+        dialect: "a CPU profile of V8",
+        advice: PROFILE,
+        recognizes: |input| input.has("nodes") && input.has_any(&["samples", "timeDeltas"]),
+    },
+    Unsupported {
+        dialect: "a profile",
+        advice: PROFILE,
+        recognizes: |input| {
+            let of_safari = input.has("recording") && input.has("overview");
+            let of_stackprof = input.has("mode") && input.has("interval") && input.has("frames");
+            let of_old_firefox = input.has("markers") && input.has("profile");
+            of_safari || of_stackprof || of_old_firefox || is_printed_by_perf(input.text)
+        },
+    },
+    Unsupported {
+        dialect: "an execution trace of PyTorch, which has no times",
+        advice: "export the trace of its profiler: prof.export_chrome_trace(FILE)",
+        recognizes: |input| input.has("schema") && input.has("nodes"),
+    },
+    Unsupported {
+        dialect: "a text of ftrace or systrace",
+        advice: "record the service's own spans; the kernel's events have none",
+        recognizes: |input| input.text.starts_with(b"# tracer:"),
+    },
+    Unsupported {
+        dialect: "a HAR file without requests",
+        advice: "open the network panel before the page is loaded, and save it again",
+        // Its requests may come later.
+        recognizes: |input| !input.is_open() && input.has_inside("log", &["entries", "creator"]),
+    },
+    Unsupported {
+        dialect: "a log of tracing-subscriber without ended spans",
+        advice: "add .with_span_events(FmtSpan::CLOSE), which says how long each span took",
+        recognizes: |input| {
+            input.has("level") && input.has("target") && input.has_any(&["fields", "message"])
+        },
+    },
+    Unsupported {
+        dialect: "a text log of tracing-subscriber",
+        advice: "add .json() to it, which says what each span was in",
+        recognizes: |input| has_text(input, "close time.busy="),
+    },
+    Unsupported {
+        dialect: "what LoggingSpanExporter of OpenTelemetry for Java prints, which has no times",
+        advice: "set OTEL_TRACES_EXPORTER=logging-otlp, or send the spans to a collector",
+        recognizes: |input| has_text(input, "LoggingSpanExporter - '"),
+    },
+    Unsupported {
+        dialect: LOG,
+        advice: "the spans themselves are what a trace exporter writes",
+        recognizes: |input| {
+            const IDS: [&str; 5] = ["trace_id", "traceId", "TraceId", "TraceID", "trace.id"];
+            const OF_LOGS: [&str; 8] = [
+                "level",
+                "severity",
+                "severity_text",
+                "severityText",
+                "SeverityText",
+                "log.level",
+                "Body",
+                "msg",
+            ];
+            let is_text = !input.is_json();
+            // Log shippers put the original line into a field.
+            let is_shipped =
+                input.has("@timestamp") || input.has("message") && input.has("timestamp");
+            let names = |id: &&str| {
+                is_text && has_text(input, &format!("{id}=")) || is_shipped && has_text(input, id)
+            };
+            input.has_any(&IDS) && input.has_any(&OF_LOGS) || IDS.iter().any(names)
+        },
+    },
+    Unsupported {
+        dialect: UNTIMED,
+        advice: "give each a start, and an end or a duration; dates are read as 2026-12-31T23:59:59Z",
+        recognizes: |input| {
+            input.is_json()
+                && !input.is_open()
+                && can_be_spans(input.keys.iter().filter_map(|entry| str::from_utf8(entry.0).ok()))
+        },
+    },
+    Unsupported {
+        dialect: "a table whose columns have no names",
+        advice: "put a first line above it that names them, such as \
+                 trace_id,span_id,parent_id,name,service,start_time,duration_ms",
+        recognizes: lacks_names,
+    },
+    Unsupported {
+        dialect: "a plan of a database",
+        advice: "it has the steps of one statement and no spans; a trace of the service that sent it says \
+                 how long each call of it took",
+        recognizes: |input| {
+            const PLANS: [&str; 6] = [
+                "Plan",
+                "QUERY PLAN",
+                "query_block",
+                "queryPlanner",
+                "executionStats",
+                "winningPlan",
+            ];
+            input.has_any(&PLANS) || has_text(input, "(cost=") && has_text(input, "rows=")
+        },
+    },
+    Unsupported {
+        dialect: "the history of a workflow",
+        advice: "it has events and no spans; switch on the tracing of its workers, which has a span for \
+                 each step",
+        recognizes: |input| {
+            input.has_inside("events", &["eventType", "previousEventId"])
+                || input.has_any(&["previousEventId"])
+        },
+    },
+    Unsupported {
+        dialect: "a pointer of Git LFS",
+        advice: "the file that it stands for was not fetched; git lfs pull brings it",
+        recognizes: |input| input.text.starts_with(b"version https://git-lfs"),
+    },
+    Unsupported {
+        dialect: "XML",
+        advice: "export the same as JSON or CSV; of tests in Go, go test -json says when each ran",
+        recognizes: |input| {
+            input.text.starts_with(b"<?xml") || input.text.starts_with(b"<testsuite")
+        },
+    },
+    Unsupported {
+        dialect: "a web page",
+        advice: "the address may ask for a login; save what its API returns",
+        recognizes: |input| input.text.first() == Some(&b'<'),
+    },
+    Unsupported {
+        dialect: "a recording of a Java, Go or .NET runtime",
+        advice: "it has events of the runtime and no spans; a trace of the same program has them",
+        recognizes: |input| {
+            let marks = [&b"FLR\0"[..], b"go 1.", b"Nettrace"];
+            marks.iter().any(|mark| input.bytes.starts_with(mark))
+        },
+    },
+    Unsupported {
+        dialect: "a ZIP archive without a trace that is known",
+        advice: "unpack it, and name the file with the trace",
+        recognizes: |input| input.bytes.starts_with(b"PK\x03\x04"),
+    },
+    Unsupported {
+        dialect: "a tar archive",
+        advice: UNPACK,
+        recognizes: |input| input.bytes.get(257..262) == Some(b"ustar"),
+    },
+    Unsupported {
+        dialect: "an xz, bzip2 or lz4 file",
+        advice: UNPACK,
+        recognizes: |input| {
+            let marks = [&b"\xfd7zXZ"[..], b"BZh", b"\x04\x22\x4d\x18"];
+            marks.iter().any(|mark| input.bytes.starts_with(mark))
+        },
+    },
+    Unsupported {
+        dialect: "what is packed twice",
+        advice: "unpack it once; files that are packed once are read as they are",
+        recognizes: |input| detect_compression(input.bytes).is_some(),
+    },
+    Unsupported {
+        dialect: "a Parquet or SQLite file",
+        advice: "export its rows as JSON; duckdb -json -c \"FROM 'FILE'\" prints those of Parquet",
+        recognizes: |input| {
+            input.bytes.starts_with(b"PAR1") || input.bytes.starts_with(b"SQLite format")
+        },
+    },
+    Unsupported {
+        // A message of Thrift's binary or compact protocol, or a bare `Batch`.
+        dialect: "Jaeger's Thrift",
+        advice: FROM_A_COLLECTOR,
+        recognizes: |input| {
+            matches!(
+                input.bytes,
+                [0x80, 0x01, ..] | [0x82, 0x21 | 0x41 | 0x81, ..] | [0x0c, 0x00, 0x01, ..]
+            )
+        },
+    },
+];
+
+fn has_text(input: &InputPrefix<'_>, text: &str) -> bool {
+    memchr::memmem::find(input.text, text.as_bytes()).is_some()
+}
+
+/// Returns whether the text is `perf script` output: a line ending in a colon, then one stack frame
+/// per line, each with its address.
+fn is_printed_by_perf(text: &[u8]) -> bool {
+    let mut lines = text.split(|byte| *byte == b'\n').skip_while(|line| line.starts_with(b"#"));
+    let ends_with_colon = lines.next().is_some_and(|line| line.trim_ascii_end().ends_with(b":"));
+    let is_call = |line: &[u8]| {
+        let address = line.trim_ascii_start().split(|byte| *byte == b' ').next().unwrap_or(line);
+        line.starts_with(b"\t") && address.len() > 2 && address.iter().all(u8::is_ascii_hexdigit)
+    };
+    ends_with_colon && lines.next().is_some_and(is_call)
+}
+
+/// Returns the error that explains why this input is not supported.
+pub(super) fn why(input: &InputPrefix<'_>) -> FormatError {
+    if input.bytes.is_empty() || !input.text.is_empty() && input.text.trim_ascii().is_empty() {
+        return FormatError::Empty;
+    }
+    if let Some(Unsupported { dialect, advice, .. }) =
+        UNSUPPORTED.iter().find(|known| (known.recognizes)(input))
+    {
+        return FormatError::Unsupported { dialect, advice };
+    }
+    if input.text.is_empty() {
+        if input.bytes.trim_ascii().is_empty() {
+            return FormatError::Empty;
+        }
+        if let Some(dialect) = other_message(input.bytes) {
+            let advice = "export OTLP from the program or collector that wrote it";
+            return FormatError::Unsupported { dialect, advice };
+        }
+    }
+    FormatError::Unknown { found: found(input) }
+}
+
+/// Returns whether an input rejected with `error` may merely use other names for its time fields.
+pub(super) fn allows_inference(error: &FormatError) -> bool {
+    matches!(
+        error,
+        FormatError::Unknown { .. } | FormatError::Unsupported { dialect: LOG | UNTIMED, .. }
+    )
+}
+
+/// Returns whether a leading bracket opens a JSON array rather than a shell prompt or a log
+/// timestamp.
+fn begins_list(text: &[u8]) -> bool {
+    let inside = text[1..].trim_ascii_start();
+    let is_value = |byte: u8| matches!(byte, b'[' | b']' | b'{' | b'"' | b'-' | b'0'..=b'9');
+    let is_word = ["null", "true", "false"].iter().any(|word| inside.starts_with(word.as_bytes()));
+    inside.first().is_none_or(|byte| is_value(*byte)) || is_word
+}
+
+/// Describes the start of the input for an error message.
+fn found(input: &InputPrefix<'_>) -> String {
+    let keys: Vec<_> = input
+        .keys
+        .iter()
+        .take(8)
+        .map(|(key, _)| String::from_utf8_lossy(&key[..key.len().min(40)]))
+        .collect();
+    match input.text.first() {
+        Some(b'{') if keys.is_empty() => {
+            "an object without keys in quotes, or cut off before them".to_owned()
+        }
+        Some(b'{') => format!("an object with the keys {}", keys.join(", ")),
+        Some(b'[') if keys.is_empty() && begins_list(input.text) => {
+            "a list without objects".to_owned()
+        }
+        Some(b'[') if !keys.is_empty() => {
+            format!("a list of objects with the keys {}", keys.join(", "))
+        }
+        _ => {
+            let start = String::from_utf8_lossy(&input.bytes[..input.bytes.len().min(24)]);
+            format!("it begins with {start:?}")
+        }
+    }
+}

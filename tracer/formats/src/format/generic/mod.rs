@@ -1,0 +1,448 @@
+//! The generic reader for spans that are self-contained objects, with any envelope and key
+//! spelling. It covers the console exporters of the OpenTelemetry SDKs (Go, JavaScript, Python,
+//! PHP), the documents and API responses of Datadog, X-Ray, Elastic APM, Jaeger's Elasticsearch
+//! storage, ClickHouse and others, and hand-written variants.
+//!
+//! An object is a span if it has ids, a name and times. Enclosing objects may supply the trace id
+//! and the service. [`record`] looks up fields by normalized name, and [`span_times`] infers units.
+
+mod calls;
+mod children;
+mod column_formats;
+mod columns;
+mod dotted;
+pub(super) mod durations;
+mod enclosing_root;
+mod ends;
+pub(super) mod key_words;
+pub(super) mod names;
+mod new_relic;
+mod pairs;
+mod parents;
+mod parts;
+mod prompt_flow;
+mod record;
+mod repeated;
+pub(super) mod request_names;
+mod services;
+mod skywalking;
+mod span;
+mod span_times;
+mod status;
+mod tempo;
+mod translate;
+mod undated;
+mod unread;
+mod wrapped;
+mod zones;
+
+use super::builder::Builder;
+use super::notice::Meaning;
+use super::otlp;
+use super::outcome::was_not_started;
+use super::parse::chunk::Chunk;
+use super::parse::ids::bare_id;
+use super::parse::ids::foreign_trace_id;
+use super::parse::loose::Loose;
+use super::reader::Reader;
+use super::time::Unit;
+use crate::fault::{Fault, Parsed};
+use crate::format::parse::keys::key_matches;
+use children::{has_times, holds_children, holds_timed_events, is_of_spans};
+pub(super) use column_formats::{ColumnFormats, Lookahead};
+pub(super) use columns::{
+    can_be_requests, can_be_spans, can_hold_spans, must_be_exact, names_id, without_prefix,
+};
+use enclosing_root::take_as_root;
+use ends::end_open_span;
+use names::holds_parts;
+use pairs::Pairs;
+use parts::entries_of_pairs;
+use raftlens_model::{Attribute, Value};
+use record::Record;
+use repeated::is_repeated;
+use span::{Enclosing, span};
+use tempo::find_parents;
+pub(super) use translate::inside;
+use translate::{Part, part_of_span};
+use unread::is_named_time;
+use wrapped::unwrapped;
+
+/// Maximum depth searched for spans, which equals the nesting limit of values.
+pub(super) const MAX_DEPTH: usize = 128;
+
+/// Incremental reader for span objects.
+#[derive(Default)]
+pub(super) struct GenericSpans {
+    /// The service from a metadata line that applies to all spans, as Elastic's agents write it.
+    service: Option<String>,
+    pairs: Pairs,
+    formats: ColumnFormats,
+    lookahead: Lookahead,
+}
+
+impl Reader for GenericSpans {
+    fn advance(
+        &mut self,
+        chunk: Chunk<'_>,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        self.read(chunk, false, builder, max_spans)
+    }
+
+    fn end(&mut self, rest: Chunk<'_>, builder: &mut Builder) -> Parsed<()> {
+        let (taken, outcome) = self.read(rest, true, builder, usize::MAX);
+        match outcome {
+            Err(fault) if !fault.is_truncated() || taken < rest.bytes.len() => Err(fault),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl GenericSpans {
+    /// Reads objects like [`Reader::advance`]; `is_end` says that nothing follows the piece.
+    fn read(
+        &mut self,
+        chunk: Chunk<'_>,
+        is_end: bool,
+        builder: &mut Builder,
+        max_spans: usize,
+    ) -> (usize, Parsed<()>) {
+        let mut at = 0;
+        while builder.traces.spans.len() < max_spans {
+            at = next_object(chunk.bytes, at);
+            let mut text = Loose::new(chunk.bytes, at, &mut builder.interner);
+            let mut value = match text.value() {
+                Ok(value) => value,
+                Err(fault) => return (at, Err(fault)),
+            };
+            let end = text.at;
+            if let Some(value) = &mut value
+                && self.formats.observe_json(value)
+            {
+                let limit = if is_end { 0 } else { builder.lookahead_bytes };
+                let observe = |formats: &mut ColumnFormats, bytes: &[u8]| {
+                    let mut next = Loose::new(bytes, next_object(bytes, 0), &mut builder.interner);
+                    next.value().ok()?.inspect(|value| _ = formats.observe_json(value));
+                    Some(next.at)
+                };
+                if !self.lookahead.settle(&mut self.formats, chunk, end, limit, observe) {
+                    return (at, Err(Fault::cut(chunk.bytes.len())));
+                }
+                self.formats.normalize_json(value, &mut builder.notices);
+            }
+            builder.notices.check_utf8(&chunk.bytes[at..end]);
+            at = end;
+            if let Some(value) = value {
+                let service = service_of_all(&value);
+                let has_service = service.is_some();
+                self.service = service.or(self.service.take());
+                let enclosing = Enclosing { service: self.service.clone(), ..Enclosing::top() };
+                let before = builder.traces.spans.len();
+                let left_out = builder.notices.times_left_out;
+                let found = take(&value, &enclosing, (builder, 0));
+                if found == 0 {
+                    // It is counted as a whole.
+                    builder.notices.times_left_out = left_out;
+                }
+                let found = found.max(take_pair(found, &value, &mut self.pairs, builder));
+                find_parents(&mut builder.traces.spans[before..]);
+                let is_object = matches!(value, Value::Map(_) | Value::Array(_));
+                let is_missed = found == 0 && is_object && !has_service && !is_bulk_action(&value);
+                builder.notices.no_spans += usize::from(is_missed);
+            }
+        }
+        (at, Ok(()))
+    }
+}
+
+/// Adds the span that this object ends and an earlier one started, if no span was `found` in it.
+/// Returns the number of spans.
+fn take_pair(found: usize, value: &Value, pairs: &mut Pairs, builder: &mut Builder) -> usize {
+    let (0, Value::Map(entries)) = (found, value) else { return 0 };
+    let Some((all, field)) = pairs.take(entries) else { return 0 };
+    if !take_request(&all, builder) {
+        return 0;
+    }
+    builder.notices.took(&field, Meaning::End);
+    // Its start record was counted as a non-span.
+    builder.notices.no_spans = builder.notices.no_spans.saturating_sub(1);
+    1
+}
+
+/// The service in `{"metadata": {"service": {"name": "shop"}}}`.
+fn service_of_all(value: &Value) -> Option<String> {
+    let Value::Map(entries) = value else { return None };
+    let entries = entries.first().filter(|first| &*first.key == "metadata").map(|_| entries)?;
+    Record::new(entries).text(&["metadata.service.name"])
+}
+
+/// Returns whether an object is an action line of Elasticsearch's bulk API.
+fn is_bulk_action(value: &Value) -> bool {
+    let Value::Map(entries) = value else { return false };
+    let is_verb = |key: &str| matches!(key, "index" | "create" | "update" | "delete");
+    matches!(&entries[..], [only] if is_verb(&only.key) && matches!(only.value, Value::Map(_)))
+}
+
+/// Returns the offset of the next object, skipping enclosing arrays, which may be truncated. An
+/// array of key-value pairs or of the parts of a span counts as an object.
+pub(super) fn next_object(bytes: &[u8], at: usize) -> usize {
+    let is_between = |byte: &u8| {
+        matches!(byte, b'[' | b']' | b',' | b';' | 0xef | 0xbb | 0xbf) || byte.is_ascii_whitespace()
+    };
+    let rest = bytes.get(at..).unwrap_or_default();
+    let length = rest.iter().position(|byte| !is_between(byte)).unwrap_or(rest.len());
+    // Some producers write a literal `\n` between objects instead of a line break.
+    if length == 0 && rest.starts_with(b"\\n") {
+        return next_object(bytes, at + 2);
+    }
+    let begins_with_pair = || {
+        let object = rest[length..].strip_prefix(b"{").unwrap_or_default().trim_ascii_start();
+        object.get(..5).is_some_and(|key| key.eq_ignore_ascii_case(b"\"key\""))
+    };
+    let list = rest[..length].trim_ascii_end();
+    if list.ends_with(b"[") && (begins_with_pair() || new_relic::begins(&rest[length..])) {
+        return at + list.len() - 1;
+    }
+    at + length
+}
+
+/// Whether there are spans in the objects that `text` begins with.
+pub(super) fn has_spans(text: &[u8]) -> bool {
+    /// Maximum number of other objects before the first span.
+    const MAX_OTHERS: usize = 64;
+    let mut builder = Builder::default();
+    let (mut at, mut pairs, mut formats) = (0, Pairs::default(), ColumnFormats::default());
+    for _ in 0..MAX_OTHERS {
+        at = next_object(text, at);
+        let mut next = Loose::new(text, at, &mut builder.interner);
+        let Ok(value) = next.value() else { return false };
+        at = next.at;
+        let Some(mut value) = value else { continue };
+        if formats.observe_json(&value) {
+            formats.normalize_json(&mut value, &mut builder.notices);
+        }
+        let found = take(&value, &Enclosing::top(), (&mut builder, 0));
+        if found + take_pair(found, &value, &mut pairs, &mut builder) > 0 {
+            return true;
+        }
+    }
+    false
+}
+
+/// Adds the span that an object describes; returns whether there was one.
+pub(super) fn take_span(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_with(entries, &Enclosing::default(), builder)
+}
+
+/// Like [`take_span`], for an object whose ids and name come from a mapping.
+pub(super) fn take_mapped(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_with(
+        entries,
+        &Enclosing { is_mapped: true, is_unwrapped: true, ..Enclosing::default() },
+        builder,
+    )
+}
+
+/// Adds a log line's span, or its start or end; returns whether the line had any of these.
+pub(super) fn take_line(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_object(entries, &Enclosing::default(), builder, 0) > 0
+}
+
+/// Adds a request that has no id; returns whether there was one.
+pub(super) fn take_request(entries: &[Attribute], builder: &mut Builder) -> bool {
+    take_with(entries, &Enclosing { is_part: true, ..Enclosing::default() }, builder)
+}
+
+fn take_with(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> bool {
+    let found = span(entries, enclosing, builder);
+    let is_span = found.is_some();
+    builder.traces.spans.extend(found.map(|(span, _)| span));
+    is_span
+}
+
+/// Parses the JSON embedded in an object's strings, as databases return object columns. Returns
+/// `None` if there is none.
+fn open_texts(entries: &[Attribute], builder: &mut Builder) -> Option<Vec<Attribute>> {
+    let is_packed = |entry: &Attribute| {
+        matches!(&entry.value, Value::Str(text) if text.starts_with(['{', '[']))
+            && holds_parts(&entry.key)
+    };
+    entries.iter().any(is_packed).then(|| {
+        let mut open = |entry: &Attribute| {
+            let text = entry.value.as_str().filter(|_| is_packed(entry))?;
+            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value().ok()??;
+            Some(Attribute { key: entry.key.clone(), value: inner })
+        };
+        entries.iter().map(|entry| open(entry).unwrap_or_else(|| entry.clone())).collect()
+    })
+}
+
+/// Adds the spans at any depth in a value, and returns their number.
+fn take(value: &Value, enclosing: &Enclosing, (builder, depth): (&mut Builder, usize)) -> usize {
+    if depth > MAX_DEPTH {
+        return 0;
+    }
+    match value {
+        Value::Array(values) => {
+            let entries = entries_of_pairs(values).or_else(|| new_relic::merge_parts(values));
+            if let Some(entries) = entries {
+                return take_object(&entries, enclosing, builder, depth + 1);
+            }
+            let (mut found, mut missed) = (0, 0);
+            let mut timed = 0;
+            for value in values.iter() {
+                let more = take(value, enclosing, (builder, depth + 1));
+                found += more;
+                let (0, Value::Map(entries)) = (more, value) else { continue };
+                missed += usize::from(has_span_id(entries) || was_done(value));
+                timed += usize::from(enclosing.parent_id.is_none() && is_named_time(entries));
+            }
+            // An array without spans holds something else, such as links.
+            match found {
+                0 => builder.notices.times_left_out += timed,
+                _ => builder.notices.no_spans += missed,
+            }
+            found
+        }
+        Value::Map(entries) => take_object(entries, enclosing, builder, depth),
+        // X-Ray and Docker's log format embed documents in strings.
+        Value::Str(text) if text.trim_start().starts_with('{') => {
+            let text = text.trim();
+            if text.contains("\"resourceSpans\"") || text.contains("\"scopeSpans\"") {
+                let before = builder.traces.spans.len();
+                let _ = otlp::json_read::document(text.as_bytes(), builder);
+                return builder.traces.spans.len() - before;
+            }
+            let inner = Loose::new(text.as_bytes(), 0, &mut builder.interner).value();
+            match inner {
+                Ok(Some(inner @ Value::Map(_))) => take(&inner, enclosing, (builder, depth + 1)),
+                _ => 0,
+            }
+        }
+        _ => 0,
+    }
+}
+
+fn take_object(
+    entries: &[Attribute],
+    enclosing: &Enclosing,
+    builder: &mut Builder,
+    depth: usize,
+) -> usize {
+    let opened = open_texts(entries, builder).or_else(|| prompt_flow::with_nodes(entries));
+    let entries = opened.as_deref().unwrap_or(entries);
+    if part_of_span(entries) == Some(Part::End) && end_open_span(entries, enclosing, builder) {
+        return 1;
+    }
+    if let Some(found) = take_with_children(entries, enclosing, builder, depth) {
+        return found;
+    }
+    if end_open_span(entries, enclosing, builder) {
+        return 1;
+    }
+    let take_unwrapped = |builder: &mut Builder| {
+        let entries = unwrapped(entries, enclosing.key.as_ref())?;
+        take_with_children(
+            &entries,
+            &Enclosing { is_unwrapped: true, ..enclosing.clone() },
+            builder,
+            depth,
+        )
+    };
+    // An object without a span id may be a mere envelope.
+    let has_id = has_span_id(entries);
+    if has_id && let Some(found) = take_unwrapped(builder) {
+        return found;
+    }
+    let inside = enclosing.inside(entries);
+    if let Some(rows) = columns::rows(entries) {
+        return rows.iter().map(|row| take_object(row, &inside, builder, depth + 1)).sum();
+    }
+    let (mut found, first) = (0, builder.traces.spans.len());
+    for entry in entries.iter().filter(|entry| !is_repeated(&entry.key, entries)) {
+        // Elastic's agents send milliseconds here, next to a start in microseconds.
+        let is_of_elastic = matches!(&*entry.key, "span" | "transaction")
+            && matches!(&entry.value, Value::Map(inner) if inner.iter().any(|entry| matches!(&*entry.key, "transaction_id" | "span_count" | "type")));
+        let unit = if is_of_elastic { Some(Unit::Millis) } else { inside.unit };
+        let key = matches!(entry.value, Value::Map(_)).then(|| entry.key.clone());
+        let trace_id = inside.trace_id.clone().or_else(|| trace_in_key(entry));
+        found += take(
+            &entry.value,
+            &Enclosing {
+                trace_id,
+                unit,
+                key,
+                is_part: holds_children(entry) || holds_timed_events(entry),
+                ..inside.clone()
+            },
+            (builder, depth + 1),
+        );
+    }
+    if found > 0 && take_as_root(entries, &inside, builder, first) {
+        return found + 1;
+    }
+    // An object with the id of their trace is only a summary.
+    let is_call = || inside.trace_id == enclosing.trace_id && is_named_time(entries);
+    builder.notices.times_left_out += usize::from(found > 0 && is_call());
+    if found == 0 && !has_id { take_unwrapped(builder).unwrap_or(0) } else { found }
+}
+
+/// Returns the trace id, if it is the key of the trace's spans.
+fn trace_in_key(entry: &Attribute) -> Option<String> {
+    const MIN_DIGITS: usize = 16;
+    let digits = entry.key.bytes().filter(u8::is_ascii_hexdigit).count();
+    let is_id = digits >= MIN_DIGITS && 4 * digits >= 3 * entry.key.len();
+    // A span may be keyed by its own id.
+    let holds_spans = || match &entry.value {
+        Value::Map(inner) => !has_span_id(inner) && !has_times(&entry.value),
+        value => matches!(value, Value::Array(_)),
+    };
+    (is_id && holds_spans()).then(|| entry.key.to_string())
+}
+
+/// Returns whether an object describes work that ran, not merely scheduled work.
+fn was_done(value: &Value) -> bool {
+    has_times(value)
+        && matches!(value, Value::Map(entries) if !entries.iter().any(|entry| was_not_started(&entry.value)))
+}
+
+fn has_span_id(entries: &[Attribute]) -> bool {
+    entries.iter().any(|entry| key_matches(&entry.key, "spanid"))
+}
+
+/// Adds an object's span and the spans nested in it. Returns their number, or `None` if it is not a
+/// span.
+fn take_with_children(
+    entries: &[Attribute],
+    enclosing: &Enclosing,
+    builder: &mut Builder,
+    depth: usize,
+) -> Option<usize> {
+    let (span, id) = span(entries, enclosing, builder)?;
+    let trace = span.trace_id;
+    builder.traces.spans.push(span);
+    let mut parts = entries.iter().filter(|entry| holds_children(entry)).peekable();
+    if parts.peek().is_none() {
+        return Some(1);
+    }
+    let inside = enclosing.inside(entries);
+    // Use the raw id, unless the span interpreted that field differently.
+    let written = inside.trace_id.clone().filter(|id| foreign_trace_id(&bare_id(id)) == trace);
+    let trace_id = written.or_else(|| Some(trace.to_string()));
+    let first_start = enclosing.first_start.or_else(|| span_times::start(&Record::new(entries)));
+    let inside = Enclosing { parent_id: Some(id), trace_id, first_start, ..inside };
+    let mut found = 1;
+    for part in parts {
+        let more = take(&part.value, &inside, (builder, depth + 1));
+        if let (0, Value::Array(missed)) = (more, &part.value) {
+            let is_missed = |value: &&Value| {
+                matches!(value, Value::Map(_)) && is_of_spans(&part.key) || was_done(value)
+            };
+            builder.notices.no_spans += missed.iter().filter(is_missed).count();
+        }
+        found += more;
+    }
+    Some(found)
+}

@@ -1,0 +1,179 @@
+//! Looks up an object's fields by normalized name, so that `trace_id`, `traceID`, `TraceId` and
+//! `context: { trace_id }` are equivalent.
+
+use std::cell::Cell;
+
+use crate::format::parse::keys::normalize_key;
+use crate::format::parse::scalars::text_of;
+use raftlens_model::{Attribute, Value};
+
+/// Maximum depth searched for fields.
+const MAX_DEPTH: usize = 4;
+
+/// A value in an object, at any depth.
+pub(super) struct Field<'a> {
+    /// The normalized path: lowercase keys without separators, joined by dots.
+    pub(super) path: String,
+    /// The last key, in its original spelling.
+    key: &'a str,
+    pub(super) value: &'a Value,
+    /// Index of the top-level entry that contains it.
+    entry: usize,
+}
+
+/// The fields of an object.
+pub(super) struct Record<'a> {
+    entries: &'a [Attribute],
+    fields: Vec<Field<'a>>,
+    /// Union of the [marks](mark) of all fields: a one-word Bloom filter, since most lookups miss.
+    marks: u64,
+    /// Whether each entry was used by a successful lookup.
+    is_used: Vec<Cell<bool>>,
+}
+
+impl<'a> Record<'a> {
+    pub(super) fn new(entries: &'a [Attribute]) -> Self {
+        let mut fields = Vec::new();
+        // A key with a leading underscore is database metadata, and ranks after a field of the same
+        // name.
+        let is_of_database = |entry: &Attribute| entry.key.starts_with('_');
+        for is_last in [false, true] {
+            let next = entries.iter().enumerate().filter(|(_, it)| is_of_database(it) == is_last);
+            for (entry, attribute) in next {
+                add(&mut fields, normalize_key(&attribute.key), attribute, (entry, 1));
+            }
+        }
+        let marks = fields.iter().fold(0, |marks, field| marks | mark(&field.path));
+        Record { entries, fields, marks, is_used: vec![Cell::new(false); entries.len()] }
+    }
+
+    fn find(&self, path: &str) -> Option<&Field<'a>> {
+        let may_be_there = self.marks & mark(path) != 0;
+        may_be_there.then(|| self.fields.iter().find(|field| field.path == path))?
+    }
+
+    /// Returns all fields without marking them as used.
+    pub(super) fn fields(&self) -> &[Field<'a>] {
+        &self.fields
+    }
+
+    /// The object itself.
+    pub(super) fn entries(&self) -> &'a [Attribute] {
+        self.entries
+    }
+
+    /// Returns a field's name as it is spelled in the file.
+    pub(super) fn spelling(&self, field: &Field<'a>) -> String {
+        match self.entries.get(field.entry).filter(|entry| !std::ptr::eq(&entry.value, field.value))
+        {
+            Some(enclosing) => format!("{}.{}", enclosing.key, field.key),
+            None => field.key.to_owned(),
+        }
+    }
+
+    /// Whether there is a field of this name.
+    pub(super) fn has(&self, path: &str) -> bool {
+        self.find(path).is_some()
+    }
+
+    /// Returns a field's value without marking it as used, so its entry is kept.
+    pub(super) fn peek(&self, path: &str) -> Option<&'a Value> {
+        self.find(path).map(|field| field.value)
+    }
+
+    /// Returns whether any field's path satisfies the predicate.
+    pub(super) fn has_path(&self, predicate: impl Fn(&str) -> bool) -> bool {
+        self.fields.iter().any(|field| predicate(&field.path))
+    }
+
+    /// Returns the first of `paths` that is present and that `read` can parse.
+    pub(super) fn first<T>(
+        &self,
+        paths: &[&str],
+        read: impl Fn(&'a Value) -> Option<T>,
+    ) -> Option<T> {
+        paths.iter().find_map(|path| {
+            let field = self.find(path)?;
+            let found = read_single(field.value, &read)?;
+            self.is_used[field.entry].set(true);
+            Some(found)
+        })
+    }
+
+    /// Returns whether any of `paths` satisfies the predicate, without marking it as used.
+    pub(super) fn sees(&self, paths: &[&str], predicate: impl Fn(&'a Value) -> bool) -> bool {
+        paths.iter().filter_map(|path| self.find(path)).any(|field| predicate(field.value))
+    }
+
+    /// Returns the first field whose path `choose` accepts and that `read` can parse.
+    pub(super) fn find_by_path<P: Copy, T>(
+        &self,
+        choose: impl Fn(&str) -> Option<P>,
+        read: impl Fn(&'a Value, P) -> Option<T>,
+    ) -> Option<T> {
+        self.fields.iter().find_map(|field| {
+            let chosen = choose(&field.path)?;
+            let found = read_single(field.value, |value| read(value, chosen))?;
+            self.is_used[field.entry].set(true);
+            Some(found)
+        })
+    }
+
+    /// Returns the first non-empty string among `paths`; a number is converted to its digits.
+    pub(super) fn text(&self, paths: &[&str]) -> Option<String> {
+        self.first(paths, text_of).filter(|text| !text.is_empty())
+    }
+
+    /// Returns the entries that no lookup has used.
+    pub(super) fn rest(&self) -> impl Iterator<Item = &'a Attribute> {
+        self.entries
+            .iter()
+            .zip(&self.is_used)
+            .filter(|(_, is_used)| !is_used.get())
+            .map(|(it, _)| it)
+    }
+}
+
+/// Hashes a path to one of 64 bits, by its length and its first and last byte.
+fn mark(path: &str) -> u64 {
+    let character = |character: Option<&u8>| character.copied().map_or(0, usize::from);
+    let bytes = path.as_bytes();
+    1 << ((bytes.len() * 5 + character(bytes.first()) + 3 * character(bytes.last())) % 64)
+}
+
+/// Applies `read` to a value, or to the only element of an array, as Elasticsearch returns for
+/// `fields`.
+fn read_single<'a, T>(value: &'a Value, read: impl Fn(&'a Value) -> Option<T>) -> Option<T> {
+    let only = || match value {
+        Value::Array(values) if values.len() == 1 => read(&values[0]),
+        _ => in_union(value).and_then(&read),
+    };
+    read(value).or_else(only)
+}
+
+/// Unwraps `{"string": "a"}`, Avro's JSON encoding of an optional value.
+pub(super) fn in_union(value: &Value) -> Option<&Value> {
+    let Value::Map(entries) = value else { return None };
+    let [only] = &entries[..] else { return None };
+    let is_record = matches!(only.value, Value::Map(_))
+        && only.key.rsplit_once('.').is_some_and(|(_, name)| name.starts_with(char::is_uppercase));
+    (is_record || matches!(&*only.key, "string" | "int" | "long" | "double" | "boolean"))
+        .then_some(&only.value)
+}
+
+fn add<'a>(
+    fields: &mut Vec<Field<'a>>,
+    path: String,
+    Attribute { key, value }: &'a Attribute,
+    (entry, depth): (usize, usize),
+) {
+    if let Value::Map(inner) = value
+        && depth < MAX_DEPTH
+    {
+        for attribute in inner.iter() {
+            let path = format!("{path}.{}", normalize_key(&attribute.key));
+            add(fields, path, attribute, (entry, depth + 1));
+        }
+    }
+    fields.push(Field { path, key, value, entry });
+}

@@ -1,0 +1,162 @@
+//! Extracts a span's status from known fields, falling back to any field that looks like a status.
+
+use super::names::STATUS_MESSAGE;
+use super::parts::is_of_tempo;
+use super::record::Record;
+use super::unread::unread_failure;
+use super::wrapped::WRAPPERS;
+use crate::format::notice::{Meaning, Notices};
+use crate::format::outcome;
+use crate::format::outcome::Outcome;
+use crate::format::parse::interner::Interner;
+use crate::format::parse::scalars::{integer, text_of};
+use raftlens_model::{Span, Status, Value, find};
+
+/// Returns a span's status from whichever fields it has.
+pub(super) fn status(
+    record: &Record<'_>,
+    span: &Span,
+    interner: &mut Interner,
+    notices: &mut Notices,
+) -> Status {
+    note_bare_number(record, notices);
+    let of_tempo = || find(&span.attributes, "status").filter(|_| is_of_tempo(record));
+    let said = go_status(record).or_else(|| record.first(outcome::STATUS, outcome::parse_status));
+    let said = said.or_else(|| of_tempo().and_then(outcome::parse_status));
+    let in_a_word = |value: &Value| value.as_str().and_then(outcome::parse_status_word);
+    let said = said.or_else(|| record.first(outcome::RESULT, in_a_word));
+    // Keep the error field as an attribute if it is more than a flag.
+    let is_flag = |value: &Value| matches!(value, Value::Bool(_) | Value::Int(0 | 1));
+    let is_flagged = |value: &Value| (is_flag(value) && outcome::is_fault(value)).then_some(());
+    let has_failed = said == Some(Outcome::Failed)
+        || record.first(outcome::FAULT, is_flagged).is_some()
+        || record.sees(outcome::FAULT, outcome::is_fault)
+        || record.sees(outcome::SUCCESS, outcome::is_no_success)
+        || record.sees(outcome::WORDS, outcome::is_word_for_failure);
+    let from_http_status =
+        || outcome::from_http_status(&span.attributes).filter(|_| said.is_none());
+    let from_attributes = outcome::from_attributes(&span.attributes).or_else(from_http_status);
+    let has_failed = has_failed || from_attributes == Some(Outcome::Failed);
+    let other = match said.or(from_attributes) {
+        _ if has_failed => None,
+        Some(Outcome::Good) => return Status::Ok,
+        Some(_) => return Status::Unset,
+        None => match failure_in_unlisted_field(record, span, notices) {
+            None => return Status::Unset,
+            Some(value) => value.as_str().map(str::to_owned),
+        },
+    };
+    let as_message = |value: &Value| text_of(value).filter(|text| !outcome::is_no(text));
+    let message = record.first(STATUS_MESSAGE, as_message);
+    let from_attributes =
+        ["error.message", "exception.message", "error.msg", "clickhouse.exception"]
+            .iter()
+            .find_map(|key| find(&span.attributes, key).and_then(text_of));
+    let message = message.or(from_attributes).or(other).filter(|text| !is_bare(text));
+    Status::Error(interner.text(&message.unwrap_or_default()))
+}
+
+/// Parses the Go SDK's status codes, in which OTLP's two are swapped.
+fn go_status(record: &Record<'_>) -> Option<Outcome> {
+    let is_match = record.has("childspancount") && record.has("status.description");
+    match record.first(&["status.code"], |code| integer(code).filter(|_| is_match))? {
+        1 => Some(Outcome::Failed),
+        2 => Some(Outcome::Good),
+        _ => None,
+    }
+}
+
+/// Reports that a bare small number was read as an OpenTelemetry status code, since producers
+/// number their states differently.
+fn note_bare_number(record: &Record<'_>, notices: &mut Notices) {
+    match record.peek("status").and_then(integer) {
+        Some(number @ 2..=16) => notices.took(&format!("status: {number}"), Meaning::Failure),
+        Some(1) => notices.took("status: 1", Meaning::Success),
+        Some(number @ (..=-1 | 17..=99 | 600..)) => {
+            notices.ignored_field(&format!("status: {number}"), Meaning::Failure);
+        }
+        _ => {}
+    }
+}
+
+/// Returns whether `text` is a bare failure flag without a message.
+fn is_bare(text: &str) -> bool {
+    ["true", "1", "yes", "t"].iter().any(|word| text.eq_ignore_ascii_case(word))
+}
+
+/// Returns the value of an unlisted field that looks like a failure. The guess is reported, and so
+/// is a status with no known meaning.
+fn failure_in_unlisted_field<'a>(
+    record: &Record<'a>,
+    span: &Span,
+    notices: &mut Notices,
+) -> Option<&'a Value> {
+    const CONTAINERS: [&str; 8] =
+        ["attributes", "attrs", "tags", "result", "status", "extra", "properties", "spandata"];
+    if record.sees(outcome::SUCCESS, outcome::is_fault) {
+        return None;
+    }
+    let is_enclosing = |name: &str| CONTAINERS.contains(&name) || WRAPPERS.contains(&name);
+    let found = record.fields().iter().find(|field| {
+        let inside = field.path.split_once('.').filter(|(enclosing, _)| is_enclosing(enclosing));
+        indicates_failure(inside.map_or(&field.path, |(_, name)| name), field.value)
+    });
+    if let Some(field) = found {
+        notices.took(&record.spelling(field), Meaning::Failure);
+        return Some(field.value);
+    }
+    let is_exception = |event: &Value| matches!(event, Value::Map(it) if find(it, "name").and_then(Value::as_str) == Some("exception"));
+    if let Some(events @ Value::Array(all)) = record.peek("events")
+        && all.iter().any(is_exception)
+    {
+        notices.took("events: exception", Meaning::Failure);
+        return Some(events);
+    }
+    let word =
+        ["status", "status.code", "statuscode"].iter().find_map(|name| record.peek(name)?.as_str());
+    if let Some(word) = word.filter(|word| !outcome::is_harmless(word)) {
+        notices.ignored_field(&format!("status: {word}"), Meaning::Failure);
+    } else if let Some(field) = unread_failure(record.entries(), span) {
+        notices.ignored_field(&field, Meaning::Failure);
+    }
+    None
+}
+
+/// Returns whether this key and value indicate a failure.
+pub(super) fn indicates_failure(name: &str, value: &Value) -> bool {
+    let is_word = || value.as_str().is_some_and(outcome::has_word_for_failure);
+    let is_of_server = || integer(value).is_some_and(|code| (500..=599).contains(&code));
+    match name {
+        "error" | "err" | "errors" | "errormsg" | "errmsg" | "errormessage" | "errortext"
+        | "errorreason" | "errordetail" | "errordetails" | "errorkind" | "errortype"
+        | "errorflag" | "errored" | "erroroccurred" | "iserror" | "haserror" | "failed"
+        | "failure" | "timedout" | "exception" | "exceptiontype" | "exceptionmessage"
+        | "exception.type" | "exception.message" | "exitcode" | "returncode" => {
+            outcome::is_fault(value)
+        }
+        // Some producers put every response code here.
+        "errorcode" | "errcode" => {
+            outcome::is_fault(value)
+                && integer(value).is_none_or(|code| !(200..400).contains(&code))
+        }
+        "ok" | "isok" | "success" | "succeeded" => outcome::is_no_success(value),
+        "status" => matches!(value, Value::Bool(false)) || is_word() || is_of_server(),
+        "statuscode" | "code" | "http.status" | "http.statuscode" | "httpstatuscode"
+        | "httpcode" | "resultcode" => is_word() || is_of_server(),
+        "state" | "severity" | "severitytext" | "loglevel" | "type" | "event" | "eventtype" => {
+            value.as_str().is_some_and(outcome::ends_with_failure)
+        }
+        "tags" => {
+            matches!(value, Value::Array(tags) if tags.iter().any(|tag| tag.as_str() == Some("error")))
+        }
+        _ if name.contains('.') => false,
+        _ if name.ends_with("status") || name.ends_with("outcome") => is_word() || is_of_server(),
+        // A number is a measurement, and `on_error` is a setting.
+        _ => {
+            name.ends_with("error")
+                && !name.ends_with("onerror")
+                && matches!(value, Value::Str(_) | Value::Map(_))
+                && outcome::is_fault(value)
+        }
+    }
+}

@@ -1,0 +1,252 @@
+//! Decompresses gzip and zstd, detected by their magic numbers, and transcodes UTF-16 to UTF-8.
+//! Concatenated members or frames, as in appended files, are supported.
+//!
+//! Decompression is lazy, so memory use does not depend on the decompressed size.
+
+use std::fmt;
+use std::io::{self, BufRead, Chain, Cursor, Read};
+
+use flate2::bufread::MultiGzDecoder;
+use ruzstd::decoding::BlockDecodingStrategy;
+use ruzstd::decoding::FrameDecoder;
+
+use super::archive;
+use super::archive::ZIP;
+use super::utf16::{Utf16, order_of};
+use super::window::Input;
+
+/// Maximum zstd window size in bytes, which the decoder must buffer. `zstd --long` needs this much.
+const MAX_ZSTD_WINDOW_BYTES: u64 = 128 << 20;
+const GZIP: [u8; 2] = [0x1f, 0x8b];
+const ZSTD: [u8; 4] = [0x28, 0xb5, 0x2f, 0xfd];
+/// Magic number of skippable frames; its first nibble may have any value.
+const ZSTD_SKIPPED: [u8; 3] = [0x2a, 0x4d, 0x18];
+
+/// Number of bytes inspected to detect compression and encoding.
+const MAGIC_BYTES: usize = 8;
+
+/// The compression format of an input.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Packing {
+    /// gzip, RFC 1952.
+    Gzip,
+    /// Zstandard, RFC 8878.
+    Zstd,
+}
+
+impl fmt::Display for Packing {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(match self {
+            Packing::Gzip => "gzip",
+            Packing::Zstd => "zstd",
+        })
+    }
+}
+
+/// Detects the compression format from `prefix`.
+pub(crate) fn detect_compression(prefix: &[u8]) -> Option<Packing> {
+    if prefix.starts_with(&GZIP) {
+        Some(Packing::Gzip)
+    } else if prefix.starts_with(&ZSTD) || is_skipped_frame(prefix) {
+        Some(Packing::Zstd)
+    } else {
+        None
+    }
+}
+
+/// Returns whether each frame has a four-byte big-endian length prefix. The OpenTelemetry
+/// collector's file exporter writes one such frame per request.
+fn has_lengths(prefix: &[u8]) -> bool {
+    prefix.get(4..).is_some_and(|frame| frame.starts_with(&ZSTD))
+}
+
+fn is_skipped_frame(prefix: &[u8]) -> bool {
+    prefix.first().is_some_and(|first| first >> 4 == 5) && prefix[1..].starts_with(&ZSTD_SKIPPED)
+}
+
+/// An input with the bytes consumed for detection chained in front.
+type Whole<R> = Chain<Cursor<Vec<u8>>, R>;
+
+/// An input that is transparently decompressed.
+pub(crate) enum Decompressed<R> {
+    Plain(Whole<R>),
+    Gzip(Box<MultiGzDecoder<Whole<R>>>),
+    Zstd(Box<ZstdFrames<Whole<R>>>),
+    Utf16(Box<Utf16<Whole<R>>>),
+}
+
+impl<R: BufRead> Decompressed<R> {
+    /// Detects the compression of `input`. A ZIP archive is returned whole, together with an
+    /// exhausted input.
+    pub(crate) fn new(mut input: R) -> io::Result<(Self, Option<Vec<u8>>)> {
+        let mut prefix = Vec::new();
+        let mut look = [0; MAGIC_BYTES];
+        let seen = match input.fill_buf() {
+            // Peek at the buffer without consuming it.
+            Ok(held) if held.len() >= MAGIC_BYTES => {
+                look.copy_from_slice(&held[..MAGIC_BYTES]);
+                &look[..]
+            }
+            Err(error) if error.kind() != io::ErrorKind::Interrupted => return Err(error),
+            _ => {
+                input.by_ref().take(MAGIC_BYTES as u64).read_to_end(&mut prefix)?;
+                look[..prefix.len()].copy_from_slice(&prefix);
+                &look[..prefix.len()]
+            }
+        };
+        if seen.starts_with(&ZIP) {
+            let archive = archive::load(prefix, &mut input)?;
+            return Ok((Decompressed::Plain(Cursor::new(Vec::new()).chain(input)), Some(archive)));
+        }
+        let whole = Cursor::new(prefix).chain(input);
+        let packing = detect_compression(seen);
+        let unpacked = match (packing, order_of(seen)) {
+            (Some(Packing::Gzip), _) => Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole))),
+            (Some(Packing::Zstd), _) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false))),
+            _ if has_lengths(seen) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, true))),
+            (None, Some(order)) => Decompressed::Utf16(Box::new(Utf16::new(whole, order))),
+            (None, None) => Decompressed::Plain(whole),
+        };
+        Ok((unpacked, None))
+    }
+
+    /// Returns the compression format.
+    pub(crate) fn packing(&self) -> Option<Packing> {
+        match self {
+            Decompressed::Plain(_) | Decompressed::Utf16(_) => None,
+            Decompressed::Gzip(_) => Some(Packing::Gzip),
+            Decompressed::Zstd(_) => Some(Packing::Zstd),
+        }
+    }
+}
+
+impl<R: BufRead> Read for Decompressed<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        match self {
+            Decompressed::Plain(input) => input.read(buffer),
+            Decompressed::Gzip(input) => input.read(buffer),
+            Decompressed::Zstd(input) => input.read(buffer),
+            Decompressed::Utf16(input) => input.read(buffer),
+        }
+    }
+}
+
+impl<R: BufRead> Input for Decompressed<R> {
+    fn held(&mut self) -> io::Result<&[u8]> {
+        match self {
+            Decompressed::Plain(input) => input.fill_buf(),
+            Decompressed::Gzip(_) | Decompressed::Zstd(_) | Decompressed::Utf16(_) => Ok(&[]),
+        }
+    }
+
+    fn pass(&mut self, bytes: usize) {
+        match self {
+            Decompressed::Plain(input) => input.consume(bytes),
+            Decompressed::Gzip(_) | Decompressed::Zstd(_) | Decompressed::Utf16(_) => {}
+        }
+    }
+}
+
+/// Decoder for concatenated zstd frames.
+pub(crate) struct ZstdFrames<R> {
+    input: R,
+    decoder: FrameDecoder,
+    is_in_frame: bool,
+    /// Whether each frame has a length prefix.
+    has_lengths: bool,
+}
+
+impl<R: BufRead> ZstdFrames<R> {
+    fn new(input: R, has_lengths: bool) -> Self {
+        let mut decoder = FrameDecoder::new();
+        decoder.set_max_window_size(MAX_ZSTD_WINDOW_BYTES);
+        ZstdFrames { input, decoder, is_in_frame: false, has_lengths }
+    }
+
+    /// Advances to the next data frame; returns `false` at the end of the input.
+    fn next_frame(&mut self) -> io::Result<bool> {
+        loop {
+            if self.has_lengths {
+                let mut length = Vec::new();
+                self.input.by_ref().take(4).read_to_end(&mut length)?;
+                if !matches!(length.len(), 0 | 4) {
+                    return Err(io::ErrorKind::UnexpectedEof.into());
+                }
+            }
+            let mut magic = Vec::new();
+            self.input.by_ref().take(ZSTD.len() as u64).read_to_end(&mut magic)?;
+            if magic.is_empty() {
+                return Ok(false);
+            }
+            if is_skipped_frame(&magic) {
+                let mut length = [0; 4];
+                self.input.read_exact(&mut length)?;
+                let length = u64::from(u32::from_le_bytes(length));
+                if io::copy(&mut self.input.by_ref().take(length), &mut io::sink())? < length {
+                    return Err(io::ErrorKind::UnexpectedEof.into());
+                }
+                continue;
+            }
+            let header = Cursor::new(magic).chain(&mut self.input);
+            self.decoder.init(header).map_err(io::Error::other)?;
+            self.is_in_frame = true;
+            return Ok(true);
+        }
+    }
+
+    /// Verifies the frame's checksum, if it has one.
+    fn check(&self) -> io::Result<()> {
+        let stated = self.decoder.get_checksum_from_data();
+        if stated.is_some() && stated != self.decoder.get_calculated_checksum() {
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "the checksum is another one"));
+        }
+        Ok(())
+    }
+}
+
+impl<R: BufRead> Read for ZstdFrames<R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        if buffer.is_empty() {
+            return Ok(0);
+        }
+        while self.is_in_frame || self.next_frame()? {
+            if self.decoder.can_collect() == 0 && !self.decoder.is_finished() {
+                self.decoder
+                    .decode_blocks(&mut self.input, BlockDecodingStrategy::UptoBlocks(1))
+                    .map_err(io::Error::other)?;
+            }
+            let bytes = self.decoder.read(buffer)?;
+            if bytes > 0 {
+                return Ok(bytes);
+            }
+            if self.decoder.is_finished() && self.decoder.can_collect() == 0 {
+                self.check()?;
+                self.is_in_frame = false;
+            }
+        }
+        Ok(0)
+    }
+}
+
+/// Returns whether decompression failed because the input is truncated.
+pub(crate) fn is_truncated(error: &io::Error) -> bool {
+    if error.kind() == io::ErrorKind::UnexpectedEof {
+        return true;
+    }
+    // The zstd decoder wraps the reader's error in its own.
+    let mut cause: Option<&(dyn std::error::Error + 'static)> =
+        error.get_ref().map(|inner| inner as &(dyn std::error::Error + 'static));
+    while let Some(error) = cause {
+        let inner = error.downcast_ref::<io::Error>();
+        if inner.is_some_and(|inner| inner.kind() == io::ErrorKind::UnexpectedEof) {
+            return true;
+        }
+        cause = error.source();
+    }
+    false
+}
+
+/// Strips the UTF-8 byte-order mark that some Windows programs write.
+pub(crate) fn without_byte_order_mark(bytes: &[u8]) -> &[u8] {
+    bytes.strip_prefix(b"\xef\xbb\xbf").unwrap_or(bytes)
+}

@@ -1,0 +1,67 @@
+//! Mappings: TOML files that say where a format keeps its spans and their fields.
+//!
+//! [`syntax`] parses a file into [`rule`]s, and [`mod@print`] writes them back. [`resolve`] applies a
+//! rule to one record. The mappings of known vendors are in `mappings/` and are compiled in.
+
+pub(super) mod print;
+pub(super) mod resolve;
+pub(super) mod rule;
+mod syntax;
+
+use std::sync::LazyLock;
+
+use rule::Rule;
+pub use syntax::{MappingError, MappingErrorKind};
+
+/// A description of a JSON or CSV format: the path to its spans, and the path and unit of each
+/// field.
+///
+/// It is parsed from TOML with [`str::parse`], and [`Display`](std::fmt::Display) writes it back.
+/// `docs/mappings.md` in the repository describes all keys.
+///
+/// # Examples
+///
+/// ```
+/// # use raftlens_formats as raftlens_tracer;
+/// use raftlens_tracer::format::{self, Mapping, ReadOptions};
+///
+/// let mapping: Mapping = r#"
+///     [[spans]]
+///     name = "job"
+///     start = { path = "t", unit = "ms" }
+///     duration = { path = "d", unit = "us" }
+/// "#
+/// .parse()?;
+/// let csv = "job,t,d\nbackup,1790000000000,250\n";
+/// let stream = format::stream_as(csv.as_bytes(), &mapping.into(), ReadOptions::default())?;
+/// let (report, _notices) = stream.read_to_end();
+/// assert_eq!(report.traces.spans[0].duration_ns(), 250_000);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct Mapping {
+    /// Whether the rules only translate some fields, and the generic reader finds the records and
+    /// all other fields.
+    pub(crate) is_partial: bool,
+    /// The `[[spans]]` tables. The first one that matches a record applies.
+    pub(crate) rules: Vec<Rule>,
+}
+
+/// The name and the text of each built-in mapping, in the order in which they are tried.
+pub(super) const BUILT_IN: [(&str, &str); 6] = [
+    ("instana", include_str!("../../../mappings/instana.toml")),
+    ("wavefront", include_str!("../../../mappings/wavefront.toml")),
+    ("osprofiler", include_str!("../../../mappings/osprofiler.toml")),
+    ("sentry-search", include_str!("../../../mappings/sentry-search.toml")),
+    ("application-insights", include_str!("../../../mappings/application-insights.toml")),
+    ("otel-swift", include_str!("../../../mappings/otel-swift.toml")),
+];
+
+/// Returns the rules of all built-in mappings. A test ensures that each one parses.
+pub(super) fn built_in_rules() -> &'static [Rule] {
+    static RULES: LazyLock<Vec<Rule>> = LazyLock::new(|| {
+        let mappings = BUILT_IN.iter().filter_map(|(_, text)| text.parse::<Mapping>().ok());
+        mappings.flat_map(|mapping| mapping.rules).collect()
+    });
+    &RULES
+}

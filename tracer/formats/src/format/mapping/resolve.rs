@@ -1,0 +1,295 @@
+//! Applies a rule to one record: looks up its fields and writes them under the common field names.
+
+use std::borrow::Cow;
+use std::ptr;
+
+use raftlens_model::{Attribute, Value};
+
+use super::rule::{ANY, Epoch, Field, Origin, PerField, RECORD_KEY, Rule, Source};
+use crate::format::parse::scalars::{integer, number, text_of};
+use crate::format::time::values::counted;
+use crate::format::time::{FIRST_NS, Unit};
+
+/// The field name of a start in nanoseconds since the start of the trace. No producer uses it, so
+/// it cannot be mistaken for a date.
+pub(crate) const TRACE_OFFSET: &str = "raftlensoffset";
+
+const SECOND_NS: u64 = 1_000_000_000;
+
+/// An object that encloses records.
+pub(crate) struct Scope<'a> {
+    pub(crate) entries: &'a [Attribute],
+    /// The key under which it, or its array, is stored.
+    pub(crate) key: &'a str,
+    /// The index of the scope that encloses it.
+    pub(crate) parent: Option<usize>,
+}
+
+/// A record with its context.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Object<'a> {
+    pub(crate) entries: &'a [Attribute],
+    /// Its own key, if the enclosing object stores records by name.
+    pub(crate) key: Option<&'a str>,
+    /// All scopes of the input, and the index of the one that encloses the record.
+    pub(crate) scopes: &'a [Scope<'a>],
+    pub(crate) scope: Option<usize>,
+}
+
+impl<'a> Object<'a> {
+    /// Returns the value at `path`. After `../`, the nearest enclosing object that has it is used.
+    fn get(&self, path: &str) -> Option<Cow<'a, Value>> {
+        let in_scopes = || {
+            let path = path.strip_prefix("../")?.trim_start_matches("../");
+            let mut scopes = std::iter::successors(self.scope, |at| self.scopes[*at].parent);
+            scopes.find_map(|at| in_object(self.scopes[at].entries, path))
+        };
+        let own_key = || Some(Value::Str(self.key.filter(|_| path == RECORD_KEY)?.into()));
+        let found = in_object(self.entries, path).or_else(in_scopes);
+        found.map(Cow::Borrowed).or_else(|| own_key().map(Cow::Owned))
+    }
+
+    /// Like `get`, but an empty string is no value.
+    fn value(&self, path: &str) -> Option<Cow<'a, Value>> {
+        self.get(path).filter(|value| value.as_str() != Some(""))
+    }
+
+    fn fill_template(&self, template: &str) -> Option<Value> {
+        let mut parts = template.split('{');
+        let mut text = parts.next()?.to_owned();
+        for part in parts {
+            let (path, literal) = part.split_once('}')?;
+            text += &scalar_text(&*self.value(path)?)?;
+            text += literal;
+        }
+        Some(Value::Str(text.into()))
+    }
+
+    fn find(&self, source: &'a Source) -> Option<Found<'a>> {
+        let value = match &source.origin {
+            Origin::Path(path) => self.value(path)?,
+            Origin::Template(template) => Cow::Owned(self.fill_template(template)?),
+        };
+        let original = if let Cow::Borrowed(original) = value { Some(original) } else { None };
+        let replacement = |old: &str| source.values.iter().find(|(known, _)| known == old);
+        let text = (!source.values.is_empty()).then(|| scalar_text(&value)).flatten();
+        let value = match text.and_then(|text| replacement(&text).or_else(|| replacement(ANY))) {
+            Some((_, new)) => Cow::Owned(Value::Str(new.into())),
+            None => value,
+        };
+        Some(Found { source, value, original })
+    }
+}
+
+/// Looks up a dotted path. Keys may contain dots themselves; an exact key wins.
+fn in_object<'a>(entries: &'a [Attribute], path: &str) -> Option<&'a Value> {
+    let nested = |entry: &'a Attribute| {
+        in_value(&entry.value, path.strip_prefix(&*entry.key)?.strip_prefix('.')?)
+    };
+    let exact = entries.iter().find(|entry| &*entry.key == path).map(|entry| &entry.value);
+    exact.or_else(|| path.contains('.').then(|| entries.iter().find_map(nested))?)
+}
+
+fn in_value<'a>(value: &'a Value, path: &str) -> Option<&'a Value> {
+    match (value, path.split_once('.')) {
+        (Value::Map(entries), _) => in_object(entries, path),
+        (Value::Array(values), None) => values.get(path.parse::<usize>().ok()?),
+        (Value::Array(values), Some((index, rest))) => {
+            in_value(values.get(index.parse::<usize>().ok()?)?, rest)
+        }
+        _ => None,
+    }
+}
+
+fn scalar_text(value: &Value) -> Option<String> {
+    match value {
+        Value::Bool(flag) => Some(flag.to_string()),
+        Value::Double(number) => Some(number.to_string()),
+        value => text_of(value),
+    }
+}
+
+/// The value of a field in one record.
+pub(crate) struct Found<'a> {
+    pub(crate) source: &'a Source,
+    pub(crate) value: Cow<'a, Value>,
+    /// The value in the record, unless it was computed.
+    original: Option<&'a Value>,
+}
+
+/// A record and the values of its mapped fields.
+pub(crate) struct Resolved<'a> {
+    pub(crate) rule: &'a Rule,
+    object: Object<'a>,
+    pub(crate) fields: PerField<Option<Found<'a>>>,
+}
+
+impl Rule {
+    /// Returns whether a record satisfies `match`, `unless` and `when`.
+    pub(crate) fn matches(&self, object: &Object<'_>) -> bool {
+        let has = |path: &String| object.get(path).is_some();
+        let holds = |(path, values): &(String, Vec<String>)| {
+            let text = object.get(path).and_then(|value| scalar_text(&value));
+            text.is_some_and(|text| values.contains(&text))
+        };
+        self.required.iter().all(|group| group.iter().any(has))
+            && !self.excluded.iter().any(has)
+            && self.conditions.iter().all(holds)
+    }
+
+    /// Looks up all mapped fields in a record.
+    pub(crate) fn resolve<'a>(&'a self, object: Object<'a>) -> Resolved<'a> {
+        let fields = Field::ALL.map(|(field, _)| {
+            let found = || self.fields[field].iter().filter_map(|source| object.find(source));
+            // In a table with several kinds of rows, the durations of the other kinds are zero.
+            let is_used =
+                |found: &Found<'_>| field != Field::Duration || number(&found.value) != Some(0.0);
+            found().find(is_used).or_else(|| found().next())
+        });
+        Resolved { rule: self, object, fields: PerField(fields) }
+    }
+}
+
+/// Returns an entry of a translated record.
+pub(crate) fn entry(key: &str, value: Value) -> Attribute {
+    Attribute { key: key.into(), value }
+}
+
+impl<'a> Resolved<'a> {
+    /// Returns the value of a field.
+    pub(crate) fn get(&self, field: Field) -> Option<&Value> {
+        self.fields[field].as_ref().map(|found| &*found.value)
+    }
+
+    /// Returns the value of a field as text.
+    pub(crate) fn text(&self, field: Field) -> Option<String> {
+        scalar_text(self.get(field)?)
+    }
+
+    /// Returns whether the record has a duration, or a start and an end.
+    pub(crate) fn has_times(&self) -> bool {
+        let has = |field| self.fields[field].is_some();
+        has(Field::Duration) || has(Field::Start) && has(Field::End)
+    }
+
+    /// Translates the record for the generic reader, as a partial mapping does.
+    pub(crate) fn translate(&self) -> Vec<Attribute> {
+        let mut entries = Vec::new();
+        for (field, key) in [
+            (Field::TraceId, "trace_id"),
+            (Field::SpanId, "span_id"),
+            (Field::ParentId, "parent_span_id"),
+            (Field::Name, "name"),
+        ] {
+            entries.extend(self.get(field).map(|value| entry(key, value.clone())));
+        }
+        self.push_details(&mut entries);
+        entries.extend(self.unmapped(&[]).chain(self.attributes()).chain(self.inlined()));
+        entries
+    }
+
+    /// Adds the times, service, kind and status under their common names.
+    pub(crate) fn push_details(&self, entries: &mut Vec<Attribute>) {
+        self.push_start_and_end(entries);
+        if let Some(Found { source, value, .. }) = &self.fields[Field::Duration] {
+            let unit = source.unit.filter(|_| number(value).is_some()).map_or("", Unit::name);
+            entries.push(entry(&format!("duration{unit}"), Value::clone(value)));
+        }
+        for (field, key) in [
+            (Field::Service, "service.name"),
+            (Field::Kind, "kind"),
+            (Field::Status, "status"),
+            (Field::StatusMessage, "status_message"),
+        ] {
+            entries.extend(self.get(field).map(|value| entry(key, value.clone())));
+        }
+    }
+
+    fn push_start_and_end(&self, entries: &mut Vec<Attribute>) {
+        let [start, end] = [Field::Start, Field::End].map(|field| self.fields[field].as_ref());
+        // The end has the unit and the epoch of the start, unless it states its own.
+        let unit = |found: &Found<'_>| found.source.unit.or_else(|| start?.source.unit);
+        let epoch = |found: &Found<'_>| found.source.epoch.or_else(|| start?.source.epoch);
+        let exact_ns = |found: &Found<'_>| timestamp_ns(&found.value, unit(found)?, epoch(found));
+        let as_int = |ns: u64| Value::Int(i64::try_from(ns).unwrap_or(i64::MAX));
+        let offset = start.filter(|start| epoch(start) == Some(Epoch::Trace));
+        if let Some(offset_ns) = offset.and_then(exact_ns) {
+            entries.push(entry(TRACE_OFFSET, as_int(offset_ns)));
+            let duration_ns = end.and_then(exact_ns).and_then(|ns| ns.checked_sub(offset_ns));
+            entries.extend(duration_ns.map(|ns| entry("duration_ns", as_int(ns))));
+            return;
+        }
+        let may_be_end = start.is_some_and(|start| start.source.may_be_end);
+        for (found, key) in [(start, if may_be_end { "timestamp" } else { "start" }), (end, "end")]
+        {
+            let Some(found) = found else { continue };
+            // Seconds plus nanoseconds are the one numeric form whose unit is never inferred.
+            let exact = exact_ns(found).map(|ns| {
+                let parts = [("seconds", ns / SECOND_NS), ("nanos", ns % SECOND_NS)];
+                Value::from(Vec::from(parts.map(|(key, part)| entry(key, as_int(part)))))
+            });
+            entries.push(entry(key, exact.unwrap_or_else(|| Value::clone(&found.value))));
+        }
+    }
+
+    /// Returns the top-level entries that the rule neither uses nor drops, and those of the `kept`
+    /// fields.
+    pub(crate) fn unmapped(&self, kept: &[Field]) -> impl Iterator<Item = Attribute> {
+        let rule = self.rule;
+        let fields = Field::ALL.iter().filter(|(field, _)| !kept.contains(field));
+        let mut used: Vec<&Value> =
+            fields.filter_map(|(field, _)| self.fields[*field].as_ref()?.original).collect();
+        used.extend(rule.attributes.iter().filter_map(|(_, all)| self.first(all)?.original));
+        let is_left = move |entry: &&Attribute| {
+            let is_entry = |key: &String| **key == *entry.key;
+            !used.iter().any(|value| ptr::eq(*value, &entry.value))
+                && !rule.inlined.iter().any(is_entry)
+                && !rule.dropped.iter().any(|key| key == ANY || is_entry(key))
+        };
+        self.object.entries.iter().filter(is_left).map(|entry| {
+            let renamed = rule.renamed.iter().find(|(old, _)| **old == *entry.key);
+            let key = renamed.map_or_else(|| entry.key.clone(), |(_, new)| new.into());
+            Attribute { key, value: entry.value.clone() }
+        })
+    }
+
+    /// Returns the entries of the rule's `attributes`.
+    pub(crate) fn attributes(&self) -> impl Iterator<Item = Attribute> {
+        let attributes = self.rule.attributes.iter();
+        attributes.filter_map(|(key, all)| Some(entry(key, self.first(all)?.value.into_owned())))
+    }
+
+    /// Returns the entries of the objects that the rule lists in `inline`.
+    pub(crate) fn inlined(&self) -> impl Iterator<Item = Attribute> {
+        let values =
+            self.rule.inlined.iter().filter_map(|path| in_object(self.object.entries, path));
+        let objects = values.flat_map(|value| match value {
+            Value::Array(values) => values.as_slice(),
+            value => std::slice::from_ref(value),
+        });
+        let entries = objects.flat_map(|object| match object {
+            Value::Map(entries) => entries.as_slice(),
+            _ => &[],
+        });
+        entries.cloned()
+    }
+
+    fn first(&self, sources: &'a [Source]) -> Option<Found<'a>> {
+        sources.iter().find_map(|source| self.object.find(source))
+    }
+}
+
+/// Converts a number in `unit` since `epoch` to nanoseconds since 1970, or since the start of the
+/// trace.
+fn timestamp_ns(value: &Value, unit: Unit, epoch: Option<Epoch>) -> Option<u64> {
+    let epoch_s = if let Some(Epoch::Seconds(seconds)) = epoch { seconds } else { 0 };
+    let epoch_ns = i128::from(epoch_s) * i128::from(SECOND_NS);
+    if let Some(integer) = integer(value) {
+        return u64::try_from(i128::from(integer) * unit.nanoseconds() + epoch_ns).ok();
+    }
+    let in_unit = number(value)? + (epoch_ns / unit.nanoseconds()) as f64;
+    let ns = counted(&Value::Double(in_unit), unit)?;
+    // A double of the magnitude of a date has only microsecond precision.
+    let micros = (in_unit * unit.nanoseconds() as f64 / 1e3).round() as u64;
+    if ns < FIRST_NS { Some(ns) } else { micros.checked_mul(1_000) }
+}

@@ -1,0 +1,151 @@
+//! One `[[spans]]` table of a mapping.
+
+use std::ops::{Index, IndexMut};
+
+use crate::format::time::Unit;
+
+/// The `path` of the top-level records: lines, elements of the outermost array, or table rows.
+pub(crate) const TOP_LEVEL: &str = ".";
+/// The `path` of the elements of any nested array, and the `drop` pattern for all unmapped fields.
+pub(crate) const ANY: &str = "*";
+/// The field path of the key under which a record is stored.
+pub(crate) const RECORD_KEY: &str = "$key";
+/// Maximum length of a `path` in bytes, which bounds the time to match it.
+pub(crate) const MAX_PATH_BYTES: usize = 1_024;
+
+/// A field of a span that a rule can map.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Field {
+    TraceId,
+    SpanId,
+    ParentId,
+    /// Any value by which other records of the list refer to this one, such as its name.
+    Key,
+    ParentKey,
+    /// The zero-based position of the parent in the list.
+    ParentIndex,
+    /// The nesting depth, for records that follow their parent.
+    Depth,
+    Name,
+    Start,
+    End,
+    Duration,
+    Service,
+    Kind,
+    Status,
+    StatusMessage,
+}
+
+impl Field {
+    /// All fields with their TOML keys, in the order of their declaration.
+    pub(crate) const ALL: [(Field, &str); 15] = [
+        (Field::TraceId, "trace_id"),
+        (Field::SpanId, "span_id"),
+        (Field::ParentId, "parent_id"),
+        (Field::Key, "key"),
+        (Field::ParentKey, "parent_key"),
+        (Field::ParentIndex, "parent_index"),
+        (Field::Depth, "depth"),
+        (Field::Name, "name"),
+        (Field::Start, "start"),
+        (Field::End, "end"),
+        (Field::Duration, "duration"),
+        (Field::Service, "service"),
+        (Field::Kind, "kind"),
+        (Field::Status, "status"),
+        (Field::StatusMessage, "status_message"),
+    ];
+}
+
+/// One value for each [`Field`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct PerField<T>(pub(crate) [T; Field::ALL.len()]);
+
+impl<T> Index<Field> for PerField<T> {
+    type Output = T;
+
+    fn index(&self, field: Field) -> &T {
+        &self.0[field as usize]
+    }
+}
+
+impl<T> IndexMut<Field> for PerField<T> {
+    fn index_mut(&mut self, field: Field) -> &mut T {
+        &mut self.0[field as usize]
+    }
+}
+
+/// The description of one kind of record.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Rule {
+    /// `path`: the keys under which the records are stored, at any depth.
+    pub(crate) paths: Vec<String>,
+    /// `match`: a record has at least one path of each group.
+    pub(crate) required: Vec<Vec<String>>,
+    /// `unless`: a record has none of these paths.
+    pub(crate) excluded: Vec<String>,
+    /// `when`: each path has one of the values.
+    pub(crate) conditions: Vec<(String, Vec<String>)>,
+    /// `nested`: the records are the steps of the enclosing record, and share one trace.
+    pub(crate) is_nested: bool,
+    /// The sources of each field; the first one that has a value is used.
+    pub(crate) fields: PerField<Vec<Source>>,
+    /// `attributes`: additional fields by their new name.
+    pub(crate) attributes: Vec<(String, Vec<Source>)>,
+    /// `rename`: old and new names of unmapped fields.
+    pub(crate) renamed: Vec<(String, String)>,
+    /// `inline`: objects, or arrays of objects, whose entries move to the top of the record.
+    pub(crate) inlined: Vec<String>,
+    /// `drop`: unmapped fields that do not become attributes.
+    pub(crate) dropped: Vec<String>,
+}
+
+impl Rule {
+    /// Returns whether the rule has a source for `field`.
+    pub(crate) fn maps(&self, field: Field) -> bool {
+        !self.fields[field].is_empty()
+    }
+}
+
+/// The location and the interpretation of a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Source {
+    pub(crate) origin: Origin,
+    /// The unit of a numeric time.
+    pub(crate) unit: Option<Unit>,
+    /// The zero point of a numeric timestamp, if that is not 1970.
+    pub(crate) epoch: Option<Epoch>,
+    /// Whether a start may be the time of logging; related spans then decide.
+    pub(crate) may_be_end: bool,
+    /// Replacements for values, by their text or by [`ANY`].
+    pub(crate) values: Vec<(String, String)>,
+}
+
+impl Source {
+    /// Returns a source that takes the value as it is.
+    pub(crate) fn new(origin: Origin) -> Source {
+        Source { origin, unit: None, epoch: None, may_be_end: false, values: Vec::new() }
+    }
+}
+
+/// The location of a value.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Origin {
+    /// Keys and array indices, joined by dots.
+    Path(String),
+    /// Text with paths in braces, all of which must have a value.
+    Template(String),
+}
+
+/// The zero point of a timestamp.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Epoch {
+    /// Seconds since the Unix epoch.
+    Seconds(i64),
+    /// The start of the first dated span of the trace, if there is one.
+    Trace,
+}
+
+/// The TOML name of each unit.
+pub(crate) const UNITS: [(Unit, &str); 4] =
+    [(Unit::Nanos, "ns"), (Unit::Micros, "us"), (Unit::Millis, "ms"), (Unit::Seconds, "s")];

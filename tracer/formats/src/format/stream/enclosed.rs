@@ -1,0 +1,164 @@
+//! Embeds the recorded spans in the simplified spans that a trace viewer displays.
+//!
+//! A display span has the scope [`SCOPE`]. One of them carries the recorded spans in events named
+//! [`EVENT`]. Every reader in [`format`](mod@crate::format) extracts them, so charts, verdicts and
+//! conversions work on the recorded spans. The payload is gzipped OTLP protobuf in base64, which
+//! makes about fifty spans as large as three plain ones.
+
+use std::io::{Read as _, Write as _};
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use flate2::Compression;
+use flate2::read::GzDecoder;
+use flate2::write::GzEncoder;
+
+use super::{ReadOptions, SpanStream};
+use crate::format::file_format::Format;
+use crate::format::write::write;
+use raftlens_model::{
+    ArcStr, Attribute, Resource, Span, SpanEvent, TraceSet, Value, find, remembered,
+};
+
+/// Instrumentation scope of the display spans, which exist only for viewers.
+pub const SCOPE: &str = "raftlens.reader_view";
+/// Name of the event that carries the recorded spans.
+pub const EVENT: &str = "recorded";
+/// Attribute with the number of embedded spans, for display only.
+const SPANS: &str = "recorded.spans";
+/// Attribute with the compressed spans.
+const PACKED: &str = "recorded.otlp_gzip";
+/// Maximum number of spans per event.
+const SPANS_MAX: usize = 1_000;
+/// Maximum decompressed size of one event in bytes: a thousand spans of 64 KB.
+const UNPACKED_BYTES_MAX: u64 = 64 << 20;
+/// Maximum decompressed size of all events of a set, in bytes.
+const ALL_UNPACKED_BYTES_MAX: u64 = 1 << 30;
+
+/// Compresses `spans`, which belong to `traces`, into events at `time_ns`. Returns no events if
+/// there are no spans.
+#[doc(hidden)]
+pub fn enclose(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> Vec<SpanEvent> {
+    let chunks = spans.chunks(SPANS_MAX);
+    chunks.map(|chunk| event(traces, chunk, time_ns)).collect()
+}
+
+fn event(traces: &TraceSet, spans: &[&Span], time_ns: u64) -> SpanEvent {
+    let packed = pack(traces, spans);
+    let attribute = |key: &'static str, value| Attribute { key: key.into(), value };
+    let count = i64::try_from(spans.len()).unwrap_or(i64::MAX);
+    SpanEvent {
+        time_ns,
+        name: ArcStr::from(EVENT),
+        attributes: vec![
+            attribute(SPANS, Value::Int(count)),
+            attribute(PACKED, Value::Str(packed.into())),
+        ],
+        dropped_attributes: 0,
+    }
+}
+
+fn pack(traces: &TraceSet, spans: &[&Span]) -> String {
+    // Include only the referenced resources, so that each event is self-contained.
+    let mut set = TraceSet::default();
+    let mut known: Vec<u32> = Vec::new();
+    for span in spans {
+        let place = known.iter().position(|index| *index == span.resource).unwrap_or_else(|| {
+            known.push(span.resource);
+            let resource = traces.resources.get(span.resource as usize);
+            set.resources.push(resource.cloned().unwrap_or_default());
+            known.len() - 1
+        });
+        let resource = u32::try_from(place).unwrap_or_default();
+        set.spans.push(Span { resource, ..Span::clone(span) });
+    }
+    let mut packer = GzEncoder::new(Vec::new(), Compression::default());
+    // Writing to memory cannot fail.
+    let written = write(&set, &mut packer, Format::OtlpProtobuf);
+    let bytes = written.and_then(|()| packer.flush()).and_then(|()| packer.finish());
+    STANDARD.encode(bytes.unwrap_or_default())
+}
+
+/// Replaces the display spans with the recorded spans that they carry. Other spans are unchanged.
+/// A display span with a corrupt payload is kept as it is.
+#[doc(hidden)]
+pub fn open(traces: TraceSet) -> TraceSet {
+    if !traces.spans.iter().any(|span| *span.scope_name == *SCOPE) {
+        return traces;
+    }
+    let TraceSet { resources, spans } = traces;
+    let mut opened = Opened::default();
+    let mut told = Vec::new();
+    let mut bytes_left = ALL_UNPACKED_BYTES_MAX;
+    for span in spans {
+        let packed = span.events.iter().filter_map(packed);
+        let recorded: Option<Vec<TraceSet>> = match *span.scope_name == *SCOPE {
+            true => packed.map(|text| unpack(text, &mut bytes_left)).collect(),
+            false => None,
+        };
+        match recorded {
+            Some(recorded) => {
+                told.extend(remembered::told_by(&span));
+                recorded.into_iter().for_each(|set| opened.take(set));
+            }
+            None => opened.push(&resources, span),
+        }
+    }
+    if !told.is_empty() {
+        opened.traces.resources.push(remembered::resource_of(told));
+    }
+    opened.traces
+}
+
+/// A set merged from other sets, with only the resources that its spans refer to.
+#[derive(Default)]
+struct Opened {
+    traces: TraceSet,
+}
+
+impl Opened {
+    fn push(&mut self, resources: &[Resource], span: Span) {
+        let resource = resources.get(span.resource as usize).cloned().unwrap_or_default();
+        let resource = self.place_of(resource);
+        self.traces.spans.push(Span { resource, ..span });
+    }
+
+    fn take(&mut self, more: TraceSet) {
+        let places: Vec<u32> =
+            more.resources.into_iter().map(|resource| self.place_of(resource)).collect();
+        self.traces.spans.extend(more.spans.into_iter().map(|span| {
+            let resource = places.get(span.resource as usize).copied().unwrap_or_default();
+            Span { resource, ..span }
+        }));
+    }
+
+    fn place_of(&mut self, resource: Resource) -> u32 {
+        let known = &mut self.traces.resources;
+        let place = known.iter().rposition(|known| *known == resource).unwrap_or_else(|| {
+            known.push(resource);
+            known.len() - 1
+        });
+        u32::try_from(place).unwrap_or_default()
+    }
+}
+
+fn packed(event: &SpanEvent) -> Option<&str> {
+    (*event.name == *EVENT).then(|| find(&event.attributes, PACKED).and_then(Value::as_str))?
+}
+
+fn unpack(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {
+    let packed = STANDARD.decode(text).ok()?;
+    let most = UNPACKED_BYTES_MAX.min(*bytes_left);
+    let mut bytes = Vec::new();
+    GzDecoder::new(&packed[..]).take(most.saturating_add(1)).read_to_end(&mut bytes).ok()?;
+    let length = bytes.len() as u64;
+    if length > most {
+        return None;
+    }
+    *bytes_left -= length;
+    let stream = SpanStream::open(&bytes[..], &Format::OtlpProtobuf.into(), ReadOptions::default());
+    let (report, _) = stream.ok()?.read_whole();
+    // Recorded spans never embed others; allowing it would permit unbounded nesting.
+    let is_recorded = report.traces.spans.iter().all(|span| *span.scope_name != *SCOPE);
+    (report.error.is_none() && is_recorded).then_some(report.traces)
+}

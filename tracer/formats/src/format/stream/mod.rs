@@ -1,0 +1,469 @@
+//! Streams inputs of any size in batches, holding only a window of the input and one batch of spans
+//! in memory.
+
+pub mod enclosed;
+mod members;
+mod pending;
+mod sections;
+mod whole;
+
+use std::io::{self, BufRead};
+use std::vec;
+
+use super::builder::report::Warning;
+use super::builder::{Builder, report};
+use super::complete::{complete, part_shared_ids};
+use super::detect;
+use super::detect::{InputFormat, Kind};
+use super::error::FormatError;
+use super::file_format::Format;
+use super::input::decompress;
+use super::input::decompress::{Decompressed, Packing, without_byte_order_mark};
+use super::input::window::{Filled, Position, Window};
+use super::notice::Notice;
+use super::parse::ahead::READ_AHEAD_BYTES;
+use super::parse::chunk::Chunk;
+use super::reader::Reader;
+use members::Members;
+use pending::PendingSpans;
+use raftlens_model::TraceSet;
+use raftlens_model::threads::Threads;
+use sections::Sections;
+
+/// Size of the prefix used for format detection, in bytes.
+const DETECT_BYTES: usize = 64 * 1024;
+/// A batch ends early after this many input bytes.
+const BATCH_BYTES: usize = 8 << 20;
+/// Lookahead in bytes for inferring a column's number or date format: a quarter of the default
+/// window, or about 100,000 rows.
+const LOOKAHEAD_BYTES: usize = 16 << 20;
+
+/// Batch size and size limits for reading.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReadOptions {
+    /// Approximate number of spans per [`SpanStream`] batch. The default of 512 keeps a batch in
+    /// the CPU cache until it is consumed. A Jaeger trace is never split.
+    pub batch_spans: usize,
+    /// Maximum size in bytes of an item that must be buffered whole: a span, a skipped non-span
+    /// value, a Jaeger JSON trace or, when streaming, a document of a format without an incremental
+    /// reader. Defaults to 64 MB; values below 128 KB are raised to that.
+    pub most_item_bytes: usize,
+    /// Maximum decompressed size in bytes for non-streaming reads; 1 GB by default. It does not
+    /// apply to a stream, which does not retain what it has read.
+    pub most_unpacked_bytes: u64,
+}
+
+impl Default for ReadOptions {
+    fn default() -> Self {
+        ReadOptions { batch_spans: 512, most_item_bytes: 64 << 20, most_unpacked_bytes: 1 << 30 }
+    }
+}
+
+/// Reads `input` in batches, detecting its format and compression.
+///
+/// # Errors
+///
+/// Returns [`FormatError`] if the format is not supported. Later errors are yielded by the stream.
+///
+/// # Examples
+///
+/// ```
+/// # use raftlens_formats as raftlens_tracer;
+/// use raftlens_tracer::format;
+/// # let text = r#"{"resourceSpans":[{"scopeSpans":[{"spans":[{"traceId":
+/// #   "00000000000000000000000000000001","spanId":"0000000000000001","endTimeUnixNano":"7"}]}]}]}"#;
+/// # let file = text.as_bytes();
+/// let mut total_ns = 0;
+/// for batch in format::stream(file)? {
+///     total_ns += batch?.spans.iter().map(|span| span.duration_ns()).sum::<u64>();
+/// }
+/// assert_eq!(total_ns, 7);
+/// # Ok::<(), format::FormatError>(())
+/// ```
+pub fn stream<R: BufRead>(input: R) -> Result<SpanStream<R>, FormatError> {
+    stream_with(input, ReadOptions::default())
+}
+
+/// Like [`stream`], with custom limits.
+///
+/// # Errors
+///
+/// See [`stream`].
+pub fn stream_with<R: BufRead>(
+    input: R,
+    options: ReadOptions,
+) -> Result<SpanStream<R>, FormatError> {
+    stream_as(input, &InputFormat::default(), options)
+}
+
+/// Like [`stream_with`], in the given format or with a [`Mapping`](super::Mapping).
+///
+/// # Errors
+///
+/// See [`stream`].
+pub fn stream_as<R: BufRead>(
+    input: R,
+    format: &InputFormat,
+    options: ReadOptions,
+) -> Result<SpanStream<R>, FormatError> {
+    SpanStream::open(input, format, options)
+}
+
+/// An iterator over batches of spans, each with its own resources. It ends after the first error.
+///
+/// A trace may be split across batches, except in Jaeger JSON. Complete spans before an error are
+/// yielded before the error. Chrome trace events from other producers can only be assembled at the
+/// end of the document, so all of them are buffered until then, in a compact encoding if there are
+/// many.
+pub struct SpanStream<R> {
+    window: Window<Decompressed<R>>,
+    packing: Option<Packing>,
+    kind: &'static Kind,
+    format: Format,
+    reader: Box<dyn Reader>,
+    builder: Builder,
+    options: ReadOptions,
+    /// Spans that were read but not yet emitted.
+    pending_spans: PendingSpans,
+    /// The parallel reader, while the input allows it, and the batches that it has produced.
+    sections: Option<Sections>,
+    of_sections: vec::IntoIter<TraceSet>,
+    /// Thread budget for parsing ahead.
+    threads: Threads,
+    /// Maximum number of bytes to read.
+    max_bytes: u64,
+    /// Number of spans at the last successful memory check.
+    spans_at_last_check: usize,
+    has_ended: bool,
+    error: Option<FormatError>,
+    /// The members of a ZIP archive, which are read in place of the window.
+    members: Option<Box<Members>>,
+}
+
+impl<R: BufRead> SpanStream<R> {
+    /// Opens `input` in `format`, or detects the format from its prefix.
+    pub(super) fn open(
+        input: R,
+        input_format: &InputFormat,
+        options: ReadOptions,
+    ) -> Result<Self, FormatError> {
+        let (unpacked, archive) = Decompressed::new(input).map_err(FormatError::Io)?;
+        let packing = unpacked.packing();
+        let mut window = Window::new(unpacked, options.most_item_bytes, packing.is_some());
+        while window.rest_bytes() < DETECT_BYTES && window.fill() == Filled::More {}
+        if window.rest_bytes() == 0
+            && let Some(error) = window.take_error()
+        {
+            return Err(failure(error, packing, window.position(0), 0));
+        }
+        let mut builder = Builder::default();
+        let (kind, members) = match (archive, input_format.kind(window.rest())) {
+            (Some(archive), _) => {
+                let (members, kind) = Members::open(&archive, input_format, options, &mut builder)?;
+                (kind, Some(Box::new(members)))
+            }
+            (None, Some(kind)) => (kind, None),
+            (None, None) => (Self::detect(&mut window, &options)?, None),
+        };
+        let format = input_format.format().unwrap_or(kind.format);
+        builder.mapping = input_format.mapping();
+        // A nested reader that is fed single documents cannot look ahead.
+        if matches!(kind.name, detect::GENERIC | detect::TABLE) {
+            builder.lookahead_bytes = LOOKAHEAD_BYTES.min(options.most_item_bytes / 2);
+        }
+        if format == Format::OtlpProtobuf {
+            window.set_binary();
+        } else {
+            let mark = window.rest_bytes() - without_byte_order_mark(window.rest()).len();
+            window.take(mark);
+        }
+        let reader = (kind.reader)(window.rest());
+        Ok(SpanStream {
+            window,
+            packing,
+            kind,
+            format,
+            reader,
+            builder,
+            options,
+            pending_spans: PendingSpans::default(),
+            sections: None,
+            of_sections: vec::IntoIter::default(),
+            threads: Threads::default(),
+            max_bytes: u64::MAX,
+            spans_at_last_check: 0,
+            has_ended: false,
+            error: None,
+            members,
+        })
+    }
+
+    /// Grows the prefix until the format is detected; some files start with megabytes of other
+    /// data.
+    fn detect(
+        window: &mut Window<Decompressed<R>>,
+        options: &ReadOptions,
+    ) -> Result<&'static Kind, FormatError> {
+        loop {
+            let unknown = match detect::kind(window.rest()) {
+                Err(error @ FormatError::Unknown { .. }) => error,
+                known => return known,
+            };
+            let may_match_later = detect::is_open(window.rest());
+            let is_full = window.rest_bytes() >= options.most_item_bytes;
+            if !may_match_later || is_full || window.fill() != Filled::More {
+                return Err(unknown);
+            }
+        }
+    }
+
+    /// Returns whether the format is unknown and the spans were inferred from field names and
+    /// values. Such an input may not be a trace at all.
+    pub fn is_inferred(&self) -> bool {
+        std::ptr::eq(self.kind, &detect::INFERRED)
+    }
+
+    /// Returns whether the input is recognized without inference. Call it before the first batch.
+    fn has_known_kind(&mut self) -> bool {
+        !self.is_inferred() || detect::known_kind(self.window.rest()).is_ok()
+    }
+
+    /// Parses OTLP JSON lines, Jaeger and Zipkin lists and Chrome events in parallel, with up to 64
+    /// MB of read-ahead. The batches do not depend on the number of threads.
+    #[must_use]
+    pub fn with_threads(mut self, threads: Threads) -> Self {
+        let has_items =
+            matches!(self.format, Format::OtlpJsonLines | Format::OtlpJson | Format::JaegerJson);
+        self.sections = has_items.then(|| Sections::new(self.kind, threads.clone()));
+        if matches!(self.format, Format::ZipkinJson | Format::ChromeJson) {
+            self.window.fill_with(READ_AHEAD_BYTES);
+        }
+        self.threads = threads;
+        self
+    }
+
+    /// Returns the batches of the next sections, if parallel reading is possible here.
+    fn read_sections(&mut self, batch_spans: usize) -> Option<Vec<TraceSet>> {
+        let is_allowed = self.window.taken() as u64 <= self.max_bytes;
+        let sections =
+            self.sections.as_ref().filter(|_| is_allowed && self.reader.is_between_items())?;
+        let batches =
+            sections.read(&mut self.window, &*self.reader, &mut self.builder, batch_spans);
+        if batches.is_none() {
+            self.sections = None;
+        }
+        batches
+    }
+
+    /// Returns the detected format.
+    pub fn format(&self) -> Format {
+        self.format
+    }
+
+    /// Returns the compression format, if the input is compressed.
+    pub fn packing(&self) -> Option<Packing> {
+        self.packing
+    }
+
+    /// Returns the number of bytes read so far, after decompression.
+    pub fn bytes_read(&self) -> usize {
+        self.members.as_ref().map_or(self.window.taken(), |members| members.bytes_read())
+    }
+
+    /// Returns a description of the input that is more specific than [`format`](Self::format), such
+    /// as `console output of OpenTelemetry for Python`.
+    pub fn kind(&self) -> &'static str {
+        self.kind.name
+    }
+
+    /// Returns the notices about skipped data and assumptions so far, in addition to the
+    /// [warnings](Self::warnings).
+    pub fn notices(&self) -> Vec<Notice> {
+        self.builder.told()
+    }
+
+    /// Returns the reader's warnings so far. For those that can be derived from the spans, see
+    /// [`oddities`](super::oddities).
+    pub fn warnings(&self) -> Vec<Warning> {
+        report::noticed(&self.builder)
+    }
+
+    /// Reads until the batch has `max_spans` spans or reaches its approximate byte limit. Returns
+    /// whether the input has ended.
+    fn fill_batch(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
+        let outcome = self.read_on(max_spans, max_bytes);
+        if !matches!(outcome, Ok(false)) {
+            self.reader.finish(&mut self.builder);
+        }
+        let whole_spans = self.builder.whole_spans();
+        match outcome {
+            Ok(true) if whole_spans == 0 => match self.builder.notices.reply_error.take() {
+                Some(said) => Err(FormatError::Unknown { found: format!("it says: {said}") }),
+                None => Ok(true),
+            },
+            Ok(has_ended) => Ok(has_ended),
+            Err(error) => Err(error.with_whole_spans(whole_spans)),
+        }
+    }
+
+    fn read_on(&mut self, max_spans: usize, max_bytes: usize) -> Result<bool, FormatError> {
+        let first_byte = self.window.taken();
+        loop {
+            let before = self.window.taken();
+            let chunk = Chunk { bytes: self.window.rest(), before };
+            self.reader.parse_ahead(chunk, &self.threads);
+            let (taken, outcome) = self.reader.advance(chunk, &mut self.builder, max_spans);
+            match outcome {
+                Ok(()) => {
+                    self.window.take(taken);
+                    return Ok(false);
+                }
+                Err(fault) if fault.is_truncated() => self.window.take(taken),
+                Err(mut fault) => {
+                    if self.format != Format::OtlpProtobuf {
+                        fault.name_encoding(self.window.rest());
+                    }
+                    let position = self.window.position(fault.at);
+                    fault.name_kind(self.kind.name, self.format);
+                    return Err(FormatError::from_fault(self.format, *fault, position, 0));
+                }
+            }
+            if max_spans == usize::MAX {
+                self.check_memory()?;
+                self.reserve_expected();
+            }
+            let has_enough = self.window.taken() - first_byte >= max_bytes;
+            if has_enough && self.reader.may_pause() && !self.builder.traces.spans.is_empty() {
+                return Ok(false);
+            }
+            if self.fill()? == Filled::End {
+                return self.end().map(|()| true);
+            }
+        }
+    }
+
+    /// Refills the window, within the size limits.
+    fn fill(&mut self) -> Result<Filled, FormatError> {
+        let whole_spans = self.builder.whole_spans();
+        let read = (self.window.taken() + self.window.rest_bytes()) as u64;
+        if let Some(packing) = self.packing
+            && read > self.max_bytes
+        {
+            let limit = self.max_bytes;
+            return Err(FormatError::UnpacksToTooMuch { packing, limit, whole_spans });
+        }
+        match self.window.fill() {
+            Filled::Failed => {
+                let position = self.window.position(self.window.rest_bytes());
+                let error = self.window.take_error().unwrap_or(io::ErrorKind::Other.into());
+                if self.packing.is_some() && decompress::is_truncated(&error) {
+                    return Err(FormatError::Cut { format: self.format, position, whole_spans });
+                }
+                Err(failure(error, self.packing, position, whole_spans))
+            }
+            Filled::Full => Err(FormatError::TooLarge {
+                format: self.format,
+                position: self.window.position(0),
+                limit: self.options.most_item_bytes,
+                whole_spans,
+            }),
+            filled => Ok(filled),
+        }
+    }
+
+    /// Checks that the input may end where it does.
+    fn end(&mut self) -> Result<(), FormatError> {
+        let before = self.window.taken();
+        let rest = Chunk { bytes: self.window.rest(), before };
+        let Err(mut fault) = self.reader.end(rest, &mut self.builder) else { return Ok(()) };
+        fault.name_kind(self.kind.name, self.format);
+        let at = if fault.is_truncated() { self.window.rest_bytes() } else { fault.at };
+        let position = self.window.position(at);
+        Err(FormatError::from_fault(self.format, *fault, position, 0))
+    }
+
+    /// Returns the reader's next batch, which may be empty.
+    fn read_batch(&mut self, batch_spans: usize) -> TraceSet {
+        if self.of_sections.as_slice().is_empty() {
+            self.of_sections = self.read_sections(batch_spans).unwrap_or_default().into_iter();
+        }
+        if let Some(batch) = self.of_sections.next() {
+            self.builder.emitted += batch.spans.len();
+            return batch;
+        }
+        self.reader.allow_deferred();
+        if self.reader.has_deferred() {
+            return self.deferred_batch();
+        }
+        let mut max_spans = batch_spans;
+        loop {
+            let filled = self.fill_batch(max_spans, BATCH_BYTES);
+            self.has_ended = !matches!(filled, Ok(false));
+            self.error = filled.err();
+            if self.has_ended || !self.builder.wants_more() {
+                return self.reader.take_batch(&mut self.builder);
+            }
+            max_spans = self.builder.traces.spans.len() + batch_spans;
+        }
+    }
+
+    /// Returns the next batch of deferred spans.
+    fn deferred_batch(&mut self) -> TraceSet {
+        if let Err(fault) = self.reader.build_deferred(&mut self.builder) {
+            let position = self.window.position(0);
+            self.error = Some(FormatError::from_fault(self.format, *fault, position, 0));
+            self.has_ended = true;
+        }
+        let whole_spans = self.builder.whole_spans();
+        self.error = self.error.take().map(|error| error.with_whole_spans(whole_spans));
+        self.reader.take_batch(&mut self.builder)
+    }
+}
+
+/// Builds the error for an input that cannot be read further.
+fn failure(
+    error: io::Error,
+    packing: Option<Packing>,
+    position: Position,
+    whole_spans: usize,
+) -> FormatError {
+    match packing {
+        // An OS error does not indicate corrupt data.
+        Some(packing) if error.raw_os_error().is_none() => {
+            FormatError::Damaged { packing, position, whole_spans, reason: error.to_string() }
+        }
+        _ => FormatError::Io(error),
+    }
+}
+
+impl<R: BufRead> Iterator for SpanStream<R> {
+    type Item = Result<TraceSet, FormatError>;
+
+    fn next(&mut self) -> Option<Self::Item> {
+        if let Some(members) = &mut self.members {
+            return members.next(&mut self.builder);
+        }
+        let batch_spans = self.options.batch_spans.max(1);
+        if let Some(batch) = self.pending_spans.next(batch_spans) {
+            return Some(Ok(batch));
+        }
+        while !self.has_ended || self.reader.has_deferred() {
+            let is_zipkin = self.format == Format::ZipkinJson;
+            let mut batch = self.read_batch(batch_spans);
+            self.builder.notices.without_start += complete(&mut batch, is_zipkin);
+            if is_zipkin {
+                self.builder.shared_ids += part_shared_ids(&mut batch);
+            }
+            let batch = enclosed::open(batch);
+            let is_split = is_zipkin || self.format == Format::ChromeJson;
+            if is_split && batch.spans.len() > 2 * batch_spans {
+                self.pending_spans = PendingSpans::new(batch);
+                return self.pending_spans.next(batch_spans).map(Ok);
+            }
+            if !batch.spans.is_empty() {
+                return Some(Ok(batch));
+            }
+        }
+        self.error.take().map(Err)
+    }
+}

@@ -1,0 +1,125 @@
+//! Parses sections of one input in parallel, for formats whose items are independent.
+//!
+//! Section boundaries are speculative ([`Reader::item_end`]) and are validated by parsing: a
+//! section must end exactly at the end of an item. From the first section that does not, or that
+//! has an error, the sequential reader takes over and reports the error. Boundaries depend only on
+//! the bytes, so the batches are the same for any number of threads.
+
+use std::mem;
+use std::ops::Range;
+use std::sync::Mutex;
+
+use crate::format::builder::Builder;
+use crate::format::detect::Kind;
+use crate::format::input::window::{Filled, Input, Window};
+use crate::format::parse::chunk::Chunk;
+use crate::format::parse::interner::Interner;
+use crate::format::reader::Reader;
+use raftlens_model::threads::{Threads, lock};
+use raftlens_model::{Span, TraceSet};
+
+/// Target section size in bytes. A section ends at the first item boundary after it.
+const SECTION_BYTES: usize = 128 << 10;
+/// Maximum section size in bytes, and the offset beyond which no new section starts.
+const BYTES_MAX: usize = 16 << 20;
+/// Number of sections that justifies starting a thread.
+const SECTIONS_PER_THREAD: usize = 8;
+
+/// The result of parsing one section.
+struct Section {
+    batches: Vec<TraceSet>,
+    /// Holds the section's warnings and notices.
+    builder: Builder,
+}
+
+/// Parallel reader for the sections of an input.
+pub(super) struct Sections {
+    kind: &'static Kind,
+    threads: Threads,
+    /// Interners reused from earlier sections.
+    interners: Mutex<Vec<Interner>>,
+}
+
+impl Sections {
+    pub(super) fn new(kind: &'static Kind, threads: Threads) -> Self {
+        Sections { kind, threads, interners: Mutex::default() }
+    }
+
+    /// Consumes the next sections from the window, returns them as batches of about `batch_spans`,
+    /// and adds their notices to `builder`. Returns `None` if `reader` must continue sequentially.
+    pub(super) fn read<R: Input>(
+        &self,
+        window: &mut Window<R>,
+        reader: &dyn Reader,
+        builder: &mut Builder,
+        batch_spans: usize,
+    ) -> Option<Vec<TraceSet>> {
+        let count = self.threads.items_at_once(SECTIONS_PER_THREAD);
+        let ranges = ranges(window, reader, count, self.threads.section_bytes(SECTION_BYTES));
+        let sections = self.read_all(window.rest(), &ranges, batch_spans);
+        let taken = ranges.get(sections.len().checked_sub(1)?)?.end;
+        window.take(taken);
+        let mut batches = Vec::new();
+        for section in sections {
+            builder.lost_scope_attributes += section.builder.lost_scope_attributes;
+            builder.notices.without_id += section.builder.notices.without_id;
+            builder.notices.no_spans += section.builder.notices.no_spans;
+            builder.notices.other_signals += section.builder.notices.other_signals;
+            batches.extend(section.batches);
+        }
+        Some(batches)
+    }
+
+    /// Parses sections up to the first one that is not self-contained.
+    fn read_all(&self, bytes: &[u8], ranges: &[Range<usize>], batch_spans: usize) -> Vec<Section> {
+        let read = |range: &Range<usize>| self.read_one(bytes.get(range.clone())?, batch_spans);
+        self.threads.map(ranges, read).into_iter().map_while(|section| section).collect()
+    }
+
+    fn read_one(&self, mut bytes: &[u8], batch_spans: usize) -> Option<Section> {
+        let mut reader = (self.kind.reader)(bytes);
+        let mut builder = Builder::default();
+        if let Some(interner) = lock(&self.interners).pop() {
+            builder.interner = interner;
+        }
+        builder.traces.spans.reserve(batch_spans.min(bytes.len() / size_of::<Span>()));
+        let mut batches = Vec::new();
+        loop {
+            let (taken, outcome) =
+                reader.advance(Chunk { bytes, before: 0 }, &mut builder, batch_spans);
+            bytes = bytes.get(taken..)?;
+            match outcome {
+                Ok(()) => batches.push(reader.take_batch(&mut builder)),
+                Err(fault) if fault.is_truncated() => break,
+                Err(_) => return None,
+            }
+        }
+        reader.end(Chunk { bytes, before: 0 }, &mut builder).ok()?;
+        batches.push(mem::take(&mut builder.traces));
+        lock(&self.interners).push(mem::take(&mut builder.interner));
+        Some(Section { batches, builder })
+    }
+}
+
+/// Fills the window for at most `count` sections and returns their byte ranges.
+fn ranges<R: Input>(
+    window: &mut Window<R>,
+    reader: &dyn Reader,
+    count: usize,
+    section_bytes: usize,
+) -> Vec<Range<usize>> {
+    let (mut ranges, mut start) = (Vec::new(), 0);
+    while ranges.len() < count && start < BYTES_MAX {
+        let (least, most) = (start + section_bytes, start + BYTES_MAX);
+        let seen = window.rest_bytes().min(most);
+        match window.rest().get(least..seen).and_then(|bytes| reader.item_end(bytes)) {
+            Some(end) => {
+                ranges.push(start..least + end);
+                start = least + end;
+            }
+            None if seen < most && window.fill() == Filled::More => {}
+            None => break,
+        }
+    }
+    ranges
+}

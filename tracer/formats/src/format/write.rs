@@ -1,0 +1,52 @@
+//! Writes a trace set in any writable format.
+
+use std::io::{self, BufWriter, Write};
+use std::path::Path;
+
+use raftlens_model::TraceSet;
+
+use super::atomic_file::write_whole;
+use super::error::WriteFileError;
+use super::file_format::Format;
+use super::{chrome, jaeger, otlp};
+
+/// Writes `traces` in `format`.
+///
+/// # Errors
+///
+/// Returns the I/O errors of `output`. Serializing the model itself cannot fail.
+pub fn write(traces: &TraceSet, mut output: impl Write, format: Format) -> io::Result<()> {
+    write_to(traces, &mut output, format)
+}
+
+/// Non-generic to avoid compiling the serializers once per writer type. The internal buffer makes
+/// dynamic dispatch cheap.
+fn write_to(traces: &TraceSet, output: &mut dyn Write, format: Format) -> io::Result<()> {
+    let mut room = BufWriter::with_capacity(1 << 14, output);
+    let output = &mut room;
+    let written = match format {
+        Format::OtlpJsonLines => otlp::json_write::lines(traces, output),
+        Format::OtlpJson => otlp::json_write::document(traces, output),
+        Format::OtlpProtobuf => otlp::proto_write::document(traces, output),
+        Format::JaegerJson => jaeger::write::document(traces, output),
+        Format::ChromeJson => chrome::write(traces, output),
+        Format::ZipkinJson => {
+            Err(io::Error::new(io::ErrorKind::Unsupported, format!("{format} is not written")))
+        }
+    };
+    let written = written.and_then(|()| room.flush());
+    // Discard the buffer, so that a failed write is not retried on drop.
+    let _ = room.into_parts();
+    written
+}
+
+/// Writes `traces` to `path` atomically: a temporary file in the same directory is renamed on
+/// success and removed on failure.
+///
+/// # Errors
+///
+/// Returns [`WriteFileError`], which names the file.
+pub fn write_file(traces: &TraceSet, path: &Path, format: Format) -> Result<(), WriteFileError> {
+    write_whole(path, |output| write(traces, output, format))
+        .map_err(|source| WriteFileError { path: path.to_owned(), source })
+}
