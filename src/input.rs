@@ -71,10 +71,10 @@ fn finish(mut deduplicator: Deduplicator) -> TraceSet {
 
 /// Merges the spans of several files, which may overlap or each hold one half of a call.
 fn merge(traces: &mut TraceSet, name: &str) {
-    if let copies @ 1.. = format::remove_copies(traces) {
+    if let copies @ 1.. = format::remove_duplicates(traces) {
         print_notices(name, &[Notice::SentAgain(copies)]);
     }
-    format::part_shared_ids(traces);
+    format::split_shared_ids(traces);
 }
 
 /// Reads the inputs for explaining one trace: the one with ID `asked`, or else the slowest. A
@@ -190,7 +190,7 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
         return Err(no_spans(folder, None, &[]));
     }
     merge(&mut all.traces, folder);
-    all.warnings = format::oddities(&all.traces);
+    all.warnings = format::anomalies(&all.traces);
     Ok(all)
 }
 
@@ -306,7 +306,7 @@ impl Source {
             if let Some(faster) = read_faster(input, &report.traces) {
                 report.traces.append(faster);
             }
-            let of_spans = format::oddities(&report.traces);
+            let of_spans = format::anomalies(&report.traces);
             let mut warnings = report.warnings;
             warnings.retain(|warning| !of_spans.contains(warning));
             return Ok(Source::Fetched(Some(report.traces), warnings));
@@ -456,7 +456,7 @@ impl Inputs {
     pub(crate) fn warn(&self, spans: Option<&TraceSet>) {
         if let Some(spans) = spans {
             let names: Vec<&str> = self.open.iter().map(|input| &*input.name).collect();
-            for warning in format::oddities(spans) {
+            for warning in format::anomalies(spans) {
                 note!("{}: {warning}", source_names(&names));
             }
         }

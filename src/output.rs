@@ -5,7 +5,7 @@ use std::io::{ErrorKind, IsTerminal as _, Write as _};
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use raftlens_tracer::format::write_whole;
+use raftlens_tracer::format::write_atomically;
 
 use crate::{redaction, terminal};
 
@@ -99,7 +99,7 @@ pub(crate) fn write(path: &str, content: &[u8]) -> Result<()> {
 /// Writes `content` to `path` atomically.
 pub(crate) fn write_file(path: &Path, content: impl AsRef<[u8]>) -> Result<()> {
     let named = || format!("cannot write {}", path.display());
-    write_whole(path, |file| file.write_all(content.as_ref())).with_context(named)
+    write_atomically(path, |file| file.write_all(content.as_ref())).with_context(named)
 }
 
 #[cfg(all(test, unix))]

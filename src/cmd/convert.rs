@@ -223,7 +223,7 @@ fn target(args: &ConvertArgs) -> Result<Format> {
     let target = match &args.format {
         Some(name) => name.parse().map_err(|error| Usage(format!("-f {name}: {error}")))?,
         None if args.output == "-" => Format::OtlpJsonLines,
-        None => Format::of_path(Path::new(&args.output)).ok_or_else(|| {
+        None => Format::from_path(Path::new(&args.output)).ok_or_else(|| {
             Usage(format!(
                 "-o {}: the file extension names no known format: use .otlp.jsonl, .otlp.json, .otlp.pb, \
                  .jaeger.json or .chrome.json, or say -f",
@@ -231,7 +231,7 @@ fn target(args: &ConvertArgs) -> Result<Format> {
             ))
         })?,
     };
-    if !target.is_written() {
+    if !target.is_writable() {
         let message = format!("{target} is read, not written; take jaeger or one of OTLP's forms");
         return Err(Usage(message).into());
     }

@@ -189,3 +189,33 @@ fn in_a_folder_spans_of_no_known_format_count_only_where_no_trace_is() {
     assert_eq!(count, read(TRACE.as_bytes()).unwrap().traces.spans.len());
     assert!(said.contains("1 files that are no traces left out"), "{said}");
 }
+
+#[test]
+fn an_inferred_mapping_is_printed_and_can_be_corrected() {
+    let folder = folder();
+    let run = |args: &[&str]| convert(folder.path(), args);
+    let save = |name: &str, content: &str| fs::write(folder.path().join(name), content).unwrap();
+    save("steps.csv", "op,took_ms\nget,5\nput,7\n");
+    let inferred = run(&["steps.csv"]);
+    save("saved.toml", &text(&inferred.stderr));
+    let same = run(&["steps.csv", "--mapping", "saved.toml"]);
+    assert!(same.status.success() && same.stdout == inferred.stdout, "{}", text(&same.stderr));
+    assert!(!text(&same.stderr).contains("[[spans]]"));
+
+    save("seconds.toml", &text(&inferred.stderr).replace(r#"unit = "ms""#, r#"unit = "s""#));
+    // The other files of the directory have no such rows.
+    assert!(run(&[".", "--mapping", "seconds.toml", "-o", "out.otlp.jsonl"]).status.success());
+    assert_eq!(traces(&folder.path().join("out.otlp.jsonl")).spans[0].duration_ns(), 5_000_000_000);
+
+    save("typo.toml", "[[spans]]\nduraton = 'took_ms'");
+    for (args, code, expected) in [
+        (["--mapping", "typo.toml"], 2, "--mapping typo.toml: line 2: unknown key `duraton`"),
+        (["--mapping", "absent.toml"], 1, "--mapping absent.toml"),
+        (["--input-format", "jeager"], 2, "expected one of"),
+        (["--input-format", "jaeger"], 1, "Jaeger JSON"),
+    ] {
+        let output = run(&[&["steps.csv"], &args[..]].concat());
+        assert_eq!(output.status.code(), Some(code), "{args:?}");
+        assert!(text(&output.stderr).contains(expected), "{}", text(&output.stderr));
+    }
+}

@@ -33,7 +33,7 @@ fn durations(traces: &TraceSet) -> BTreeMap<String, u64> {
 }
 
 fn formats() -> impl Strategy<Value = Format> {
-    select(Format::ALL.into_iter().filter(|format| format.is_written()).collect::<Vec<_>>())
+    select(Format::ALL.into_iter().filter(|format| format.is_writable()).collect::<Vec<_>>())
 }
 
 proptest! {

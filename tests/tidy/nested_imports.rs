@@ -32,7 +32,8 @@ fn expand(tree: &str) -> Vec<String> {
 /// Returns the paths in `use` declarations and in expressions, without comments and unit tests.
 fn paths(text: &str) -> Vec<String> {
     let code = text.split("\n#[cfg(test)]\n").next().unwrap_or(text);
-    let code: Vec<&str> = code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect();
+    let code: Vec<&str> =
+        code.lines().map(|line| line.split("//").next().unwrap_or(line)).collect();
     let code = code.join(" ");
     let trees = code.split(" use ").skip(1).filter_map(|rest| rest.split(';').next());
     let words = code.split(|c: char| !c.is_alphanumeric() && c != '_' && c != ':');
@@ -79,7 +80,8 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
             }
         }
     }
-    let folders: BTreeSet<&[String]> = modules.iter().filter_map(|m| Some(m.split_last()?.1)).collect();
+    let folders: BTreeSet<&[String]> =
+        modules.iter().filter_map(|m| Some(m.split_last()?.1)).collect();
     let cycle = |folder: &[String]| {
         let (mut seen, mut pending) = (BTreeSet::new(), vec![(folder, folder.join("/"))]);
         while let Some((from, route)) = pending.pop() {
@@ -93,13 +95,19 @@ fn cycles(files: &[(&str, &str)], root: &str) -> Vec<String> {
         }
         None
     };
-    folders.into_iter().filter(|folder| folder.join("/").starts_with(root)).filter_map(cycle).collect()
+    folders
+        .into_iter()
+        .filter(|folder| folder.join("/").starts_with(root))
+        .filter_map(cycle)
+        .collect()
 }
 
 #[test]
 fn the_format_folders_have_no_import_cycle() {
     let all = rust_files();
-    let files = all.iter().filter_map(|(name, text)| Some((name.strip_prefix("tracer/formats/src/")?, &**text)));
+    let files = all
+        .iter()
+        .filter_map(|(name, text)| Some((name.strip_prefix("tracer/formats/src/")?, &**text)));
     let cycles = cycles(&files.collect::<Vec<_>>(), "format");
     assert!(cycles.is_empty(), "{}", cycles.join("\n"));
 }

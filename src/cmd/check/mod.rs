@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_viz::check::{CheckOptions, Checked, Fault, check, mend};
+use raftlens_viz::check::{CheckOptions, Checked, Fault, check, fix as fix_chart};
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
@@ -139,7 +139,7 @@ fn write_fixed(outcome: &Outcome) -> Result<usize> {
     if outcome.checked.faults.is_empty() {
         return Ok(0);
     }
-    let mended = mend(&outcome.text, &outcome.chart, &outcome.checked.faults);
+    let mended = fix_chart(&outcome.text, &outcome.chart, &outcome.checked.faults);
     if mended.text != outcome.text {
         output::write_file(&outcome.path, &mended.text)?;
     }

@@ -82,7 +82,7 @@ fn check_spans(traces: &TraceSet) {
 /// What was read can be written, and then comes back whole.
 fn check_rewritten(traces: &TraceSet) {
     let whole = content(traces);
-    for format in Format::ALL.into_iter().filter(|format| format.is_written()) {
+    for format in Format::ALL.into_iter().filter(|format| format.is_writable()) {
         let mut written = Vec::new();
         // Memory does not fail; what is not written yet says so.
         if write(traces, &mut written, format).is_err() {

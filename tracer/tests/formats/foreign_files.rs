@@ -158,7 +158,7 @@ fn old_jaeger_files_are_read_in_all_three_wrappings() {
 
 #[test]
 fn a_warning_reads_as_a_sentence() {
-    assert!(Warning::WithoutParent(3).to_string().starts_with("3 spans without their parent"));
+    assert!(Warning::WithoutParent(3).to_string().starts_with("3 spans without a parent"));
     assert!(Warning::Duplicates(1).to_string().starts_with("1 span with"));
 }
 

@@ -171,7 +171,10 @@ fn wrong_values_are_named_with_their_place() {
     assert!(error.to_string().contains("UTF-8"), "{error}");
     // The layout of the name: a number instead of a text.
     let error = changed(name - 2, 5 << 3);
-    assert!(error.to_string().contains("field 5 of a span has the layout 0"), "{error}");
+    assert!(
+        error.to_string().contains("field 5 of a span has the unexpected wire type 0"),
+        "{error}"
+    );
     // A name that is longer than all that follows.
     let error = changed(name - 1, 0x7f);
     assert!(matches!(error, FormatError::Syntax { .. } | FormatError::Invalid { .. }), "{error}");

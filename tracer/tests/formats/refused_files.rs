@@ -6,7 +6,7 @@ use raftlens_tracer::format::{detect, read};
 fn log_lines_with_ids_are_no_spans() {
     let text = r#"{"time":"2026-09-21T14:13:20Z","level":"info","msg":"done","trace_id":"0a","span_id":"0b"}"#;
     assert!(
-        read(text.as_bytes()).unwrap_err().to_string().contains("a log whose lines name spans")
+        read(text.as_bytes()).unwrap_err().to_string().contains("a log that only refers to spans")
     );
 }
 
@@ -19,14 +19,14 @@ fn what_is_not_read_is_refused_by_name() {
         ),
         (
             r#"{"traces":[{"traceID":"1","rootServiceName":"shop","startTimeUnixNano":"1","durationMs":5}]}"#,
-            "Tempo's search",
+            "a Tempo search response",
         ),
         (
             r#"{"$schema":"https://www.speedscope.app/file-format-schema.json","profiles":[]}"#,
             "speedscope",
         ),
         (r#"{"log":{"version":"1.2","creator":{},"entries":[]}}"#, "HAR"),
-        (r#"[{"Plan":{"Node Type":"Seq Scan","Actual Total Time":5.2}}]"#, "a plan of a database"),
+        (r#"[{"Plan":{"Node Type":"Seq Scan","Actual Total Time":5.2}}]"#, "a query plan"),
         (
             r#"{"events":[{"eventId":"1","eventType":"EVENT_TYPE_WORKFLOW_EXECUTION_STARTED"}]}"#,
             "the history of a workflow",

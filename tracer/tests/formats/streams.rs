@@ -7,7 +7,8 @@ use opentelemetry_proto::tonic::collector::trace::v1::ExportTraceServiceRequest;
 use opentelemetry_proto::tonic::common::v1::EntityRef;
 use prost14::Message as _;
 use raftlens_tracer::format::{
-    Format, FormatError, Packing, ReadOptions, read, read_partial, read_with, stream, stream_with,
+    Compression, Format, FormatError, ReadOptions, read, read_partial, read_with, stream,
+    stream_with,
 };
 use raftlens_tracer::model::TraceSet;
 use rand::rngs::SmallRng;
@@ -188,7 +189,7 @@ fn a_resource_behind_its_spans_is_waited_for_or_asked_for() {
     let (last, before) = outcomes.split_last().unwrap();
     assert!(before.iter().all(Result::is_ok));
     let error = last.as_ref().unwrap_err().to_string();
-    assert!(error.contains("stands behind more spans than are held"), "{error}");
+    assert!(error.contains("follows more spans than are buffered"), "{error}");
 }
 
 fn gzip(bytes: &[u8]) -> Vec<u8> {
@@ -209,19 +210,19 @@ fn packed_inputs_are_unpacked_in_one_or_in_several_parts() {
         let bytes = written(&set, format);
         let (left, right) = bytes.split_at(bytes.len() / 3);
         for (packing, packed) in [
-            (Packing::Gzip, gzip(&bytes)),
-            (Packing::Gzip, [gzip(left), gzip(right)].concat()),
-            (Packing::Zstd, zstd(&bytes)),
-            (Packing::Zstd, [zstd(left), zstd(right)].concat()),
+            (Compression::Gzip, gzip(&bytes)),
+            (Compression::Gzip, [gzip(left), gzip(right)].concat()),
+            (Compression::Zstd, zstd(&bytes)),
+            (Compression::Zstd, [zstd(left), zstd(right)].concat()),
             (
-                Packing::Zstd,
+                Compression::Zstd,
                 [&skipped_frame[..], &zstd(left), &skipped_frame, &zstd(right)].concat(),
             ),
         ] {
             let report = read(&packed[..]).unwrap();
             assert_eq!(content(&report.traces), content(&set), "{format}, {packing}");
             let batches = stream(BufReader::new(Slow(&packed, 5))).unwrap();
-            assert_eq!(batches.packing(), Some(packing));
+            assert_eq!(batches.compression(), Some(packing));
             let all = joined(batches.map(Result::unwrap));
             assert_eq!(content(&all), content(&set), "{format}, {packing}");
         }
@@ -243,7 +244,7 @@ fn a_packed_input_that_is_cut_yields_what_was_whole() {
             let error = report.error.unwrap();
             assert!(matches!(error, FormatError::Cut { .. }), "{format}: {error:?}");
             assert_eq!(error.whole_spans(), spans);
-            assert!(error.to_string().contains("of the unpacked content"), "{error}");
+            assert!(error.to_string().contains("of the decompressed content"), "{error}");
         }
     }
 }
@@ -262,7 +263,9 @@ fn a_packed_input_without_its_end_is_cut_even_if_its_content_is_whole() {
 #[test]
 fn a_packed_input_that_is_damaged_is_named_so() {
     let bytes = written(&large(5, 50), Format::OtlpJsonLines);
-    for (pack, packing) in [(gzip as fn(&[u8]) -> Vec<u8>, Packing::Gzip), (zstd, Packing::Zstd)] {
+    for (pack, packing) in
+        [(gzip as fn(&[u8]) -> Vec<u8>, Compression::Gzip), (zstd, Compression::Zstd)]
+    {
         let mut packed = pack(&bytes);
         let middle = packed.len() / 2;
         packed[middle..middle + 40].fill(0xff);
@@ -270,7 +273,7 @@ fn a_packed_input_that_is_damaged_is_named_so() {
         match report.error.unwrap() {
             FormatError::Damaged { packing: found, .. } => assert_eq!(found, packing),
             // What it unpacks to may be wrong before the unpacker notices.
-            error => assert!(error.to_string().contains("unpacked content"), "{error}"),
+            error => assert!(error.to_string().contains("decompressed content"), "{error}"),
         }
     }
     let mut random = SmallRng::seed_from_u64(5);
@@ -285,7 +288,7 @@ fn a_packed_input_that_is_damaged_is_named_so() {
     }
     let twice = gzip(&gzip(&bytes));
     let error = read(&twice[..]).unwrap_err();
-    assert!(error.to_string().contains("packed twice"), "{error}");
+    assert!(error.to_string().contains("compressed twice"), "{error}");
 }
 
 /// A small input that unpacks to `megabytes` MB of white space in a request.
@@ -308,7 +311,7 @@ fn a_bomb_is_stopped_at_the_bounds() {
     let options = ReadOptions { most_unpacked_bytes: 16 << 20, ..ReadOptions::default() };
     let error = read_with(&packed[..], options).error.unwrap();
     assert!(
-        matches!(error, FormatError::UnpacksToTooMuch { packing: Packing::Gzip, .. }),
+        matches!(error, FormatError::UnpacksToTooMuch { packing: Compression::Gzip, .. }),
         "{error}"
     );
     assert!(read(&packed[..]).is_ok(), "24 MB are allowed by default");

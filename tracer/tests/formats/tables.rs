@@ -87,7 +87,7 @@ fn a_table_whose_times_are_not_understood_says_so() {
     assert!(error.to_string().contains("yesterday"), "{error}");
     let rounded = "trace_id,span_id,name,start_time,duration_ms\n0a,0b,read,1.79E+18,5\n";
     let error = read(rounded.as_bytes()).unwrap_err().to_string();
-    assert!(error.contains("a spreadsheet has cut digits"), "{error}");
+    assert!(error.contains("a spreadsheet has rounded"), "{error}");
     assert!(read(b"name,city\nAnn,Rome\n".as_slice()).is_err(), "a table of other things");
 }
 
@@ -160,5 +160,5 @@ fn numbers_of_dashboards_have_their_thousands_apart() {
 fn a_table_without_names_is_told_what_it_lacks() {
     let text = "4bf92f3577b34da6a3ce929d0e0e4736,00f067aa0ba902b7,GET,2026-09-21T14:13:20Z,5\n";
     let error = read(text.as_bytes()).unwrap_err().to_string();
-    assert!(error.contains("a first line above it that names them"), "{error}");
+    assert!(error.contains("add a header row"), "{error}");
 }

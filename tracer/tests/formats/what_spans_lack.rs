@@ -3,7 +3,7 @@
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::format::{
-    Format, Notice, ReadOptions, Warning, part_shared_ids, read, read_with_notices, stream, write,
+    Format, Notice, ReadOptions, Warning, read, read_with_notices, split_shared_ids, stream, write,
 };
 use raftlens_tracer::model::{Span, Status, TraceSet};
 
@@ -176,8 +176,8 @@ fn halves_of_a_call_that_share_an_id_are_one_below_the_other_in_any_format() {
     both.resources.extend(other.resources);
     both.spans.extend(other.spans);
     check(&both, "two files, put together");
-    assert_eq!(part_shared_ids(&mut both), 1);
-    assert_eq!(part_shared_ids(&mut both), 0, "once is enough");
+    assert_eq!(split_shared_ids(&mut both), 1);
+    assert_eq!(split_shared_ids(&mut both), 0, "once is enough");
     check(&both, "two files, parted");
     for format in [Format::JaegerJson, Format::OtlpProtobuf] {
         let mut bytes = Vec::new();

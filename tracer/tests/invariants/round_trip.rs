@@ -20,7 +20,7 @@ fn trace_sets() -> impl Strategy<Value = TraceSet> {
 }
 
 fn writable_formats() -> impl Strategy<Value = Format> {
-    select(Format::ALL.into_iter().filter(|format| format.is_written()).collect::<Vec<_>>())
+    select(Format::ALL.into_iter().filter(|format| format.is_writable()).collect::<Vec<_>>())
 }
 
 proptest! {

@@ -5,6 +5,8 @@
 mod client;
 mod files;
 mod forward;
+#[cfg(feature = "live")]
+mod live;
 
 use std::io::Write as _;
 use std::net::{SocketAddr, TcpListener};

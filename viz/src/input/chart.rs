@@ -78,10 +78,10 @@ pub enum ChartError {
     #[error(transparent)]
     Dot(#[from] DotError),
     /// The graph is undirected.
-    #[error("the chart is a `graph`: arrows need a `digraph`")]
+    #[error("the chart is a `graph`: directed edges need a `digraph`")]
     Undirected,
     /// An edge names a field that its node does not have.
-    #[error("an arrow names the field {port:?} of {name:?}, which has no such field")]
+    #[error("an edge refers to the field {port:?} of {name:?}, which has no such field")]
     NoSuchField {
         /// Name of the node.
         name: String,

@@ -34,13 +34,13 @@ pub enum PreviousError {
         reason: String,
     },
     /// The JSON is not a layout.
-    #[error("the JSON has no {missing}, so it is no layout: write one with -f layout-json")]
+    #[error("the JSON has no {missing}, so it is not a layout: write one with -f layout-json")]
     NoLayout {
         /// The missing field.
         missing: &'static str,
     },
     /// A node lacks a name or position.
-    #[error("box {index} (of `nodes`, from 0) has no {missing}: write the layout anew")]
+    #[error("node {index} (of `nodes`, from 0) has no {missing}: regenerate the layout")]
     BadBox {
         /// Index of the node.
         index: usize,

@@ -73,7 +73,8 @@ pub enum LayoutError {
     },
     /// The graph is too large to lay out within minutes.
     #[error(
-        "{boxes} boxes and {arrows} arrows are more than can be placed ({MAX_BOXES} and {MAX_ARROWS}): draw a part of the graph, or write it as DOT"
+        "{boxes} nodes and {arrows} edges are more than can be placed ({MAX_BOXES} and \
+         {MAX_ARROWS}): draw a part of the graph, or write it as DOT"
     )]
     TooLarge {
         /// Number of nodes.
@@ -104,14 +105,14 @@ pub enum LayoutError {
     },
     /// A swimlane layout has nested clusters.
     #[error(
-        "cluster {cluster} stands inside another one: a picture of time has one column a place"
+        "cluster {cluster} is nested in another one: a sequence chart has one column per process"
     )]
     NestedLanes {
         /// Index of the nested cluster.
         cluster: usize,
     },
     /// The embedded engine failed on this graph.
-    #[error("the embedded layout failed on {boxes} boxes and {arrows} arrows: {reason}")]
+    #[error("the embedded layout failed on {boxes} nodes and {arrows} edges: {reason}")]
     EmbeddedFailed {
         /// Number of nodes.
         boxes: usize,

@@ -46,7 +46,7 @@ pub struct Picture {
 #[derive(Debug, Error)]
 pub enum PictureError {
     /// The scale is not a positive number.
-    #[error("the scale {0} is none: give a number from 0.1 to 100, such as 2")]
+    #[error("invalid scale {0}: give a number from 0.1 to 100, such as 2")]
     BadScale(f64),
     /// The image would be illegible at any supported size.
     #[error(

@@ -39,7 +39,7 @@ fn is_special_file(path: &Path) -> bool {
 ///
 /// # Errors
 /// Returns the errors of `fill` and of the file system.
-pub fn write_whole(
+pub fn write_atomically(
     path: &Path,
     fill: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> io::Result<()> {
@@ -135,7 +135,7 @@ mod tests {
         // Write through a link, so that a bug destroys the link and not the device.
         let link = directory.path().join("nowhere");
         std::os::unix::fs::symlink("/dev/zero", &link).unwrap();
-        write_whole(&link, |output| output.write_all(b"gone")).unwrap();
+        write_atomically(&link, |output| output.write_all(b"gone")).unwrap();
         assert!(fs::symlink_metadata(&link).unwrap().is_symlink());
         assert_eq!(fs::read_dir(directory.path()).unwrap().count(), 1);
     }

@@ -166,7 +166,7 @@ fn begin(span: &mut Span, of_parent: Option<u64>, called: Option<Inside>) -> boo
 ///
 /// Readers do this for each file. [`Assembly`](raftlens_model::assemble::Assembly) distinguishes
 /// the two sides even without it.
-pub fn part_shared_ids(traces: &mut TraceSet) -> usize {
+pub fn split_shared_ids(traces: &mut TraceSet) -> usize {
     let mut first: HashMap<(TraceId, SpanId), u32, RandomState> =
         HashMap::with_capacity_and_hasher(traces.spans.len(), RandomState::default());
     let mut again = Vec::new();

@@ -4,7 +4,7 @@ use std::io;
 use std::path::PathBuf;
 
 use super::file_format::Format;
-use super::input::decompress::Packing;
+use super::input::decompress::Compression;
 use super::input::window::Position;
 use crate::fault::{Fault, FaultKind};
 
@@ -22,9 +22,10 @@ pub enum FormatError {
     /// The input is in no known format.
     #[error(
         "this is not a trace ({found}): expected OTLP JSON (`resourceSpans`), its JSON lines, \
-         OTLP protobuf, Jaeger JSON (`data` or `spans`), Chrome trace events (`traceEvents`), Zipkin \
-         JSON (`traceId` and `id`), or objects or rows with a trace_id, a span_id, a name, a start_time \
-         and an end_time or duration_ms"
+         OTLP protobuf, Jaeger JSON (`data` or `spans`), Chrome trace events (`traceEvents`), \
+         Zipkin JSON (`traceId` and `id`), or objects or rows with a trace_id, a span_id, a name, \
+         a start_time and an end_time or duration_ms; for other JSON or CSV, write a mapping \
+         (--mapping FILE)"
     )]
     Unknown {
         /// A description of the start of the input.
@@ -42,8 +43,8 @@ pub enum FormatError {
 
     /// The input is truncated.
     #[error(
-        "{} ends at {position} before it is complete; {whole_spans} spans before it are \
-         whole (a partial read yields them); copy the file again, or wait until it is written",
+        "{} ends at {position} before it is complete; {whole_spans} spans before it are intact \
+         (a partial read yields them); copy the file again, or wait until it is written",
         subject(.format)
     )]
     Cut {
@@ -57,8 +58,8 @@ pub enum FormatError {
 
     /// The input is not well-formed JSON or protobuf.
     #[error(
-        "{} is not well-formed at {position}: {reason}; {whole_spans} spans before it \
-         are whole; repair or remove what stands there",
+        "{} is not well-formed at {position}: {reason}; {whole_spans} spans before it are \
+         intact; repair or remove that part",
         subject(.format)
     )]
     Syntax {
@@ -74,8 +75,8 @@ pub enum FormatError {
 
     /// The input is well-formed, but a value violates the format's schema.
     #[error(
-        "{} has a wrong value before {position}: {reason}; {whole_spans} spans before \
-         it are whole; correct the program that wrote it, or remove the span",
+        "{} has an invalid value before {position}: {reason}; {whole_spans} spans before it are \
+         intact; correct the program that wrote it, or remove the span",
         subject(.format)
     )]
     Invalid {
@@ -91,9 +92,9 @@ pub enum FormatError {
 
     /// An item that must be buffered whole exceeds the size limit.
     #[error(
-        "{} has a span (or a value beside spans, or in Jaeger JSON a trace) of more than \
-         {limit} bytes at {position}; {whole_spans} spans before it are whole; split it, or raise \
-         the limit (`ReadOptions::most_item_bytes`)",
+        "{} has a span (or a value beside spans, or in Jaeger JSON a trace) of more than {limit} \
+         bytes at {position}; {whole_spans} spans before it are intact; split it, or raise the \
+         limit (`ReadOptions::most_item_bytes`)",
         subject(.format)
     )]
     TooLarge {
@@ -109,12 +110,13 @@ pub enum FormatError {
 
     /// A compressed input exceeds the decompressed size limit for non-streaming reads.
     #[error(
-        "the {packing} input unpacks to more than {limit} bytes; {whole_spans} spans in them are \
-         whole; read it as a stream, or raise the limit (`ReadOptions::most_unpacked_bytes`)"
+        "the {packing} input decompresses to more than {limit} bytes; {whole_spans} spans in \
+         them are intact; read it as a stream, or raise the limit \
+         (`ReadOptions::most_unpacked_bytes`)"
     )]
     UnpacksToTooMuch {
         /// The compression format.
-        packing: Packing,
+        packing: Compression,
         /// The decompressed size limit in bytes.
         limit: u64,
         /// Number of complete spans before the error.
@@ -123,12 +125,12 @@ pub enum FormatError {
 
     /// A compressed input is corrupt.
     #[error(
-        "the {packing} input is damaged: {reason}; what comes before {position} was unpacked, with \
-         {whole_spans} whole spans; copy the file again"
+        "the {packing} input is damaged: {reason}; what comes before {position} was \
+         decompressed, with {whole_spans} intact spans; copy the file again"
     )]
     Damaged {
         /// The compression format.
-        packing: Packing,
+        packing: Compression,
         /// The position up to which decompression succeeded.
         position: Position,
         /// Number of complete spans before the error.
@@ -140,7 +142,7 @@ pub enum FormatError {
     /// A line of OTLP JSON lines exceeds the length limit.
     #[error(
         "line {line} of the OTLP JSON lines is longer than {limit} bytes; {whole_spans} spans \
-         before it are whole; split the request that it holds"
+         before it are intact; split the request that it holds"
     )]
     LineTooLong {
         /// The 1-based line number.
@@ -221,7 +223,8 @@ impl FormatError {
 
 /// An error while writing a trace file. No partial file is left behind.
 #[derive(Debug, thiserror::Error)]
-#[error("{} could not be written: {source}; check that the folder exists, is writable and has room", path.display())]
+#[error("{} could not be written: {source}; check that the directory exists, is writable and has \
+     free space", path.display())]
 pub struct WriteFileError {
     /// The destination path.
     pub path: PathBuf,

@@ -59,7 +59,7 @@ impl Format {
 
     /// Infers the format from a file extension: [`Format::extension`], or `.jsonl`, `.pb` and
     /// similar. Returns `None` for plain `.json`, which four formats use.
-    pub fn of_path(path: &Path) -> Option<Format> {
+    pub fn from_path(path: &Path) -> Option<Format> {
         const OTHERS: [(&str, Format); 6] = [
             (".jsonl", Format::OtlpJsonLines),
             (".ndjson", Format::OtlpJsonLines),
@@ -77,7 +77,7 @@ impl Format {
     }
 
     /// Returns whether [`write()`](super::write()) supports this format.
-    pub fn is_written(self) -> bool {
+    pub fn is_writable(self) -> bool {
         self != Format::ZipkinJson
     }
 }
@@ -98,7 +98,8 @@ impl fmt::Display for Format {
 /// The error for an unknown format name.
 #[derive(Debug, thiserror::Error)]
 #[error(
-    "there is no trace format {0:?}; take one of otlp-jsonl, otlp-json, otlp-proto, jaeger, chrome, zipkin"
+    "unknown trace format {0:?}; expected one of otlp-jsonl, otlp-json, otlp-proto, jaeger, \
+     chrome, zipkin"
 )]
 pub struct UnknownFormat(pub String);
 

@@ -83,6 +83,7 @@ mod outcome;
 mod parse;
 mod probe;
 mod reader;
+mod renamed;
 mod shrink;
 mod stream;
 mod table;
@@ -94,13 +95,13 @@ use std::io::BufRead;
 
 use raftlens_model::threads::Threads;
 
-pub use atomic_file::write_whole;
-pub use builder::report::{ReadReport, Warning, oddities, remove_copies};
-pub use complete::part_shared_ids;
+pub use atomic_file::write_atomically;
+pub use builder::report::{ReadReport, Warning, anomalies, remove_duplicates};
+pub use complete::split_shared_ids;
 pub use detect::{InputFormat, UnknownInputFormat, detect};
 pub use error::{FormatError, WriteFileError};
 pub use file_format::{Format, UnknownFormat};
-pub use input::decompress::Packing;
+pub use input::decompress::Compression;
 pub use input::window::Position;
 pub use losses::{Detail, Fate, Loss, Losses, losses};
 pub use mapping::{Mapping, MappingError, MappingErrorKind};
@@ -114,6 +115,8 @@ pub use write::{write, write_file};
 pub use otlp::proto_count::count_spans;
 #[doc(hidden)]
 pub use parse::interner::Interner;
+#[doc(hidden)]
+pub use renamed::*;
 
 /// Reads a whole input, detecting its format.
 ///

@@ -147,18 +147,18 @@ pub(crate) enum Meaning {
 impl Meaning {
     fn describe(self) -> &'static str {
         match self {
-            Meaning::Parent => "who called whom",
+            Meaning::Parent => "a parent reference",
             Meaning::Name => "the name",
-            Meaning::Child => "of calls that it made",
+            Meaning::Child => "a list of child spans",
             Meaning::Span => "the name and the duration",
-            Meaning::Success => "that all went well",
-            Meaning::End => "the end of the last that began alike",
-            Meaning::TimeOfEnd => "the end, since the spans fit together so",
+            Meaning::Success => "success",
+            Meaning::End => "the end of the last matching start",
+            Meaning::TimeOfEnd => "the end time, which fits the related spans",
             Meaning::Failure => "a failure",
-            Meaning::Start(Unit::Nanos) => "nanoseconds, as the duration does",
-            Meaning::Start(Unit::Micros) => "microseconds, as the duration does",
-            Meaning::Start(Unit::Millis) => "milliseconds, as the duration does",
-            Meaning::Start(Unit::Seconds) => "seconds, as the duration does",
+            Meaning::Start(Unit::Nanos) => "nanoseconds, like the duration",
+            Meaning::Start(Unit::Micros) => "microseconds, like the duration",
+            Meaning::Start(Unit::Millis) => "milliseconds, like the duration",
+            Meaning::Start(Unit::Seconds) => "seconds, like the duration",
         }
     }
 }
@@ -196,58 +196,60 @@ impl fmt::Display for Notice {
             _ => format!("{count} spans"),
         };
         match self {
-            Notice::WithoutId(count) => write!(f, "{} without an id left out", spans(count)),
+            Notice::WithoutId(count) => write!(f, "skipped {} without an id", spans(count)),
             Notice::SentAgain(count) => {
-                write!(f, "{} sent more than once, taken once", spans(count))
+                write!(f, "{} sent more than once; duplicates dropped", spans(count))
             }
             Notice::OtherSignals(count) => {
-                write!(f, "{count} log records, metrics or groups of them left out")
+                write!(f, "skipped {count} log records, metrics or groups of them")
             }
-            Notice::NoSpans(count) => write!(f, "{count} entries that hold no span left out"),
+            Notice::NoSpans(count) => write!(f, "skipped {count} entries that hold no span"),
             Notice::WithoutUnit(count) => write!(
                 f,
-                "{} with a duration that has no unit, taken as nanoseconds; if they are not, name \
-                 the field duration_us or duration_ms",
+                "{} with a duration that has no unit, read as nanoseconds; if that is wrong, set \
+                 the unit with --mapping or name the field duration_us or duration_ms",
                 spans(count)
             ),
             Notice::UnitSettled { spans: count, unit } => write!(
                 f,
-                "{} with a duration that has no unit, taken as {unit}; if that is wrong, \
-                 name the field duration_us or duration_ms",
+                "{} with a duration that has no unit, read as {unit}; if that is wrong, set the \
+                 unit with --mapping or name the field duration_us or duration_ms",
                 spans(count)
             ),
             Notice::NotUtf8(count) => write!(
                 f,
-                "{count} entries with letters that are not UTF-8, shown as \u{fffd}; save the file as \
-                 UTF-8"
+                "{count} entries with bytes that are not UTF-8, shown as \u{fffd}; save the file \
+                 as UTF-8"
             ),
             Notice::WithoutStart(count) => write!(
                 f,
-                "{} without a start: begun with their caller or with what they called, or left out",
+                "{} without a start; assumed to start with their parent or first child, or else \
+                 skipped",
                 spans(count)
             ),
             Notice::StartsInTurn(count) => write!(
                 f,
-                "{} with a duration and no start: taken as one after another, or as side by side \
-                 where their caller is too short for that",
+                "{} with a duration and no start; assumed sequential, or concurrent where their \
+                 parent is too short",
                 spans(count)
             ),
             Notice::TimesLeftOut(count) => write!(
                 f,
-                "{count} {} with a name and times left out; a span needs span_id, name, start_time \
-                 and end_time",
+                "skipped {count} {} with a name and times; a span needs span_id, name, \
+                 start_time and end_time",
                 if *count == 1 { "entry" } else { "entries" }
             ),
             Notice::WithoutCallers(count) => write!(
                 f,
-                "{} within another one, and none names a caller: taken as side by side; if a \
-                 field names it, call that parent_id",
+                "{} within another one, but without a parent reference; assumed concurrent; if a \
+                 field has it, rename that to parent_id or use --mapping",
                 spans(count)
             ),
             Notice::WithoutName(count) => {
                 write!(
                     f,
-                    "{} without a name, called `span`; if a field has it, call that name",
+                    "{} without a name, shown as `span`; if a field has it, rename that to name \
+                     or use --mapping",
                     spans(count)
                 )
             }
@@ -255,17 +257,17 @@ impl fmt::Display for Notice {
                 let each = fields.iter().map(|(field, role)| format!("`{field}` for the {role}"));
                 write!(
                     f,
-                    "{} of no known format; took {}",
+                    "{} in an unknown format; inferred {}",
                     spans(count),
                     each.collect::<Vec<_>>().join(", ")
                 )
             }
             Notice::FieldTaken { spans: count, field, meaning } => {
-                write!(f, "{} with `{field}`, taken to tell {meaning}", spans(count))
+                write!(f, "{} with `{field}`, read as {meaning}", spans(count))
             }
             Notice::FieldPassedOver { spans: count, field, meaning } => write!(
                 f,
-                "{} with `{field}`, which may tell {meaning} and was not understood",
+                "{} with `{field}`, which may be {meaning} and was not understood",
                 spans(count)
             ),
             Notice::SkippedMember { name, reason } => {
@@ -328,11 +330,11 @@ impl fmt::Display for Notice {
                 write!(f, "the mapping's `{entry}` matches nothing; check its spelling")
             }
             Notice::WithoutTrace(count) => {
-                write!(f, "{} without the id of a trace, taken as one trace", spans(count))
+                write!(f, "{} without a trace id; assumed to be one trace", spans(count))
             }
             Notice::WithoutTimes(count) => write!(
                 f,
-                "{} without times, taken as zero long; for times, leave out \
+                "{} without times; duration set to zero; to get times, remove \
                  stdouttrace.WithoutTimestamps()",
                 spans(count)
             ),

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use raftlens_model::TraceSet;
 
-use super::atomic_file::write_whole;
+use super::atomic_file::write_atomically;
 use super::error::WriteFileError;
 use super::file_format::Format;
 use super::{chrome, jaeger, otlp};
@@ -47,6 +47,6 @@ fn write_to(traces: &TraceSet, output: &mut dyn Write, format: Format) -> io::Re
 ///
 /// Returns [`WriteFileError`], which names the file.
 pub fn write_file(traces: &TraceSet, path: &Path, format: Format) -> Result<(), WriteFileError> {
-    write_whole(path, |output| write(traces, output, format))
+    write_atomically(path, |output| write(traces, output, format))
         .map_err(|source| WriteFileError { path: path.to_owned(), source })
 }

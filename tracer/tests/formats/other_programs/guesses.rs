@@ -78,7 +78,7 @@ fn a_failure_in_other_words_is_taken_and_named() {
     }
     let text = pay_with(r#""status":"out_of_stock""#);
     assert_eq!(told(&text)[1], "/pay 2+5");
-    assert!(said(&text).contains("`status: out_of_stock`, which may tell a failure"));
+    assert!(said(&text).contains("`status: out_of_stock`, which may be a failure"));
 }
 
 #[test]
@@ -100,9 +100,7 @@ fn a_field_names_a_caller_if_a_span_answers_to_it() {
     for field in [r#""pid":1"#, r#""parent_depth":1"#, r#""caller":"main.go:7""#] {
         assert_eq!(told(&pay_with(field))[1], "/pay 2+5", "{field}");
     }
-    assert!(
-        said(&pay_with(r#""parent_ref":"elsewhere""#)).contains("`parent_ref`, which may tell")
-    );
+    assert!(said(&pay_with(r#""parent_ref":"elsewhere""#)).contains("`parent_ref`, which may be"));
     assert_eq!(told(&pay_with(r#""children":["1"]"#))[0], "/buy 0+9 <pay");
     let steps = r#"{"run_id":"a","step_id":"s1","name":"buy","start":1790000000000,"duration_ms":9}
         {"run_id":"a","step_id":"s2","parent_step_id":"s1","name":"pay","start":1790000000002,"duration_ms":5}"#;
@@ -246,7 +244,7 @@ fn what_holds_steps_together_is_their_caller() {
 #[test]
 fn a_step_that_is_left_out_is_counted() {
     let text = r#"{"name":"buy","start":1790000000000,"end":1790000000009,"steps":[{"start":1790000000002,"end":1790000000007}]}"#;
-    assert_eq!(said(text), "1 entries that hold no span left out");
+    assert_eq!(said(text), "skipped 1 entries that hold no span");
 }
 
 #[test]
@@ -260,8 +258,8 @@ fn an_end_without_an_id_belongs_to_the_last_beginning_of_its_kind() {
     assert_eq!(told(text), ["/buy 0+4", "/pay 2+5 !", "/model 1+8"]);
     assert_eq!(
         said(text),
-        "3 spans with `event`, taken to tell the end of the last that began alike\n\
-         1 span with `event`, taken to tell a failure"
+        "3 spans with `event`, read as the end of the last matching start\n\
+         1 span with `event`, read as a failure"
     );
     let events = r#"{"trace_id":"a","events":[{"type":"step_started","step":"pay","timestamp":1790000000002},
         {"type":"step_failed","step":"pay","timestamp":1790000000007,"duration_ms":5}]}"#;

@@ -50,7 +50,7 @@ fn what_says_its_unit_is_a_duration_under_any_name() {
 fn a_tree_with_durations_alone_is_one_trace() {
     let text = r#"{"data":[{"operationName":"buy","duration":9,"children":[{"operationName":"pay","duration":5}]}]}"#;
     assert_eq!(told(text), ["/buy 0+9", "/pay 0+5 <buy"]);
-    assert!(said(text).contains("taken as milliseconds"));
+    assert!(said(text).contains("read as milliseconds"));
 }
 
 #[test]
@@ -71,7 +71,7 @@ fn steps_of_one_task_are_one_trace_and_every_choice_is_said() {
     let text = [step(1, "plan", "ok"), step(1, "act", "error"), step(2, "plan", "ok")].join("\n");
     assert_eq!(told(&text), ["/plan 0+4", "/act 4+4 !", "/plan 8+4"]);
     assert_eq!(traces(&text), 2);
-    let roles = "3 spans of no known format; took `step_name` for the name, `out.latency_ms` for the \
+    let roles = "3 spans in an unknown format; inferred `step_name` for the name, `out.latency_ms` for the \
                  duration, `task_id` for the trace";
     assert!(said(&text).starts_with(roles), "{}", said(&text));
 }

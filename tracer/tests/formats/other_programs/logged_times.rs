@@ -4,7 +4,7 @@ use raftlens_tracer::format::{ReadOptions, read_with_notices};
 
 use super::home_made::told;
 
-const SAID: &str = "`timestamp`, taken to tell the end";
+const SAID: &str = "`timestamp`, read as the end";
 
 /// Lines of one trace, each by its name, its milliseconds and its other fields.
 fn log(lines: &[(&str, u64, &str)]) -> String {

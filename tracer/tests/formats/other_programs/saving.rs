@@ -132,5 +132,7 @@ fn what_was_sent_twice_counts_once() {
     let text = format!("{REQUEST}\n{REQUEST}\n");
     let (report, notices) = read_with_notices(text.as_bytes(), ReadOptions::default());
     assert_eq!((report.traces.spans.len(), notices), (1, vec![Notice::SentAgain(1)]));
-    assert!(report.warnings.iter().all(|warning| !warning.to_string().contains("earlier one")));
+    assert!(
+        report.warnings.iter().all(|warning| !warning.to_string().contains("duplicate span id"))
+    );
 }

@@ -50,7 +50,7 @@ fn what_looks_like_a_failure_is_named_wherever_it_stands() {
 #[test]
 fn a_bare_number_is_a_status_by_a_guess_that_is_said() {
     for (number, span, meaning) in
-        [(1, "/pay 2+5 <buy", "that all went well"), (2, "/pay 2+5 <buy !", "a failure")]
+        [(1, "/pay 2+5 <buy", "success"), (2, "/pay 2+5 <buy !", "a failure")]
     {
         let text = called_pay_with(&format!(r#""status":{number}"#));
         assert_eq!(told(&text)[1], span);
@@ -65,7 +65,7 @@ fn a_field_that_has_the_id_of_another_span_is_named() {
         [(r#""up":"aaaa0001""#, "up"), (r#""lineage":{"above":["aaaa0001"]}"#, "lineage.above")]
     {
         let said = notices(&pay_with(fields));
-        assert_eq!(said, [Notice::WithoutCallers(1), passed_over(name, "who called whom")]);
+        assert_eq!(said, [Notice::WithoutCallers(1), passed_over(name, "a parent reference")]);
     }
     assert_eq!(notices(&pay_with(r#""up":"bbbb0001""#)), [Notice::WithoutCallers(1)]);
     assert_eq!(notices(&called_pay_with(r#""up":"aaaa0001""#)), []);
@@ -75,7 +75,7 @@ fn a_field_that_has_the_id_of_another_span_is_named() {
 fn objects_with_a_name_and_times_are_not_dropped_in_silence() {
     let timed = r#"{"label":"dial","clock_began_start":1790000000003,"wall_dur":1.5}"#;
     let inside = called_pay_with(&format!(r#""work":{{"first":{timed}}}"#));
-    assert_eq!(notices(&inside), [passed_over("work.first", "of calls that it made")]);
+    assert_eq!(notices(&inside), [passed_over("work.first", "a list of child spans")]);
     let spans = called_pay_with(r#""kind":"client""#).replace('\n', ",");
     let beside = format!(r#"{{"spans":[{spans}],"others":[{timed},{timed}]}}"#);
     assert_eq!((told(&beside).len(), notices(&beside)), (2, vec![Notice::TimesLeftOut(2)]));

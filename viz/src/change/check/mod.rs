@@ -13,12 +13,14 @@
 //! required.
 
 mod code;
-mod mend;
+mod fix;
 
 use std::collections::HashSet;
 use std::fmt;
 
-pub use mend::{Mended, mend};
+#[doc(hidden)]
+pub use fix::Fixed as Mended;
+pub use fix::{Fixed, fix};
 
 use crate::graph::flow_graph::{ArrowKind, BoxKind, FlowGraph};
 use crate::input::chart::{Chart, ChartBox};
@@ -342,4 +344,10 @@ fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Fault> {
         }
     }
     faults
+}
+
+#[doc(hidden)]
+#[deprecated = "renamed to `fix`"]
+pub fn mend(text: &str, chart: &Chart, faults: &[Fault]) -> Fixed {
+    fix(text, chart, faults)
 }

@@ -37,7 +37,7 @@ impl Default for FoldOptions {
 
 /// Error: a name to expand matches nothing.
 #[derive(Debug, Error, PartialEq, Eq)]
-#[error("there is no fold, service or box {name:?} to open; nearest names: {}", near.join(", "))]
+#[error("there is no collapsed group, service or node {name:?} to expand; nearest names: {}", near.join(", "))]
 pub struct NothingToOpen {
     /// The requested name.
     pub name: String,

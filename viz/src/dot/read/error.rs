@@ -47,7 +47,7 @@ pub enum DotFault {
         character: char,
     },
     /// The edge operator does not match the graph type.
-    #[error("found `{found}`: arrows of this kind of graph are written `{expected}`")]
+    #[error("found `{found}`: edges of this kind of graph are written `{expected}`")]
     WrongArrow {
         /// The operator found.
         found: &'static str,
@@ -59,7 +59,8 @@ pub enum DotFault {
     NoGraph,
     /// The input is not UTF-8.
     #[error(
-        "this is no text: byte {byte:#04x} is not UTF-8; save the file as UTF-8, or say charset=latin1 in it"
+        "not a text file: byte {byte:#04x} is not UTF-8; save the file as UTF-8, or set \
+         charset=latin1 in it"
     )]
     NotUtf8 {
         /// The first invalid byte.
@@ -70,7 +71,8 @@ pub enum DotFault {
     TooDeep,
     /// Edges between subgraphs expand to more than the edge limit.
     #[error(
-        "there are more than {most} arrows up to here, those between groups counted: draw a part of the graph"
+        "there are more than {most} edges up to here, including those between groups: draw a \
+         part of the graph"
     )]
     TooManyArrows {
         /// The limit.

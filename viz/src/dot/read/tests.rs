@@ -25,7 +25,7 @@ fn errors_say_where_and_what_to_do() {
         ),
         (
             "digraph { a -- b }",
-            "x.dot: line 1, column 13: found `--`: arrows of this kind of graph are written `->`",
+            "x.dot: line 1, column 13: found `--`: edges of this kind of graph are written `->`",
         ),
         (
             "digraph { a?b }",

@@ -35,8 +35,8 @@
 
 mod call_flow;
 mod cfg;
-mod circles;
 mod collect;
+mod cycles;
 mod declare;
 mod files;
 mod flow;
@@ -64,7 +64,9 @@ use thiserror::Error;
 
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel};
 pub use flow::{callers_graph, flow_graph};
-pub use parts::{Circle, Part, PartKind, Parts, Place, Use};
+#[doc(hidden)]
+pub use parts::Cycle as Circle;
+pub use parts::{Cycle, Part, PartKind, Parts, Place, Use};
 pub use precise::{Precise, ScipError, ScipIndex};
 
 /// The functions of a Rust source tree and their call graph.
@@ -277,7 +279,7 @@ pub enum SourceError {
         error: std::io::Error,
     },
     /// No Rust file at all.
-    #[error("there is no Rust file in {path}: name a folder with lib.rs or main.rs, or a file", path = path.display())]
+    #[error("there is no Rust file in {path}: pass a directory with lib.rs or main.rs, or a file", path = path.display())]
     NoSource {
         /// The path searched.
         path: PathBuf,

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::circles::{Dependencies, circles};
+use super::cycles::{Dependencies, circles};
 use super::flow::is_drawn;
 use super::{Call, Function, SourceGraph};
 use crate::graph::flow_graph::{Arrow, ArrowKind, FlowBox, FlowGraph, Tone};
@@ -35,7 +35,7 @@ pub struct Parts {
     /// Dependencies, sorted by the indices of both parts.
     pub uses: Vec<Use>,
     /// Dependency cycles.
-    pub circles: Vec<Circle>,
+    pub circles: Vec<Cycle>,
 }
 
 /// A crate, module or file.
@@ -81,7 +81,7 @@ pub struct Place {
 /// A dependency cycle: each part uses the next, and the last uses the first.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Circle {
+pub struct Cycle {
     /// Indices in [`Parts::parts`], starting at the tail of the back edge.
     pub parts: Vec<usize>,
     /// Index in [`Parts::uses`] of the back edge, which opposes the direction of most calls.
@@ -126,7 +126,7 @@ impl SourceGraph {
             files: files.into_iter().map(ToString::to_string).collect(),
         });
         let (parts, uses): (Vec<Part>, Vec<Use>) = (parts.collect(), uses.into_values().collect());
-        let circles = circles(parts.len(), &uses);
+        let circles = cycles(parts.len(), &uses);
         Parts { parts, uses, circles }
     }
 
@@ -153,11 +153,11 @@ fn part_name(function: &Function, kind: PartKind) -> String {
 
 impl Parts {
     /// Describes a cycle, such as `canvas -> history -> canvas`, and the easiest place to break it.
-    pub fn describe(&self, circle: &Circle) -> String {
+    pub fn describe(&self, cycle: &Cycle) -> String {
         let mut names: Vec<&str> =
-            circle.parts.iter().map(|part| self.parts[*part].name.as_str()).collect();
+            cycle.parts.iter().map(|part| self.parts[*part].name.as_str()).collect();
         names.extend(names.first().copied());
-        let Use { from, to, calls, first } = &self.uses[circle.weakest];
+        let Use { from, to, calls, first } = &self.uses[cycle.weakest];
         let (from, to) = (&self.parts[*from].name, &self.parts[*to].name);
         let places = if *calls == 1 { "one place" } else { "places" };
         let count = if *calls == 1 { String::new() } else { format!("{calls} ") };
@@ -188,13 +188,13 @@ impl Parts {
     }
 
     fn without_shortcuts_up_to(&self, max_calls: usize) -> Parts {
-        let back: BTreeSet<usize> = self.circles.iter().map(|circle| circle.weakest).collect();
+        let back: BTreeSet<usize> = self.circles.iter().map(|cycle| cycle.weakest).collect();
         let mut ways = Dependencies::new(self.parts.len());
         let onward = self.uses.iter().enumerate().filter(|(at, _)| !back.contains(at));
         onward.for_each(|(_, it)| ways.add(it));
-        let mut in_circles = BTreeSet::new();
-        for Circle { parts, .. } in &self.circles {
-            in_circles.extend(parts.iter().zip(parts.iter().cycle().skip(1)));
+        let mut in_cycles = BTreeSet::new();
+        for Cycle { parts, .. } in &self.circles {
+            in_cycles.extend(parts.iter().zip(parts.iter().cycle().skip(1)));
         }
         let mut most = vec![0; self.parts.len()];
         self.uses.iter().for_each(|edge| most[edge.from] = most[edge.from].max(edge.calls));
@@ -203,20 +203,20 @@ impl Parts {
                 let Use { from, to, calls, .. } = &self.uses[*at];
                 let is_heavy = *calls > 1 && calls * 3 > most[*from] * 2;
                 back.contains(at)
-                    || in_circles.contains(&(from, to))
+                    || in_cycles.contains(&(from, to))
                     || is_heavy
                     || *calls > max_calls
                     || !ways.has_indirect_path(*from, *to)
             })
             .collect();
-        let circle = |circle: &Circle| Circle {
-            weakest: stays.partition_point(|at| *at < circle.weakest),
-            parts: circle.parts.clone(),
+        let cycle = |cycle: &Cycle| Cycle {
+            weakest: stays.partition_point(|at| *at < cycle.weakest),
+            parts: cycle.parts.clone(),
         };
         Parts {
             parts: self.parts.clone(),
             uses: stays.iter().map(|at| self.uses[*at].clone()).collect(),
-            circles: self.circles.iter().map(circle).collect(),
+            circles: self.circles.iter().map(cycle).collect(),
         }
     }
 
@@ -227,7 +227,7 @@ impl Parts {
         graph.boxes_are = Some(if is_files { "file" } else { "module or crate" });
         let used: BTreeSet<usize> =
             self.uses.iter().flat_map(|edge| [edge.from, edge.to]).collect();
-        let weak: BTreeSet<usize> = self.circles.iter().map(|circle| circle.weakest).collect();
+        let weak: BTreeSet<usize> = self.circles.iter().map(|cycle| cycle.weakest).collect();
         let mut places = HashMap::new();
         for (at, part) in self.parts.iter().enumerate() {
             // Isolated parts are drawn only if there is nothing else.

@@ -64,7 +64,7 @@ pub enum FromTraceError {
         near: Vec<String>,
     },
     /// None of the requested nodes exists.
-    #[error("none of the {asked} selected boxes ran; nearest names: {}", near.join(", "))]
+    #[error("none of the {asked} selected nodes ran; nearest names: {}", near.join(", "))]
     NoBoxSelected {
         /// Number of nodes requested.
         asked: usize,

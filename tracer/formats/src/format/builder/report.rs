@@ -7,7 +7,7 @@ use std::hash::BuildHasher;
 use foldhash::fast::RandomState;
 
 use super::Builder;
-use crate::format::complete::{complete, part_shared_ids};
+use crate::format::complete::{complete, split_shared_ids};
 use crate::format::error::FormatError;
 use crate::format::file_format::Format;
 use crate::format::notice::Notice;
@@ -90,16 +90,24 @@ impl fmt::Display for Warning {
         match self {
             Warning::NoSpans => f.write_str("the file has no spans"),
             Warning::WithoutParent(count) => {
-                write!(f, "{} without their parent: the file may be a part", counted(count))
+                write!(
+                    f,
+                    "{} without a parent in the input (orphans); it may be incomplete",
+                    counted(count)
+                )
             }
             Warning::Duplicates(count) => {
-                write!(f, "{} with the ids of an earlier one", counted(count))
+                write!(f, "{} with a duplicate span id", counted(count))
             }
             Warning::EndBeforeStart(count) => {
-                write!(f, "{} with an end before the start: taken as zero long", counted(count))
+                write!(f, "{} with an end before the start; duration set to zero", counted(count))
             }
             Warning::Incomplete(count) => {
-                write!(f, "{} of which the producer left something out", counted(count))
+                write!(
+                    f,
+                    "{} with attributes, events or links that the producer dropped",
+                    counted(count)
+                )
             }
             Warning::MappedIds(count) => {
                 write!(f, "{count} ids that are not hexadecimal were replaced")
@@ -108,34 +116,38 @@ impl fmt::Display for Warning {
                 write!(f, "{count} attributes of instrumentation scopes were not kept")
             }
             Warning::NotCarriedOver(count) => {
-                write!(f, "{count} trace events that belong to no span were not carried over")
+                write!(f, "skipped {count} trace events that belong to no span")
             }
             Warning::NeverEnded(count) => {
-                write!(f, "{} without an end: taken as ending with what is around", counted(count))
+                write!(
+                    f,
+                    "{} without an end; assumed to end with the enclosing span or the trace",
+                    counted(count)
+                )
             }
             Warning::NeverBegun(count) => {
-                write!(f, "{count} ends without a beginning were left out")
+                write!(f, "skipped {count} end events without a begin event")
             }
             Warning::OutOfOrder(count) => {
-                write!(f, "{count} trace events out of order were put in order")
+                write!(f, "sorted {count} trace events that were out of order")
             }
             Warning::Overlapping(count) => {
                 write!(f, "{} of one thread overlapping without nesting", counted(count))
             }
             Warning::LooseEvents(count) => {
-                write!(f, "{count} events outside every span were left out")
+                write!(f, "skipped {count} events outside every span")
             }
             Warning::LooseFlows(count) => {
-                write!(f, "{count} flow ends that lead to no span were left out")
+                write!(f, "skipped {count} flow ends that lead to no span")
             }
             Warning::WithoutTime(count) => {
                 write!(f, "{count} spans or events without a start or a duration")
             }
             Warning::OutOfRange(count) => {
-                write!(f, "{count} times that do not fit 64 bits of nanoseconds were moved")
+                write!(f, "clamped {count} times that do not fit 64 bits of nanoseconds")
             }
             Warning::SharedIds(count) => {
-                write!(f, "{} with the id of its caller: given one of its own", counted(count))
+                write!(f, "{} with the span id of the client; assigned a new id", counted(count))
             }
         }
     }
@@ -149,11 +161,11 @@ pub(crate) fn finish(
 ) -> (ReadReport, Vec<Notice>) {
     builder.settle();
     builder.notices.without_start += complete(&mut builder.traces, format == Format::ZipkinJson);
-    let mut warnings = oddities(&builder.traces);
+    let mut warnings = anomalies(&builder.traces);
     if warnings.iter().any(|warning| matches!(warning, Warning::Duplicates(_))) {
         builder.notices.sent_again += take_once(&mut builder.traces);
-        builder.shared_ids += part_shared_ids(&mut builder.traces);
-        warnings = oddities(&builder.traces);
+        builder.shared_ids += split_shared_ids(&mut builder.traces);
+        warnings = anomalies(&builder.traces);
     }
     warnings.extend(noticed(&builder));
     let error = error.map(|error| error.with_whole_spans(builder.traces.spans.len()));
@@ -170,7 +182,7 @@ const MAX_ALIKE: usize = 16;
 ///
 /// Overlapping exports may come in different formats, so a copy is recognised by its ids, name and service,
 /// and by its times to the microsecond.
-pub fn remove_copies(traces: &mut TraceSet) -> usize {
+pub fn remove_duplicates(traces: &mut TraceSet) -> usize {
     let TraceSet { resources, spans } = traces;
     let services: Vec<_> = resources.iter().map(|resource| resource.service_name()).collect();
     let mut seen = HashSet::with_capacity_and_hasher(spans.len(), RandomState::default());
@@ -225,7 +237,7 @@ pub(crate) fn noticed(builder: &Builder) -> Vec<Warning> {
 
 /// Returns the anomalies in a set, at most one entry per kind, as
 /// [`read_partial`](crate::format::read_partial) reports them for a whole input.
-pub fn oddities(traces: &TraceSet) -> Vec<Warning> {
+pub fn anomalies(traces: &TraceSet) -> Vec<Warning> {
     if traces.spans.is_empty() {
         return vec![Warning::NoSpans];
     }

@@ -295,8 +295,8 @@ impl Document {
 pub(super) fn check_memory(events: usize, at: usize) -> Parsed<()> {
     let Some(free_mb) = low_memory_mb(events) else { return Ok(()) };
     let reason = format!(
-        "its trace events may come in any order, so they are in memory, and the {free_mb} MB that are free \
-         do not suffice for their spans; free some, or record for a shorter time"
+        "its trace events may come in any order, so they are buffered, and the {free_mb} MB that \
+         are free do not suffice for their spans; free memory, or record for a shorter time"
     );
     Err(Box::new(Fault { at, kind: FaultKind::OutOfMemory(reason) }))
 }

@@ -117,7 +117,7 @@ mod tests {
             assert!(name(text).contains(expected), "{text:?} gave {:?}", name(text));
         }
         for (bytes, expected) in [
-            (&b"\x1f\x8b\x08\x00"[..], "packed twice"),
+            (&b"\x1f\x8b\x08\x00"[..], "compressed twice"),
             (b"\x0a\x04\x08\x01\x10\x02\x0a\x04\x08\x03\x10\x04", "pprof"),
             (b"\x0a\x40\x0a\x10ABCDEFGHABCDEFGH\x1a\x08ABCDEFGH", "Zipkin's protobuf"),
             (b"\x0a\x40\x0a\x10ABCDEFGHABCDEFGH\x12\x08ABCDEFGH\x1a\x04read", "Jaeger's protobuf"),

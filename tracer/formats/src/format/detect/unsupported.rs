@@ -14,16 +14,16 @@ struct Unsupported {
     recognizes: fn(&InputPrefix<'_>) -> bool,
 }
 
-const LOG: &str = "a log whose lines name spans";
-const UNTIMED: &str = "a list of spans whose times are missing or in a form of their own";
+const LOG: &str = "a log that only refers to spans";
+const UNTIMED: &str = "a list of spans whose times are missing or in an unknown format";
 const FROM_A_COLLECTOR: &str = "send it to a collector and export OTLP from there";
-const UNPACK: &str = "unpack it first; gzip and zstd are read as they are";
+const UNPACK: &str = "extract it first; gzip and zstd are read directly";
 const PROFILE: &str = "it has samples and no spans; a trace of the same program has them";
 
 const UNSUPPORTED: &[Unsupported] = &[
     Unsupported {
-        dialect: "Jaeger's protobuf JSON (base64 ids, times as texts)",
-        advice: "ask its api_v3 for OTLP JSON, or download the trace from its UI",
+        dialect: "Jaeger's protobuf JSON (base64 ids, times as strings)",
+        advice: "query its api_v3 for OTLP JSON, or download the trace from its UI",
         recognizes: |input| {
             !input.is_open()
                 && (input.has_inside("result", &["spans"])
@@ -31,15 +31,15 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "an answer of Elasticsearch without spans",
-        advice: "ask for the documents of jaeger-span-* or traces-apm*, with their _source",
+        dialect: "an Elasticsearch response without spans",
+        advice: "query the documents of jaeger-span-* or traces-apm*, with their _source",
         // Its documents may come later.
         recognizes: |input| {
             !input.is_open() && input.has_any(&["startTimeMillis", "_source", "hits"])
         },
     },
     Unsupported {
-        dialect: "a reply of Tempo's search without spans",
+        dialect: "a Tempo search response without spans",
         advice: "fetch the trace itself: /api/traces/ID",
         // Its spans may come later.
         recognizes: |input| {
@@ -81,7 +81,7 @@ const UNSUPPORTED: &[Unsupported] = &[
         recognizes: |input| input.has("schema") && input.has("nodes"),
     },
     Unsupported {
-        dialect: "a text of ftrace or systrace",
+        dialect: "ftrace or systrace output",
         advice: "record the service's own spans; the kernel's events have none",
         recognizes: |input| input.text.starts_with(b"# tracer:"),
     },
@@ -93,24 +93,24 @@ const UNSUPPORTED: &[Unsupported] = &[
     },
     Unsupported {
         dialect: "a log of tracing-subscriber without ended spans",
-        advice: "add .with_span_events(FmtSpan::CLOSE), which says how long each span took",
+        advice: "add .with_span_events(FmtSpan::CLOSE), which logs the duration of each span",
         recognizes: |input| {
             input.has("level") && input.has("target") && input.has_any(&["fields", "message"])
         },
     },
     Unsupported {
         dialect: "a text log of tracing-subscriber",
-        advice: "add .json() to it, which says what each span was in",
+        advice: "add .json() to it, which logs the parents of each span",
         recognizes: |input| has_text(input, "close time.busy="),
     },
     Unsupported {
-        dialect: "what LoggingSpanExporter of OpenTelemetry for Java prints, which has no times",
+        dialect: "the output of OpenTelemetry's LoggingSpanExporter for Java, which has no times",
         advice: "set OTEL_TRACES_EXPORTER=logging-otlp, or send the spans to a collector",
         recognizes: |input| has_text(input, "LoggingSpanExporter - '"),
     },
     Unsupported {
         dialect: LOG,
-        advice: "the spans themselves are what a trace exporter writes",
+        advice: "export the spans with a trace exporter",
         recognizes: |input| {
             const IDS: [&str; 5] = ["trace_id", "traceId", "TraceId", "TraceID", "trace.id"];
             const OF_LOGS: [&str; 8] = [
@@ -143,15 +143,15 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a table whose columns have no names",
-        advice: "put a first line above it that names them, such as \
-                 trace_id,span_id,parent_id,name,service,start_time,duration_ms",
+        dialect: "a table without a header row",
+        advice: "add a header row, such as \
+             trace_id,span_id,parent_id,name,service,start_time,duration_ms",
         recognizes: lacks_names,
     },
     Unsupported {
-        dialect: "a plan of a database",
-        advice: "it has the steps of one statement and no spans; a trace of the service that sent it says \
-                 how long each call of it took",
+        dialect: "a query plan",
+        advice: "it has the steps of one statement and no spans; a trace of the service that sent it \
+             has the duration of each call",
         recognizes: |input| {
             const PLANS: [&str; 6] = [
                 "Plan",
@@ -174,20 +174,20 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a pointer of Git LFS",
-        advice: "the file that it stands for was not fetched; git lfs pull brings it",
+        dialect: "a Git LFS pointer",
+        advice: "fetch the file with git lfs pull",
         recognizes: |input| input.text.starts_with(b"version https://git-lfs"),
     },
     Unsupported {
         dialect: "XML",
-        advice: "export the same as JSON or CSV; of tests in Go, go test -json says when each ran",
+        advice: "export the same as JSON or CSV; for Go tests, use go test -json",
         recognizes: |input| {
             input.text.starts_with(b"<?xml") || input.text.starts_with(b"<testsuite")
         },
     },
     Unsupported {
         dialect: "a web page",
-        advice: "the address may ask for a login; save what its API returns",
+        advice: "the URL may require a login; save the response of its API",
         recognizes: |input| input.text.first() == Some(&b'<'),
     },
     Unsupported {
@@ -199,8 +199,8 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a ZIP archive without a trace that is known",
-        advice: "unpack it, and name the file with the trace",
+        dialect: "a ZIP archive without a trace in a known format",
+        advice: "extract it, and pass the trace file",
         recognizes: |input| input.bytes.starts_with(b"PK\x03\x04"),
     },
     Unsupported {
@@ -217,8 +217,8 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "what is packed twice",
-        advice: "unpack it once; files that are packed once are read as they are",
+        dialect: "what is compressed twice",
+        advice: "decompress it once; one layer of compression is read directly",
         recognizes: |input| detect_compression(input.bytes).is_some(),
     },
     Unsupported {
@@ -306,7 +306,7 @@ fn found(input: &InputPrefix<'_>) -> String {
         .collect();
     match input.text.first() {
         Some(b'{') if keys.is_empty() => {
-            "an object without keys in quotes, or cut off before them".to_owned()
+            "an object without quoted keys, or truncated before them".to_owned()
         }
         Some(b'{') => format!("an object with the keys {}", keys.join(", ")),
         Some(b'[') if keys.is_empty() && begins_list(input.text) => {

@@ -27,28 +27,28 @@ const MAGIC_BYTES: usize = 8;
 
 /// The compression format of an input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Packing {
+pub enum Compression {
     /// gzip, RFC 1952.
     Gzip,
     /// Zstandard, RFC 8878.
     Zstd,
 }
 
-impl fmt::Display for Packing {
+impl fmt::Display for Compression {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
-            Packing::Gzip => "gzip",
-            Packing::Zstd => "zstd",
+            Compression::Gzip => "gzip",
+            Compression::Zstd => "zstd",
         })
     }
 }
 
 /// Detects the compression format from `prefix`.
-pub(crate) fn detect_compression(prefix: &[u8]) -> Option<Packing> {
+pub(crate) fn detect_compression(prefix: &[u8]) -> Option<Compression> {
     if prefix.starts_with(&GZIP) {
-        Some(Packing::Gzip)
+        Some(Compression::Gzip)
     } else if prefix.starts_with(&ZSTD) || is_skipped_frame(prefix) {
-        Some(Packing::Zstd)
+        Some(Compression::Zstd)
     } else {
         None
     }
@@ -101,8 +101,12 @@ impl<R: BufRead> Decompressed<R> {
         let whole = Cursor::new(prefix).chain(input);
         let packing = detect_compression(seen);
         let unpacked = match (packing, order_of(seen)) {
-            (Some(Packing::Gzip), _) => Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole))),
-            (Some(Packing::Zstd), _) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false))),
+            (Some(Compression::Gzip), _) => {
+                Decompressed::Gzip(Box::new(MultiGzDecoder::new(whole)))
+            }
+            (Some(Compression::Zstd), _) => {
+                Decompressed::Zstd(Box::new(ZstdFrames::new(whole, false)))
+            }
             _ if has_lengths(seen) => Decompressed::Zstd(Box::new(ZstdFrames::new(whole, true))),
             (None, Some(order)) => Decompressed::Utf16(Box::new(Utf16::new(whole, order))),
             (None, None) => Decompressed::Plain(whole),
@@ -111,11 +115,11 @@ impl<R: BufRead> Decompressed<R> {
     }
 
     /// Returns the compression format.
-    pub(crate) fn packing(&self) -> Option<Packing> {
+    pub(crate) fn packing(&self) -> Option<Compression> {
         match self {
             Decompressed::Plain(_) | Decompressed::Utf16(_) => None,
-            Decompressed::Gzip(_) => Some(Packing::Gzip),
-            Decompressed::Zstd(_) => Some(Packing::Zstd),
+            Decompressed::Gzip(_) => Some(Compression::Gzip),
+            Decompressed::Zstd(_) => Some(Compression::Zstd),
         }
     }
 }
@@ -198,7 +202,7 @@ impl<R: BufRead> ZstdFrames<R> {
     fn check(&self) -> io::Result<()> {
         let stated = self.decoder.get_checksum_from_data();
         if stated.is_some() && stated != self.decoder.get_calculated_checksum() {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "the checksum is another one"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "checksum mismatch"));
         }
         Ok(())
     }

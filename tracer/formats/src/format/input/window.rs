@@ -256,7 +256,7 @@ impl std::fmt::Display for Position {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "byte {}", self.byte)?;
         if self.is_unpacked {
-            f.write_str(" of the unpacked content")?;
+            f.write_str(" of the decompressed content")?;
         }
         match self.line {
             0 => Ok(()),

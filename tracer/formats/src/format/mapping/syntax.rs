@@ -190,8 +190,9 @@ fn rule(table: Item<'_>, is_partial: bool) -> Checked<Rule> {
             ("inline", _) => rule.inlined = item.list(Item::string)?,
             ("drop", _) => rule.dropped = item.list(Item::string)?,
             _ => {
-                return item
-                    .unknown(Field::ALL.map(|(_, key)| key).into_iter().chain(RULE_KEYS).collect());
+                return item.unknown(
+                    Field::ALL.map(|(_, key)| key).into_iter().chain(RULE_KEYS).collect(),
+                );
             }
         }
     }

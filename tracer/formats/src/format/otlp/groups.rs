@@ -8,8 +8,8 @@ use crate::format::builder::span_parts::new_span;
 use raftlens_model::{ArcStr, Attribute, Span, TraceSet};
 
 /// Error message for a resource or scope that arrives after its spans were emitted.
-pub(super) const TOO_LATE: &str = "a resource or scope stands behind more spans than are held in \
-                                   memory; read it as a whole, or write it before its spans";
+pub(super) const TOO_LATE: &str = "a resource or scope follows more spans than are buffered; read the file without streaming, \
+     or write it before its spans";
 
 /// The resource and the scope that are being read.
 #[derive(Default)]

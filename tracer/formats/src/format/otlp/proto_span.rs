@@ -85,10 +85,7 @@ fn other(wire: &mut Wire<'_>, tag: Tag, of: &str, last_known: u32) -> Parsed<()>
     if tag.field <= last_known {
         return Err(Fault::invalid(
             wire.at(),
-            format!(
-                "field {} of {of} has the layout {}, expected another one",
-                tag.field, tag.layout
-            ),
+            format!("field {} of {of} has the unexpected wire type {}", tag.field, tag.layout),
         ));
     }
     wire.skip(tag)
@@ -109,7 +106,7 @@ fn name(wire: &mut Wire<'_>, interner: &mut Interner) -> Parsed<ArcStr> {
 
 #[cold]
 fn not_text(at: usize) -> Box<Fault> {
-    Fault::invalid(at, "a text that is not UTF-8")
+    Fault::invalid(at, "a string that is not UTF-8")
 }
 
 #[inline(always)]

@@ -12,13 +12,13 @@ use std::vec;
 
 use super::builder::report::Warning;
 use super::builder::{Builder, report};
-use super::complete::{complete, part_shared_ids};
+use super::complete::{complete, split_shared_ids};
 use super::detect;
 use super::detect::{InputFormat, Kind};
 use super::error::FormatError;
 use super::file_format::Format;
 use super::input::decompress;
-use super::input::decompress::{Decompressed, Packing, without_byte_order_mark};
+use super::input::decompress::{Compression, Decompressed, without_byte_order_mark};
 use super::input::window::{Filled, Position, Window};
 use super::notice::Notice;
 use super::parse::ahead::READ_AHEAD_BYTES;
@@ -117,7 +117,7 @@ pub fn stream_as<R: BufRead>(
 /// many.
 pub struct SpanStream<R> {
     window: Window<Decompressed<R>>,
-    packing: Option<Packing>,
+    packing: Option<Compression>,
     kind: &'static Kind,
     format: Format,
     reader: Box<dyn Reader>,
@@ -261,7 +261,13 @@ impl<R: BufRead> SpanStream<R> {
     }
 
     /// Returns the compression format, if the input is compressed.
-    pub fn packing(&self) -> Option<Packing> {
+    pub fn compression(&self) -> Option<Compression> {
+        self.packing
+    }
+
+    #[doc(hidden)]
+    #[deprecated = "renamed to `compression`"]
+    pub fn packing(&self) -> Option<Compression> {
         self.packing
     }
 
@@ -283,7 +289,7 @@ impl<R: BufRead> SpanStream<R> {
     }
 
     /// Returns the reader's warnings so far. For those that can be derived from the spans, see
-    /// [`oddities`](super::oddities).
+    /// [`anomalies`](super::anomalies).
     pub fn warnings(&self) -> Vec<Warning> {
         report::noticed(&self.builder)
     }
@@ -423,7 +429,7 @@ impl<R: BufRead> SpanStream<R> {
 /// Builds the error for an input that cannot be read further.
 fn failure(
     error: io::Error,
-    packing: Option<Packing>,
+    packing: Option<Compression>,
     position: Position,
     whole_spans: usize,
 ) -> FormatError {
@@ -452,7 +458,7 @@ impl<R: BufRead> Iterator for SpanStream<R> {
             let mut batch = self.read_batch(batch_spans);
             self.builder.notices.without_start += complete(&mut batch, is_zipkin);
             if is_zipkin {
-                self.builder.shared_ids += part_shared_ids(&mut batch);
+                self.builder.shared_ids += split_shared_ids(&mut batch);
             }
             let batch = enclosed::open(batch);
             let is_split = is_zipkin || self.format == Format::ChromeJson;

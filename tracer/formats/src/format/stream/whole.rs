@@ -62,8 +62,8 @@ impl<R: BufRead> SpanStream<R> {
         self.spans_at_last_check = spans;
         let Some(free_mb) = low_memory_mb(spans + SPANS_PER_MEMORY_CHECK) else { return Ok(()) };
         let reason = format!(
-            "{spans} of its spans are in memory, and the {free_mb} MB that are free do not suffice for more; \
-             free some, or read it as a stream, as `raftlens slow` does"
+            "{spans} of its spans are in memory, and the {free_mb} MB that are free do not \
+             suffice for more; free memory, or read it as a stream, as `raftlens slow` does"
         );
         Err(FormatError::Io(io::Error::new(io::ErrorKind::OutOfMemory, reason)))
     }

@@ -322,8 +322,8 @@ pub(super) fn fields(
     for (column, cell) in columns.iter().zip(cells) {
         if is_rounded(cell) && must_be_exact(column) {
             return Err(format!(
-                "{column} is {cell:?}, of which a spreadsheet has cut digits; give the column \
-                     the format of a text before the file is opened and saved there"
+                "{column} is {cell:?}, which a spreadsheet has rounded; format the column as \
+                 text before opening and saving the file there"
             ));
         }
         let cell = cell.trim();

@@ -49,7 +49,7 @@ pub(crate) mod weights;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use connection::Connection;
-use raftlens_formats::format::{ReadReport, oddities};
+use raftlens_formats::format::{ReadReport, anomalies};
 use source::Source;
 use statement::{Database, DryRun};
 
@@ -83,7 +83,7 @@ impl ClickHouseQuery {
         if fetched.traces.spans.is_empty() {
             return Err(ClickHouseError::NoSpans(format!("no such trace ({self})")));
         }
-        let warnings = oddities(&fetched.traces);
+        let warnings = anomalies(&fetched.traces);
         let report = ReadReport { traces: fetched.traces, format: None, warnings, error: None };
         let of_requests = fetched.of.map(|survey| survey.stored());
         Ok(ClickHouseFetched { report, of_requests, caveats: source.caveats.take() })

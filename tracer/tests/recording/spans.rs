@@ -1,8 +1,4 @@
 //! Real spans through the whole recording path: types, events, levels, bounds and files.
-#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
-#![cfg(feature = "otel")]
-
-mod recorded;
 
 use std::thread;
 
@@ -12,7 +8,7 @@ use raftlens_tracer::{Counts, ExportError, InitError, TraceContext, init};
 use tracing::dispatcher;
 use tracing::level_filters::LevelFilter;
 
-use recorded::{named, record, start};
+use crate::recorded::{named, record, start};
 
 #[test]
 fn integers_stay_integers() {

@@ -1,6 +1,5 @@
 //! Reading from servers that are no Jaeger of today: an older one without the new interface, one
 //! that is too slow, and something else altogether. The real one is in the tests of the command.
-#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;

@@ -7,14 +7,14 @@ use petgraph::graph::{DiGraph, NodeIndex};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::parts::{Circle, Use};
+use super::parts::{Cycle, Use};
 
 /// Size of the largest strongly connected component whose order is improved by local search.
 const MAX_SCC_SIZE: usize = 150;
 
 /// Returns one cycle per back edge, weakest first. Without those edges, every part precedes its
 /// dependencies.
-pub(super) fn circles(parts: usize, uses: &[Use]) -> Vec<Circle> {
+pub(super) fn cycles(parts: usize, uses: &[Use]) -> Vec<Cycle> {
     let mut place = vec![0; parts];
     let mut group = vec![0; parts];
     for (number, members) in strong_components(parts, uses).into_iter().enumerate() {
@@ -38,13 +38,13 @@ pub(super) fn circles(parts: usize, uses: &[Use]) -> Vec<Circle> {
         closes
     });
     back.reverse();
-    let circle = |weakest: usize| {
+    let cycle = |weakest: usize| {
         let Use { from, to, .. } = uses[weakest];
         let mut parts = vec![from];
         parts.extend(ways.shortest(to, from));
-        Circle { parts, weakest }
+        Cycle { parts, weakest }
     };
-    back.into_iter().map(circle).collect()
+    back.into_iter().map(cycle).collect()
 }
 
 /// Returns the strongly connected components.

@@ -17,8 +17,8 @@ digraph g {
 }
 "#;
 
-fn mended(faults: &[Fault]) -> Mended {
-    mend(CHART, &Chart::parse(CHART).unwrap(), faults)
+fn fixed(faults: &[Fault]) -> Fixed {
+    fix(CHART, &Chart::parse(CHART).unwrap(), faults)
 }
 
 fn no_call(from: &str, to: &str) -> Fault {
@@ -32,7 +32,7 @@ fn no_call(from: &str, to: &str) -> Fault {
 #[test]
 fn a_renamed_node_keeps_its_position_and_style() {
     let now = Some(("A::first".to_owned(), "src/b.rs".to_owned()));
-    let found = mended(&[Fault::NoCode { of: 0, name: "A::one".to_owned(), now }]);
+    let found = fixed(&[Fault::NoCode { of: 0, name: "A::one".to_owned(), now }]);
     let line =
         r#"one [id="A::first", label="first", URL="src/b.rs", class="function"]; // the first"#;
     let old = CHART.lines().nth(5).unwrap().trim();
@@ -42,17 +42,17 @@ fn a_renamed_node_keeps_its_position_and_style() {
 
 #[test]
 fn an_edge_is_removed_with_its_line_or_alone() {
-    let found = mended(&[no_call("one", "three")]);
+    let found = fixed(&[no_call("one", "three")]);
     assert_eq!(found.text, CHART.replace("    one -> \"three\" [class=\"call\"];\n", ""));
     // The trailing comment is kept.
-    let found = mended(&[no_call("one", "two")]);
+    let found = fixed(&[no_call("one", "two")]);
     assert_eq!(found.text, CHART.replace("one -> two [class=\"call\"];", ""));
 }
 
 #[test]
 fn an_edge_in_a_chain_needs_a_manual_fix() {
     let fault = no_call("two", "one");
-    let found = mended(std::slice::from_ref(&fault));
+    let found = fixed(std::slice::from_ref(&fault));
     assert_eq!((found.text.as_str(), found.left), (CHART, vec![fault]));
 }
 
@@ -61,7 +61,7 @@ fn a_new_edge_is_inserted_once_after_its_siblings() {
     let (from, to) = (|| "A::one".to_owned(), || "A::two".to_owned());
     let in_code = Fault::NotDrawn { of: (0, 1), from: from(), to: to(), place: String::new() };
     let in_run = Fault::Taken { of: (0, 1), from: from(), to: to(), count: 1 };
-    let found = mended(&[in_code, in_run]);
+    let found = fixed(&[in_code, in_run]);
     let last = "one -> \"three\" [class=\"call\"];";
     let with = format!("{last}\n    one -> two [class=\"call\"];");
     assert_eq!(found.text, CHART.replace(last, &with));

@@ -1,8 +1,4 @@
 //! Contexts, links and hand-overs of real spans, between threads and nodes, up to every file.
-#![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
-#![cfg(feature = "otel")]
-
-mod recorded;
 
 use std::sync::mpsc;
 use std::thread;
@@ -13,7 +9,7 @@ use raftlens_tracer::model::{SpanId, TraceSet};
 use raftlens_tracer::{Counts, TraceContext, init};
 use tracing::{Dispatch, dispatcher};
 
-use recorded::{named, record, start};
+use crate::recorded::{named, record, start};
 
 #[test]
 fn a_context_is_there_at_once_and_is_the_spans_own() {

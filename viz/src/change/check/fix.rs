@@ -10,7 +10,7 @@ use crate::input::chart::{Chart, ChartBox};
 
 /// A chart with fixes applied.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mended {
+pub struct Fixed {
     /// The whole text.
     pub text: String,
     /// Faults that need a manual fix: a node without code whose new name is ambiguous, an edge that
@@ -30,7 +30,7 @@ struct Statement {
 }
 
 /// Applies fixes for `faults` to the text of `chart`.
-pub fn mend(text: &str, chart: &Chart, faults: &[Fault]) -> Mended {
+pub fn fix(text: &str, chart: &Chart, faults: &[Fault]) -> Fixed {
     let statements = statements(text);
     let mut edits: Vec<(Range<usize>, String)> = Vec::new();
     let mut left = Vec::new();
@@ -62,19 +62,19 @@ pub fn mend(text: &str, chart: &Chart, faults: &[Fault]) -> Mended {
     // A call found in both the code and a run adds only one edge.
     edits.order_by(|a, b| (a.0.start, a.0.end, &a.1).cmp(&(b.0.start, b.0.end, &b.1)));
     edits.dedup();
-    let mut mended = String::with_capacity(text.len());
+    let mut fixed = String::with_capacity(text.len());
     let mut at = 0;
     for (range, new) in edits {
         // If edits overlap, such as for two edges on one line, the first wins.
         if range.start < at {
             continue;
         }
-        mended.push_str(&text[at..range.start]);
-        mended.push_str(&new);
+        fixed.push_str(&text[at..range.start]);
+        fixed.push_str(&new);
         at = range.end;
     }
-    mended.push_str(&text[at..]);
-    Mended { text: mended, left }
+    fixed.push_str(&text[at..]);
+    Fixed { text: fixed, left }
 }
 
 fn node_statement(statements: &[Statement], name: &str) -> Option<Range<usize>> {
