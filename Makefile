@@ -16,9 +16,9 @@ BUILD = settings=$$(CARGO="$(CARGO)" sh .ci/rocksdb) && eval "$$settings" && $(C
 
 ## Start a three-store cluster, read through every path, and draw what ran into out/.
 demo: setup
-	@$(BUILD) run --profile quick --locked --features rocksdb --bin raftlens -- demo
+	@$(BUILD) run --profile quick --locked --no-default-features --features rocksdb --bin raftlens -- demo
 	@echo "Why the slow reads were slow: '$(CARGO_TARGET_DIR)/quick/raftlens' slow out/traces.otlp.jsonl"
-	@echo "This command was built in a hurry, so its reads take several times as long as those of: cargo install --path ."
+	@echo "This is an unoptimised build without view, record, sim, check, PNG and PDF. For all of it: cargo install --path ."
 
 ## Do the charts say what the code does, and what the demonstration did?
 charts: setup
@@ -111,6 +111,7 @@ fuzz: setup
 check: setup
 	$(CARGO) fmt --all --check
 	$(BUILD) clippy $(PROFILE) --workspace --features rocksdb,raftlens-core/sim --all-targets -- -D warnings
+	$(BUILD) check --profile quick --locked --no-default-features --features rocksdb --bin raftlens
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(PROFILE) --workspace --features rocksdb --no-deps
 
 ## Draw the pictures of dot/QUESTIONS.md again, from simulated runs.

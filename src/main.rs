@@ -4,6 +4,11 @@
 
 // A CLI has to print.
 #![allow(clippy::print_stdout, clippy::print_stderr)]
+// Helpers that only an absent feature uses are not gated one by one.
+#![cfg_attr(
+    not(all(feature = "net", feature = "pictures", feature = "sim", feature = "source")),
+    allow(unused)
+)]
 
 mod backend;
 mod byte_size;
@@ -20,19 +25,25 @@ mod overlay;
 mod picture;
 mod progress;
 mod propagation;
+#[cfg(feature = "net")]
 mod record;
 mod redaction;
 mod report;
 mod score;
+#[cfg(feature = "sim")]
 mod sim;
 mod slow;
+#[cfg(feature = "source")]
 mod source;
 mod span_mapping;
 mod terminal;
 mod trace_id;
 mod two_reads;
 mod usage;
+#[cfg(feature = "net")]
 mod view;
+#[cfg(not(all(feature = "net", feature = "pictures", feature = "sim", feature = "source")))]
+mod without;
 
 use std::process::ExitCode;
 

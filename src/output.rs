@@ -9,6 +9,9 @@ use raftlens_tracer::format::write_atomically;
 
 use crate::{redaction, terminal};
 
+/// Maximum size of a standalone page, in bytes: small enough to email.
+pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
+
 /// Prints one line of a report to standard output, as `println!` does.
 ///
 /// Only the line breaks at the ends of the template are kept; the rest passes [`terminal::line`].

@@ -3,11 +3,10 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_viz::merge::{Views, merge};
 use raftlens_viz::{Chart, FlowGraph, Options};
 
 use crate::input_names::source_name;
-use crate::{charts, input, source};
+use crate::{charts, input};
 
 /// The inputs of an overlay.
 pub(crate) struct Asked<'a> {
@@ -25,12 +24,20 @@ pub(crate) struct Asked<'a> {
     pub(crate) title: Option<&'a str>,
 }
 
+#[cfg(not(feature = "source"))]
+pub(crate) fn merged(_: &Asked<'_>) -> Result<FlowGraph> {
+    Err(crate::without::missing("source"))
+}
+
 /// Reads all views and merges them.
+#[cfg(feature = "source")]
 pub(crate) fn merged(asked: &Asked<'_>) -> Result<FlowGraph> {
+    use raftlens_viz::merge::{Views, merge};
+
     let documented = read_charts(asked.charts)?;
     let source = match asked.source {
         [] => None,
-        paths => Some(source::read(paths, asked.precise, asked.verbose)?),
+        paths => Some(crate::source::read(paths, asked.precise, asked.verbose)?),
     };
     let run = asked.run.map(|run| measured(run, &documented)).transpose()?;
     let title = match (asked.title, documented.as_slice()) {

@@ -6,8 +6,7 @@ use std::path::Path;
 use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_viz::{
-    Direction, DrawOptions, Engine, FlowGraph, Format, Heat, Picture, PictureOptions, Previous,
-    draw, interactive, pdf, png,
+    Direction, DrawOptions, Engine, FlowGraph, Format, Heat, Previous, draw, interactive,
 };
 
 use crate::help;
@@ -182,21 +181,33 @@ impl PictureArgs {
             self.turn(turned.insert(graph.clone()));
         }
         let text = draw(turned.as_ref().unwrap_or(graph), &options)?;
-        let picture = PictureOptions { scale: self.scale, ..PictureOptions::default() };
-        let drawn = match format {
-            FormatArg::Png => png(&text, &picture)?,
-            FormatArg::Pdf => pdf(&text, &picture)?,
-            FormatArg::Svg if !self.no_script => {
-                Picture { bytes: interactive(&text).into_bytes(), notes: Vec::new() }
-            }
+        let bytes = match format {
+            FormatArg::Png | FormatArg::Pdf => self.render(&text, format)?,
+            FormatArg::Svg if !self.no_script => interactive(&text).into_bytes(),
             FormatArg::Svg | FormatArg::Dot | FormatArg::Mermaid | FormatArg::LayoutJson => {
-                Picture { bytes: text.into_bytes(), notes: Vec::new() }
+                text.into_bytes()
             }
         };
-        for note in &drawn.notes {
+        output::write(output, &bytes)
+    }
+
+    /// Renders an SVG as PNG or PDF.
+    #[cfg(feature = "pictures")]
+    fn render(&self, svg: &str, format: FormatArg) -> Result<Vec<u8>> {
+        use raftlens_viz::{PictureOptions, pdf, png};
+
+        let options = PictureOptions { scale: self.scale, ..PictureOptions::default() };
+        let picture =
+            if format == FormatArg::Png { png(svg, &options) } else { pdf(svg, &options) }?;
+        for note in &picture.notes {
             note!("{note}");
         }
-        output::write(output, &drawn.bytes)
+        Ok(picture.bytes)
+    }
+
+    #[cfg(not(feature = "pictures"))]
+    fn render(&self, _: &str, _: FormatArg) -> Result<Vec<u8>> {
+        Err(crate::without::missing("pictures"))
     }
 
     /// Whether the output is a directory for several diagrams.

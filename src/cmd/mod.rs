@@ -1,5 +1,6 @@
 //! The subcommands, one module each.
 
+#[cfg(feature = "source")]
 pub(crate) mod check;
 pub(crate) mod completions;
 pub(crate) mod convert;
@@ -7,12 +8,23 @@ pub(crate) mod demo;
 pub(crate) mod diff;
 pub(crate) mod draw;
 pub(crate) mod explain;
+#[cfg(feature = "net")]
 pub(crate) mod record;
+#[cfg(feature = "sim")]
 pub(crate) mod sim;
 pub(crate) mod slow;
+#[cfg(feature = "net")]
 pub(crate) mod view;
 
 pub(crate) use crate::usage::Usage;
+#[cfg(not(feature = "source"))]
+pub(crate) use crate::without::check;
+#[cfg(not(feature = "net"))]
+pub(crate) use crate::without::record;
+#[cfg(not(feature = "sim"))]
+pub(crate) use crate::without::sim;
+#[cfg(not(feature = "net"))]
+pub(crate) use crate::without::view;
 
 /// Error text for options that need on-disk storage in a build without RocksDB.
 pub(crate) const NEEDS_ROCKSDB: &str = "this raftlens was built without RocksDB and keeps the data \

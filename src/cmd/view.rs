@@ -14,10 +14,10 @@ use crate::cmd::Usage;
 use crate::help;
 use crate::input::read_all;
 use crate::input_names::short_name;
-use crate::output::{self, note};
+use crate::output::{self, MAX_PAGE_BYTES, note};
 use crate::slow::database;
 use crate::slow::period::{Moment, parse_moment, period};
-use crate::view::{self, MAX_PAGE_BYTES, Place};
+use crate::view::{self, Place};
 
 /// What `raftlens view` takes.
 #[derive(Debug, Args)]

@@ -14,7 +14,7 @@ use raftlens_viz::Engine;
 use raftlens_viz::page::Page;
 
 use crate::output;
-use crate::view::MAX_PAGE_BYTES;
+use crate::output::MAX_PAGE_BYTES;
 
 /// File name of the HTML report.
 pub(crate) const PAGE: &str = "report.html";

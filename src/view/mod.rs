@@ -23,9 +23,6 @@ use crate::interrupt::Interrupt;
 use crate::output::{note, say};
 use guard::Guard;
 
-/// Maximum size of a standalone page, in bytes: small enough to email.
-pub(crate) const MAX_PAGE_BYTES: usize = 5_000_000;
-
 /// Options for serving the page.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Place {

@@ -19,7 +19,7 @@ use tokio::sync::Semaphore;
 
 use super::Shared;
 use super::guard::{Guard, query};
-use crate::view::MAX_PAGE_BYTES;
+use crate::output::MAX_PAGE_BYTES;
 
 /// Connection limit; further connections wait.
 const MAX_CONNECTIONS: usize = 64;

@@ -1,8 +1,10 @@
 //! `raftlens draw`: a trace file or Rust source becomes a call-flow chart, and a DOT file a picture.
 
 mod from_log;
+#[cfg_attr(not(feature = "source"), path = "without_source.rs")]
 mod from_source;
 mod operations;
+#[cfg(feature = "source")]
 pub(crate) mod source_parts;
 
 use std::path::{Path, PathBuf};
@@ -22,6 +24,8 @@ use crate::output::note;
 use crate::picture::PictureArgs;
 pub(crate) use crate::trace_id::parse as parse_trace_id;
 use crate::{charts, overlay, trace_id};
+#[cfg(not(feature = "source"))]
+use from_source as source_parts;
 
 /// DOT files with more nodes are collapsed; smaller ones are drawn as authored.
 const DOT_BOXES_MAX: usize = 400;

@@ -107,6 +107,6 @@ fn a_build_without_dates_keeps_its_times_beside_one_with_them() {
 #[test]
 fn the_nanos_of_a_start_are_no_offset() {
     let text = r#"{"trace_id":"a","span_id":"1","name":"buy","start":{"seconds":1790000000,"nanos":5},"duration_ms":4}"#;
-    let traces = raftlens_tracer::format::read(text.as_bytes()).unwrap().traces;
+    let traces = read(text.as_bytes()).unwrap().traces;
     assert_eq!(traces.spans[0].start_ns, super::START_NS + 5);
 }

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
-use super::cycles::{Dependencies, circles};
+use super::cycles::{Dependencies, cycles};
 use super::flow::is_drawn;
 use super::{Call, Function, SourceGraph};
 use crate::graph::flow_graph::{Arrow, ArrowKind, FlowBox, FlowGraph, Tone};

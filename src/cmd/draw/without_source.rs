@@ -1,0 +1,19 @@
+//! Takes the place of `from_source` in a build without the feature `source`.
+
+use std::process::ExitCode;
+
+use anyhow::Result;
+
+use super::DrawArgs;
+
+pub(super) type NotesArg = String;
+pub(super) type PartArg = String;
+
+pub(super) fn draw(_: &DrawArgs) -> Result<ExitCode> {
+    Err(crate::without::missing("source"))
+}
+
+/// Accepts everything: the options that it would reject require `--source`.
+pub(super) fn reject_chart_options(_: &DrawArgs, _: &str) -> Result<()> {
+    Ok(())
+}
