@@ -116,7 +116,7 @@ impl fmt::Display for Warning {
                 write!(f, "{count} attributes of instrumentation scopes were not kept")
             }
             Warning::NotCarriedOver(count) => {
-                write!(f, "skipped {count} trace events that belong to no span")
+                write!(f, "{count} trace events that belong to no span were skipped")
             }
             Warning::NeverEnded(count) => {
                 write!(
@@ -126,25 +126,25 @@ impl fmt::Display for Warning {
                 )
             }
             Warning::NeverBegun(count) => {
-                write!(f, "skipped {count} end events without a begin event")
+                write!(f, "{count} end events without a begin event were skipped")
             }
             Warning::OutOfOrder(count) => {
-                write!(f, "sorted {count} trace events that were out of order")
+                write!(f, "{count} trace events that were out of order were sorted")
             }
             Warning::Overlapping(count) => {
                 write!(f, "{} of one thread overlapping without nesting", counted(count))
             }
             Warning::LooseEvents(count) => {
-                write!(f, "skipped {count} events outside every span")
+                write!(f, "{count} events outside every span were skipped")
             }
             Warning::LooseFlows(count) => {
-                write!(f, "skipped {count} flow ends that lead to no span")
+                write!(f, "{count} flow ends that lead to no span were skipped")
             }
             Warning::WithoutTime(count) => {
                 write!(f, "{count} spans or events without a start or a duration")
             }
             Warning::OutOfRange(count) => {
-                write!(f, "clamped {count} times that do not fit 64 bits of nanoseconds")
+                write!(f, "{count} times that do not fit 64 bits of nanoseconds were clamped")
             }
             Warning::SharedIds(count) => {
                 write!(f, "{} with the span id of the client; assigned a new id", counted(count))
