@@ -39,7 +39,7 @@ pub(super) fn first_document(text: &[u8]) -> Option<(usize, &'static Kind)> {
 /// Name of this reader in the table of kinds.
 pub(super) const EMBEDDED: &str = "JSON embedded in text";
 /// Name of the store log reader in the table of kinds.
-pub(super) const STORE_LOG: &str = "a store log";
+pub(super) const STORE_LOG: &str = "the log of a store";
 /// Maximum number of bytes searched for the first document.
 const MAX_BYTES: usize = 64 << 10;
 
