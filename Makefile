@@ -32,6 +32,7 @@ pictures: setup
 ## Run all tests.
 test: setup loom
 	$(BUILD) test $(PROFILE) --workspace --features rocksdb,raftlens-core/sim
+	$(CARGO) test --manifest-path tracer/openraft/Cargo.toml
 
 ## Send traces to a real Jaeger and read them back. Builds Jaeger once, if Go is there to do it.
 test-jaeger: setup
@@ -110,6 +111,7 @@ fuzz: setup
 ## What must be clean besides the tests: formatting, lints, documentation.
 check: setup
 	$(CARGO) fmt --all --check
+	$(CARGO) fmt --manifest-path tracer/openraft/Cargo.toml --check
 	$(BUILD) clippy $(PROFILE) --workspace --features rocksdb,raftlens-core/sim --all-targets -- -D warnings
 	$(BUILD) check --profile quick --locked --no-default-features --features rocksdb --bin raftlens
 	export RUSTDOCFLAGS="-D warnings"; $(BUILD) doc $(PROFILE) --workspace --features rocksdb --no-deps

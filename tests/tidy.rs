@@ -178,12 +178,13 @@ fn dependencies(manifest: &str) -> Vec<Dependency<'_>> {
 }
 
 /// What the crates must not know; a name that ends in `*` stands for all that begin like it.
-const FORBIDDEN: [(&str, &[&str]); 4] = [
+const FORBIDDEN: [(&str, &[&str]); 5] = [
     (
         "core",
         &["raftlens", "raftlens-tracer", "raftlens-viz", "opentelemetry*", "tracing-opentelemetry"],
     ),
     ("tracer", &["raftlens", "raftlens-core", "raftlens-viz", "raft", "rocksdb"]),
+    ("tracer/openraft", &["raftlens", "raftlens-core", "raftlens-viz", "raft", "rocksdb"]),
     ("tracer/raft-rs", &["raftlens", "raftlens-core", "raftlens-viz", "rocksdb"]),
     (
         "viz",

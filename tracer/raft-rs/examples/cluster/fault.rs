@@ -24,7 +24,7 @@ pub(crate) enum Fault {
     BlockedLeader,
     /// The same on store 2.
     BlockedVoter,
-    /// Store 1 is partitioned from the others, while store 2 serves the reads.
+    /// The messages of store 1 are dropped, so the others elect a new leader.
     Election,
 }
 

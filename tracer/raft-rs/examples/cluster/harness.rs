@@ -25,7 +25,7 @@ use crate::fault::{DELAY, FAULTS, Fault, Injector};
 
 /// A message between stores.
 pub(crate) const RAFT: u8 = b'R';
-/// A read; the body is its `traceparent`, which the response repeats.
+/// A read; the body is its `traceparent`. The response is one byte: whether it succeeded.
 pub(crate) const GET: u8 = b'G';
 /// A write, which gets no response.
 pub(crate) const PUT: u8 = b'P';
@@ -84,25 +84,25 @@ impl Network {
         }
     }
 
-    /// Runs `read` in a server span that continues the client's trace, and responds if it succeeds.
+    /// Runs `read` in a server span that continues the client's trace, and responds.
     /// A read without a `traceparent` is not traced.
     pub(crate) fn serve(
         &self,
-        traceparent: Vec<u8>,
+        traceparent: &[u8],
         client: SocketAddr,
         read: impl Future<Output = Option<()>> + Send + 'static,
     ) {
-        let parent = String::from_utf8_lossy(&traceparent).parse();
+        let parent = String::from_utf8_lossy(traceparent).parse();
         let socket = Arc::clone(&self.socket);
         tokio::spawn(async move {
-            if let Ok(parent) = parent {
+            let result = if let Ok(parent) = parent {
                 let span = info_span!(parent: None, "get", otel.kind = "server");
                 TraceContext::continue_from(&span, parent);
-                read.instrument(span).await?;
+                read.instrument(span).await
             } else {
-                read.with_subscriber(NoSubscriber::new()).await?;
-            }
-            socket.send_to(&traceparent, client).await.ok()
+                read.with_subscriber(NoSubscriber::new()).await
+            };
+            socket.send_to(&[u8::from(result.is_some())], client).await
         });
     }
 }
@@ -116,6 +116,8 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
     let lines: Vec<&str> = role.lines().collect();
     let (id, arguments) = lines.split_first().context(ROLE_VARIABLE)?;
     let (id, run): (u64, _) = (id.parse()?, Run::parse(arguments)?);
+    // An election delays the reads on a follower; those on the old leader just fail.
+    let reader = if run.fault == Fault::Election { 2 } else { 1 };
     let guard = run.record(id)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
     // The parent closes stdin to stop a store, and so does its death.
@@ -125,7 +127,7 @@ pub(crate) fn main(store: impl AsyncFnOnce(Network) -> Result<()>) -> Result<()>
         let network = run.connect(id).await?;
         tokio::spawn(network.faults.clone().housekeeping());
         let work =
-            async { if id == CLIENT { load(&run, network).await } else { store(network).await } };
+            async { if id == CLIENT { load(network, reader).await } else { store(network).await } };
         tokio::select! {
             result = work => result,
             _ = stopped => Ok(()),
@@ -206,10 +208,14 @@ impl Run {
 }
 
 /// Sends reads and writes at a fixed rate, whether or not earlier ones have finished.
-async fn load(run: &Run, network: Network) -> Result<()> {
-    let store = network.stores[usize::from(run.fault == Fault::Election)];
-    // The first read waits for the first election, so it is not traced.
-    get(store, Span::none()).await?;
+async fn load(network: Network, reader: usize) -> Result<()> {
+    let store = network.stores[reader - 1];
+    // Untraced reads wait for the first election.
+    let deadline = Instant::now() + PATIENCE;
+    while !get(store, Span::none()).await? {
+        ensure!(Instant::now() < deadline, "no leader was elected");
+        sleep(Duration::from_millis(30)).await;
+    }
     for store in &network.stores {
         network.socket.send_to(&[START], store).await?;
     }
@@ -229,12 +235,14 @@ async fn load(run: &Run, network: Network) -> Result<()> {
     Ok(())
 }
 
-async fn get(store: SocketAddr, span: Span) -> Result<()> {
+/// Reads in `span`, and returns whether the read succeeded.
+async fn get(store: SocketAddr, span: Span) -> Result<bool> {
     let traceparent = TraceContext::of(&span).map(|context| context.to_string());
     let socket = UdpSocket::bind("127.0.0.1:0").await?;
     socket.send_to(&[&[GET], traceparent.unwrap_or_default().as_bytes()].concat(), store).await?;
-    timeout(PATIENCE, socket.recv(&mut [0; 64])).await.context("a read got no response")??;
-    Ok(())
+    let mut response = [0];
+    timeout(PATIENCE, socket.recv(&mut response)).await.context("a read got no response")??;
+    Ok(response == [1])
 }
 
 #[cfg(test)]

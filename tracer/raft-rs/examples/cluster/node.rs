@@ -127,7 +127,7 @@ pub(crate) async fn run(network: Network) -> Result<()> {
                 (RAFT, body, _) => drop(store.node.step(Message::decode(&body[..])?)),
                 (PUT, ..) => drop(store.node.propose(Vec::new(), vec![1])),
                 (GET, body, client) => {
-                    network.serve(body, client, read(read_sender.clone(), applied.clone()));
+                    network.serve(&body, client, read(read_sender.clone(), applied.clone()));
                 }
                 _ => {}
             }

@@ -131,7 +131,11 @@ impl NodeActivity {
                             process.inbound.push(inbound);
                         }
                     }
-                    Role::Step | Role::Propose | Role::ApplyReads | Role::ReadIndex => {
+                    Role::Step
+                    | Role::Heartbeat
+                    | Role::Propose
+                    | Role::ApplyReads
+                    | Role::ReadIndex => {
                         process.progress_ns.push(span.end_ns());
                     }
                     _ => self.add_measured(span, role),

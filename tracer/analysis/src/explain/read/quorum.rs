@@ -99,7 +99,7 @@ fn untraced_round_cause(read: &Attribution, ack: Option<&Ack>, usual: &Usual) ->
         if let Some(link) = usual.around.slow_link_between(leader, voter, &wait) {
             return (Cause::QuorumNetwork, network_delay(link));
         }
-        if usual.around.had_slow_heartbeat_rpc(leader, voter, &wait) {
+        if usual.around.spans.slow_heartbeat_voter(leader, &wait) == Some(voter) {
             let sentence = format!("slow heartbeat RTT store {leader} <-> store {voter}");
             return (Cause::QuorumNetwork, sentence);
         }

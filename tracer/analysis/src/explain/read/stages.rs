@@ -4,6 +4,7 @@ use std::collections::HashSet;
 
 use foldhash::fast::RandomState;
 
+use crate::explain::read::failures::known_error;
 use crate::explain::read::roles::{MessageKind, Role};
 use raftlens_model::TraceId;
 use raftlens_model::assemble::Assembly;
@@ -148,10 +149,12 @@ impl<'a, V: SpanView<'a>> Stages<V> {
         self.phases.iter().rfind(|(found, _)| *found == role).map(|(_, span)| *span)
     }
 
-    /// Returns the first ReadIndex attempt that failed.
+    /// Returns the first failed ReadIndex attempt, preferring one with a more specific error than a
+    /// timeout.
     pub(crate) fn failed_attempt(&self) -> Option<V> {
         let attempts = self.phases.iter().filter(|(role, _)| *role == Role::ReadIndex);
-        attempts.map(|(_, span)| *span).find(|span| span.has(Key::ErrorType))
+        let failed = attempts.filter_map(|(_, span)| Some((*span, span.text(Key::ErrorType)?)));
+        failed.min_by_key(|(_, error)| known_error(Some(error), "").is_none()).map(|(span, _)| span)
     }
 
     /// Returns the span of the batch leader: the read whose ReadIndex round this one joined.

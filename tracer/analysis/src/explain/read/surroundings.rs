@@ -24,6 +24,8 @@ use raftlens_model::{TraceId, WaitState};
 const MIN_SLOW_TRANSIT_NS: u64 = 1_000_000;
 /// Maximum number of entries retained per link, region or leader.
 const MAX_RETAINED: usize = 100_000;
+/// Maximum number of heartbeat RPCs compared with one wait.
+const MAX_COMPARED: usize = 1_000;
 /// Part of the error message of a read whose leader stepped down.
 const STEPPED_DOWN: &str = "leader or term changed";
 
@@ -108,16 +110,16 @@ impl SpanContext {
         }
     }
 
-    /// Iterates over the voters whose heartbeat RPC can have been the round of `wait`, latest first.
-    fn heartbeat_voters(&self, leader: i64, wait: &Range<u64>) -> impl Iterator<Item = i64> {
-        let window = ack_window(wait);
-        let (half, earliest) = (window.start - wait.start, wait.start);
-        let ending = self.heartbeat_rpcs.range((window.start, 0, 0, 0)..(window.end, 0, 0, 0));
-        // A heartbeat that was sent before the read cannot confirm it.
-        let is_round = move |(end, start, from, _): &&(u64, u64, i64, i64)| {
-            *from == leader && *start >= earliest && end - start >= half
-        };
-        ending.rev().filter(is_round).map(|(.., voter)| *voter)
+    /// Returns the voter whose heartbeat RPC covers most of `wait` and ended closest to its end, within
+    /// 20%. The RPC may predate the read: a leader sends the next heartbeat only after it.
+    pub(super) fn slow_heartbeat_voter(&self, leader: i64, wait: &Range<u64>) -> Option<i64> {
+        let length = wait.end.saturating_sub(wait.start);
+        let ends = (wait.end - length / 5, 0, 0, 0)..(wait.end.saturating_add(1), 0, 0, 0);
+        let mut rpcs = self.heartbeat_rpcs.range(ends).rev().take(MAX_COMPARED);
+        let (.., voter) = rpcs.find(|(end, start, from, _)| {
+            *from == leader && end - start.max(&wait.start) > length / 2
+        })?;
+        Some(*voter)
     }
 
     /// Returns how a read was selected, if the input is tail-sampled.
@@ -293,17 +295,7 @@ impl Surroundings {
         let mut acks =
             self.completing_acks.range((leader, start, i64::MIN)..(leader, end, i64::MIN));
         let voter = acks.next_back().map(|(.., voter)| *voter);
-        voter.or_else(|| self.spans.heartbeat_voters(leader, wait).last())
-    }
-
-    /// Whether a heartbeat RPC to `voter` took most of `wait`.
-    pub(super) fn had_slow_heartbeat_rpc(
-        &self,
-        leader: i64,
-        voter: i64,
-        wait: &Range<u64>,
-    ) -> bool {
-        self.spans.heartbeat_voters(leader, wait).any(|found| found == voter)
+        voter.or_else(|| self.spans.slow_heartbeat_voter(leader, wait))
     }
 
     /// Whether the next read on a follower after `at_ns` waited for a snapshot.

@@ -1,0 +1,199 @@
+//! One store: its RPCs and its reads. The lines marked `raftlens` are the tracing.
+
+use std::collections::{BTreeMap, HashMap};
+use std::io::{self, Cursor};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use anyhow::Result;
+use openraft::error::{InstallSnapshotError, NetworkError, RPCError, RaftError};
+use openraft::network::RPCOption;
+use openraft::raft::{
+    AppendEntriesRequest, AppendEntriesResponse, InstallSnapshotRequest, InstallSnapshotResponse,
+    VoteRequest, VoteResponse,
+};
+use openraft::{
+    BasicNode, Config, LogIdOptionExt as _, RaftNetwork, RaftNetworkFactory, SnapshotPolicy,
+};
+use raftlens_openraft::Tracer;
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use crate::fault::DELAY;
+use crate::harness::{GET, Network, PUT, RAFT};
+use crate::storage::{Log, StateMachine};
+
+openraft::declare_raft_types!(pub(crate) Types);
+
+type Raft = openraft::Raft<Types>;
+type RpcError<E = RaftError<u64>> = RPCError<u64, BasicNode, E>;
+
+#[derive(Serialize, Deserialize)]
+enum Body {
+    Append(AppendEntriesRequest<Types>),
+    Vote(VoteRequest<u64>),
+    ReadIndex,
+    Appended(AppendEntriesResponse<u64>),
+    Voted(VoteResponse<u64>),
+    Index(Option<u64>),
+}
+
+/// RPCs over datagrams. Each has its sender, the id of the call, and a body.
+#[derive(Clone)]
+struct Rpc {
+    network: Network,
+    tracer: Tracer,
+    calls: Arc<Mutex<HashMap<u64, oneshot::Sender<Body>>>>,
+    next_call: Arc<AtomicU64>,
+}
+
+impl Rpc {
+    fn calls(&self) -> MutexGuard<'_, HashMap<u64, oneshot::Sender<Body>>> {
+        self.calls.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn send(&self, peer: u64, call: u64, body: &Body) -> io::Result<()> {
+        self.network.send(peer, &serde_json::to_vec(&(self.network.id, call, body))?);
+        Ok(())
+    }
+
+    async fn call(&self, peer: u64, request: &Body) -> Result<Body, RpcError> {
+        let call = self.next_call.fetch_add(1, Ordering::Relaxed);
+        let (respond, response) = oneshot::channel();
+        self.calls().insert(call, respond);
+        self.send(peer, call, request).map_err(|error| NetworkError::new(&error))?;
+        let response = tokio::time::timeout(DELAY * 4, response).await;
+        self.calls().remove(&call);
+        response.ok().and_then(Result::ok).ok_or_else(|| network_error("no response").into())
+    }
+
+    async fn handle(self, raft: Raft, datagram: Vec<u8>) -> Result<()> {
+        let (peer, call, body) = serde_json::from_slice(&datagram)?;
+        let response = match body {
+            Body::Append(request) => {
+                Body::Appended(self.tracer.append_entries(&raft, request).await?) // raftlens
+            }
+            Body::Vote(request) => Body::Voted(raft.vote(request).await?),
+            Body::ReadIndex => {
+                Body::Index(raft.get_read_log_id().await.ok().and_then(|(read, _)| read.index()))
+            }
+            response => {
+                // The caller may have timed out.
+                let _ = self.calls().remove(&call).map(|respond| respond.send(response));
+                return Ok(());
+            }
+        };
+        Ok(self.send(peer, call, &response)?)
+    }
+}
+
+fn network_error(reason: &str) -> NetworkError {
+    NetworkError::new(&io::Error::other(reason.to_owned()))
+}
+
+/// The RPC client for one peer.
+struct Peer(Rpc, u64);
+
+impl RaftNetworkFactory<Types> for Rpc {
+    type Network = Peer;
+
+    async fn new_client(&mut self, target: u64, _: &BasicNode) -> Peer {
+        Peer(self.clone(), target)
+    }
+}
+
+impl RaftNetwork<Types> for Peer {
+    async fn append_entries(
+        &mut self,
+        request: AppendEntriesRequest<Types>,
+        _: RPCOption,
+    ) -> Result<AppendEntriesResponse<u64>, RpcError> {
+        let (Peer(rpc, peer), request) = (&*self, Body::Append(request));
+        let call = rpc.tracer.append_entries_rpc(*peer, rpc.call(*peer, &request)); // raftlens
+        match call.await? {
+            Body::Appended(response) => Ok(response),
+            _ => Err(network_error("unexpected response").into()),
+        }
+    }
+
+    async fn vote(
+        &mut self,
+        request: VoteRequest<u64>,
+        _: RPCOption,
+    ) -> Result<VoteResponse<u64>, RpcError> {
+        match self.0.call(self.1, &Body::Vote(request)).await? {
+            Body::Voted(response) => Ok(response),
+            _ => Err(network_error("unexpected response").into()),
+        }
+    }
+
+    async fn install_snapshot(
+        &mut self,
+        _: InstallSnapshotRequest<Types>,
+        _: RPCOption,
+    ) -> Result<InstallSnapshotResponse<u64>, RpcError<RaftError<u64, InstallSnapshotError>>> {
+        Err(network_error("this store never compacts its log").into())
+    }
+}
+
+/// Serves one linearizable read, on the leader or a follower, and retries through an election.
+#[tracing::instrument(name = "raft.read", skip_all)] // raftlens
+async fn read(raft: Raft, rpc: Rpc) -> Option<()> {
+    for _ in 0..100 {
+        let leader = raft.metrics().borrow().current_leader;
+        if let Some(leader) = leader.filter(|leader| *leader != rpc.network.id) {
+            let ask = async {
+                match rpc.call(leader, &Body::ReadIndex).await {
+                    Ok(Body::Index(Some(index))) => Ok(index),
+                    _ => Err(()),
+                }
+            };
+            let index = rpc.tracer.read_index_rpc(&raft, ask).await; // raftlens
+            if let Ok(index) = index {
+                return rpc.tracer.wait_applied(&raft, Some(index)).await.ok(); // raftlens
+            }
+        } else {
+            let result = rpc.tracer.ensure_linearizable(&raft).await; // raftlens
+            if result.is_ok() {
+                return Some(());
+            }
+        }
+        tokio::time::sleep(DELAY / 6).await;
+    }
+    None
+}
+
+pub(crate) async fn run(network: Network) -> Result<()> {
+    let (id, faults) = (network.id, network.faults.clone());
+    let tracer = Tracer::new(id); // raftlens
+    tokio::spawn(tracer.watch_runtime::<Types>()); // raftlens
+    // A follower waits for the leader's lease, and then for its election timeout.
+    let timeout_ms = u64::try_from(faults.election_timeout().as_millis())? / 2;
+    let config = Config {
+        // This is also the timeout of the heartbeats that confirm a read.
+        heartbeat_interval: timeout_ms / 3,
+        election_timeout_min: timeout_ms,
+        election_timeout_max: timeout_ms * 3 / 2,
+        snapshot_policy: SnapshotPolicy::Never,
+        ..Config::default()
+    };
+    let rpc =
+        Rpc { network: network.clone(), tracer, calls: Arc::default(), next_call: Arc::default() };
+    let (log, machine) = (Log::new(tracer, faults.clone()), StateMachine::new(faults));
+    let raft = Raft::new(id, Arc::new(config.validate()?), rpc.clone(), log, machine).await?;
+    if id == 1 {
+        raft.initialize(BTreeMap::from([1, 2, 3].map(|id| (id, BasicNode::default())))).await?;
+    }
+    loop {
+        let (tag, body, sender) = network.receive().await?;
+        let raft = raft.clone();
+        match tag {
+            RAFT => drop(tokio::spawn(rpc.clone().handle(raft, body))),
+            PUT => {
+                drop(tokio::spawn(async move { raft.client_write(String::new()).await.is_ok() }))
+            }
+            GET => network.serve(&body, sender, read(raft, rpc.clone())),
+            _ => {}
+        }
+    }
+}
