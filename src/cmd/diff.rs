@@ -9,8 +9,8 @@ use clap::Args;
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{
-    ComparedPart, Comparison, Explained, Explainer, PartChange, Reason, ReasonKind, Settings,
-    clocks, compare_requests,
+    ComparedPart, Comparison, Explained, Explainer, PartChange, Reasons, Settings, clocks,
+    compare_requests,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
@@ -25,6 +25,8 @@ use crate::input;
 use crate::input_names::{short_name, source_name};
 use crate::output::{self, say};
 use crate::picture::PictureArgs;
+use crate::report::Report;
+use crate::slow::findings;
 use crate::two_reads::TwoReads;
 use crate::{charts, overlay};
 
@@ -84,16 +86,18 @@ pub(crate) fn run(args: &DiffArgs) -> Result<ExitCode> {
         (Some(reads), _) => reads.print(),
         (None, Some(requests)) => print_requests(requests),
         (None, None) => {
-            if are_many && reasons.is_empty() && !difference.changes.is_empty() {
-                say!(
-                    "nothing stands out beyond what chance explains; what differs, the most time first:"
-                );
+            if !reasons.findings.is_empty() {
+                let mut report = Report::new();
+                findings::render(&mut report, &reasons, &[&args.after], reasons.findings.len());
+                report.print();
+                say!("");
+            } else if are_many && !difference.changes.is_empty() {
+                say!("no cause identified; changed operations:");
             }
-            print_reasons(&reasons);
             print(&difference);
         }
     }
-    let is_same = difference.changes.is_empty() && reasons.is_empty();
+    let is_same = difference.changes.is_empty() && reasons.reasons.is_empty();
     let is_same = is_same && requests.is_none_or(|comparison| is_as_long(&comparison));
     let is_same = is_same && reads.is_none_or(|pair| pair.are_as_long(SAME_SHARE));
     Ok(if is_same { ExitCode::SUCCESS } else { ExitCode::FAILURE })
@@ -111,7 +115,7 @@ struct Read {
     graphs: [FlowGraph; 2],
     reads: Option<TwoReads>,
     requests: Option<Comparison>,
-    reasons: Vec<Reason>,
+    reasons: Reasons,
     /// Whether the inputs have enough requests to be analysed for findings.
     are_many: bool,
 }
@@ -137,7 +141,7 @@ fn read(args: &DiffArgs) -> Result<Read> {
             graphs,
             reads: None,
             requests: None,
-            reasons: Vec::new(),
+            reasons: Reasons::default(),
             are_many: false,
         });
     }
@@ -155,12 +159,12 @@ fn read(args: &DiffArgs) -> Result<Read> {
     let reads = if is_whole { TwoReads::from_traces(&traces) } else { None };
     let requests = if boxes.is_none() { compare(&mut traces, args.root.as_deref()) } else { None };
     let are_many = is_whole && reads.is_none() && requests.is_none();
-    let reasons = if are_many { changes(traces) } else { Vec::new() };
+    let reasons = if are_many { changes(traces) } else { Reasons::default() };
     Ok(Read { graphs, reads, requests, reasons, are_many })
 }
 
 /// Finds the changes between two runs, as `raftlens slow --baseline` does.
-fn changes(traces: [TraceSet; 2]) -> Vec<Reason> {
+fn changes(traces: [TraceSet; 2]) -> Reasons {
     let explain = |traces: TraceSet, is_baseline: bool| -> Explained {
         // The traces are already in memory, so the window need not be bounded.
         let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
@@ -174,8 +178,7 @@ fn changes(traces: [TraceSet; 2]) -> Vec<Reason> {
     let [before, after] = traces;
     let (before, mut after) = (explain(before, true), explain(after, false));
     after.compare_with(&before);
-    let reasons = after.paths.reasons().reasons.iter();
-    reasons.filter(|reason| reason.kind == ReasonKind::Changed).cloned().collect()
+    after.paths.reasons().clone()
 }
 
 /// Compares the inputs as requests, if each has exactly one trace.
@@ -243,18 +246,6 @@ fn print_requests(requests: &Comparison) {
     }
 }
 
-fn print_reasons(reasons: &[Reason]) {
-    for reason in reasons {
-        say!("{}", reason.sentence);
-        for line in &reason.evidence {
-            say!("  - {line}");
-        }
-    }
-    if !reasons.is_empty() {
-        say!("");
-    }
-}
-
 /// Total time impact of a change, in nanoseconds: call count times the absolute change in p50.
 fn extra_ns(change: &Change) -> u128 {
     let [before, after] = change.shift.map_or([0, 0], |shift| shift.p50_ns);
@@ -304,7 +295,7 @@ fn duration(ns: u64) -> String {
 }
 
 /// The changes as JSON, with durations in nanoseconds.
-fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &[Reason]) -> Value {
+fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &Reasons) -> Value {
     let change = |change: &Change| {
         let kind = change.kind.map(|kind| match kind {
             ArrowKind::Call => "call",
@@ -322,7 +313,7 @@ fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &[Rea
         })
     };
     let changes: Vec<Value> = difference.changes.iter().map(change).collect();
-    let mut report = json!({ "reasons": reasons, "changes": changes, "same": difference.same });
+    let mut report = json!({ "findings": reasons.findings, "reasons": reasons.reasons, "changes": changes, "same": difference.same });
     if let Some(requests) = requests {
         report["requests"] = json!(requests);
     }

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::explain::{
-    self, Explained, Explainer, Reason, ReasonKind, Settings, WaitState, WhatIf,
+    self, Explained, Explainer, Filter, Reason, ReasonKind, Settings, WaitState, WhatIf,
 };
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
@@ -70,6 +70,15 @@ pub(crate) struct SlowArgs {
     /// for Raft reads it is 3 times the p50 of the read mode, and at least 1 ms.
     #[arg(long, value_name = "TIME", value_parser = parse_threshold)]
     threshold: Option<Duration>,
+    /// Analyze only requests with a span of this service.
+    #[arg(long, value_name = "NAME", conflicts_with = "score")]
+    service: Option<String>,
+    /// Analyze only requests with a span of this name.
+    #[arg(long, value_name = "NAME", conflicts_with = "score")]
+    operation: Option<String>,
+    /// Analyze only requests with this attribute. May be repeated.
+    #[arg(long = "where", value_name = "KEY=VALUE", value_parser = parse_condition, conflicts_with = "score")]
+    conditions: Vec<(String, String)>,
     /// Show at most N causes.
     #[arg(long, value_name = "N", default_value_t = 10)]
     top: usize,
@@ -144,10 +153,19 @@ impl SlowArgs {
 
     /// The single input, if the options allow backend-side counting.
     fn database<'a>(&self, inputs: &[&'a str]) -> Option<&'a str> {
-        let is_whole = (self.since, self.until) == (None, None);
+        let is_whole =
+            (self.since, self.until) == (None, None) && self.filter().is_ok_and(|it| it.is_empty());
         let [input] = inputs else { return None };
         let counts = is_whole && self.format() != FormatArg::Folded;
         counts.then_some(input)
+    }
+
+    fn filter(&self) -> Result<Filter> {
+        let filter = self.service.iter().fold(Filter::default(), Filter::service);
+        let filter = self.operation.iter().fold(filter, Filter::operation);
+        let filter =
+            self.conditions.iter().try_fold(filter, |all, (key, value)| all.attribute(key, value));
+        Ok(filter.map_err(|error| Usage(format!("--where: {error}")))?)
     }
 
     fn threshold_ns(&self) -> Option<u64> {
@@ -279,6 +297,7 @@ fn explain(
     threads: &Threads,
 ) -> Result<Explained> {
     let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
+    explainer.restrict(args.filter()?);
     if args.format() == FormatArg::Folded {
         explainer.keep_stacks();
     }
@@ -292,6 +311,14 @@ fn explain(
     }
     let explained = explainer.finish();
     open.warn(explained.whole.as_ref());
+    let selected = explained.paths.all_durations().count()
+        + explained.reads.count() as u64
+        + explained.writes.count() as u64;
+    if selected == 0 && !args.filter()?.is_empty() {
+        bail!(
+            "no request matches --service, --operation and --where; `raftlens slow --verbose` lists the operations"
+        );
+    }
     Ok(explained)
 }
 
@@ -302,6 +329,7 @@ fn read_baseline(
     threads: &Threads,
 ) -> Result<(Explained, Inputs)> {
     let mut explainer = Explainer::new(args.settings()).with_threads(threads.clone());
+    explainer.restrict(args.filter()?);
     explainer.be_baseline();
     let mut open = Inputs::open(inputs, args.window_bytes.0 / 2, threads)?;
     while let Some(batch) = open.next_batch()? {
@@ -365,6 +393,11 @@ fn parse_percent(text: &str) -> Result<f64, String> {
     let number = text.strip_suffix('%').unwrap_or(text).trim().parse::<f64>().ok();
     let number = number.filter(|percent| percent.is_finite() && *percent >= 0.0);
     number.map(|percent| percent / 100.0).ok_or_else(|| "a part such as 10%".to_owned())
+}
+
+fn parse_condition(text: &str) -> Result<(String, String), String> {
+    let (key, value) = text.split_once('=').ok_or("a condition such as region=eu-2")?;
+    Ok((key.to_owned(), value.to_owned()))
 }
 
 fn parse_threshold(text: &str) -> Result<Duration, String> {

@@ -1,23 +1,91 @@
 //! Renders the findings on requests, one block each.
 
-use raftlens_tracer::explain::Explained;
-use raftlens_tracer::model::TraceId;
+use raftlens_tracer::explain::{Finding, FindingTable, Novelty, Reasons};
 
-use crate::report::Report;
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{count, duration, percent};
+use crate::report::{Report, Table, is_verbose};
 
-/// Adds the first `top` findings.
-pub(crate) fn render(report: &mut Report, explained: &Explained, inputs: &[&str], top: usize) {
-    let found = explained.paths.reasons();
-    for reason in found.reasons.iter().take(top) {
-        report.finding(reason.kind.as_str(), &reason.sentence);
-        for line in &reason.evidence {
-            report.item(line);
-        }
-        if let Some(id) = reason.traces.first().and_then(|id| u128::from_str_radix(id, 16).ok()) {
-            report.example(inputs, TraceId(id));
-        }
-    }
+/// Findings that get a block without `--verbose`, so that the answer fits a terminal of 24 lines.
+const BRIEF_BLOCKS: usize = 2;
+
+/// Adds the first `top` findings: a block for each of the main ones, and a table of the others.
+pub(crate) fn render(report: &mut Report, found: &Reasons, inputs: &[&str], top: usize) {
+    let findings = &found.findings[..top.min(found.findings.len())];
+    let is_new = |finding: &&Finding| finding.novelty != Some(Novelty::Preexisting);
+    let brief = findings.iter().take(BRIEF_BLOCKS).filter(is_new).count();
+    let (main, others) = findings.split_at(if is_verbose() { findings.len() } else { brief });
     if found.reasons.is_empty() && found.requests > 1 {
-        report.blank().paragraph("no statistically significant cause of slow requests");
+        report.blank().paragraph(match findings.is_empty() {
+            true => "no statistically significant cause of slow requests",
+            false => "nothing new against the baseline",
+        });
     }
+    for (rank, finding) in main.iter().enumerate() {
+        block(report, finding, inputs, rank == 0 || is_verbose());
+    }
+    let mut table = Table::new([("share", Right), ("confidence", Left), ("finding", Left)]);
+    for finding in others {
+        let text = format!("{}: {}", finding.label, finding.headline);
+        table.row([percent(finding.share), status(finding), text]);
+    }
+    if !others.is_empty() {
+        report.heading("other findings (--verbose for details):").table(table);
+    }
+    if let Some(traces) = found.sampled {
+        report
+            .blank()
+            .note(format!("counts are weighted by ot=th: from {}", count(traces, "sampled trace")));
+    }
+    if let Some(compared) = found.compared.filter(|_| !findings.is_empty()) {
+        report
+            .blank()
+            .note(format!("counts in findings are estimated from {}", count(compared, "request")));
+    }
+}
+
+/// Returns the confidence, and with a baseline whether the finding is new.
+fn status(finding: &Finding) -> String {
+    match finding.novelty {
+        None => finding.confidence.to_string(),
+        Some(Novelty::New) => format!("{}, new", finding.confidence),
+        Some(Novelty::Preexisting) => format!("{}, already present", finding.confidence),
+    }
+}
+
+fn block(report: &mut Report, finding: &Finding, inputs: &[&str], has_table: bool) {
+    report.finding(finding.label, &finding.headline);
+    let size = match finding.is_counted() {
+        true => format!("{} of requests", percent(finding.share)),
+        false => format!("explains {} of excess latency", percent(finding.share)),
+    };
+    let counts = finding
+        .describe_counts()
+        .unwrap_or_else(|| format!("affects {}", count(finding.affected, "request")));
+    report.detail(format!("{}; {size}; {counts}", status(finding)));
+    for line in &finding.evidence {
+        report.item(line);
+    }
+    if let Some(latencies) = finding.table.as_ref().filter(|_| has_table) {
+        report.blank().table(table(latencies)).blank();
+    }
+    if let Some(id) = finding.examples.first() {
+        report.example(inputs, *id);
+    }
+    for help in &finding.help {
+        report.help(help);
+    }
+}
+
+fn table(latencies: &FindingTable) -> Table {
+    let figures = [("n", Right), ("p50", Right), ("p99", Right)];
+    let mut table = Table::new([("", Left)].into_iter().chain(figures).chain(figures));
+    table.group(&latencies.columns[0], 1, 3).group(&latencies.columns[1], 4, 6);
+    for (name, groups) in &latencies.rows {
+        let cells = groups
+            .iter()
+            .flat_map(|it| [it.count.to_string(), duration(it.p50_ns), duration(it.p99_ns)]);
+        table.row([name.clone()].into_iter().chain(cells));
+    }
+    table
 }

@@ -25,12 +25,10 @@ pub(crate) fn judge(
     let baseline = inputs.join(", ");
     let found = now.worse_than(before, tolerance);
     if found.compared == 0 {
-        bail!(
-            "--fail-if-slower-than {baseline}: there are no 20 requests of the same kind in both inputs"
-        );
+        bail!("--fail-if-slower-than {baseline}: no root operation has 20 requests in both inputs");
     }
     for worse in found.worse.iter().take(REPORTED_MAX) {
-        note!("beside {baseline}: {worse}");
+        note!("regression against {baseline}: {worse}");
     }
     if found.worse.len() > REPORTED_MAX {
         note!("and {} more kinds of requests", found.worse.len() - REPORTED_MAX);

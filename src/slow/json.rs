@@ -67,10 +67,10 @@ pub(crate) fn with_requests(mut report: Value, explained: &Explained, top: usize
         return report;
     }
     let mut others = requests(explained, top);
-    for key in ["requests", "slow", "reasons", "operations", "renamed"] {
+    for key in ["requests", "slow", "findings", "reasons", "operations", "renamed"] {
         report[key] = others[key].take();
     }
-    for key in ["limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
+    for key in ["failed", "sampled_traces", "limits", "what_if", "total_ns", "p50_ns", "p99_ns"] {
         report["other_requests"][key] = others[key].take();
     }
     report
@@ -93,13 +93,15 @@ pub(crate) fn requests(explained: &Explained, top: usize) -> Value {
         })
     };
     let renamed = |(name, names): (&str, usize)| json!({"operation": name, "names": names});
-    let Reasons { reasons, limits, .. } = paths.reasons();
+    let Reasons { findings, reasons, limits, failed, sampled, .. } = paths.reasons();
     let operations = paths.operations();
     let shown = operations.iter().filter(|operation| operation.spans > 0).take(top);
     let found = json!({
         "reads": 0,
-        // A backend may have counted more requests than were fetched.
-    "requests": paths.durations().count().max(paths.reasons().requests),
+        "requests": paths.reasons().requests,
+        "sampled_traces": sampled,
+        "failed": failed,
+        "findings": findings.iter().take(top).collect::<Vec<_>>(),
         "slow": paths.reasons().slow,
         "reasons": reasons.iter().take(top).collect::<Vec<_>>(),
         "limits": limits.iter().take(top).collect::<Vec<_>>(),

@@ -3,7 +3,7 @@
 
 pub(crate) mod charts;
 pub(crate) mod database;
-mod findings;
+pub(crate) mod findings;
 pub(crate) mod gate;
 pub(crate) mod json;
 pub(crate) mod logs;

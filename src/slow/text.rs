@@ -195,9 +195,17 @@ pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_co
     let found = paths.reasons();
     let mut report = Report::new();
     // A backend counts all requests but returns a sample that favours slow ones.
-    let durations = Some(paths.durations()).filter(|times| times.count() >= found.requests);
-    report.summary(summary(count(found.requests, "request"), None, durations, found.slow, None));
-    findings::render(&mut report, explained, inputs, top);
+    let durations = Some(paths.all_durations())
+        .filter(|times| times.count() >= found.requests || found.sampled.is_some());
+    let range_ns = found.period_ns.as_ref().map(|period| (period.start, period.end));
+    report.summary(summary(
+        count(found.requests, "request"),
+        range_ns,
+        durations,
+        found.slow,
+        Some(found.failed),
+    ));
+    findings::render(&mut report, found, inputs, top);
     if is_verbose() || durations.is_none() {
         thresholds(&mut report, found);
     }

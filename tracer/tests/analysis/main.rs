@@ -7,6 +7,7 @@ mod clocks;
 mod critical_path;
 mod explaining;
 mod explaining_streams;
+mod incidents;
 #[path = "../made_reads/mod.rs"]
 mod made_reads;
 #[path = "../made_services/mod.rs"]

@@ -79,7 +79,7 @@ fn counts_can_be_checked() {
 
 #[test]
 fn requests_of_a_reason_are_those_that_it_counts() {
-    let (mut kinds, mut unlike) = (Vec::new(), 0);
+    let mut kinds = Vec::new();
     for seed in 1..24 {
         let mut explainer =
             Explainer::new(Settings { window_bytes: usize::MAX / 2, ..Settings::default() });
@@ -89,21 +89,13 @@ fn requests_of_a_reason_are_those_that_it_counts() {
         let found = explained.paths.reasons();
         assert_eq!(found.slow_requests.len() as u64, found.slow);
         for reason in &found.reasons {
-            for text in std::iter::once(&reason.sentence).chain(&reason.evidence) {
-                let of = text.split_once(" slow requests").map(|(before, _)| before);
-                let number = of.and_then(|it| it.rsplit(' ').next()?.parse::<u64>().ok());
-                assert!(number.is_none_or(|it| it == found.slow), "{} slow: {text}", found.slow);
-                unlike += usize::from(text.contains(" slowest requests"));
-            }
+            assert!(reason.kind == ReasonKind::Failures || reason.slow == found.slow);
             // What most requests have has no slow ones to count.
-            let counted = if reason.slow > 0 { reason.slow_with } else { reason.others_with };
+            let counted = if reason.slow_with > 0 { reason.slow_with } else { reason.others_with };
             assert_eq!(reason.requests.len() as u64, counted, "{}", reason.sentence);
             let named = reason.requests.iter().map(ToString::to_string);
             let named: std::collections::HashSet<String> = named.collect();
-            // Patterns name the traces that show them best, which need not be slow.
-            if !matches!(reason.kind, ReasonKind::Pattern(_)) {
-                assert!(reason.traces.iter().all(|it| named.contains(it)), "{}", reason.sentence);
-            }
+            assert!(reason.traces.iter().all(|it| named.contains(it)), "{}", reason.sentence);
             kinds.push(reason.kind);
         }
     }
@@ -111,5 +103,4 @@ fn requests_of_a_reason_are_those_that_it_counts() {
         assert!(kinds.contains(&kind), "{kind:?}");
     }
     assert!(kinds.iter().any(|it| matches!(it, ReasonKind::Pattern(_))));
-    assert!(unlike > 0, "some reasons are about slow requests of their own");
 }

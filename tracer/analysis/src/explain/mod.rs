@@ -20,7 +20,6 @@
 //! nodes.
 //! All of it reads the plain model, so it knows nothing of how spans were collected.
 
-mod change;
 pub mod clocks;
 mod confidence;
 pub mod critical_path;
@@ -30,7 +29,6 @@ mod requests;
 mod stream;
 mod totals;
 
-pub use change::{CallsBetween, Changed, ChangedPart};
 pub use clocks::{ClockPair, Clocks, Interval};
 pub use confidence::Confidence;
 pub use critical_path::{
@@ -48,11 +46,13 @@ pub use read::{
     Capability, Cause, Coverage, EngineUse, Leaders, SpanMapping, SpanMappingError, Surroundings,
 };
 pub use requests::{
-    ComparedPart, Comparison, PartChange, Pattern, Reason, ReasonKind, Reasons, RequestLimit,
-    TimeReason, compare_requests, time_reasons,
+    CallsBetween, Changed, ChangedPart, ComparedPart, Comparison, Component, Counts, Filter,
+    Finding, FindingTable, Latency, Novelty, Part, PartChange, Pattern, Predicate, Reason,
+    ReasonKind, Reasons, RequestLimit, Test, TimeReason, TooManyConditions, Window,
+    compare_requests, time_reasons,
 };
 #[doc(hidden)]
-pub use requests::{CountedOperation, Counts, keys, limits_of_counted, totals::STEP_LIMITS, words};
+pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted, words};
 pub use stream::Unfit;
 pub use stream::explainer::{self, Explained, Explainer, Settings};
 #[doc(hidden)]

@@ -40,7 +40,7 @@ fn a_cause_in_one_place_is_counted_among_all_requests() {
     }
     let found = run.reasons();
     let first = &found.reasons[0];
-    assert!(first.sentence.contains("store SELECT crates is slow"), "{}", first.sentence);
+    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
     assert_eq!(first.slow + first.others, 60_000);
     assert!((2_700..3_300).contains(&first.slow_with), "{}", first.sentence);
 }
@@ -71,7 +71,7 @@ fn standstills_that_begin_late_are_found() {
     }
     let found = run.reasons();
     let said = first_sentence(&found);
-    assert!(said.starts_with("till stood still 300 times"), "{said}");
+    assert!(said.starts_with("stall: till paused 300 times"), "{said}");
 }
 
 #[test]
@@ -91,5 +91,5 @@ fn a_lock_that_is_first_held_late_is_found() {
     }
     let found = run.reasons();
     let said = first_sentence(&found);
-    assert!(said.contains("a lock that store POST /restock holds"), "{said}");
+    assert!(said.contains("a lock held by store POST /restock"), "{said}");
 }

@@ -112,7 +112,7 @@ fn a_cause_in_one_place_stands_out_there() {
     let found = run.reasons();
     let first = &found.reasons[0];
     assert_eq!((first.kind, &*first.what), (ReasonKind::Attribute, "url.path=/shelves/17"));
-    assert!(first.sentence.contains("store SELECT crates is slow"), "{}", first.sentence);
+    assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
 }
 
 #[test]
@@ -288,7 +288,10 @@ fn a_database_that_answers_nobody_is_named() {
     }
     let reasons = run.reasons();
     let said = first_sentence(&reasons);
-    assert!(said.starts_with("postgresql at 10.0.0.7:5432 answered nobody 4 times"), "{said}");
+    assert!(
+        said.starts_with("stall: postgresql at 10.0.0.7:5432 sent no responses 4 times"),
+        "{said}"
+    );
 }
 
 #[test]
@@ -311,9 +314,13 @@ fn who_holds_a_lock_is_named_by_those_who_wait_for_it() {
         run.statement(number, ("POST /reserve", "UPDATE shelves"), times);
     }
     let reasons = run.reasons();
-    let said = first_sentence(&reasons);
-    let told = "store UPDATE shelves waits for a lock that store POST /restock holds";
-    assert!(said.starts_with(told), "{said}");
+    let first = &reasons.findings[0];
+    assert_eq!(
+        (first.pattern, &*first.subject()),
+        (Some(Pattern::HeldLock), "store UPDATE shelves")
+    );
+    assert!(first.headline.ends_with("a lock held by store POST /restock"), "{}", first.headline);
+    assert_eq!(first.culprits[0].0 % 100, 51, "the trace of the holder");
 }
 
 #[test]
@@ -325,14 +332,10 @@ fn a_wait_that_is_always_as_long_is_that_of_a_timer() {
         run.request(number, number * 50_000, (500, 100 + lost_us));
     }
     let reasons = run.reasons();
-    let said = first_sentence(&reasons);
-    assert!(
-        said.starts_with(
-            "till GET /shelves/* waits 5 s on the way to store in 32 of 32 long waits"
-        ),
-        "{said}"
-    );
-    assert!(said.contains("resolver"), "{said}");
+    let first = &reasons.findings[0];
+    assert_eq!((&*first.subject(), first.affected), ("till GET /shelves/*", 32));
+    assert!(first.evidence.iter().any(|line| line.contains("always 5.00 s")), "{first:?}");
+    assert!(first.help[0].contains("DNS resolver"), "{first:?}");
 }
 
 #[test]
@@ -347,8 +350,7 @@ fn failures_are_counted_among_all_requests_and_not_in_a_sample() {
     }
     let reasons = run.reasons().reasons;
     let failures = reasons.iter().find(|it| it.kind == ReasonKind::Failures);
-    let said = &failures.unwrap().sentence;
-    assert!(said.starts_with("100 of 6000 requests fail"), "{said}");
+    assert_eq!(failures.map(|it| (it.slow, it.slow + it.others)), Some((100, 6_000)));
 }
 
 #[test]
@@ -364,10 +366,9 @@ fn failures_say_what_was_said_of_them() {
         }
     }
     let reasons = run.reasons();
-    let said = first_sentence(&reasons);
-    let told = "60 of 400 requests fail, most of them first in store GET /shelves: KeyError: 'vat_id' of \
-                order *";
-    assert_eq!(said, told);
+    let first = &reasons.findings[0];
+    assert_eq!((&*first.component.to_string(), first.affected), ("store GET /shelves", 60));
+    assert!(first.headline.ends_with(": KeyError: 'vat_id' of order *"), "{}", first.headline);
 }
 
 #[test]
@@ -431,7 +432,11 @@ fn a_long_way_is_told_of_the_few_that_go_it() {
     let reasons = run.reasons();
     let first = &reasons.reasons[0];
     assert_eq!(first.kind, ReasonKind::Pattern(Pattern::OnTheWay), "{}", first.sentence);
-    assert!(first.sentence.contains("of till quote") && first.sentence.contains("way to store"));
+    let component = &reasons.findings[0].component;
+    assert_eq!(
+        (&*component.to_string(), component.callee.as_deref()),
+        ("till quote", Some("store"))
+    );
 }
 
 #[test]
@@ -453,5 +458,5 @@ fn the_time_before_late_work_is_not_that_of_the_work() {
     run.span(1, (0, "remind", SpanKind::Internal, Some(root), (30_001_000, 30_005_000)), &[]);
     let traces = TraceSet { resources: vec![Resource::default()], spans: run.spans };
     let found = time_reasons(&Assembly::new(&traces), 0);
-    assert_eq!(found[0].sentence, "remind began 30.0 s after what led to it had ended");
+    assert_eq!(found[0].sentence, "remind started 30.0 s after its predecessor ended");
 }

@@ -1,29 +1,34 @@
-//! What the name of an attribute tells of it: what a request was asked for can be a reason, what became
-//! of it cannot, and what counts connections or threads stands for the time alone.
+//! Classifies attribute keys by their words: an input of a request can be a cause, its outcome
+//! cannot, and thread or connection ids only stand for time.
 
-/// Parts of names that tell what became of a call and not what it was asked for.
-const SYMPTOMS: [&str; 10] = [
+/// Words that describe the outcome of a call, including its duration.
+const OUTCOME_WORDS: [&str; 17] = [
     "error",
+    "errors",
     "exception",
     "status",
     "retry",
     "retries",
+    "resend",
     "timeout",
     "attempt",
     "success",
     "fault",
     "response",
+    "duration",
+    "latency",
+    "elapsed",
+    "ns",
+    "took",
 ];
-/// Keys that tell which service or operation a span is of. Requests that call it have them, so they say
-/// no more than the call.
-const OF_CALLS: [&str; 20] = [
+/// Namespaces of attributes that instrumentation adds about itself.
+const TRACER_NAMESPACES: [&str; 7] =
+    ["raftlens", "code", "otel", "telemetry", "sampler", "sampling", "internal"];
+/// Keys that name the service or operation of a span, and so say no more than that it was called.
+const OPERATION_KEYS: [&str; 16] = [
     "service.name",
     "service.namespace",
     "span.kind",
-    "otel.scope.name",
-    "otel.library.name",
-    "telemetry.sdk.language",
-    "telemetry.sdk.name",
     "db.system",
     "db.system.name",
     "db.name",
@@ -38,11 +43,10 @@ const OF_CALLS: [&str; 20] = [
     "rpc.service",
     "rpc.method",
 ];
-/// What the names of attributes begin with that describe a call or a process in OpenTelemetry.
-const OF_CALLS_TOO: [&str; 24] = [
+/// OpenTelemetry namespaces that describe a call or a process.
+const CALL_NAMESPACES: [&str; 19] = [
     "client",
     "cloud",
-    "code",
     "container",
     "db",
     "host",
@@ -57,54 +61,86 @@ const OF_CALLS_TOO: [&str; 24] = [
     "rpc",
     "server",
     "service",
-    "telemetry",
-    "thread",
     "tls",
     "url",
     "user_agent",
-    "otel",
-    "address",
 ];
-/// Words of names whose values come one after another: who has one is told by when it came.
-const OF_TIME: [&str; 9] =
-    ["thread", "goroutine", "fiber", "pid", "parent_pid", "connection_id", "offset", "seq", "lsn"];
-/// Systems give clients ports from here on, each connection another one.
-const CLIENT_PORT_MIN: i64 = 32_768;
+/// Words of keys whose values are handed out in sequence.
+const SEQUENTIAL_WORDS: [&str; 7] = ["thread", "goroutine", "fiber", "pid", "offset", "seq", "lsn"];
+/// Words of keys that identify an instance.
+const INSTANCE_WORDS: [&str; 9] =
+    ["host", "hostname", "pod", "node", "address", "ip", "peer", "instance", "port"];
+/// The start of Linux's ephemeral port range.
+const EPHEMERAL_PORT_MIN: i64 = 32_768;
 
-/// Whether a key tells what became of a request, or whom it called.
+/// Splits a key at punctuation and at camel-case boundaries, in lower case.
+fn words(key: &str) -> Vec<String> {
+    let mut spaced = String::with_capacity(key.len());
+    let mut follows_lower_case = false;
+    for character in key.chars() {
+        if character.is_uppercase() && follows_lower_case {
+            spaced.push(' ');
+        }
+        follows_lower_case = character.is_lowercase();
+        spaced.push(if character.is_alphanumeric() { character.to_ascii_lowercase() } else { ' ' });
+    }
+    spaced.split_whitespace().map(str::to_owned).collect()
+}
+
+fn has_word(key: &str, list: &[&str]) -> bool {
+    words(key).iter().any(|word| list.contains(&word.as_str()))
+}
+
+fn is_in_namespace(key: &str, list: &[&str]) -> bool {
+    key.split_once('.').is_some_and(|(namespace, _)| list.contains(&namespace))
+}
+
+/// Whether a key describes the outcome of a call, or the tracer that recorded it.
+pub(super) fn is_outcome(key: &str) -> bool {
+    // `feature_flag.result.variant` is an input.
+    words(key).last().is_some_and(|word| word == "result")
+        || has_word(key, &OUTCOME_WORDS)
+        || is_in_namespace(key, &TRACER_NAMESPACES)
+}
+
+/// Whether a key describes the outcome of a request, or merely names what it called.
 pub fn is_symptom(key: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    // What a flag decided is asked for: `feature_flag.result.variant`.
-    OF_CALLS.contains(&&*key)
-        || key.ends_with("result")
-        || SYMPTOMS.iter().any(|word| key.contains(word))
+    is_outcome(key) || OPERATION_KEYS.contains(&key)
 }
 
-/// Whether a key tells which service or operation a span is of.
-pub(super) fn is_of_call(key: &str) -> bool {
-    OF_CALLS.contains(&key)
-}
-
-/// Whether a key describes a call, or where it ran, and not what somebody was asked for.
+/// Whether a key describes a call or a process by OpenTelemetry's semantic conventions.
 pub(super) fn describes_call(key: &str) -> bool {
-    OF_CALLS_TOO.contains(&key.split('.').next().unwrap_or(key))
+    key == "host" || is_in_namespace(key, &CALL_NAMESPACES) || OPERATION_KEYS.contains(&key)
 }
 
-/// Whether the values of a key stand for the time.
+/// Whether the values of a key stand for time.
 pub fn is_of_time(key: &str) -> bool {
-    let key = key.to_ascii_lowercase();
-    let mut words = key.split(['.', '-', '/']);
-    words.any(|word| OF_TIME.contains(&word)) || key.ends_with("connection.id")
+    has_word(key, &SEQUENTIAL_WORDS) || words(key).ends_with(&["connection".into(), "id".into()])
 }
 
-/// Whether a key has ports: names without an order.
+/// Whether a key identifies an instance. A service name does where it is that of a pod.
+pub(super) fn is_instance(key: &str) -> bool {
+    key == "service.name" || has_word(key, &INSTANCE_WORDS)
+}
+
+/// Whether a key says which operation or instance a call went to.
+pub(super) fn names_callee(key: &str) -> bool {
+    OPERATION_KEYS.contains(&key) || is_instance(key)
+}
+
+/// Whether a key holds the version of a deployed service.
+pub(super) fn is_service_version(key: &str) -> bool {
+    key == "service.version"
+}
+
+/// Whether a key holds ports, which are numbers without an order.
 pub(super) fn is_port(key: &str) -> bool {
-    key.rsplit(['.', '_']).next().is_some_and(|word| word.eq_ignore_ascii_case("port"))
+    words(key).last().is_some_and(|word| word == "port")
 }
 
-/// Whether a port is one that a client has for a while.
-pub(super) fn is_of_client(port: i64) -> bool {
-    port >= CLIENT_PORT_MIN
+/// Whether a port belongs to one connection only.
+pub(super) fn is_ephemeral(port: i64) -> bool {
+    port >= EPHEMERAL_PORT_MIN
 }
 
 #[cfg(test)]
@@ -112,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_tell_what_an_attribute_can_explain() {
+    fn keys_are_matched_by_whole_words() {
         for key in ["thread.id", "thread.name", "process.pid", "db.connection.id", "kafka.offset"] {
             assert!(is_of_time(key), "{key}");
         }
@@ -121,14 +157,15 @@ mod tests {
             "service.version",
             "feature_flag.result.variant",
             "threads",
-            "cart.items",
-            "session.kind",
+            "default_oven",
+            "terror_level",
+            "code",
         ] {
             assert!(!is_of_time(key) && !is_symptom(key), "{key}");
         }
-        for key in ["http.response.status_code", "db.statement", "Error.kind"] {
+        for key in ["http.response.status_code", "db.statement", "errorKind", "raftlens.kept"] {
             assert!(is_symptom(key), "{key}");
         }
-        assert!(is_port("net.peer.port") && is_port("server_port") && !is_port("report"));
+        assert!(is_port("net.peer.port") && is_port("serverPort") && !is_port("report"));
     }
 }

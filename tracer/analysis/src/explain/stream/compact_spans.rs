@@ -7,8 +7,10 @@
 use std::mem;
 
 use crate::explain::clocks::Shifts;
+use crate::explain::requests::Filter;
 use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
 use crate::explain::stream::key_cache::KnownKeys;
+use crate::explain::stream::trace_state::adjusted_count;
 use raftlens_model::called_names::CalledNames;
 use raftlens_model::view::recorded::{self, Sampling};
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
@@ -46,6 +48,10 @@ struct Brief {
     has_failed: bool,
     sampling: Option<Sampling>,
     busy_percent: Option<u8>,
+    /// The conditions of the filter that it meets.
+    matches: u16,
+    /// The inverse of its sampling probability.
+    weight: f32,
 }
 
 /// An attribute that is looked at.
@@ -102,6 +108,7 @@ pub(crate) struct Briefs {
     names: CalledNames,
     /// What the spans came from.
     pub(crate) resources: Vec<Resource>,
+    pub(crate) filter: Filter,
 }
 
 /// Room grows by this part of what there is: not by as much again, which no bound would count.
@@ -191,6 +198,11 @@ impl Briefs {
                 has_failed: span.has_failed(),
                 sampling,
                 busy_percent,
+                matches: match self.filter.is_empty() {
+                    true => 0,
+                    false => self.filter.matches(span, self.resources.get(span.resource as usize)),
+                },
+                weight: adjusted_count(&span.trace_state).unwrap_or(1.0) as f32,
             },
         );
         size_of::<Brief>()
@@ -238,6 +250,7 @@ impl Briefs {
             keys: mem::take(&mut self.keys),
             names: mem::take(&mut self.names),
             resources: self.resources.clone(),
+            filter: self.filter.clone(),
         };
         let all = mem::replace(self, next);
         for (brief, trace) in all.briefs.iter().zip(&all.traces).filter(|it| stays(*it.1)) {
@@ -285,6 +298,16 @@ pub(crate) struct BriefView<'a> {
 }
 
 impl<'a> BriefView<'a> {
+    /// Returns a bit for each condition of the filter that the span meets.
+    pub(crate) fn matches(self) -> u16 {
+        self.brief.matches
+    }
+
+    /// Returns the number of spans that this one stands for.
+    pub(crate) fn weight(self) -> f64 {
+        self.brief.weight.into()
+    }
+
     fn noted(self, key: Key) -> Option<&'a Noted> {
         self.all.noted_of(self.brief).iter().find(|it| it.key() == key)
     }

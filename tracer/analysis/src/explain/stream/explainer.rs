@@ -22,8 +22,8 @@
 use std::mem;
 use std::ops::Range;
 
-use crate::explain::change::CallsBetween;
 use crate::explain::clocks::Clocks;
+use crate::explain::requests::{CallsBetween, Filter};
 use crate::explain::stream::findings::Findings;
 use crate::explain::stream::intake::Intake;
 use crate::explain::stream::judge_reads::JudgeReads;
@@ -217,6 +217,11 @@ impl Explainer {
         self.findings.get().paths.explain_only(period_ns);
     }
 
+    /// Explains only the requests and Raft reads that pass a filter. Call it before [`add`](Self::add).
+    pub fn restrict(&mut self, filter: Filter) {
+        self.intake.get().open.briefs.filter = filter;
+    }
+
     /// Takes a batch of spans, with the resources that they are of.
     pub fn add(&mut self, batch: TraceSet) {
         self.spans += batch.spans.len() as u64;
@@ -252,7 +257,10 @@ impl Explainer {
         let mut found = mem::replace(&mut *self.findings.get(), Settings::default().findings());
         found.explain_round(&mut round);
         found.judge_rest_of_logs();
-        found.paths.finish(&found.attributes, &self.threads);
+        found.paths.finish(mem::take(&mut found.attributes), &self.threads);
+        if !found.spare.filter.is_empty() {
+            found.paths.set_restricted();
+        }
         Explained {
             spans: self.spans,
             sent_again: found.sent_again,

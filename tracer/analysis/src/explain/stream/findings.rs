@@ -3,14 +3,17 @@
 //!
 //! Traces are put together and walked on any thread, and counted in their order.
 
+use std::collections::HashMap;
 use std::mem;
+
+use foldhash::fast::RandomState;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
 use crate::explain::logged::{is_part, troubles};
 use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
-use crate::explain::requests::Seen;
+use crate::explain::requests::Attributes;
 use crate::explain::requests::attributes::{AttributeIds, News};
-use crate::explain::stream::compact_spans::Briefs;
+use crate::explain::stream::compact_spans::{BriefView, Briefs};
 use crate::explain::stream::judge_reads::JudgeReads;
 use crate::explain::stream::linked_traces::{Part, Parts};
 use crate::explain::totals::path_totals::PathTotals;
@@ -37,7 +40,7 @@ pub(super) struct Round {
     pub(super) due: Vec<bool>,
     pub(super) staying: Vec<bool>,
     pub(super) attributes: News,
-    /// See [`Seen::resources`].
+    /// The attribute ids and the fingerprint of each resource.
     pub(super) resources: Vec<(Vec<u32>, u64)>,
     pub(super) remembered: Verdicts,
     /// The spans themselves, if this is the only round: they are corrected as their briefs are.
@@ -218,8 +221,8 @@ impl Findings {
                         && self.paths.number(assembly, it)
                 });
             }
-            let seen = Seen { attributes: &self.attributes, resources: &round.resources };
-            self.paths.add(&parts, seen, threads);
+            let attributes = Attributes { ids: &self.attributes, resources: &round.resources };
+            self.paths.add(&parts, attributes, threads);
         }
     }
 
@@ -251,6 +254,8 @@ fn attribute_due(
     due: &[bool],
 ) -> Vec<(usize, Option<Attribution>)> {
     let roots = reads(assembly).into_iter().filter(|it| assembly.traces().is_among(due, *it));
+    let top = |read: usize| std::iter::successors(Some(read), |at| assembly.parent(*at)).last();
+    let roots = roots.filter(|read| is_selected(assembly, || top(*read).unwrap_or(*read)));
     roots.map(|root| (root, attribute(assembly, root))).collect()
 }
 
@@ -258,7 +263,45 @@ fn attribute_due(
 fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool], skips_stores: bool) -> Vec<Walked> {
     let roots = assembly.roots().filter(|it| assembly.traces().is_among(due, *it));
     let roots = roots.filter(|root| !(skips_stores && is_store_work(assembly, *root)));
-    roots.map(|root| walk(assembly, root)).collect()
+    let fragments = fragments(assembly);
+    let roots = roots
+        .filter(|root| fragments.binary_search(root).is_err() && is_selected(assembly, || *root));
+    let weight = |root: usize| assembly.traces().view(root).map_or(1.0, BriefView::weight);
+    roots.map(|root| walk(assembly, root, weight(root))).collect()
+}
+
+/// Returns the sorted orphans that lie within the root span of their trace. They are parts of that
+/// request whose parent span was lost, not requests.
+fn fragments(assembly: &Assembly<'_, Part<'_>>) -> Vec<usize> {
+    let spans = assembly.traces();
+    let mut orphans: Vec<usize> = assembly.orphans().collect();
+    if !orphans.is_empty() {
+        let roots = assembly
+            .roots()
+            .filter_map(|at| spans.view(at))
+            .filter(|it| it.parent_span_id().is_none());
+        let roots: HashMap<_, _, RandomState> =
+            roots.map(|root| (root.trace_id(), root.start_ns()..=root.end_ns())).collect();
+        orphans.retain(|at| {
+            spans.view(*at).is_some_and(|orphan| {
+                let root = roots.get(&orphan.trace_id());
+                root.is_some_and(|root| {
+                    root.contains(&orphan.start_ns()) && root.contains(&orphan.end_ns())
+                })
+            })
+        });
+        orphans.sort_unstable();
+    }
+    orphans
+}
+
+/// Whether the request of a root span passes the filter.
+fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce() -> usize) -> bool {
+    let set = assembly.traces();
+    set.filter().is_empty() || {
+        let spans = assembly.descendants(root()).into_iter().filter_map(|at| set.view(at));
+        spans.fold(0, |all, span| all | span.matches()) == set.filter().required()
+    }
 }
 
 /// Whether a log told this as a write.

@@ -6,6 +6,7 @@
 //! memory. Traces that links connect are in one part, so an explanation finds what it would find in
 //! the whole window.
 
+use crate::explain::requests::Filter;
 use crate::explain::stream::compact_spans::{BriefView, Briefs};
 use crate::explain::stream::open_traces::OpenTraces;
 use raftlens_model::Resource;
@@ -100,6 +101,11 @@ pub(crate) struct Part<'a> {
 }
 
 impl Part<'_> {
+    /// Returns the filter that the spans were matched against.
+    pub(crate) fn filter(&self) -> &Filter {
+        &self.briefs.filter
+    }
+
     /// Whether a span of the part is one of those that `chosen` says of all spans of the window.
     pub(crate) fn is_among(&self, chosen: &[bool], at: usize) -> bool {
         let at = self.spans.get(at).map(|it| *it as usize);

@@ -23,18 +23,23 @@ pub struct Sketch {
 impl Sketch {
     /// Counts a duration, in nanoseconds.
     pub fn add(&mut self, ns: u64) {
-        self.count += 1;
-        self.sum_ns += u128::from(ns);
+        self.add_many(ns, 1);
+    }
+
+    /// Counts a duration in nanoseconds `count` times.
+    pub(crate) fn add_many(&mut self, ns: u64, count: u64) {
+        self.count += count;
+        self.sum_ns += u128::from(ns) * u128::from(count);
         self.most_ns = self.most_ns.max(ns);
         if self.count <= FEW as u64 {
-            return self.few.push(ns);
+            return self.few.extend(std::iter::repeat_n(ns, count as usize));
         }
         if !self.few.is_empty() {
             for few in std::mem::take(&mut self.few) {
                 self.put(buckets::bucket::<STEPS_BITS>(few), 1);
             }
         }
-        self.put(buckets::bucket::<STEPS_BITS>(ns), 1);
+        self.put(buckets::bucket::<STEPS_BITS>(ns), count);
     }
 
     /// Counts all that `other` has counted.

@@ -5,11 +5,10 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::requests::add_up;
 use crate::explain::totals::Went;
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::path_totals::Operation;
-use crate::explain::totals::slack::{Times, room_ns};
+use crate::explain::totals::slack::{Times, add_up, room_ns};
 use crate::explain::totals::walked::Walked;
 use crate::explain::totals::what_if::{Outcome, WhatIf};
 use raftlens_model::assemble::Assembly;
@@ -22,6 +21,8 @@ pub(super) struct OnPaths {
     threshold_ns: Option<u64>,
     /// By the operation that requests begin with, how they went.
     pub(super) begun: HashMap<u32, Went, RandomState>,
+    /// The durations of all requests, and of those that reach the threshold.
+    pub(super) all: Sketch,
     pub(super) durations: Sketch,
     pub(super) outcomes: Vec<Outcome>,
     /// Requests that begin with a span whose caller was not there.
@@ -55,18 +56,19 @@ impl OnPaths {
         walked: &Walked,
         operations: &mut [Operation],
     ) {
-        let Walked { path, outlasted_ns, times, slacks, request, .. } = walked;
+        let Walked { path, outlasted_ns, times, slacks, request, count, .. } = walked;
         let Some(span) = assembly.traces().view(path.root) else { return };
         let duration_ns = path.duration_ns();
         if let Some(first) = request.spans.first() {
             let went = self.begun.entry(first.operation).or_default();
-            went.durations.add(duration_ns);
-            went.failed += u64::from(span.has_failed());
+            went.durations.add_many(duration_ns, *count);
+            went.failed += u64::from(span.has_failed()) * count;
         }
+        self.all.add_many(duration_ns, *count);
         if !self.counts(walked) {
             return;
         }
-        self.durations.add(duration_ns);
+        self.durations.add_many(duration_ns, *count);
         self.without_root += usize::from(span.parent_span_id().is_some());
         if *outlasted_ns > 0 {
             let (requests, ns) = self.outlasted;
@@ -81,7 +83,7 @@ impl OnPaths {
         });
         for (id, part) in &parts {
             if let Some(operation) = operations.get_mut(*id) {
-                operation.on_path.add(part.ns);
+                operation.on_path.add_many(part.ns, *count);
                 operation.spans += part.spans;
             }
         }

@@ -1,21 +1,19 @@
-//! The critical paths of many requests as one: for each operation its own time on the path, how often
-//! it was there, and how much room it had when it was not.
+//! Aggregates the critical paths of many requests, and holds their findings.
 //!
-//! An operation is a span's name within its service.
+//! An operation is a span name within a service.
 
 use std::collections::HashMap;
 use std::mem;
 use std::ops::Range;
+use std::sync::OnceLock;
 
 use foldhash::fast::RandomState;
 
-use crate::explain::change::{
-    CallsBetween, Named, Pieces, calls_between, changes, changes_within, same_operations,
-};
 use crate::explain::critical_path::CriticalPath;
 use crate::explain::requests::attributes::AttributeIds;
 use crate::explain::requests::{
-    FEW, Pattern, Reason, ReasonKind, Reasons, Request, Requests, Seen, Summary, reasons_of_slowest,
+    Analyzer, Attributes, CallsBetween, Collector, Extracted, OperationName, Reasons, Thresholds,
+    findings_of_slowest,
 };
 use crate::explain::totals::WorseThan;
 use crate::explain::totals::histogram::Sketch;
@@ -38,12 +36,18 @@ pub struct Operation {
     pub service: ArcStr,
     /// The name of its spans.
     pub name: ArcStr,
-    /// Its own time on the path of each request that it was on the path of.
+    /// Its self time on each critical path that it is on.
     pub on_path: Sketch,
-    /// Its spans on a path.
+    /// The number of its spans on critical paths.
     pub spans: usize,
-    /// The slack of its spans that were called and not on the path.
+    /// The slack of its spans off the critical path.
     pub slack: Sketch,
+}
+
+impl Operation {
+    fn to_name(&self) -> OperationName {
+        OperationName { service: self.service.clone(), name: self.name.clone() }
+    }
 }
 
 /// The critical paths of many requests.
@@ -52,178 +56,137 @@ pub struct PathTotals {
     operations: Vec<Operation>,
     ids: OperationIds,
     on_paths: OnPaths,
-    requests: Requests,
-    pieces: Pieces,
-    /// From which duration on requests are slow, by the service and the name of their first span, where a
-    /// database has counted them.
-    slow_from_ns: Limits,
-    /// The period that is explained, and the pieces of what came before it.
-    period: Option<(Range<u64>, Pieces)>,
-    is_baseline: bool,
-    reasons: Reasons,
     stacks: Option<Stacks>,
+    collector: Collector,
+    thresholds: Thresholds,
+    is_baseline: bool,
+    keeps_requests: bool,
+    analyzer: Analyzer,
+    /// Computed on first use, since a baseline may be set after the stream has ended.
+    reasons: OnceLock<Reasons>,
 }
 
-/// Requests of one part of a window, with their operations numbered.
+/// The requests of one part of a window.
 pub(crate) type OfPart<'a, 'b, S> = (&'a Assembly<'b, S>, Vec<Walked>);
-
-/// Durations by the service and the name of the first span of requests.
-type Limits = HashMap<[String; 2], u64, RandomState>;
-
-/// The operation that a request begins with and from which duration on it is slow, if there are limits.
-fn limit_ns<S: SpanSet>(
-    limits: &Limits,
-    assembly: &Assembly<'_, S>,
-    request: &Request,
-) -> Option<(u32, u64)> {
-    let root = request.spans.first().filter(|_| !limits.is_empty())?;
-    let span = assembly.traces().view(root.span)?;
-    let resource = assembly.traces().resources().get(span.resource() as usize);
-    let service = resource.and_then(|it| it.service_name()).unwrap_or("");
-    let first = [service.to_owned(), span.name().to_string()];
-    // One without a name is for the others of its service.
-    let others = [service.to_owned(), String::new()];
-    let limit_ns = limits.get(&first).or_else(|| limits.get(&others));
-    Some((root.operation, limit_ns.copied().unwrap_or(u64::MAX)))
-}
-
-/// Whether a reason answers what has changed: who is slow or fails, if that is another one than in ordinary time.
-/// Places and patterns that slow some requests on every day are none.
-fn is_news(reason: &Reason, before: &[Reason]) -> bool {
-    matches!(reason.kind, ReasonKind::Attribute | ReasonKind::Failures)
-        && !before.iter().any(|it| it.kind == reason.kind && it.what == reason.what)
-}
 
 impl PathTotals {
     pub(crate) fn new(threshold_ns: Option<u64>, what_if: &[WhatIf]) -> Self {
         PathTotals {
             on_paths: OnPaths::new(threshold_ns, what_if),
-            requests: Requests::new(threshold_ns),
+            thresholds: Thresholds { all_ns: threshold_ns, ..Thresholds::default() },
             ..PathTotals::default()
         }
     }
 
-    /// Numbers the operations of a request; whether it is to be [counted](Self::add).
+    /// Assigns ids to the operations of a request; false if it is after the period to explain.
     pub(crate) fn number<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
         walked: &mut Walked,
     ) -> bool {
         let Some(root) = assembly.traces().view(walked.path.root) else { return false };
-        if self.is_ordinary(assembly, &walked.path, root.start_ns()) {
+        let period_ns = self.collector.period_ns.clone().unwrap_or(0..u64::MAX);
+        if root.start_ns() >= period_ns.end && self.collector.period_ns.is_some() {
             return false;
         }
-        for below in &mut walked.request.spans {
-            below.operation = self.id(assembly, below.span);
+        for node in &mut walked.request.spans {
+            node.operation = self.id(assembly, node.span);
         }
-        if self.on_paths.counts(walked) {
+        if root.start_ns() >= period_ns.start && self.on_paths.counts(walked) {
             self.add_stacks(assembly, &walked.path);
         }
         true
     }
 
-    /// Counts requests. Each of four totals takes all of them in their order, beside the others: so what it
-    /// counts in stays near its processor, and no result depends on the threads.
+    /// Adds numbered requests. Rows are extracted in parallel; each total then takes them in order.
     pub(crate) fn add<S: SpanSet + Sync>(
         &mut self,
         parts: &[OfPart<'_, '_, S>],
-        seen: Seen<'_>,
+        attributes: Attributes<'_>,
         threads: &Threads,
     ) {
+        let PathTotals { collector, on_paths, operations, .. } = self;
         let each = || parts.iter().flat_map(|(assembly, all)| all.iter().map(|it| (*assembly, it)));
-        let summarize = |(assembly, all): &OfPart<'_, '_, S>| -> Vec<Summary> {
-            all.iter().map(|it| Summary::new(assembly, &it.request, &it.path, seen)).collect()
+        let extract = |(assembly, all): &OfPart<'_, '_, S>| -> Vec<Option<Extracted>> {
+            let extract = |it: &Walked| {
+                collector.extract(
+                    assembly,
+                    (&it.request, &it.path),
+                    (attributes.resources, it.weight),
+                )
+            };
+            all.iter().map(extract).collect()
         };
-        let mut summaries = threads.map(parts, summarize).into_iter().flatten();
-        let PathTotals { requests, pieces, on_paths, operations, slow_from_ns, .. } = self;
-        let Requests { totals, beside } = requests;
-        let usual_ns = totals.usual_ns();
-        pieces.know(operations);
+        let mut rows = threads.map(parts, extract).into_iter().flatten();
+        let median_ns = on_paths.all.quantile_ns(0.5).unwrap_or(0);
+        let since_ns = collector.period_ns.as_ref().map_or(0, |period| period.start);
         threads.side_by_side(&mut [
-            &mut || each().for_each(|(assembly, it)| pieces.add(assembly, &it.request)),
             &mut || {
-                for ((assembly, it), summary) in each().zip(&mut summaries) {
-                    if let Some((root, limit_ns)) = limit_ns(slow_from_ns, assembly, &it.request) {
-                        totals.set_limit_ns(root, limit_ns);
-                    }
-                    totals.add_request(assembly, (&it.request, &it.late), summary, seen);
+                for ((assembly, it), row) in each().zip(&mut rows) {
+                    let Some(row) = row else { continue };
+                    collector.add(
+                        assembly.traces(),
+                        (&it.request, &it.path, row),
+                        (attributes, median_ns),
+                    );
                 }
             },
             &mut || {
                 for (assembly, it) in each() {
-                    beside.add(assembly, (&it.request, &it.path), seen, usual_ns);
+                    if assembly
+                        .traces()
+                        .view(it.path.root)
+                        .is_some_and(|root| root.start_ns() >= since_ns)
+                    {
+                        on_paths.add(assembly, it, operations);
+                    }
                 }
             },
-            &mut || each().for_each(|(assembly, it)| on_paths.add(assembly, it, operations)),
         ]);
     }
 
-    /// Takes requests for slow from these durations on, by the service and the name of their first span.
+    /// Sets latency thresholds by the service and name of the root span.
     pub(crate) fn slow_from(&mut self, limits_ns: impl Iterator<Item = ([String; 2], u64)>) {
-        self.slow_from_ns = limits_ns.collect();
+        self.thresholds.counted_ns = limits_ns.collect();
     }
 
-    /// The reasons, for whoever has counted more.
+    /// Returns the report, for a backend to update with its counts.
     #[doc(hidden)]
     pub fn reasons_mut(&mut self) -> &mut Reasons {
-        &mut self.reasons
+        self.reasons();
+        self.reasons.get_mut().expect("the report has just been computed")
     }
 
-    /// Looks for no change within: others are compared with these requests, and with their reasons.
+    /// Skips the search for a change point.
     pub(crate) fn be_baseline(&mut self) {
         self.is_baseline = true;
     }
 
-    /// Explains only requests that begin in a period; what came before it is ordinary time.
+    /// Explains only requests that start in a period; earlier ones are the baseline.
     pub(crate) fn explain_only(&mut self, period_ns: Range<u64>) {
-        self.period = Some((period_ns, Pieces::default()));
-    }
-
-    /// Whether a request lies outside of the period that is explained. Takes it as ordinary if it came
-    /// before.
-    fn is_ordinary<S: SpanSet>(
-        &mut self,
-        assembly: &Assembly<'_, S>,
-        path: &CriticalPath,
-        start_ns: u64,
-    ) -> bool {
-        let Some((period_ns, mut before)) = self.period.take() else { return false };
-        let is_outside = !period_ns.contains(&start_ns);
-        if start_ns < period_ns.start {
-            let mut request = Request::new(assembly, path);
-            for below in &mut request.spans {
-                below.operation = self.id(assembly, below.span);
-            }
-            before.know(&self.operations);
-            before.add(assembly, &request);
-        }
-        self.period = Some((period_ns, before));
-        is_outside
+        self.collector.period_ns = Some(period_ns);
     }
 
     fn id<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, at: usize) -> u32 {
         self.ids.id(&mut self.operations, assembly, at) as u32
     }
 
-    /// Keeps the stacks of critical paths, too.
+    /// Also keeps the critical paths as stacks.
     pub(crate) fn keep_stacks(&mut self) {
         self.stacks = Some(Stacks::default());
     }
 
-    /// Keeps which requests each reason is about, too: see [`Reason::requests`].
-    ///
-    /// [`Reason::requests`]: crate::explain::Reason::requests
+    /// Keeps every request, and lists those of each finding.
     pub(crate) fn keep_requests(&mut self) {
-        self.requests.keep_requests();
-        self.pieces.everyone = Some(Vec::new());
+        self.keeps_requests = true;
+        self.collector.keep_all();
     }
 
-    /// Whether stacks are kept.
     pub(crate) fn has_stacks(&self) -> bool {
         self.stacks.is_some()
     }
 
-    /// Adds the stacks of a request, and nothing else.
+    /// Adds only the stacks of a request.
     pub(crate) fn add_stacks<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
@@ -235,108 +198,74 @@ impl PathTotals {
         }
     }
 
-    /// The critical paths as folded stacks, if they were kept: one line a stack, the operations from
-    /// the root on separated by `;`, then microseconds.
+    /// Returns the critical paths as folded stacks, if they were kept: on each line the operations
+    /// from the root on, separated by `;`, and then microseconds.
     pub fn stacks(&self) -> Vec<String> {
         let stacks = self.stacks.as_ref();
         stacks.map_or_else(Vec::new, |it| it.lines(&|id| self.label(id as usize)))
     }
 
-    /// Says why some requests are slow, when all have come.
-    pub(crate) fn finish(&mut self, attributes: &AttributeIds, threads: &Threads) {
-        let mut requests = mem::take(&mut self.requests);
-        let before = self.period.as_ref().map(|it| &it.1).filter(|it| !it.is_empty());
-        let (reasons, found) = threads.both(
-            || requests.finish(attributes, &|id| self.label(id as usize)),
-            || match before {
-                _ if self.is_baseline => Vec::new(),
-                Some(pieces) => changes(Named { pieces, names: &self.operations }, self.named()),
-                None => changes_within(self.named(), threads),
-            },
-        );
-        self.reasons = reasons;
-        // What requests were asked for, or what happened to them, says more than since when.
-        let says_why = |it: &Reason| match it.kind {
-            ReasonKind::Attribute | ReasonKind::Failures => true,
-            // Where a wait lies is said by the change as well, with since when.
-            ReasonKind::Pattern(pattern) => {
-                !matches!(pattern, Pattern::BeforeFirstCall | Pattern::OnTheWay)
-            }
-            _ => false,
-        };
-        let place =
-            self.reasons.reasons.iter().take_while(|it| before.is_none() && says_why(it)).count();
-        self.reasons.reasons.splice(place..place, found);
+    /// Ends the stream.
+    pub(crate) fn finish(&mut self, attributes: AttributeIds, threads: &Threads) {
+        let names: Vec<OperationName> = self.operations.iter().map(Operation::to_name).collect();
+        let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
+        self.analyzer = mem::take(&mut self.collector).finish(&names, attributes, median_ns);
+        self.analyzer.thresholds = mem::take(&mut self.thresholds);
+        self.analyzer.is_stationary = self.is_baseline;
+        self.analyzer.keeps_requests = self.keeps_requests;
+        self.analyzer.threads = threads.clone();
     }
 
-    /// Where there are too few requests to compare, says why the slowest one took its time.
+    /// Explains the slowest request, if there are too few to compare.
     pub(crate) fn explain_few(&mut self, whole: Option<&TraceSet>) {
-        let found = &mut self.reasons;
-        let is_few = (1..=FEW).contains(&found.requests) && found.reasons.is_empty();
-        if let Some(whole) = whole.filter(|_| is_few && !self.is_baseline && self.period.is_none())
-        {
-            found.reasons = reasons_of_slowest(whole, found.requests);
+        let is_alone = !self.is_baseline && !self.analyzer.is_restricted;
+        if let Some(whole) = whole.filter(|_| is_alone && self.reasons().findings.is_empty()) {
+            let report = self.reasons_mut();
+            report.set_findings(findings_of_slowest(
+                whole,
+                report.sampled.unwrap_or(report.requests),
+            ));
         }
     }
 
-    /// Puts what changed since `before` before the other reasons. Where the input itself shows since when,
-    /// that is said with it.
+    /// Notes that a filter has left out some requests of the input.
+    pub(crate) fn set_restricted(&mut self) {
+        self.analyzer.is_restricted = true;
+    }
+
+    /// Makes `before` the baseline.
     pub(crate) fn compare_with(&mut self, before: &PathTotals) {
-        let mut found = changes(before.named(), self.named());
-        let reasons = mem::take(&mut self.reasons.reasons);
-        let (within, others): (Vec<Reason>, Vec<Reason>) =
-            reasons.into_iter().partition(|it| it.kind == ReasonKind::Changed);
-        for reason in &mut found {
-            let same = within.iter().find(|it| it.what == reason.what);
-            let since = same.and_then(|it| it.changed.as_ref());
-            if let (Some(since), Some(changed)) = (since, &mut reason.changed) {
-                (changed.since_ns, changed.until_ns) = (since.since_ns, since.until_ns);
-                let when = changed.when().map(|when| format!("{when}, ")).unwrap_or_default();
-                reason.sentence.insert_str(0, &when);
-            }
-        }
-        found.extend(others.into_iter().filter(|it| is_news(it, &before.reasons.reasons)));
-        self.reasons.reasons = found;
+        self.analyzer.set_baseline(&before.analyzer);
+        self.reasons = OnceLock::new();
     }
 
-    /// Compares the requests that begin with each operation with those of ordinary time.
+    /// Compares the latency and error rate of each root operation with those in `before`.
     pub(crate) fn compare(&self, before: &PathTotals, tolerance: f64, into: &mut WorseThan) {
-        let same = same_operations(&before.operations, &self.operations);
-        for (id, now) in &self.on_paths.begun {
-            let earlier = same.get(*id as usize).copied().flatten();
-            if let Some(before) = earlier.and_then(|it| before.on_paths.begun.get(&it)) {
-                into.compare(&self.label(*id as usize), [before, now], tolerance);
+        let identities = before.operations.iter().map(|it| it.to_name().identity());
+        let known: HashMap<_, u32, RandomState> = identities.zip(0..).collect();
+        for (id, operation) in (0..).zip(&self.operations) {
+            let earlier = known.get(&operation.to_name().identity());
+            let earlier = earlier.and_then(|id| before.on_paths.begun.get(id));
+            if let Some((before, now)) = earlier.zip(self.on_paths.begun.get(&id)) {
+                into.compare(&self.label(id as usize), [before, now], tolerance);
             }
         }
     }
 
     /// Redacts the findings and the names of operations.
     pub(crate) fn redact(&mut self, redaction: Redaction) {
-        let Reasons { reasons, limits, .. } = &mut self.reasons;
-        let of_reasons = reasons.iter_mut().flat_map(|reason| {
-            let Reason { what, sentence, also, evidence, changed, .. } = reason;
-            let parts = changed.iter_mut().flat_map(|changed| &mut changed.parts);
-            let operations = parts.map(|part| &mut part.operation);
-            [what, sentence].into_iter().chain(also).chain(evidence).chain(operations)
-        });
-        for text in of_reasons.chain(limits.iter_mut().map(|limit| &mut limit.operation)) {
-            *text = redaction.text(text).into_owned();
-        }
+        self.reasons_mut().redact(redaction);
         for operation in &mut self.operations {
             operation.name = (&*redaction.text(&operation.name)).into();
         }
     }
 
-    /// Who calls whom, the most frequent calls first.
+    /// Returns the service graph, the most frequent edge first.
     pub(crate) fn calls_between(&self) -> Vec<CallsBetween> {
-        calls_between(self.named())
+        self.analyzer.calls_between()
     }
 
-    fn named(&self) -> Named<'_> {
-        Named { pieces: &self.pieces, names: &self.operations }
-    }
-
-    /// `payment POST bank`.
+    /// Returns the service and the operation, such as `payment POST bank`.
     fn label(&self, id: usize) -> String {
         let Some(Operation { service, name, .. }) = self.operations.get(id) else {
             return String::new();
@@ -344,12 +273,12 @@ impl PathTotals {
         if service.is_empty() { name.to_string() } else { format!("{service} {name}") }
     }
 
-    /// Why some requests are slow: what they have in common, and where their time goes.
+    /// Returns the findings, with the counts of slow and failed requests.
     pub fn reasons(&self) -> &Reasons {
-        &self.reasons
+        self.reasons.get_or_init(|| self.analyzer.analyze())
     }
 
-    /// Operations whose names carry ids, with how many names each has; those with the most first.
+    /// Returns the operations whose names contain ids, each with its number of names, the most first.
     pub fn renamed(&self) -> Vec<(&str, usize)> {
         let mut renamed: Vec<(&str, usize)> =
             self.ids.names.values().map(|it| (&**it.as_str(), it.names())).collect();
@@ -358,24 +287,27 @@ impl PathTotals {
         renamed
     }
 
-    /// How long the requests took.
+    /// Returns the durations of the requests; with a threshold, of those that reach it.
     pub fn durations(&self) -> &Sketch {
         &self.on_paths.durations
     }
 
-    /// How many requests begin with a span whose caller was not there.
+    /// Returns the durations of all requests, regardless of any threshold.
+    pub fn all_durations(&self) -> &Sketch {
+        &self.on_paths.all
+    }
+
+    /// Returns the number of requests whose first span is an orphan.
     pub fn without_root(&self) -> usize {
         self.on_paths.without_root
     }
 
-    /// How many requests caused work that went on when they had ended, and for how many nanoseconds
-    /// together: no path has them.
+    /// Returns the number of requests with async work after their end, and its total in nanoseconds.
     pub fn outlasted(&self) -> (u64, u64) {
         self.on_paths.outlasted
     }
 
-    /// The operations, those with the most time on paths first. All their times on paths add up to
-    /// the durations of the requests.
+    /// Returns the operations by their critical-path time, which adds up to the request durations.
     pub fn operations(&self) -> Vec<&Operation> {
         let mut found: Vec<&Operation> = self.operations.iter().collect();
         found.order_by(|a, b| {
@@ -385,7 +317,7 @@ impl PathTotals {
         found
     }
 
-    /// What would have been, in the order in which it was asked.
+    /// Returns the what-if results in the order of the settings.
     pub fn outcomes(&self) -> &[Outcome] {
         &self.on_paths.outcomes
     }

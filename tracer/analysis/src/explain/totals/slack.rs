@@ -7,7 +7,6 @@
 //! trace, have no such measure and are left out of it.
 
 use crate::explain::critical_path::CriticalPath;
-use crate::explain::requests::add_up;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
@@ -22,6 +21,21 @@ pub(super) fn times_on_path(path: &CriticalPath) -> Times {
     let mut times: Times = path.steps.iter().map(|it| (it.span, it.duration_ns())).collect();
     add_up(&mut times, |sum, ns| *sum += ns);
     times
+}
+
+/// Sorts pairs by key and merges the values of equal keys.
+pub(super) fn add_up<K: Copy + Ord, T: Copy>(
+    pairs: &mut Vec<(K, T)>,
+    mut add: impl FnMut(&mut T, T),
+) {
+    pairs.sort_by_key(|pair| pair.0);
+    pairs.dedup_by(|new, sum| {
+        let is_same = new.0 == sum.0;
+        if is_same {
+            add(&mut sum.1, new.1);
+        }
+        is_same
+    });
 }
 
 /// The slack of each span that was called below `root` and was not on the path.

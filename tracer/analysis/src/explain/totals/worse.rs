@@ -1,170 +1,181 @@
-//! Whether requests take longer than in ordinary time, or fail more often: a yes or no for programs.
+//! The regression gate: whether requests are slower or fail more often than in a baseline.
 //!
-//! Two runs of the same service are never alike. So it is asked how many requests go beyond what ordinary
-//! ones take and what is tolerated on top, and whether chance could do that: of the median half of them
-//! would, of the slowest twentieth one in twenty.
+//! For each percentile, the fraction of requests above the baseline's value plus the tolerance is
+//! compared with the fraction that the percentile implies, by a two-proportion z-test.
 
 use std::fmt;
 
 use crate::explain::totals::histogram::Sketch;
 use raftlens_model::duration::write_duration;
-use raftlens_model::sorting::Order as _;
 
-/// Fewer requests of a kind, in either run, are not compared.
-const ENOUGH: u64 = 20;
-/// How unlikely it must be by chance, in standard deviations.
-const DEVIATIONS_MIN: f64 = 3.2;
-/// Nobody minds less.
-const MIN_NS: u64 = 100_000;
-/// Failures of so many requests more are told.
-const FAILING_MIN: f64 = 0.02;
-/// What is compared, as the part of the requests that do not take longer.
-const MEDIAN: f64 = 0.5;
-const SLOWEST: f64 = 0.95;
+/// Fewest requests of a kind in each input.
+const REQUESTS_MIN: u64 = 20;
+/// The z-score of a one-sided significance level of 0.001 divided among the percentiles.
+const Z_SCORE_MIN: f64 = 3.5;
+/// Least increase in nanoseconds; less is timer noise.
+const INCREASE_MIN_NS: u64 = 100_000;
+/// Least increase of the error rate.
+const ERROR_RATE_MIN: f64 = 0.02;
+/// The percentiles, in order of preference. Those between p50 and p95 see a growing share of slow
+/// requests, which moves neither.
+const PERCENTILES: [u8; 6] = [50, 95, 90, 80, 70, 60];
 
-/// How requests of one kind went.
+/// The outcomes of requests of one kind.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Went {
     pub(crate) durations: Sketch,
     pub(crate) failed: u64,
 }
 
-/// What got worse about requests of one kind.
+/// A regression of one kind of request.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Worse {
-    /// The kind: a service and the operation that they begin with, or how a store was asked.
+    /// The service and root operation, or the read mode of a Raft store.
     pub requests: String,
-    /// What got worse.
+    /// What regressed.
     pub what: WorseIn,
-    /// How many requests of the kind there were in ordinary time.
+    /// The number of such requests in the baseline.
     pub count_before: u64,
-    /// How many there are now.
+    /// The number of such requests in the input.
     pub count: u64,
 }
 
-/// What may get worse, with how it was in ordinary time and how it is now.
+/// A measure that regressed, with its values in the baseline and in the input.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum WorseIn {
-    /// The median, in nanoseconds.
+    /// The median.
     Median {
-        /// In ordinary time.
+        /// In the baseline, in nanoseconds.
         before_ns: u64,
-        /// Now.
+        /// In the input, in nanoseconds.
         now_ns: u64,
     },
-    /// From which duration on a request is among the slowest twentieth, in nanoseconds.
+    /// The 95th percentile.
     Slowest {
-        /// In ordinary time.
+        /// In the baseline, in nanoseconds.
         before_ns: u64,
-        /// Now.
+        /// In the input, in nanoseconds.
         now_ns: u64,
     },
-    /// The part of the requests that fail.
+    /// The error rate.
     Failures {
-        /// In ordinary time.
+        /// In the baseline, as a fraction.
         before: f64,
-        /// Now.
+        /// In the input, as a fraction.
         now: f64,
     },
+    /// A percentile between the 50th and the 95th.
+    Percentile {
+        /// Which one.
+        percent: u8,
+        /// In the baseline, in nanoseconds.
+        before_ns: u64,
+        /// In the input, in nanoseconds.
+        now_ns: u64,
+    },
+}
+
+impl WorseIn {
+    /// Returns the percentile and its durations in nanoseconds, or else the error rates.
+    fn values(self) -> Result<(u8, u64, u64), [f64; 2]> {
+        match self {
+            WorseIn::Median { before_ns, now_ns } => Ok((50, before_ns, now_ns)),
+            WorseIn::Slowest { before_ns, now_ns } => Ok((95, before_ns, now_ns)),
+            WorseIn::Percentile { percent, before_ns, now_ns } => Ok((percent, before_ns, now_ns)),
+            WorseIn::Failures { before, now } => Err([before, now]),
+        }
+    }
 }
 
 impl fmt::Display for Worse {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Worse { requests, what, count_before, count } = self;
-        let more = |before_ns: u64, now_ns: u64| {
-            let percent = (now_ns as f64 / before_ns.max(1) as f64 - 1.0) * 100.0;
-            let [now, more] = [now_ns, now_ns - before_ns.min(now_ns)].map(write_duration);
-            format!("{now}, {more} more than before ({percent:+.0} %)")
-        };
-        match *what {
-            WorseIn::Median { before_ns, now_ns } => {
-                write!(f, "{requests} takes {}; median", more(before_ns, now_ns))?;
+        match what.values() {
+            Ok((percent, before_ns, now_ns)) => {
+                let increase = (now_ns as f64 / before_ns.max(1) as f64 - 1.0) * 100.0;
+                let [before, now] = [before_ns, now_ns].map(write_duration);
+                write!(f, "{requests}: p{percent} {before} -> {now} ({increase:+.0}%, ")?;
             }
-            WorseIn::Slowest { before_ns, now_ns } => {
-                write!(f, "one in twenty {requests} takes {} or longer", more(before_ns, now_ns))?;
-            }
-            WorseIn::Failures { before, now } => {
-                let [before, now] = [before, now].map(|it| it * 100.0);
-                write!(f, "{now:.0} % of {requests} fail, {before:.0} % before")?;
+            Err(rates) => {
+                let [before, now] = rates.map(|rate| rate * 100.0);
+                write!(f, "{requests}: error rate {before:.0}% -> {now:.0}% (")?;
             }
         }
-        write!(f, " of {count} requests, {count_before} before")
+        write!(f, "n={count_before} -> {count})")
     }
 }
 
-/// What was compared, and what got worse.
+/// The result of the regression gate.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct WorseThan {
-    /// How many kinds of requests both have enough of.
+    /// The number of kinds of request of which both inputs have enough.
     pub compared: usize,
-    /// What got worse, the largest part of it first.
+    /// The regressions, the worst first.
     pub worse: Vec<Worse>,
 }
 
 impl WorseThan {
-    /// Compares the requests of one kind; `tolerance` is the part of a duration that may come on top.
+    /// Compares the requests of one kind; `tolerance` is the fraction by which latency may rise.
     pub(crate) fn compare(&mut self, requests: &str, [before, now]: [&Went; 2], tolerance: f64) {
         let [count_before, count] = [before, now].map(|it| it.durations.count());
-        if count_before.min(count) < ENOUGH {
+        if count_before.min(count) < REQUESTS_MIN {
             return;
         }
         self.compared += 1;
-        let found = [MEDIAN, SLOWEST].iter().find_map(|it| slower([before, now], *it, tolerance));
+        let found =
+            PERCENTILES.into_iter().find_map(|percent| slower([before, now], percent, tolerance));
         let found = found.or_else(|| fails_more([before, now]));
         let worse = |what| Worse { requests: requests.to_owned(), what, count_before, count };
         self.worse.extend(found.map(worse));
     }
 
-    /// Puts what got worst first.
+    /// Sorts error rates first, and then latencies by their ratio.
     pub(crate) fn sorted(mut self) -> Self {
-        let times = |it: &Worse| match it.what {
-            // A request that fails is worse than any that takes longer.
-            WorseIn::Failures { now, .. } => 1_000.0 + now,
-            WorseIn::Median { before_ns, now_ns } | WorseIn::Slowest { before_ns, now_ns } => {
-                now_ns as f64 / before_ns.max(1) as f64
-            }
+        let severity = |it: &Worse| match it.what.values() {
+            Ok((_, before_ns, now_ns)) => (false, now_ns as f64 / before_ns.max(1) as f64),
+            Err([_, now]) => (true, now),
         };
-        self.worse.order_by(|a, b| times(b).total_cmp(&times(a)));
+        self.worse.sort_by(|a, b| {
+            severity(b).partial_cmp(&severity(a)).unwrap_or(std::cmp::Ordering::Equal)
+        });
         self
     }
 }
 
-/// Whether more requests than usual take longer than a quantile of the ordinary ones and what is tolerated.
-fn slower([before, now]: [&Went; 2], share: f64, tolerance: f64) -> Option<WorseIn> {
-    let quantile = |of: &Went| of.durations.quantile_ns(share);
-    let (before_ns, now_ns) = (quantile(before)?, quantile(now)?);
+/// Tests whether a percentile rose by more than the tolerance.
+fn slower([before, now]: [&Went; 2], percent: u8, tolerance: f64) -> Option<WorseIn> {
+    let quantile = f64::from(percent) / 100.0;
+    let (before_ns, now_ns) =
+        (before.durations.quantile_ns(quantile)?, now.durations.quantile_ns(quantile)?);
     let limit_ns = (before_ns as f64 * (1.0 + tolerance)) as u64;
-    if now_ns <= limit_ns.max(before_ns.saturating_add(MIN_NS)) {
+    if now_ns <= limit_ns.max(before_ns.saturating_add(INCREASE_MIN_NS)) {
         return None;
     }
-    let count = now.durations.count() as f64;
-    let beyond = now.durations.count_above(limit_ns) as f64 / count;
-    let expected = 1.0 - share;
-    (deviations(expected, [before, now], beyond - expected) >= DEVIATIONS_MIN).then_some(
-        match share == MEDIAN {
-            true => WorseIn::Median { before_ns, now_ns },
-            false => WorseIn::Slowest { before_ns, now_ns },
-        },
-    )
+    let above = now.durations.count_above(limit_ns) as f64 / now.durations.count() as f64;
+    let expected = 1.0 - quantile;
+    (z_score(expected, [before, now], above - expected) >= Z_SCORE_MIN).then_some(match percent {
+        50 => WorseIn::Median { before_ns, now_ns },
+        95 => WorseIn::Slowest { before_ns, now_ns },
+        _ => WorseIn::Percentile { percent, before_ns, now_ns },
+    })
 }
 
-fn fails_more([before, now]: [&Went; 2]) -> Option<WorseIn> {
-    let part = |of: &Went| of.failed as f64 / of.durations.count().max(1) as f64;
-    let (was, is) = (part(before), part(now));
-    let all = (before.failed + now.failed) as f64
-        / (before.durations.count() + now.durations.count()).max(1) as f64;
-    let is_more =
-        is - was >= FAILING_MIN && deviations(all, [before, now], is - was) >= DEVIATIONS_MIN;
-    is_more.then_some(WorseIn::Failures { before: was, now: is })
+fn fails_more(inputs: [&Went; 2]) -> Option<WorseIn> {
+    let [before, now] = inputs.map(|it| it.failed as f64 / it.durations.count().max(1) as f64);
+    let total = |value: fn(&Went) -> u64| inputs.into_iter().map(value).sum::<u64>() as f64;
+    let pooled = total(|it| it.failed) / total(|it| it.durations.count()).max(1.0);
+    let has_risen =
+        now - before >= ERROR_RATE_MIN && z_score(pooled, inputs, now - before) >= Z_SCORE_MIN;
+    has_risen.then_some(WorseIn::Failures { before, now })
 }
 
-/// How unlikely it is that chance makes parts of two runs differ by so much, if `part` is usual.
-fn deviations(part: f64, of: [&Went; 2], difference: f64) -> f64 {
-    let by_chance: f64 = of.iter().map(|it| 1.0 / it.durations.count().max(1) as f64).sum();
-    difference / (part * (1.0 - part) * by_chance).sqrt().max(f64::MIN_POSITIVE)
+/// Returns the z-score of a difference between two proportions that are both `proportion` by chance.
+fn z_score(proportion: f64, inputs: [&Went; 2], difference: f64) -> f64 {
+    let inverse_sizes: f64 = inputs.iter().map(|it| 1.0 / it.durations.count().max(1) as f64).sum();
+    difference / (proportion * (1.0 - proportion) * inverse_sizes).sqrt().max(f64::MIN_POSITIVE)
 }
 
 #[cfg(test)]
@@ -191,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn what_chance_or_tolerance_explains_is_not_slower() {
+    fn noise_and_tolerated_increases_pass() {
         let before = went(300, 3, 1.0);
         for (now, words) in [
             (went(300, 3, 1.0), "the same"),
@@ -211,24 +222,22 @@ mod tests {
         assert!(matches!(median, Some(WorseIn::Median { .. })), "{median:?}");
         let slowest = found(&before, &went(300, 45, 1.0));
         assert!(matches!(slowest, Some(WorseIn::Slowest { .. })), "{slowest:?}");
-        // A connection that is refused is quick.
+        let share = found(&went(300, 30, 1.0), &went(300, 90, 1.0));
+        assert!(matches!(share, Some(WorseIn::Percentile { .. })), "{share:?}");
+        // A refused connection is fast.
         let failing = Went { failed: 30, ..went(300, 3, 0.5) };
         let failures = found(&before, &failing);
         assert_eq!(failures, Some(WorseIn::Failures { before: 0.0, now: 0.1 }));
     }
 
     #[test]
-    fn what_got_worse_is_told_with_its_amount() {
+    fn a_regression_displays_before_and_after() {
         let worse = Worse {
             requests: "shop GET /cart".to_owned(),
             what: WorseIn::Median { before_ns: 10 * MS, now_ns: 25 * MS },
             count_before: 40,
             count: 50,
         };
-        assert_eq!(
-            worse.to_string(),
-            "shop GET /cart takes 25.0 ms, 15.0 ms more than before (+150 %); median of 50 requests, \
-             40 before"
-        );
+        assert_eq!(worse.to_string(), "shop GET /cart: p50 10.0 ms -> 25.0 ms (+150%, n=40 -> 50)");
     }
 }

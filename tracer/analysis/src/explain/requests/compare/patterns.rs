@@ -1,0 +1,191 @@
+//! Turns labels into candidates.
+//!
+//! A structural pattern, such as an N+1 or a stall, is its own evidence, and counts if it slows its
+//! requests enough. A wait is labelled only for being long, so it counts only if it dominates most
+//! requests that have the operation; otherwise a comparison has to find it.
+
+use std::collections::BTreeMap;
+
+use super::candidate::{Basis, Candidate, Context};
+use super::effect::{Claim, Rate};
+use crate::explain::confidence::Confidence;
+use crate::explain::requests::extract::attributes::NONE;
+use crate::explain::requests::extract::row::{Call, Detail, Label, Row};
+use crate::explain::requests::extract::series::ComponentKey;
+use crate::explain::requests::finding::Pattern;
+use crate::explain::requests::statistics::Distribution;
+use crate::explain::requests::tuning::TUNING;
+
+/// A pattern, its operation, and the name of a stalled process, which has many operations.
+type Identity<'a> = (Pattern, u32, &'a str);
+/// A label and the index of its row.
+type Labelled<'a> = (u32, &'a Label);
+
+/// Returns a candidate for each pattern that matters.
+pub(super) fn candidates(cx: &Context<'_>) -> Vec<Candidate> {
+    let mut groups: BTreeMap<Identity<'_>, Vec<Labelled<'_>>> = BTreeMap::new();
+    // For each operation, the number and the total duration of the input's requests that call it.
+    let mut callers = vec![(0.0, 0.0, NONE); cx.data.operations().len()];
+    for (at, row) in (0..).zip(&cx.data.rows) {
+        for label in &row.labels {
+            let identity = match &label.detail {
+                Detail::Stall(stall, _) => (label.pattern, NONE, stall.name.as_str()),
+                _ => (label.pattern, row.call(label.call).map_or(NONE, |call| call.operation), ""),
+            };
+            groups.entry(identity).or_default().push((at, label));
+        }
+        for call in row.calls.iter().filter(|_| (at as usize) < cx.data.current().len()) {
+            if let Some(it) = callers.get_mut(call.operation as usize).filter(|it| it.2 != at) {
+                *it = (it.0 + row.weight, it.1 + row.weight * row.net_ns() as f64, at);
+            }
+        }
+    }
+    let candidate = |((pattern, operation, _), labels): (Identity<'_>, Vec<Labelled<'_>>)| {
+        let (requests, total_ns, _) = callers.get(operation as usize).copied().unwrap_or_default();
+        candidate(cx, (pattern, operation), &labels, (requests, total_ns))
+    };
+    groups.into_iter().filter_map(candidate).collect()
+}
+
+fn candidate(
+    cx: &Context<'_>,
+    (pattern, operation): (Pattern, u32),
+    all: &[Labelled<'_>],
+    (callers, callers_ns): (f64, f64),
+) -> Option<Candidate> {
+    let data = cx.data;
+    let is_current = |at: u32| (at as usize) < data.current().len();
+    let labels =
+        all.iter().filter(|(at, it)| is_current(*at) && it.ns >= data.row(*at).least_label_ns());
+    let labels: Vec<Labelled<'_>> = labels.copied().collect();
+    let (longest_row, longest) = labels.iter().max_by_key(|(_, label)| label.ns)?;
+    let row = data.row(*longest_row);
+    let key = ComponentKey::of(row, row.call(longest.call)?);
+    let excess_ns = labels.iter().map(|(at, label)| data.row(*at).weight * label.ns as f64).sum();
+    let requests: f64 = labels.chunk_by(|a, b| a.0 == b.0).map(|it| data.row(it[0].0).weight).sum();
+    let is_prevalent = requests >= callers * TUNING.dominant_share;
+    let is_dominant = is_prevalent
+        && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_share
+        && excess_ns >= requests * 2.0 * TUNING.min_wait_ns as f64;
+    if !pattern.is_structural() && !is_dominant
+        || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
+    {
+        return None;
+    }
+    let claims = labels.iter().flat_map(|(at, label)| claims(*at, data.row(*at), label)).collect();
+    let basis = if pattern.is_structural() { Basis::Pattern } else { Basis::DominantWait };
+    let mut candidate = Candidate::new(basis, key, claims, excess_ns);
+    // Claims include the parent's self time, which a request needs in any case.
+    let normal_ns: f64 = labels
+        .chunk_by(|a, b| a.0 == b.0)
+        .map(|it| data.row(it[0].0))
+        .map(|row| row.weight * row.duration_ns as f64)
+        .sum();
+    let is_large_share = excess_ns >= (normal_ns - excess_ns) * TUNING.dominant_share;
+    if !is_large_share || !cx.is_material(&candidate, 0.0) || candidate.slowdown(data) == 0.0 {
+        return None;
+    }
+    candidate.pattern = Some((pattern, operation));
+    candidate.confidence = match pattern {
+        Pattern::RepeatedCalls | Pattern::Retries => Confidence::Confirmed,
+        _ if pattern.is_structural() => Confidence::Likely,
+        _ => Confidence::Possible,
+    };
+    let [now, before] = rates(cx, pattern, &labels, all);
+    candidate.is_chronic =
+        pattern == Pattern::RepeatedCalls && now.fraction() > TUNING.dominant_share;
+    candidate.is_new =
+        !data.has_baseline() || now.exceeds(before, TUNING.alpha) && cx.is_large(&candidate);
+    candidate.is_chronic &= !(data.has_baseline() && candidate.is_new);
+    Some(candidate)
+}
+
+/// Returns the fractions of the input's and the baseline's requests, in the strata of `labels`, that
+/// have the pattern at half of its median size or more. The size of an N+1 is its number of calls,
+/// which does not depend on how fast they are.
+fn rates(
+    cx: &Context<'_>,
+    pattern: Pattern,
+    labels: &[Labelled<'_>],
+    all: &[Labelled<'_>],
+) -> [Rate; 2] {
+    let size = |label: &Label| match pattern {
+        Pattern::RepeatedCalls | Pattern::CallsInSequence => label.count as f64,
+        _ => label.ns as f64,
+    };
+    let least =
+        labels.iter().map(|(_, label)| (size(label), 1.0)).collect::<Distribution>().median() / 2.0;
+    let mut roots: Vec<u32> = labels.iter().map(|(at, _)| cx.data.row(*at).root).collect();
+    roots.sort_unstable();
+    roots.dedup();
+    let mut has = vec![false; cx.data.rows.len()];
+    all.iter()
+        .filter(|(_, label)| size(label) >= least)
+        .for_each(|(at, _)| has[*at as usize] = true);
+    let mut rates = [Rate::default(); 2];
+    for (at, row) in
+        cx.data.rows.iter().enumerate().filter(|it| roots.binary_search(&it.1.root).is_ok())
+    {
+        rates[usize::from(cx.data.baseline().contains(&at))]
+            .add(row.weight, f64::from(u8::from(has[at])));
+    }
+    rates
+}
+
+/// Returns the calls whose time a label covers.
+fn claims(at: u32, row: &Row, label: &Label) -> Vec<Claim> {
+    let Some(labelled) = row.call(label.call) else { return Vec::new() };
+    let siblings = row.call(labelled.parent).map_or(0..0, |parent| parent.children.clone());
+    let is_same = |call: &Call| call.operation == labelled.operation;
+    let tops: Vec<u32> = match label.pattern {
+        Pattern::RepeatedCalls => {
+            siblings.filter(|it| row.call(*it).is_some_and(is_same)).collect()
+        }
+        Pattern::Retries => siblings
+            .filter(|it| row.call(*it).is_some_and(|it| is_same(it) && it.has_failed))
+            .collect(),
+        Pattern::CallsInSequence => labelled.children.clone().collect(),
+        Pattern::FirstCall | Pattern::OneSlowOfMany => vec![label.call],
+        _ => return vec![Claim { row: at, call: label.call, ns: label.ns as f64 }],
+    };
+    // Loop overhead and backoff are the parent's self time.
+    let parent = matches!(label.pattern, Pattern::RepeatedCalls | Pattern::Retries)
+        .then_some(labelled.parent);
+    let calls = tops.into_iter().flat_map(|top| row.subtree(top)).chain(parent);
+    calls
+        .filter_map(|call| Some(Claim { row: at, call, ns: row.call(call)?.path_ns as f64 }))
+        .collect()
+}
+
+/// Whether other spans of the operation make the same calls concurrently, which shows that the calls
+/// do not depend on each other.
+fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
+    let operations = |row: &Row, call: &Call| {
+        let mut all: Vec<u32> = row.children(call).iter().map(|child| child.operation).collect();
+        all.sort_unstable();
+        all
+    };
+    let Some((row, label)) = labels.first().map(|(at, label)| (cx.data.row(*at), label)) else {
+        return false;
+    };
+    let Some(example) = row.call(label.call) else { return false };
+    let Some(series) = cx.series.get(ComponentKey::of(row, example)) else { return false };
+    let wanted = operations(row, example);
+    let concurrency = |row: &Row, call: &Call| {
+        let total_ns: f64 = row.children(call).iter().map(|child| child.duration_ns as f64).sum();
+        total_ns / call.duration_ns.saturating_sub(call.self_ns).max(1) as f64
+    };
+    let labelled = labels.iter().filter_map(|(at, label)| {
+        let row = cx.data.row(*at);
+        Some((concurrency(row, row.call(label.call)?), 1.0))
+    });
+    let least =
+        labelled.collect::<Distribution>().quantile(TUNING.winsor_quantile) * TUNING.split_ratio;
+    let parallel = series.observations.iter().filter(|it| {
+        let row = cx.data.row(it.row);
+        row.call(it.call)
+            .is_some_and(|call| concurrency(row, call) >= least && operations(row, call) == wanted)
+    });
+    parallel.count() as f64
+        >= (labels.len() as f64 * TUNING.label_share).max(TUNING.min_requests as f64)
+}

@@ -1,0 +1,38 @@
+//! Stage 2: labels critical-path time with the pattern in which it was lost. A detector neither
+//! ranks nor writes text.
+//!
+//! | file | patterns | needs |
+//! |---|---|---|
+//! | `siblings.rs` | N+1, retries, straggler, sequential calls, slow first of many calls | one request |
+//! | `waits.rs` | transit time, queue wait, gap before the first query | one request |
+//! | `first_calls.rs` | first call between two processes | the sample |
+//! | `stalls.rs` | pause of a process or backend | all requests |
+//! | `locks.rs` | lock wait and its holder | all requests |
+//! | `timers.rs` | waits of one constant length | the calls of a finding |
+//!
+//! Delayed ACKs and gaps between log events are labelled when a row is extracted.
+
+pub(super) mod first_calls;
+pub(super) mod locks;
+mod siblings;
+pub(super) mod stalls;
+pub(super) mod timers;
+mod waits;
+
+use super::extract::row::{Label, Row};
+
+/// Recognises one kind of pattern.
+pub(super) trait Detector {
+    /// Appends a label for each occurrence in a request.
+    fn detect(&self, row: &Row, labels: &mut Vec<Label>);
+}
+
+/// The detectors that need no other request.
+pub(super) const PER_REQUEST: [&dyn Detector; 2] = [&siblings::Siblings, &waits::Waits];
+
+/// Adds the labels of `detectors` to a row.
+pub(super) fn label(row: &mut Row, detectors: &[&dyn Detector]) {
+    let mut labels = std::mem::take(&mut row.labels);
+    detectors.iter().for_each(|detector| detector.detect(row, &mut labels));
+    row.labels = labels;
+}

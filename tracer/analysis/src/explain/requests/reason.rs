@@ -1,0 +1,271 @@
+//! The report on all requests, and [`Reason`], the flat form of a [`Finding`].
+
+use std::ops::Range;
+
+use serde::Serialize;
+
+use super::finding::{ChangedPart, Finding, Novelty, Part, Pattern, ReasonKind, Test, Window};
+use super::statistics::Counts;
+use crate::explain::confidence::Confidence;
+use raftlens_model::TraceId;
+use raftlens_model::redact::Redaction;
+
+/// A [`Finding`] as text and counts.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Reason {
+    /// The category.
+    pub kind: ReasonKind,
+    /// The attribute as `region=eu-2`, the operation as `payment POST bank`, or the service.
+    pub what: String,
+    /// The fraction of the excess latency that it explains.
+    pub share: f64,
+    /// Slow requests that have it.
+    pub slow_with: u64,
+    /// All slow requests.
+    pub slow: u64,
+    /// Other requests that have it.
+    pub others_with: u64,
+    /// All other requests.
+    pub others: u64,
+    /// Other attributes of the same requests.
+    pub also: Vec<String>,
+    /// The label and the headline.
+    pub sentence: String,
+    /// Supporting facts and next steps, one line each.
+    pub evidence: Vec<String>,
+    /// Traces that show it, the clearest first.
+    pub traces: Vec<String>,
+    /// See [`Finding::requests`].
+    #[serde(skip)]
+    pub requests: Vec<TraceId>,
+    /// The window and the components of a regression.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub changed: Option<Changed>,
+    /// The strength of the evidence.
+    pub confidence: Confidence,
+}
+
+impl Reason {
+    /// Builds a `likely` reason from its parts.
+    #[doc(hidden)]
+    pub fn new(
+        (kind, what): (ReasonKind, String),
+        share: f64,
+        counts: &Counts,
+        sentence: String,
+        evidence: Vec<String>,
+        traces: Vec<String>,
+    ) -> Reason {
+        Reason {
+            kind,
+            what,
+            share: share.clamp(0.0, 1.0),
+            slow_with: counts.slow_with,
+            slow: counts.slow,
+            others_with: counts.others_with,
+            others: counts.others,
+            also: Vec::new(),
+            sentence,
+            evidence,
+            traces,
+            requests: Vec::new(),
+            changed: None,
+            confidence: Confidence::Likely,
+        }
+    }
+}
+
+impl Finding {
+    /// Returns the subject in a few words: the predicate, the service or the operation.
+    pub fn subject(&self) -> String {
+        match (self.kind, &self.predicate) {
+            (ReasonKind::Attribute | ReasonKind::Failures, Some(predicate)) => {
+                predicate.to_string()
+            }
+            (ReasonKind::Pattern(Pattern::Standstill), _) => self.component.service.clone(),
+            (ReasonKind::Changed, _) if !self.suspects.is_empty() => self.suspects.join(" -> "),
+            (ReasonKind::Changed, _) if self.component.part == Part::Request => {
+                "all services".to_owned()
+            }
+            _ => self.component.to_string(),
+        }
+    }
+
+    /// Whether it is about failed or truncated requests, and so measured by count, not by time.
+    pub fn is_counted(&self) -> bool {
+        self.error_rates.is_some()
+    }
+
+    /// Describes [`counts`](Self::counts); `None` if no request is slow or failed.
+    pub fn describe_counts(&self) -> Option<String> {
+        let Counts { slow_with, slow, others_with, others } = self.counts;
+        let group = if self.is_counted() { "failed" } else { "slow" };
+        let subject = match &self.predicate {
+            Some(predicate) => format!("{predicate} in"),
+            None => "affects".to_owned(),
+        };
+        (slow_with > 0).then(|| {
+            format!(
+                "{subject} {slow_with} of {slow} {group} requests, {others_with} of {others} others"
+            )
+        })
+    }
+
+    /// Returns the flat form.
+    pub fn to_reason(&self) -> Reason {
+        let sentence = format!("{}: {}", self.label, self.headline);
+        let facts = self.evidence.iter().chain(&self.help).cloned();
+        let evidence = self.describe_counts().into_iter().chain(facts).collect();
+        let traces = self.examples.iter().map(ToString::to_string).collect();
+        let about = (self.kind, self.subject());
+        let is_change = self.kind == ReasonKind::Changed || self.window.is_some();
+        Reason {
+            also: self.also.iter().map(ToString::to_string).collect(),
+            requests: self.requests.clone(),
+            changed: (is_change || !self.parts.is_empty()).then(|| Changed {
+                since_ns: self.window.map(|window| window.since_ns),
+                until_ns: self.window.and_then(|window| window.until_ns),
+                parts: self.parts.clone(),
+            }),
+            confidence: self.confidence,
+            ..Reason::new(about, self.share, &self.counts, sentence, evidence, traces)
+        }
+    }
+}
+
+/// The window and the components of a regression.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Changed {
+    /// The start in nanoseconds since the Unix epoch, if it is within the input.
+    pub since_ns: Option<u64>,
+    /// The end, if it is within the input.
+    pub until_ns: Option<u64>,
+    /// The components that regressed, the one with the most excess time first.
+    pub parts: Vec<ChangedPart>,
+}
+
+impl Changed {
+    /// Returns the window as text, such as `since 14:02:10 UTC`.
+    pub fn when(&self) -> Option<String> {
+        Some(Window { since_ns: self.since_ns?, until_ns: self.until_ns }.to_string())
+    }
+}
+
+/// The calls between two services; in an input with one service, between two of its operations.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct CallsBetween {
+    /// The caller.
+    pub from: String,
+    /// The callee.
+    pub to: String,
+    /// The number of calls.
+    pub calls: u64,
+}
+
+/// The latency threshold of one root operation.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct RequestLimit {
+    /// The service and the operation.
+    pub operation: String,
+    /// The number of its requests.
+    pub requests: u64,
+    /// The number of slow ones.
+    pub slow: u64,
+    /// The duration from which a request is slow, in nanoseconds; `u64::MAX` with too few requests.
+    pub limit_ns: u64,
+    /// The median duration, in nanoseconds.
+    pub median_ns: u64,
+}
+
+impl RequestLimit {
+    /// Builds the limit of an operation of which `slow` of `requests` reach `limit_ns`.
+    #[doc(hidden)]
+    pub fn new(
+        operation: String,
+        (slow, requests): (u64, u64),
+        limit_ns: u64,
+        median_ns: u64,
+    ) -> Self {
+        RequestLimit { operation, requests, slow, limit_ns, median_ns }
+    }
+}
+
+/// The report on all requests.
+#[derive(Clone, Debug, Default, Serialize)]
+#[non_exhaustive]
+pub struct Reasons {
+    /// The number of requests, weighted by their sampling probability.
+    pub requests: u64,
+    /// The number of slow requests.
+    pub slow: u64,
+    /// The number of requests whose root span failed.
+    pub failed: u64,
+    /// The first and the last start of a request, in nanoseconds since the Unix epoch.
+    pub period_ns: Option<Range<u64>>,
+    /// The number of traces in the input, if `ot=th:` says that they are a sample.
+    pub sampled: Option<u64>,
+    /// The number of requests that were compared, if the input has too many to keep all. Counts in
+    /// findings are then estimates.
+    pub compared: Option<u64>,
+    /// The thresholds, the operation with the most slow requests first.
+    pub limits: Vec<RequestLimit>,
+    /// The findings by excess time. Those that are chronic or already in the baseline come last.
+    pub findings: Vec<Finding>,
+    /// The flat form of the findings, without those already in the baseline.
+    pub reasons: Vec<Reason>,
+    /// The slow requests. Empty without
+    /// [`Explainer::keep_requests`](crate::explain::Explainer::keep_requests).
+    #[serde(skip)]
+    pub slow_requests: Vec<TraceId>,
+}
+
+impl Reasons {
+    /// Replaces the findings and their flat form.
+    pub fn set_findings(&mut self, findings: Vec<Finding>) {
+        let current = findings.iter().filter(|it| it.novelty != Some(Novelty::Preexisting));
+        self.reasons = current.map(Finding::to_reason).collect();
+        self.findings = findings;
+    }
+
+    /// Redacts all text.
+    pub(crate) fn redact(&mut self, redaction: Redaction) {
+        let redact = |text: &mut String| *text = redaction.text(text).into_owned();
+        for finding in &mut self.findings {
+            let Finding { headline, component, evidence, table, parts, predicate, also, .. } =
+                finding;
+            let rows = table.iter_mut().flat_map(|table| &mut table.rows).map(|(name, _)| name);
+            let operations = parts.iter_mut().map(|part| &mut part.operation);
+            [headline, &mut component.operation]
+                .into_iter()
+                .chain(evidence)
+                .chain(rows)
+                .chain(operations)
+                .for_each(redact);
+            for predicate in predicate.iter_mut().chain(also) {
+                // The key decides whether the value is a secret.
+                let text = redaction.text(&predicate.to_string()).into_owned();
+                if let Test::Equals(value) = &mut predicate.test {
+                    let redacted =
+                        text.strip_prefix(&predicate.key).and_then(|it| it.strip_prefix('='));
+                    *value = redacted.unwrap_or(&text).to_owned();
+                }
+            }
+        }
+        for reason in &mut self.reasons {
+            let Reason { what, sentence, also, evidence, changed, .. } = reason;
+            let operations =
+                changed.iter_mut().flat_map(|it| &mut it.parts).map(|part| &mut part.operation);
+            [what, sentence]
+                .into_iter()
+                .chain(also)
+                .chain(evidence)
+                .chain(operations)
+                .for_each(redact);
+        }
+        self.limits.iter_mut().for_each(|limit| redact(&mut limit.operation));
+    }
+}

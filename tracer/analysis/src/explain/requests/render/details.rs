@@ -1,0 +1,201 @@
+//! Gathers what the calls of a candidate have in common: a pattern, an error message, a timeout.
+
+use std::collections::BTreeMap;
+
+use crate::explain::requests::compare::candidate::{Basis, Candidate, Context};
+use crate::explain::requests::compare::effect::Claim;
+use crate::explain::requests::detect::timers::common_timeout;
+use crate::explain::requests::extract::attributes::{FAILURE, NONE};
+use crate::explain::requests::extract::row::{Detail, Label, Row};
+use crate::explain::requests::extract::series::{ComponentKey, Observation};
+use crate::explain::requests::finding::{Part, Pattern, ReasonKind};
+use crate::explain::requests::tuning::TUNING;
+use raftlens_model::TraceId;
+
+/// What the calls of a candidate have in common.
+pub(super) struct Details {
+    /// The component to name: that of the pattern, if there is one.
+    pub(super) key: ComponentKey,
+    pub(super) pattern: Option<Pattern>,
+    /// The pattern's label of median time.
+    pub(super) label: Option<Label>,
+    /// The operation that was running in most pauses of a stall.
+    pub(super) running: Option<u32>,
+    /// The most frequent error message.
+    pub(super) error: Option<String>,
+    pub(super) timeout_ns: Option<u64>,
+    /// Whether the other requests mostly do not call the component.
+    pub(super) is_extra_call: bool,
+}
+
+impl Details {
+    pub(super) fn new(cx: &Context<'_>, candidate: &Candidate) -> Details {
+        let mut labels = pattern_labels(cx, candidate);
+        labels.sort_by_key(|(_, label)| label.ns);
+        let median = labels.get(labels.len() / 2);
+        let of_label =
+            median.and_then(|(row, label)| Some(ComponentKey::of(row, row.call(label.call)?)));
+        let key = of_label.filter(|_| !candidate.is_outcome()).unwrap_or(candidate.key);
+        let of_part = match key.part {
+            Part::Transit => Some(Pattern::OnTheWay),
+            Part::Queue => Some(Pattern::Queue),
+            Part::SelfTime | Part::Request => None,
+        };
+        let own = || candidate.claims.iter().filter(|claim| operation(cx, claim) == key.operation);
+        let waits_ns = own().filter_map(|claim| match candidate.is_outcome() {
+            true => Some(cx.data.row(claim.row).call(claim.call)?.duration_ns),
+            false => Some(claim.ns as u64),
+        });
+        let is_of_requests = candidate.effects.first().filter(|it| it.key == ComponentKey::REQUEST);
+        let is_extra_call =
+            is_of_requests.zip(cx.series.get(key)).is_some_and(|(effect, series)| {
+                let callers = series.current().chunk_by(|a: &Observation, b| a.row == b.row);
+                let callers: f64 = callers.map(|calls| calls[0].weight).sum();
+                let [others, affected] = effect.latency.map(|it| it.count as f64);
+                callers - affected < others * TUNING.label_share
+            });
+        Details {
+            key,
+            pattern: median.map(|(_, label)| label.pattern).or(of_part),
+            label: median.map(|(_, label)| (*label).clone()),
+            running: running_operation(cx, &labels),
+            error: common_error(cx, own()),
+            timeout_ns: common_timeout(waits_ns),
+            is_extra_call,
+        }
+    }
+
+    /// Returns the category: what says the most about the cause.
+    pub(super) fn kind(&self, candidate: &Candidate) -> ReasonKind {
+        let has_load = candidate.blame.as_ref().is_some_and(|blame| blame.load.is_some());
+        let is_change = candidate.blame.is_some();
+        match (&candidate.basis, self.pattern) {
+            (Basis::Mix(_), _) => ReasonKind::Traffic,
+            (Basis::Global, _) if has_load => ReasonKind::Traffic,
+            (Basis::Global, _) => ReasonKind::Changed,
+            _ if candidate.is_outcome() && is_change && candidate.split.is_none() => {
+                ReasonKind::Changed
+            }
+            _ if candidate.is_outcome() => ReasonKind::Failures,
+            (_, Some(pattern)) if pattern.is_structural() => ReasonKind::Pattern(pattern),
+            _ if is_change => ReasonKind::Changed,
+            _ if candidate.split.is_some() => ReasonKind::Attribute,
+            (_, Some(pattern)) => ReasonKind::Pattern(pattern),
+            _ if self.is_extra_call => ReasonKind::OtherCalls,
+            _ => ReasonKind::SlowOperation,
+        }
+    }
+
+    /// Returns the trace that held a lock or ran during a stall, for one affected request.
+    pub(super) fn culprit(&self, cx: &Context<'_>, row: u32) -> Option<TraceId> {
+        let labels = cx.data.row(row).labels.iter().filter(|it| Some(it.pattern) == self.pattern);
+        match &labels.max_by_key(|label| label.ns)?.detail {
+            Detail::Lock(holder, _) => Some(*holder),
+            Detail::Stall(_, pause) => {
+                let is_running = |row: &Row, label: &Label| {
+                    matches!(&label.detail, Detail::Stall(_, other) if other == pause)
+                        && row.call(label.call).map(|call| call.operation) == self.running
+                };
+                let mut rows = cx.data.current().iter();
+                rows.find(|row| row.labels.iter().any(|it| is_running(row, it)))
+                    .map(|row| row.trace_id)
+            }
+            Detail::None | Detail::Gap(_) => None,
+        }
+    }
+}
+
+fn operation(cx: &Context<'_>, claim: &Claim) -> u32 {
+    cx.data.row(claim.row).call(claim.call).map_or(NONE, |call| call.operation)
+}
+
+/// Returns the labels of the candidate's pattern. Without one, those of a descriptive pattern that
+/// covers most of the claimed time, on the claimed call or, for a straggler, on an ancestor.
+fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, &'a Label)> {
+    let data = cx.data;
+    let operation =
+        |row: &Row, label: &Label| row.call(label.call).map_or(NONE, |call| call.operation);
+    if let Some((pattern, wanted)) = candidate.pattern {
+        let mut claimed: Vec<(u32, u32)> =
+            candidate.claims.iter().map(|it| (it.row, it.call)).collect();
+        claimed.sort_unstable();
+        let rows =
+            claimed.chunk_by(|a, b| a.0 == b.0).map(|claims| (claims, data.row(claims[0].0)));
+        let labels = rows.flat_map(|(claims, row)| {
+            let is_claimed =
+                move |label: &Label| claims.binary_search(&(claims[0].0, label.call)).is_ok();
+            let is_wanted = move |label: &&Label| {
+                label.pattern == pattern
+                    && (operation(row, label) == wanted || wanted == NONE && is_claimed(label))
+            };
+            row.labels.iter().filter(is_wanted).map(move |label| (row, label))
+        });
+        return labels.collect();
+    }
+    let mut groups: BTreeMap<(Pattern, u32), (f64, Vec<(&Row, &Label)>)> = BTreeMap::new();
+    for claim in candidate.claims.iter().filter(|claim| claim.ns > 0.0 && !candidate.is_outcome()) {
+        let row = data.row(claim.row);
+        let mut ancestors =
+            std::iter::successors(Some(claim.call), |at| row.call(*at).map(|it| it.parent));
+        let straggler = row.labels.iter().filter(|it| it.pattern == Pattern::OneSlowOfMany);
+        let straggler = straggler
+            .clone()
+            .next()
+            .and_then(|_| ancestors.find_map(|at| straggler.clone().find(|it| it.call == at)));
+        let is_gap = |label: &&Label| {
+            label.call == claim.call
+                && matches!(label.pattern, Pattern::BetweenMessages | Pattern::BeforeFirstCall)
+        };
+        if let Some(label) = straggler.or_else(|| row.labels.iter().find(is_gap)) {
+            let group = groups.entry((label.pattern, operation(row, label))).or_default();
+            group.0 += claim.ns.min(label.ns as f64);
+            group.1.push((row, label));
+        }
+    }
+    let least_ns =
+        candidate.claims.iter().map(|claim| claim.ns).sum::<f64>() * TUNING.dominant_share;
+    groups
+        .into_values()
+        .find(|(ns, _)| *ns >= least_ns)
+        .map(|(_, labels)| labels)
+        .unwrap_or_default()
+}
+
+/// Returns a rare operation that was running in most pauses, and so probably caused them.
+fn running_operation(cx: &Context<'_>, labels: &[(&Row, &Label)]) -> Option<u32> {
+    let pairs = labels.iter().filter_map(|(row, label)| match &label.detail {
+        Detail::Stall(_, pause) => {
+            Some((row.call(label.call).filter(|it| it.part == Part::SelfTime)?.operation, *pause))
+        }
+        _ => None,
+    });
+    let mut pairs: Vec<(u32, usize)> = pairs.collect();
+    pairs.sort_unstable();
+    pairs.dedup();
+    let mut pauses: Vec<usize> = pairs.iter().map(|it| it.1).collect();
+    pauses.sort_unstable();
+    pauses.dedup();
+    let is_cause = |of_operation: &&[(u32, usize)]| {
+        let key = ComponentKey { operation: of_operation[0].0, part: Part::SelfTime, callee: NONE };
+        let calls = cx.series.get(key).map_or(0, |series| series.current().len());
+        of_operation.len() as f64 >= pauses.len() as f64 * TUNING.agreement
+            && calls as f64 <= of_operation.len() as f64 * TUNING.novelty_ratio
+    };
+    pairs.chunk_by(|a, b| a.0 == b.0).filter(is_cause).max_by_key(|it| it.len()).map(|it| it[0].0)
+}
+
+/// Returns the most frequent error message, if most of the calls failed.
+fn common_error<'a>(cx: &Context<'_>, claims: impl Iterator<Item = &'a Claim>) -> Option<String> {
+    let attributes = &cx.data.attributes;
+    let mut counts: BTreeMap<Option<u32>, usize> = BTreeMap::new();
+    for claim in claims {
+        let row = cx.data.row(claim.row);
+        let failed = row.call(claim.call).filter(|call| call.has_failed);
+        // The message is interned last, after any `error=true`.
+        let ids = failed.map_or(&[][..], |call| row.span_ids(call));
+        let id = ids.iter().rev().find_map(|id| attributes.find(&[*id], |key| *key == *FAILURE));
+        *counts.entry(id).or_default() += 1;
+    }
+    let messages = counts.into_iter().map(|(id, count)| (count, id.map(|id| attributes.text(id))));
+    messages.max()?.1.filter(|message| message != "true")
+}

@@ -1,0 +1,469 @@
+//! The wording of findings: label, headline, evidence and help.
+
+use super::details::Details;
+use crate::explain::requests::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
+use crate::explain::requests::compare::effect::Effect;
+use crate::explain::requests::compare::regression::added_legs;
+use crate::explain::requests::extract::row::{Detail, Label};
+use crate::explain::requests::extract::series::{ComponentKey, Observation};
+use crate::explain::requests::finding::{Finding, Part, Pattern, ReasonKind, Test};
+use crate::explain::requests::keys;
+use crate::explain::requests::tuning::TUNING;
+use raftlens_model::duration::write_duration;
+
+/// Most attributes, components or operations in one list.
+const LISTED_MAX: usize = 4;
+
+fn time(ns: f64) -> String {
+    write_duration(ns.max(0.0) as u64)
+}
+
+fn percent(fraction: f64) -> String {
+    let decimals = usize::from(fraction > 0.0 && fraction < 0.095);
+    format!("{:.decimals$}%", fraction * 100.0)
+}
+
+fn list(items: impl ExactSizeIterator<Item = String>) -> String {
+    let more = items.len().saturating_sub(LISTED_MAX);
+    let listed = items.take(LISTED_MAX).collect::<Vec<_>>().join(", ");
+    if more > 0 { format!("{listed} and {more} more") } else { listed }
+}
+
+/// Names a component, such as `pricing GET /price (self time)`.
+pub(super) fn place(cx: &Context<'_>, key: ComponentKey) -> String {
+    let label = cx.data.label(key.operation);
+    match key.part {
+        _ if key == ComponentKey::REQUEST => "requests".to_owned(),
+        Part::SelfTime => format!("{label} (self time)"),
+        Part::Transit => format!("{label} (transit to {})", cx.data.service(key.callee)),
+        Part::Queue => format!("{label} (queue wait)"),
+        Part::Request => label,
+    }
+}
+
+/// Describes one occurrence of a pattern. `other` is the callee of a transit time or the holder of a lock.
+pub(crate) fn pattern_sentence(what: &str, label: &Label, other: &str) -> String {
+    let (count, [took, peers]) = (label.count, [label.ns, label.peers_ns].map(write_duration));
+    match (label.pattern, &label.detail) {
+        (_, Detail::Gap(gap)) => format!("{what} waits {took} {}", gap.words()),
+        (_, Detail::Stall(stall, _)) => {
+            let verb = if stall.is_backend { "sent no responses" } else { "paused" };
+            let mean = write_duration(stall.total_ns / stall.count.max(1) as u64);
+            format!("{} {verb} {} times, {mean} on average", stall.name, stall.count)
+        }
+        (Pattern::HeldLock | Pattern::Standstill, _) => {
+            format!("{what} waits {took} for a lock held by {other}")
+        }
+        (Pattern::RepeatedCalls, _) => {
+            format!("{what} is called {count} times in sequence, {took} in total")
+        }
+        (Pattern::Retries, _) if count == 1 => {
+            format!("{what} fails and is retried once, which adds {took}")
+        }
+        (Pattern::Retries, _) => {
+            format!("{what} fails and is retried {count} times, which adds {took}")
+        }
+        (Pattern::OneSlowOfMany, _) => {
+            format!(
+                "1 of {count} parallel calls of {what} ends {took} after the others (p50 {peers})"
+            )
+        }
+        (Pattern::CallsInSequence, _) => {
+            format!("{what} makes {count} calls in sequence; in parallel they would save {took}")
+        }
+        (Pattern::OnTheWay, _) => {
+            format!("{what} -> {other}: {took} of network or queue time (server time {peers})")
+        }
+        (Pattern::Queue, _) => format!("a message waits {took} in the queue before {what}"),
+        (Pattern::FirstCall, _) => {
+            format!("the first call of {what} takes {took} more than later ones ({peers})")
+        }
+        (Pattern::BeforeFirstCall | Pattern::BetweenMessages, _) => {
+            format!("{what} has a gap of {took} before its first query")
+        }
+        (Pattern::DelayedAcknowledgement, _) => {
+            format!("responses to {what} wait 40 ms for a TCP delayed ACK")
+        }
+    }
+}
+
+/// Returns the next step for a pattern, with the check that tells its possible causes apart.
+pub(crate) fn pattern_help(pattern: Pattern) -> &'static str {
+    match pattern {
+        Pattern::RepeatedCalls => {
+            "fetch the data in one call (JOIN, WHERE id IN (...), or a batch API)"
+        }
+        Pattern::Retries => {
+            "find out why the first attempt fails; check the timeout and the backoff"
+        }
+        Pattern::OneSlowOfMany => "check the slow shard or replica; hedged requests limit the wait",
+        Pattern::CallsInSequence => {
+            "make the calls concurrently if none needs the result of another"
+        }
+        Pattern::OnTheWay => {
+            "traces cannot tell the network from an accept queue or CPU throttling: compare the RTT (ping) \
+             with the worker pool usage and container_cpu_cfs_throttled_seconds_total of both ends"
+        }
+        Pattern::Queue => "check the consumer lag and the number of consumers",
+        Pattern::FirstCall => "open connections and fill caches before taking traffic",
+        Pattern::BetweenMessages => "look at the code between these two log events",
+        Pattern::BeforeFirstCall => {
+            "probably a connection-pool wait, but CPU work looks the same: check the pool's size and wait time"
+        }
+        Pattern::Standstill => {
+            "a GC pause, a blocked event loop and CPU starvation look the same: check the GC log and CPU throttling"
+        }
+        Pattern::HeldLock => {
+            "shorten the holder's transaction; confirm with pg_locks or sys.innodb_lock_waits"
+        }
+        Pattern::DelayedAcknowledgement => {
+            "set TCP_NODELAY on the server, or send each response in one write"
+        }
+    }
+}
+
+/// Returns the well-known default that a timeout of `ns` nanoseconds matches, and where to look.
+pub(crate) fn timeout_help(ns: u64) -> Option<&'static str> {
+    Some(match ns / 1_000_000 {
+        1_000 | 3_000 | 7_000 => {
+            "TCP retransmits a SYN after this time; check for a full backlog or a firewall with \
+             `nstat -az TcpExtListenOverflows` on the server and `nstat -az TcpRetransSegs` on the client"
+        }
+        5_000 | 10_000 => {
+            "a DNS resolver retries after this time; check for lost DNS responses, and `timeout`, `ndots` and \
+             `search` in /etc/resolv.conf"
+        }
+        30_000 => "many connection pools and drivers time out after this time; check the pool size",
+        50_000 => "this is InnoDB's lock wait timeout; see `SELECT * FROM sys.innodb_lock_waits`",
+        60_000 => {
+            "many proxies time out after this time; check the upstream service and the proxy's timeouts"
+        }
+        _ => return None,
+    })
+}
+
+/// Writes the label, headline, evidence and help of a finding.
+pub(super) fn describe(
+    cx: &Context<'_>,
+    (candidate, details): (&Candidate, &Details),
+    finding: &mut Finding,
+) {
+    let text = Text { cx, candidate, details };
+    let (label, headline) = text.headline(finding);
+    let window = finding.window.map(|window| format!(", {window}")).unwrap_or_default();
+    (finding.label, finding.headline) = (label, format!("{headline}{window}"));
+    let versions = text.versions(finding);
+    if let (Some(table), Some(versions)) = (&mut finding.table, versions) {
+        table
+            .columns
+            .iter_mut()
+            .zip(versions)
+            .for_each(|(name, version)| *name += &format!(" ({version})"));
+    }
+    finding.evidence = text.evidence(finding);
+    let pattern = finding.pattern.filter(|_| !candidate.is_outcome());
+    let timeout = details.timeout_ns.and_then(timeout_help).filter(|_| !candidate.is_outcome());
+    let other = match &candidate.basis {
+        Basis::Global => {
+            Some("look for a shared cause: the host, the network, a proxy, or the load")
+        }
+        Basis::Mix(_) => Some("no operation got slower; compare latency per operation"),
+        Basis::MissingCalls(_) => {
+            Some("look for an unreported exception or an early return, or for lost spans")
+        }
+        Basis::Threshold => {
+            Some("this may be the ordinary tail; --baseline FILE shows whether it changed")
+        }
+        _ => None,
+    };
+    finding.help.extend(other.or(timeout).or(pattern.map(pattern_help)).map(str::to_owned));
+}
+
+struct Text<'a> {
+    cx: &'a Context<'a>,
+    candidate: &'a Candidate,
+    details: &'a Details,
+}
+
+impl Text<'_> {
+    fn headline(&self, finding: &Finding) -> (&'static str, String) {
+        let Text { cx, candidate, details } = self;
+        let subject = cx.data.label(details.key.operation);
+        let predicate = finding.predicate.as_ref();
+        let condition = predicate.map(|it| format!(" for {it}")).unwrap_or_default();
+        let effect = candidate.effects.first();
+        match (&candidate.basis, candidate.rates, &details.label, effect) {
+            (Basis::Mix(counts), ..) if counts[1] <= 1.0 => {
+                let [before, after] = counts.map(percent);
+                ("traffic mix", format!("{subject} {before} -> {after} of requests"))
+            }
+            (Basis::Mix([before, after]), ..) => {
+                ("traffic mix", format!("{subject} {before:.1} -> {after:.1} calls per request"))
+            }
+            (Basis::MissingCalls(_), Some(rates), ..) => {
+                let [before, after] = rates.map(percent);
+                let service = finding.suspects.join(", ");
+                (
+                    "early return",
+                    format!(
+                        "{service}: {before} -> {after} of {} spans lack child spans",
+                        cx.data.name(details.key.operation)
+                    ),
+                )
+            }
+            (_, Some(rates), ..) => ("errors", self.errors(finding, rates)),
+            (Basis::Global, .., Some(effect)) => self.global(effect),
+            (_, _, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
+                let other = match label.detail {
+                    Detail::Lock(_, holder) => cx.data.label(holder),
+                    _ => cx.data.service(details.key.callee).to_owned(),
+                };
+                let running =
+                    details.running.map(|it| format!(", while {} ran", cx.data.label(it)));
+                let sentence = pattern_sentence(&subject, label, &other);
+                (
+                    label.pattern.label(),
+                    format!("{sentence}{}{condition}", running.unwrap_or_default()),
+                )
+            }
+            (Basis::MoreCalls([before, after]), ..) => (
+                "more calls",
+                format!("{subject} {before:.1} -> {after:.1} calls per request{condition}"),
+            ),
+            (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
+                ("regression", self.regression(finding, effect))
+            }
+            (.., Some(effect)) => {
+                let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
+                let [others, count] = effect.latency.map(|it| it.count);
+                let place = place(cx, candidate.key);
+                match predicate {
+                    Some(predicate) => {
+                        let label = if keys::is_instance(&predicate.key) {
+                            "slow instance"
+                        } else {
+                            "slow subset"
+                        };
+                        let place = self::place(cx, effect.key);
+                        (
+                            label,
+                            format!(
+                                "{predicate} adds {} to {place}, p50 {before} -> {after}",
+                                time(effect.shift_ns)
+                            ),
+                        )
+                    }
+                    None if effect.key == ComponentKey::REQUEST => {
+                        let verb =
+                            if details.is_extra_call { "call" } else { "lose the most time in" };
+                        let place = if details.is_extra_call { subject } else { place };
+                        (
+                            "slow requests",
+                            format!(
+                                "{count} of {} requests take {after} instead of {before}; they {verb} {place}",
+                                count + others
+                            ),
+                        )
+                    }
+                    None => {
+                        let label = finding.pattern.map_or("outliers", Pattern::label);
+                        (
+                            label,
+                            format!(
+                                "{place} takes {after} in {count} of {} calls, {before} in the others",
+                                count + others
+                            ),
+                        )
+                    }
+                }
+            }
+            _ => ("slow requests", format!("{subject}{condition}")),
+        }
+    }
+
+    fn errors(&self, finding: &Finding, rates: [f64; 2]) -> String {
+        let subject = self.cx.data.label(self.details.key.operation);
+        let [before, after] = rates.map(percent);
+        let callee = finding.suspects.first().filter(|it| **it != finding.component.service);
+        let callee = callee.map(|callee| format!(" -> {callee}")).unwrap_or_default();
+        let rate = match (&finding.predicate, &self.candidate.basis) {
+            (Some(predicate), _) => format!("{after} for {predicate} ({before} otherwise)"),
+            (None, Basis::Regression) => format!("{before} -> {after}"),
+            (None, _) => after,
+        };
+        let timeout =
+            self.details.timeout_ns.map(|ns| format!(", timeout after {}", write_duration(ns)));
+        let error = self.details.error.as_ref().map(|message| format!(": {message}"));
+        format!(
+            "{subject}{callee}: error rate {rate}{}{}",
+            timeout.unwrap_or_default(),
+            error.unwrap_or_default()
+        )
+    }
+
+    fn global(&self, effect: &Effect) -> (&'static str, String) {
+        let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
+        match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
+            Some([from, to]) => (
+                "higher load",
+                format!(
+                    "{from:.1} -> {to:.1} requests/s, and everything is slower: p50 {before} -> {after}"
+                ),
+            ),
+            None => (
+                "regression",
+                format!("everything is slower, and no service stands out: p50 {before} -> {after}"),
+            ),
+        }
+    }
+
+    fn regression(&self, finding: &Finding, effect: &Effect) -> String {
+        let Text { cx, candidate, .. } = self;
+        let Blame { services, inbound_ns, outbound_ns, .. } =
+            candidate.blame.clone().unwrap_or_default();
+        let (mut service, added) = (services.join(" -> "), time(effect.shift_ns));
+        let mut condition =
+            finding.predicate.as_ref().map(|it| format!(" for {it}")).unwrap_or_default();
+        if let Some([_, version]) = self.versions(finding) {
+            service = format!("{service} {version}");
+            condition =
+                if finding.predicate.as_ref().is_some_and(|it| keys::is_service_version(&it.key)) {
+                    String::new()
+                } else {
+                    condition
+                };
+        }
+        let operation = cx.data.name(effect.key.operation);
+        let sentence = match effect.key.part {
+            Part::Transit if services.len() > 1 => {
+                format!("{service}: +{added} of network or queue time per call")
+            }
+            Part::Transit if outbound_ns > inbound_ns => {
+                format!("calls from {service}: +{added} of network or queue time")
+            }
+            Part::Transit => format!("calls to {service}: +{added} of network or queue time"),
+            Part::Queue => format!("messages wait {added} longer for {service} {operation}"),
+            Part::SelfTime | Part::Request => {
+                format!("{service} adds {added} of self time to {operation}")
+            }
+        };
+        format!("{}{condition}", sentence.trim_start())
+    }
+
+    /// Returns the reference's and the target's calls of the main component of a regression.
+    fn groups(&self) -> Option<[Vec<Observation>; 2]> {
+        let Text { cx, candidate, .. } = self;
+        let series = cx.series.get(candidate.effects.first()?.key)?;
+        candidate.blame.as_ref()?;
+        let periods = match candidate.window {
+            Some(window) if !cx.data.has_baseline() => Periods::Window(window),
+            _ => Periods::Baseline,
+        };
+        let [target, reference] = periods.split(cx.data, series);
+        Some([reference.into_owned(), target.into_owned()])
+    }
+
+    /// Returns the blamed service's version before and after, if it changed.
+    fn versions(&self, finding: &Finding) -> Option<[String; 2]> {
+        let data = self.cx.data;
+        let [service] = &finding.suspects[..] else { return None };
+        let version = |it: &Observation| {
+            let row = data.row(it.row);
+            let call = row.call(it.call)?;
+            let mut ends = std::iter::once(call).chain(row.call(call.callee));
+            let own = ends.find(|end| data.service(end.operation) == service)?;
+            data.attributes
+                .find(row.process_ids(own), keys::is_service_version)
+                .map(|id| data.attributes.text(id))
+        };
+        let [before, after] = self.groups()?.map(|group| {
+            let mut all: Vec<String> = group.iter().filter_map(version).collect();
+            all.sort_unstable();
+            all
+        });
+        let deployed = finding.predicate.as_ref().filter(|it| keys::is_service_version(&it.key));
+        let new = match deployed.map(|it| &it.test) {
+            Some(Test::Equals(version)) => version,
+            _ => after.get(after.len() / 2)?,
+        };
+        let known = before.iter().filter(|version| *version == new).count();
+        let old = before
+            .get(before.len() / 2)
+            .filter(|_| (known as f64) < before.len() as f64 * TUNING.label_share)?;
+        Some([old.clone(), new.clone()])
+    }
+
+    fn evidence(&self, finding: &Finding) -> Vec<String> {
+        let Text { cx, candidate, details } = self;
+        let mut lines = Vec::new();
+        if !candidate.more_values.is_empty() {
+            let values =
+                candidate.more_values.iter().map(|it| cx.splitter.predicate(*it).to_string());
+            lines.push(format!("the same holds for {}", values.collect::<Vec<_>>().join(", ")));
+        }
+        if !finding.also.is_empty() {
+            lines.push(format!(
+                "the same calls have {}",
+                list(finding.also.iter().map(ToString::to_string))
+            ));
+        }
+        if let Basis::MissingCalls(missing) = &candidate.basis {
+            lines.push(format!("missing: {}", list(missing.iter().map(|it| cx.data.label(*it)))));
+        }
+        match &details.label {
+            Some(Label { detail: Detail::Stall(..), .. }) => {
+                lines.push(format!(
+                    "no span started or ended in the pauses; most time was lost in {}",
+                    place(cx, candidate.key)
+                ));
+            }
+            Some(Label { detail: Detail::Lock(..), .. }) => {
+                lines.push("the waits end just as that transaction does, which had written to the same database".to_owned());
+            }
+            Some(label) if !matches!(finding.kind, ReasonKind::Pattern(_)) => {
+                let (what, other) =
+                    (cx.data.label(details.key.operation), cx.data.service(details.key.callee));
+                lines.push(format!(
+                    "{}: {}",
+                    label.pattern.label(),
+                    pattern_sentence(&what, label, other)
+                ));
+            }
+            _ => {}
+        }
+        if let Some(Detail::Gap(gap)) = details.label.as_ref().map(|label| &label.detail) {
+            lines.extend(gap.holder().map(|holder| format!("held by {holder}")));
+        }
+        if !candidate.is_outcome() {
+            lines.extend(details.error.as_ref().map(|message| format!("error: {message}")));
+            let timeout = details.timeout_ns.map(write_duration);
+            lines.extend(timeout.map(|time| {
+                format!("the wait is always {time}: a timeout or a retry delay, not work")
+            }));
+        }
+        let legs = self.groups().filter(|_| candidate.key.part == Part::Transit);
+        if let Some([request, response]) =
+            legs.and_then(|[before, after]| added_legs(cx, [&after, &before]))
+        {
+            lines.push(format!(
+                "+{} before the server span starts, +{} after it ends",
+                time(request),
+                time(response)
+            ));
+        }
+        if let Some(others) = candidate.effects.get(1..).filter(|others| !others.is_empty()) {
+            let others =
+                others.iter().map(|it| format!("{} +{}", place(cx, it.key), time(it.shift_ns)));
+            lines.push(format!("also slower: {}", list(others)));
+        }
+        let load = candidate
+            .blame
+            .as_ref()
+            .and_then(|blame| blame.load)
+            .filter(|_| candidate.basis != Basis::Global);
+        lines.extend(
+            load.map(|[from, to]| format!("the load rose too: {from:.1} -> {to:.1} requests/s")),
+        );
+        lines
+    }
+}

@@ -1,0 +1,118 @@
+//! Accuracy and calibration of findings on generated incidents. The thresholds were chosen on seeds
+//! 0 to 399; for figures, use others:
+//!
+//! ```text
+//! SEEDS=1000..2000 cargo test --release -p raftlens-tracer --test analysis incidents:: -- --nocapture
+//! ```
+#![allow(clippy::print_stdout, reason = "the figures are the result")]
+
+mod generator;
+
+use std::collections::BTreeMap;
+
+use generator::{Fault, System, host_name, service_name};
+use raftlens_tracer::explain::{
+    Confidence, Explained, Explainer, Finding, Novelty, Part, Pattern, ReasonKind, Settings, Test,
+};
+use raftlens_tracer::model::TraceSet;
+
+fn explain(traces: TraceSet) -> Explained {
+    let mut explainer = Explainer::new(Settings::default());
+    explainer.add(traces);
+    explainer.finish()
+}
+
+/// Whether a fault shows in the traces: at least 12 requests have a failed call, or they take 30%
+/// longer than they would have.
+fn shows(system: &System, faulty_ms: &[f64]) -> bool {
+    let healthy_ms = system.record(1, false).durations_ms;
+    let pairs = || faulty_ms.iter().zip(&healthy_ms).filter(|(faulty, healthy)| faulty != healthy);
+    let (faulty, healthy) = pairs().fold((0.0, 0.0), |sum, it| (sum.0 + it.0, sum.1 + it.1));
+    let affected = pairs().count() as f64;
+    let incident = system.window.map_or(1.0, |(from, to)| to - from) * faulty_ms.len() as f64;
+    // A mix is a property of all requests, not of those that it replaced.
+    let unchanged =
+        if system.fault == Fault::Mix { healthy / affected * (incident - affected) } else { 0.0 };
+    affected >= 12.0 && (faulty.is_nan() || faulty - healthy >= 0.3 * (healthy + unchanged))
+}
+
+/// Whether a finding names the injected fault.
+fn is_right(system: &System, finding: &Finding) -> bool {
+    let service = service_name(system.service);
+    let host = Test::Equals(host_name(system.service, system.replica));
+    let component = &finding.component;
+    match system.fault {
+        Fault::None => false,
+        Fault::Mix => finding.kind == ReasonKind::Traffic,
+        Fault::Global => finding.kind == ReasonKind::Changed && finding.suspects.is_empty(),
+        Fault::SlowHost | Fault::DeadHost => {
+            finding.predicate.iter().chain(&finding.also).any(|it| it.test == host)
+        }
+        _ if !finding.suspects.is_empty() => finding.suspects.contains(&service),
+        _ => {
+            component.service == service
+                || component.part == Part::Transit && component.callee == Some(service)
+        }
+    }
+}
+
+/// Returns the findings that claim an incident. A loop of calls is a true N+1 in any recording.
+fn alarms(explained: &Explained) -> impl Iterator<Item = &Finding> {
+    let findings = explained.paths.reasons().findings.iter();
+    findings.filter(|it| {
+        it.novelty.map_or(it.pattern != Some(Pattern::RepeatedCalls), |it| it == Novelty::New)
+    })
+}
+
+#[test]
+fn injected_faults_come_first_and_confirmed_findings_are_right() {
+    let seeds = std::env::var("SEEDS").unwrap_or_else(|_| "0..60".to_owned());
+    let (first, end) = seeds.split_once("..").unwrap();
+    // Numbers of right and of all cases.
+    let mut tally: BTreeMap<String, [u32; 2]> = BTreeMap::new();
+    let mut count = |name: String, is_right: bool| {
+        let counts = tally.entry(name).or_default();
+        *counts = [counts[0] + u32::from(is_right), counts[1] + 1];
+    };
+    for seed in first.parse().unwrap()..end.parse().unwrap() {
+        let system = System::new(seed);
+        let recording = system.record(1, true);
+        let mut explained = explain(recording.traces);
+        if system.window.is_none() {
+            explained.compare_with(&explain(system.record(0, false).traces));
+        }
+        let first = alarms(&explained).next();
+        let is_first_right = first.is_some_and(|finding| is_right(&system, finding));
+        if let Some(finding) = first {
+            count(format!("first findings that are {}", finding.confidence), is_first_right);
+        }
+        let is_miss = match system.fault {
+            Fault::None => {
+                let name = if system.window.is_none() { "pairs" } else { "single recordings" };
+                count(format!("quiet on fault-free {name}"), first.is_none());
+                first.is_some()
+            }
+            fault if shows(&system, &recording.durations_ms) => {
+                count(format!("fault first: {fault:?}"), is_first_right);
+                count("fault first".to_owned(), is_first_right);
+                !is_first_right
+            }
+            _ => first.is_some() && !is_first_right,
+        };
+        if is_miss {
+            let found = first.map(|it| format!("{} {}: {}", it.confidence, it.label, it.headline));
+            let System { fault, service, size, window, .. } = system;
+            println!(
+                "seed {seed}: {fault:?} {} size {size:.2} {window:.2?}: {found:?}",
+                service_name(service)
+            );
+        }
+    }
+    for (name, [right, all]) in &tally {
+        println!("{right:5} of {all:5}  {name}");
+    }
+    let rate = |name: &str| f64::from(tally[name][0]) / f64::from(tally[name][1]);
+    assert!(rate("fault first") >= 0.9);
+    assert!(rate("quiet on fault-free pairs") >= 0.99);
+    assert!(rate(&format!("first findings that are {}", Confidence::Confirmed)) >= 0.98);
+}
