@@ -19,7 +19,7 @@ use crate::backend::{
 use crate::input_names::{source_name, source_names};
 use crate::output::{in_words, note};
 use crate::progress::Progress;
-use crate::{input_format, redaction, terminal};
+use crate::{input_format, redaction, repairs, terminal};
 
 /// Reads and redacts traces, printing warnings to stderr. A truncated or corrupt file is an error,
 /// which says how much was intact.
@@ -29,14 +29,20 @@ pub(crate) fn read(input: &str) -> Result<TraceSet> {
     if let Some(error) = report.error.take() {
         return Err(anyhow::Error::new(error).context(name));
     }
+    if repairs::apply(&mut report.traces) {
+        let is_orphans = |warning: &Warning| matches!(warning, Warning::WithoutParent(_));
+        report.warnings.retain(|warning| !is_orphans(warning));
+        report.warnings.extend(format::anomalies(&report.traces).into_iter().filter(is_orphans));
+    }
     for warning in &report.warnings {
-        note!("{name}: {warning}");
+        note!("{name}: {}", repairs::describe(warning, &report.traces));
     }
     raftlens_tracer::assemble::remove_superseded(&mut report.traces);
     Ok(redacted(report.traces))
 }
 
 fn redacted(mut traces: TraceSet) -> TraceSet {
+    repairs::apply(&mut traces);
     crate::span_mapping::apply(&mut traces);
     redaction::selected().apply(&mut traces);
     traces
@@ -56,6 +62,7 @@ pub(crate) fn read_all<T: AsRef<str>>(inputs: &[T]) -> Result<TraceSet> {
     if inputs.len() > 1 {
         all.append(finish(deduplicator));
         merge(&mut all, &source_names(inputs));
+        repairs::apply(&mut all);
     }
     Ok(all)
 }
@@ -457,7 +464,7 @@ impl Inputs {
         if let Some(spans) = spans {
             let names: Vec<&str> = self.open.iter().map(|input| &*input.name).collect();
             for warning in format::anomalies(spans) {
-                note!("{}: {warning}", source_names(&names));
+                note!("{}: {}", source_names(&names), repairs::describe(&warning, spans));
             }
         }
         let mut inputs = std::collections::BTreeMap::new();

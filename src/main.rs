@@ -28,6 +28,7 @@ mod propagation;
 #[cfg(feature = "net")]
 mod record;
 mod redaction;
+mod repairs;
 mod report;
 mod score;
 #[cfg(feature = "sim")]
@@ -97,7 +98,9 @@ fn main() -> ExitCode {
     let words =
         help::short(Cli::command()).try_get_matches().unwrap_or_else(|error| exit_with(&error));
     let cli = Cli::from_arg_matches(&words).unwrap_or_else(|error| error.exit());
-    match run(cli.verb) {
+    let result = run(cli.verb);
+    repairs::print_pending();
+    match result {
         Ok(code) => code,
         Err(error) => {
             output::error(&error);

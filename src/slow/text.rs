@@ -205,6 +205,7 @@ pub(crate) fn requests(explained: &Explained, inputs: &[&str], top: usize, is_co
         found.slow,
         Some(found.failed),
     ));
+    crate::repairs::render(&mut report);
     findings::render(&mut report, found, inputs, top);
     if is_verbose() || durations.is_none() {
         thresholds(&mut report, found);

@@ -77,6 +77,7 @@ impl<'a> Requests<'a> {
             duration(path.duration_ns()) + &p50.unwrap_or_default(),
             time_range(span.start_ns, span.start_ns),
         ]);
+        crate::repairs::render(report);
         let advice = context.render(report, self.assembly, path.root);
         let end_ns = span.start_ns.saturating_add(path.duration_ns()).saturating_add(outlasted_ns);
         report.blank().table(tree::table(self.assembly, path.root, end_ns));

@@ -25,6 +25,8 @@ pub mod redact;
 #[doc(hidden)]
 pub mod remembered;
 #[doc(hidden)]
+pub mod repair;
+#[doc(hidden)]
 pub mod resource_numbers;
 #[doc(hidden)]
 pub mod shared_ids;

@@ -181,6 +181,13 @@ fn reads_that_waited_in_the_socket_of_a_blocked_node_are_slow() {
     cluster.background("rotate_logs", 1, T - 10..T + 399);
     let blocked = "worker on store 1 blocked by `rotate_logs`";
     assert_eq!(cluster.verdicts(), vec![(Cause::RuntimeStall, blocked.to_owned()); 3]);
+    // A flight recorder keeps only those, and for no latency that it could see.
+    cluster.spans.retain(|span| span.end_ns >= T * MS);
+    for read in cluster.spans.iter_mut().filter(|span| &*span.name == "raft.read") {
+        let reason = Value::Str("manual".into());
+        read.attributes.push(Attribute { key: "raftlens.kept".into(), value: reason });
+    }
+    assert_eq!(cluster.verdicts(), vec![(Cause::RuntimeStall, blocked.to_owned()); 3]);
     // A slow link from the client preserves their spacing, and is no fault of the store.
     assert_eq!(delayed_requests([400; 3]).verdicts(), []);
 }

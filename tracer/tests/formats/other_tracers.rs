@@ -353,7 +353,7 @@ fn logs_without_times_are_refused_with_what_has_them() {
             "logging-otlp",
         ),
         (
-            "2026-09-21T14:13:20.005Z  INFO handle{user=1}: shop: close time.busy=1.5ms time.idle=3ms\n",
+            "  2026-09-21T14:13:20.005Z  INFO shop: close, time.busy: 1.5ms, time.idle: 3ms\n",
             ".json()",
         ),
         ("FLR\0\0\x02\0\0", "Java"),

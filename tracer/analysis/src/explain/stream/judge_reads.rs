@@ -116,11 +116,14 @@ impl JudgeReads {
     pub(crate) fn add(&mut self, read: Attribution) {
         let selection = self.spans.selection(&read);
         let latencies = self.kinds.entry(read.facts.asked).or_default();
-        if selection.is_some_and(|selection| selection.is_slow) {
+        let extended = self.spans.with_socket_wait(&read);
+        // A read that waited in the socket was slow, although its own process could not see that.
+        let is_slow = selection.is_some_and(|selection| selection.is_slow || extended.is_some());
+        let read = extended.unwrap_or(read);
+        if is_slow {
             let min_ns = latencies.min_kept_slow_ns.get_or_insert(read.duration_ns);
             *min_ns = read.duration_ns.min(*min_ns);
         }
-        let read = self.spans.with_socket_wait(&read).unwrap_or(read);
         self.totals.add(&read);
         latencies.all.add(read.duration_ns);
         if is_representative(&self.spans, &read) {

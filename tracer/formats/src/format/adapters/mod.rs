@@ -3,6 +3,7 @@
 pub(crate) mod app_map;
 pub(crate) mod builds;
 pub(crate) mod cpp_spans;
+pub(crate) mod fastrace_console;
 pub(crate) mod field_lines;
 pub(crate) mod graphql_tracing;
 pub(crate) mod har;
@@ -13,6 +14,7 @@ pub(crate) mod printed_spans;
 pub(crate) mod ruby_spans;
 pub(crate) mod slow_log;
 pub(crate) mod span_log;
+pub(crate) mod span_text_log;
 pub(crate) mod store_log;
 pub(crate) mod tidb_trace;
 pub(crate) mod tidb_trace_rows;

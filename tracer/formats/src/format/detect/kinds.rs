@@ -12,6 +12,7 @@ use crate::format::adapters::builds::go_tests::GoTests;
 use crate::format::adapters::builds::ninja_log::NinjaLog;
 use crate::format::adapters::builds::{cargo_timings, go_tests, ninja_log};
 use crate::format::adapters::cpp_spans::CppSpans;
+use crate::format::adapters::fastrace_console::{self, FastraceConsole};
 use crate::format::adapters::field_lines::FieldLines;
 use crate::format::adapters::graphql_tracing::GraphQlTracing;
 use crate::format::adapters::har::HarFile;
@@ -22,6 +23,7 @@ use crate::format::adapters::printed_spans::PrintedSpans;
 use crate::format::adapters::ruby_spans::RubySpans;
 use crate::format::adapters::slow_log::SlowLog;
 use crate::format::adapters::span_log::SpanLog;
+use crate::format::adapters::span_text_log::{self, SpanTextLog};
 use crate::format::adapters::store_log::StoreLog;
 use crate::format::adapters::tidb_trace::TidbTrace;
 use crate::format::adapters::tidb_trace_rows::TidbTraceRows;
@@ -84,6 +86,13 @@ pub(crate) static KINDS: &[Kind] = &[
         format: Format::OtlpJson,
         recognizes: ruby_spans::recognizes,
         reader: |_| Box::new(RubySpans),
+    },
+    Kind {
+        id: "fastrace",
+        name: "fastrace console output",
+        format: Format::OtlpJson,
+        recognizes: fastrace_console::recognizes,
+        reader: |_| Box::new(FastraceConsole),
     },
     Kind {
         id: "embedded-json",
@@ -251,6 +260,13 @@ pub(crate) static KINDS: &[Kind] = &[
         format: Format::OtlpJson,
         recognizes: span_log::recognizes,
         reader: |_| Box::new(SpanLog::default()),
+    },
+    Kind {
+        id: "tracing-subscriber",
+        name: "a tracing-subscriber text log",
+        format: Format::OtlpJson,
+        recognizes: span_text_log::recognizes,
+        reader: |_| Box::new(SpanTextLog::default()),
     },
     Kind {
         id: "tidb-trace-rows",

@@ -99,9 +99,9 @@ const UNSUPPORTED: &[Unsupported] = &[
         },
     },
     Unsupported {
-        dialect: "a text log of tracing-subscriber",
-        advice: "add .json() to it, which logs the parents of each span",
-        recognizes: |input| has_text(input, "close time.busy="),
+        dialect: "a pretty-printed log of tracing-subscriber",
+        advice: "use its default format or .json(), which log the parents of each span",
+        recognizes: |input| has_text(input, "close, time.busy: "),
     },
     Unsupported {
         dialect: "the output of OpenTelemetry's LoggingSpanExporter for Java, which has no times",
