@@ -12,6 +12,7 @@
 //! All thresholds are in `tuning.rs`. `single.rs` explains one request, and `diff.rs` compares two.
 
 mod analyzer;
+mod busy_time;
 mod compare;
 mod detect;
 mod diff;

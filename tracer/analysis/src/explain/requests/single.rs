@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use foldhash::fast::RandomState;
 use serde::Serialize;
 
+use super::busy_time::SelfTime;
 use super::detect::{self, timers::timeout_of};
 use super::extract::row::{Detail, Label, Row};
 use super::extract::tree::{Request, operation_of, service_of};
@@ -157,12 +158,13 @@ fn self_time<S: SpanSet>(
         None => String::new(),
     };
     let mut ends = [span, path.root].into_iter().filter_map(|it| assembly.traces().view(it));
+    let busy = SelfTime::new(assembly, span, ns);
     let cause = match ends.any(SpanView::is_cold_start) {
         true => ", in a cold start",
         false if is_before_query => {
             ", mostly before its first query (possibly a connection-pool wait)"
         }
-        false => "",
+        false => busy.map_or("", SelfTime::clause),
     };
     let waits = path.steps.iter().filter(|step| step.span == span && step.doing != Doing::Running);
     let waited_ns: u64 = waits.map(|step| step.duration_ns()).sum();
@@ -189,7 +191,11 @@ fn self_time<S: SpanSet>(
         [] => vec!["no child spans".to_owned()],
         _ => longest_gap(assembly, path, span).into_iter().collect(),
     };
-    evidence.extend(timeout_hint(ns).filter(|_| !has_failed && !started_late));
+    if let Some(busy) = busy.filter(|_| !started_late) {
+        evidence.insert(0, busy.evidence().to_owned());
+    }
+    let may_be_timeout = !has_failed && !started_late && busy != Some(SelfTime::Busy);
+    evidence.extend(timeout_hint(ns).filter(|_| may_be_timeout));
     TimeReason { kind: ReasonKind::SlowOperation, what, span, ns, share, sentence, evidence }
 }
 
