@@ -111,7 +111,7 @@ pub(crate) fn read_partial(input: &str) -> Result<ReadReport> {
         return read_live(input);
     }
     if Path::new(input).is_dir() {
-        return read_folder(input);
+        return read_directory(input);
     }
     let (mut report, notices) = match stream(reader(input)?, ReadOptions::default()) {
         Ok(stream) => stream.with_threads(Threads::available()).read_to_end(),
@@ -142,13 +142,13 @@ fn no_spans(input: &str, kind: Option<&str>, notices: &[Notice]) -> anyhow::Erro
     let kind = kind.map(|kind| format!(" ({kind})")).unwrap_or_default();
     let has = |is_it: fn(&Notice) -> bool| notices.iter().any(is_it);
     let advice = if has(|notice| matches!(notice, Notice::OtherSignals(_))) {
-        "logs and metrics name no calls; export the traces as well"
+        "it has only logs or metrics; export the traces as well"
     } else if has(|notice| matches!(notice, Notice::WithoutId(_))) {
-        "spans need a traceId and a spanId of their own, and zeros are none"
+        "spans need a non-zero traceId and spanId"
     } else if !input_format::selected().is_detected() {
         "check that --input-format or --mapping fits the file"
     } else {
-        "the search that gave it may have found nothing"
+        "the search that produced it may have found nothing"
     };
     anyhow::anyhow!("{}: there is no span in it{kind}; {advice}", source_name(input))
 }
@@ -171,9 +171,9 @@ fn print_mapping(name: &str, toml: &str) {
 
 /// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact
 /// part is used.
-fn read_folder(folder: &str) -> Result<ReadReport> {
+fn read_directory(directory: &str) -> Result<ReadReport> {
     let mut all = empty_report();
-    let (files, mut deduplicator) = (files_of(folder)?, Deduplicator::default());
+    let (files, mut deduplicator) = (trace_files_in(directory)?, Deduplicator::default());
     for (index, file) in files.iter().enumerate() {
         let mut report = match read_partial(file) {
             Ok(report) => report,
@@ -194,18 +194,18 @@ fn read_folder(folder: &str) -> Result<ReadReport> {
     }
     all.traces.append(finish(deduplicator));
     if all.traces.spans.is_empty() {
-        return Err(no_spans(folder, None, &[]));
+        return Err(no_spans(directory, None, &[]));
     }
-    merge(&mut all.traces, folder);
+    merge(&mut all.traces, directory);
     all.warnings = format::anomalies(&all.traces);
     Ok(all)
 }
 
 /// Finds the trace files in a directory recursively, sorted by name.
-fn files_of(folder: &str) -> Result<Vec<String>> {
+fn trace_files_in(directory: &str) -> Result<Vec<String>> {
     let (mut files, mut inferred, mut others) = (Vec::new(), Vec::new(), 0);
-    let mut folders = vec![PathBuf::from(folder)];
-    while let Some(inner) = folders.pop() {
+    let mut directories = vec![PathBuf::from(directory)];
+    while let Some(inner) = directories.pop() {
         let entries =
             fs::read_dir(&inner).with_context(|| format!("cannot open {}", inner.display()))?;
         for entry in entries {
@@ -216,7 +216,7 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
                 continue;
             }
             if path.is_dir() {
-                folders.push(path);
+                directories.push(path);
                 continue;
             }
             let file = path.to_string_lossy().into_owned();
@@ -241,21 +241,21 @@ fn files_of(folder: &str) -> Result<Vec<String>> {
         others += inferred.len();
     }
     if files.is_empty() {
-        bail!("{folder}: there is no trace among its {others} files");
+        bail!("{directory}: there is no trace among its {others} files");
     }
     if others > 0 {
-        note!("{folder}: {others} files that are no traces left out");
+        note!("{directory}: skipped {others} files that are not traces");
     }
     files.order();
     Ok(files)
 }
 
 /// Expands directories to their trace files.
-fn each_file(inputs: &[&str]) -> Result<Vec<String>> {
+fn expand_directories(inputs: &[&str]) -> Result<Vec<String>> {
     let mut files = Vec::new();
     for input in inputs {
         match Path::new(input).is_dir() {
-            true => files.extend(files_of(input)?),
+            true => files.extend(trace_files_in(input)?),
             false => files.push((*input).to_owned()),
         }
     }
@@ -373,13 +373,13 @@ impl Inputs {
         most_item_bytes: usize,
         threads: &Threads,
     ) -> Result<Inputs> {
-        let mut files = each_file(inputs)?;
+        let mut files = expand_directories(inputs)?;
         // Collecting from all nodes yields an empty file for a node that is down.
         if files.len() > 1 && !files.iter().all(|file| is_empty(file)) {
             files.retain(|file| {
                 let is_empty = is_empty(file);
                 if is_empty {
-                    note!("{file}: it is empty, and left out");
+                    note!("{file}: skipped an empty file");
                 }
                 !is_empty
             });

@@ -49,6 +49,14 @@ pub(crate) fn merged(asked: &Asked<'_>) -> Result<FlowGraph> {
     Ok(merge(&title, &views))
 }
 
+/// Merges the calls that a log reports into the documented charts.
+pub(crate) fn merged_log(title: &str, charts: &[Chart], log: &FlowGraph) -> Result<FlowGraph> {
+    #[cfg(feature = "source")]
+    return Ok(raftlens_viz::merge::merge_log(title, charts, log));
+    #[cfg(not(feature = "source"))]
+    Err(crate::without::missing("source"))
+}
+
 /// Loads the named charts, expanding directories.
 pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
     let mut found = Vec::new();

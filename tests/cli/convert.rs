@@ -187,7 +187,7 @@ fn in_a_folder_spans_of_no_known_format_count_only_where_no_trace_is() {
     fs::write(inner.join("in.json"), TRACE).unwrap();
     let (count, said) = spans();
     assert_eq!(count, read(TRACE.as_bytes()).unwrap().traces.spans.len());
-    assert!(said.contains("1 files that are no traces left out"), "{said}");
+    assert!(said.contains("skipped 1 files that are not traces"), "{said}");
 }
 
 #[test]

@@ -9,7 +9,6 @@ use raftlens_tracer::logs::as_functions;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
-use raftlens_viz::merge::merge_log;
 use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::{DrawArgs, HeatArg};
@@ -31,7 +30,11 @@ pub(super) fn draw(
         [chart] => chart.title.clone(),
         charts => format!("{} charts", charts.len()),
     });
-    let graph = merge_log(&title, charts, &FlowGraph::from_trace(&told, &Options::default())?);
+    let graph = crate::overlay::merged_log(
+        &title,
+        charts,
+        &FlowGraph::from_trace(&told, &Options::default())?,
+    )?;
     report_log_coverage(&graph, &told);
     let heat = if args.heat == HeatArg::None { Heat::Share } else { args.heat.into() };
     args.picture.write(&graph, heat, None)?;

@@ -102,8 +102,9 @@ fn place_of(address: &str) -> Option<String> {
 
 /// The first table of a statement.
 fn table_of(statement: &str) -> Option<&str> {
-    let is_part = |letter: char| letter.is_alphanumeric() || matches!(letter, '_' | '.' | '$');
-    let words = statement.split(|letter| !is_part(letter)).filter(|word| !word.is_empty());
+    let is_part =
+        |character: char| character.is_alphanumeric() || matches!(character, '_' | '.' | '$');
+    let words = statement.split(|character| !is_part(character)).filter(|word| !word.is_empty());
     let mut words = words.peekable();
     words.peek().filter(|word| is_among(&VERBS, word))?;
     words.by_ref().take(WORDS_MAX).find(|word| is_among(&BEFORE_TABLE, word))?;

@@ -147,12 +147,12 @@ fn ids(name: &str) -> Vec<Range<usize>> {
 /// The part of a word that is an id.
 fn id_of(word: &[u8], in_path: bool) -> Option<Range<usize>> {
     let digits = word.iter().filter(|byte| byte.is_ascii_digit()).count();
-    let letters = word.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
+    let characters = word.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
     if digits == 0 {
         return None;
     }
     let is_hex = word.iter().all(|byte| byte.is_ascii_hexdigit() || *byte == b'-');
-    let is_whole = match letters {
+    let is_whole = match characters {
         0 => in_path || digits >= 4,
         _ => {
             is_hex && word.len() >= 8 || word.len() >= 16 && digits >= 4 && !is_compound_word(word)

@@ -65,8 +65,8 @@ pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
 
 /// Merges a graph derived from a log with documented charts. A log covers little of what ran, so a
 /// node that it does not mention is marked as silent: it may still have run.
-pub fn merge_log(title: &str, documented: &[Chart], told: &FlowGraph) -> FlowGraph {
-    let views = Views { documented, source: None, run: Some(told) };
+pub fn merge_log(title: &str, documented: &[Chart], logged: &FlowGraph) -> FlowGraph {
+    let views = Views { documented, source: None, run: Some(logged) };
     let mut graph = merge(title, &views);
     let provenance = |seen: Option<Seen>| match seen.and_then(|seen| seen.measured) {
         Some(true) => Provenance::Unsaid,
@@ -99,11 +99,11 @@ impl Merged {
         let boxes: Vec<BoxId> = chart.boxes.iter().map(|of| self.document_box(of)).collect();
         let arrow = |of: &ChartArrow| {
             let (from, to) = (boxes[of.from], boxes[of.to]);
-            let tells = can_call(&chart.boxes[of.from], &chart.boxes[of.to], of.kind);
+            let is_checkable = can_call(&chart.boxes[of.from], &chart.boxes[of.to], of.kind);
             let seen = Seen {
                 documented: Some(true),
-                coded: (self.has_source && tells).then_some(true),
-                measured: (self.has_run && tells).then_some(false),
+                coded: (self.has_source && is_checkable).then_some(true),
+                measured: (self.has_run && is_checkable).then_some(false),
             };
             let drawn = Arrow {
                 from_port: of.from_port.clone(),

@@ -84,10 +84,10 @@ fn words(name: &str) -> Vec<String> {
     for &byte in &name.as_bytes()[name.len().saturating_sub(MAX_NAME_BYTES)..] {
         if byte.is_ascii_alphabetic() {
             let is_hump = previous.is_ascii_lowercase() && byte.is_ascii_uppercase();
-            let letter = char::from(byte.to_ascii_lowercase());
+            let character = char::from(byte.to_ascii_lowercase());
             match words.last_mut() {
-                Some(word) if previous.is_ascii_alphabetic() && !is_hump => word.push(letter),
-                _ => words.push(letter.to_string()),
+                Some(word) if previous.is_ascii_alphabetic() && !is_hump => word.push(character),
+                _ => words.push(character.to_string()),
             }
         }
         previous = byte;

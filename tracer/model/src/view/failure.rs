@@ -30,7 +30,8 @@ pub fn failure_of(span: &Span) -> Option<ArcStr> {
 
 /// Masks the numbers in a message, but keeps addresses, which identify the callee.
 fn mask_numbers(text: &str) -> String {
-    let is_part = |letter: char| letter.is_ascii_digit() || letter == '.' || letter == ':';
+    let is_part =
+        |character: char| character.is_ascii_digit() || character == '.' || character == ':';
     let mut plain = String::with_capacity(text.len());
     let mut rest = text;
     while let Some(first) = rest.find(|c: char| c.is_ascii_digit()) {

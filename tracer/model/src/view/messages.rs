@@ -69,11 +69,11 @@ impl Gap {
 /// The text with `*` for every word that has a digit.
 pub(super) fn without_numbers(text: &str) -> String {
     let mut plain = String::with_capacity(text.len());
-    let is_part = |letter: char| letter.is_alphanumeric();
+    let is_part = |character: char| character.is_alphanumeric();
     let mut rest = text;
     while let Some(first) = rest.chars().next() {
         let length = match is_part(first) {
-            true => rest.find(|letter| !is_part(letter)).unwrap_or(rest.len()),
+            true => rest.find(|character| !is_part(character)).unwrap_or(rest.len()),
             false => first.len_utf8(),
         };
         let (word, others) = rest.split_at(length);
@@ -118,29 +118,29 @@ pub fn longest_gap(span: &Span) -> Option<Gap> {
 fn text_of(event: &SpanEvent) -> ArcStr {
     let mut text: &str = &event.name;
     if UNNAMED.contains(&text) {
-        let said =
+        let summary =
             TEXTS.iter().find_map(|key| find(&event.attributes, key)).and_then(Value::as_str);
-        text = said.unwrap_or(text);
+        text = summary.unwrap_or(text);
     }
-    let mut said = text.trim();
+    let mut summary = text.trim();
     // `kv/kvserver/replica_read.go:298 [n3,s3] executing read-only batch`
-    if let Some((place, rest)) = said.split_once(' ')
+    if let Some((place, rest)) = summary.split_once(' ')
         && let Some((file, line)) = place.rsplit_once(':')
         && file.contains('.')
         && !line.is_empty()
         && line.bytes().all(|byte| byte.is_ascii_digit())
     {
-        said = rest.trim_start();
-        if let Some((_, rest)) = said.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
-            said = rest.trim_start();
+        summary = rest.trim_start();
+        if let Some((_, rest)) = summary.strip_prefix('[').and_then(|rest| rest.split_once("] ")) {
+            summary = rest.trim_start();
         }
     }
-    if said.len() == event.name.len() && said.len() <= MAX_LENGTH {
+    if summary.len() == event.name.len() && summary.len() <= MAX_LENGTH {
         return event.name.clone();
     }
-    match said.char_indices().nth(MAX_LENGTH) {
-        Some((at, _)) => format!("{}...", &said[..at]).into(),
-        None => said.into(),
+    match summary.char_indices().nth(MAX_LENGTH) {
+        Some((at, _)) => format!("{}...", &summary[..at]).into(),
+        None => summary.into(),
     }
 }
 

@@ -219,8 +219,8 @@ impl<'a> SpanView<'a> for &'a Span {
 
     fn is_cold_start(self) -> bool {
         const NAMES: [&str; 3] = ["faas.coldstart", "faas.cold_start", "cold_start"];
-        let mut said = NAMES.iter().filter_map(|name| self.attribute(name));
-        said.any(|value| matches!(value, Value::Bool(true)) || value.as_str() == Some("true"))
+        let mut flags = NAMES.iter().filter_map(|name| self.attribute(name));
+        flags.any(|value| matches!(value, Value::Bool(true)) || value.as_str() == Some("true"))
     }
 
     fn has(self, key: Key) -> bool {

@@ -196,12 +196,12 @@ impl<'s> Code<'s> {
 
 /// Whether a source path and a chart path name the same file: the shorter is a suffix of the
 /// longer.
-pub(super) fn is_same_file(found: &str, said: &str) -> bool {
+pub(super) fn is_same_file(found: &str, documented: &str) -> bool {
     let parts = |path: &'_ str| -> Vec<String> {
         let parts = path.split(['/', '\\']).filter(|part| !part.is_empty() && *part != ".");
         parts.map(str::to_owned).collect()
     };
-    let (found, said) = (parts(found), parts(said));
-    let shorter = found.len().min(said.len());
-    shorter > 0 && found[found.len() - shorter..] == said[said.len() - shorter..]
+    let (found, documented) = (parts(found), parts(documented));
+    let shorter = found.len().min(documented.len());
+    shorter > 0 && found[found.len() - shorter..] == documented[documented.len() - shorter..]
 }

@@ -20,7 +20,7 @@ fn run(arrows: &[(&str, &str, u64)]) -> FlowGraph {
     graph
 }
 
-fn told(difference: &Difference) -> Vec<String> {
+fn descriptions(difference: &Difference) -> Vec<String> {
     let name = |change: &Change| match &change.to {
         Some(to) => format!("{} -> {to}", change.from),
         None => change.from.clone(),
@@ -38,7 +38,7 @@ fn a_run_is_compared_with_another() {
     let after = run(&[("a", "b", 2000), ("a", "c", 1005), ("c", "d", 500), ("c", "e", 10)]);
     let difference = diff("before and after", &before, &after);
     assert_eq!(
-        told(&difference),
+        descriptions(&difference),
         ["e: new", "a -> b: slower", "b -> d: gone", "c -> d: faster", "c -> e: new"]
     );
     assert_eq!(difference.same, 5, "four boxes, and the arrow that is within noise");
@@ -67,5 +67,5 @@ fn versions_of_a_chart_are_compared_with_parallel_arrows_and_ports() {
     let after = read("digraph { a -> b; c -> b; b -> c; e }");
     // Converting a chart to a graph merges duplicate edges.
     let difference = diff("", &before, &after);
-    assert_eq!(told(&difference), ["d: gone", "e: new", "c -> b: new"]);
+    assert_eq!(descriptions(&difference), ["d: gone", "e: new", "c -> b: new"]);
 }

@@ -71,7 +71,7 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
         let fold = Fold {
             at: place,
             name: name_of(graph, named),
-            members: told(graph, members),
+            members: summaries(graph, members),
             calls: members.iter().map(|at| graph.flow_box(*at).calls).sum(),
             failures: members.iter().map(|at| graph.failures(*at)).sum(),
             total_ns,
@@ -80,9 +80,9 @@ pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
             .then(|| format!("{} together", units::duration(total_ns)));
         let is_left_out = is_aside[at] || hubs.is_knot[at];
         let arrows = is_left_out.then(|| "arrows left out".to_owned());
-        let told: Vec<String> = time.into_iter().chain(arrows).collect();
-        if !told.is_empty() {
-            folded.flow_box_mut(place).note = Some(told.join(", "));
+        let summaries: Vec<String> = time.into_iter().chain(arrows).collect();
+        if !summaries.is_empty() {
+            folded.flow_box_mut(place).note = Some(summaries.join(", "));
         }
         folded.add_fold(fold);
     }
@@ -215,7 +215,7 @@ fn members(graph: &FlowGraph, groups: &Groups) -> Vec<Vec<BoxId>> {
     members
 }
 
-fn told(graph: &FlowGraph, members: &[BoxId]) -> Vec<Member> {
+fn summaries(graph: &FlowGraph, members: &[BoxId]) -> Vec<Member> {
     let member = |id: &BoxId| {
         let flow_box = graph.flow_box(*id);
         Member {

@@ -42,20 +42,24 @@ fn control_characters_become_blanks() {
 
 #[test]
 fn grapheme_clusters_are_not_split() {
-    for letter in ["👩‍👩‍👧‍👦", "🇩🇪", "👍🏽", "❤️", "1️⃣", "🏴󠁧󠁢󠁥󠁮󠁧󠁿", "e\u{301}\u{323}", "नि", "각"]
+    for character in ["👩‍👩‍👧‍👦", "🇩🇪", "👍🏽", "❤️", "1️⃣", "🏴󠁧󠁢󠁥󠁮󠁧󠁿", "e\u{301}\u{323}", "नि", "각"]
     {
-        let line = Line::new(letter, 10.0);
-        assert!(line.width <= 14.0 && line.width <= line.room, "{letter}: {line:?}");
+        let line = Line::new(character, 10.0);
+        assert!(line.width <= 14.0 && line.width <= line.room, "{character}: {line:?}");
         // At any width, a grapheme cluster is kept whole or dropped.
-        let text = letter.repeat(20);
+        let text = character.repeat(20);
         for room in 10..80 {
             let short = Line::shortened(&text, 10.0, f64::from(room)).text;
             let kept = short.trim_end_matches('…');
-            assert_eq!(kept, letter.repeat(kept.len() / letter.len()), "{letter} in {room}");
+            assert_eq!(
+                kept,
+                character.repeat(kept.len() / character.len()),
+                "{character} in {room}"
+            );
         }
         for line in wrap(&text, 10.0, 90.0, 30) {
             let kept = line.text.trim_end_matches('…');
-            assert_eq!(kept, letter.repeat(kept.len() / letter.len()), "{letter}");
+            assert_eq!(kept, character.repeat(kept.len() / character.len()), "{character}");
         }
     }
 }

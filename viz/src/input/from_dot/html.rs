@@ -93,8 +93,8 @@ impl Reader {
         while let Some(character) = characters.next() {
             match character {
                 '\\' => match characters.next() {
-                    Some(letter) if names.of(letter).is_some() => {
-                        open.lines.escape(Some(letter), names);
+                    Some(ch) if names.of(ch).is_some() => {
+                        open.lines.escape(Some(ch), names);
                     }
                     other => {
                         open.lines.push('\\');

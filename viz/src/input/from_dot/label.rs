@@ -20,8 +20,8 @@ pub(crate) struct Names<'a> {
 
 impl Names<'_> {
     /// Returns the substitution for the escape `\` plus `letter`, if it is a name escape.
-    pub(crate) fn of(&self, letter: char) -> Option<String> {
-        Some(match letter {
+    pub(crate) fn of(&self, character: char) -> Option<String> {
+        Some(match character {
             'N' => self.node.to_owned(),
             'G' => self.graph.to_owned(),
             'T' => self.ends.0.to_owned(),
@@ -59,9 +59,9 @@ impl Lines {
             Some('n') => self.end(Align::Center),
             Some('l') => self.end(Align::Left),
             Some('r') => self.end(Align::Right),
-            Some(letter) => match names.of(letter) {
+            Some(character) => match names.of(character) {
                 Some(name) => self.push_str(&name),
-                None => self.push(letter),
+                None => self.push(character),
             },
             None => self.push('\\'),
         }

@@ -140,9 +140,9 @@ fn unpacked(text: &str) -> String {
 pub(crate) fn name_of(text: &str) -> (&str, Vec<(&str, Value)>) {
     let mut parts = text.split(", ");
     let name = parts.next().unwrap_or(text);
-    let told: Option<Vec<_>> = parts.map(|part| part.split_once(": ")).collect();
-    let Some(told) = told else { return (text, Vec::new()) };
-    let attributes = told.into_iter().map(|(key, value)| match value.parse::<i64>() {
+    let key_values: Option<Vec<_>> = parts.map(|part| part.split_once(": ")).collect();
+    let Some(key_values) = key_values else { return (text, Vec::new()) };
+    let attributes = key_values.into_iter().map(|(key, value)| match value.parse::<i64>() {
         Ok(number) if key.eq_ignore_ascii_case("region id") => {
             ("raft.region_id", Value::Int(number))
         }

@@ -135,7 +135,7 @@ impl Builder {
     }
 
     /// Returns the notices about skipped data and assumptions.
-    pub(crate) fn told(&self) -> Vec<Notice> {
+    pub(crate) fn all_notices(&self) -> Vec<Notice> {
         self.notices.list().into_iter().chain(self.settled_units()).collect()
     }
 

@@ -169,7 +169,7 @@ pub(crate) fn finish(
     }
     warnings.extend(noticed(&builder));
     let error = error.map(|error| error.with_whole_spans(builder.traces.spans.len()));
-    let notices = builder.told();
+    let notices = builder.all_notices();
     (ReadReport { traces: builder.traces, format: Some(format), warnings, error }, notices)
 }
 

@@ -37,9 +37,9 @@ fn end(entries: &[Attribute], enclosing: &Enclosing, builder: &mut Builder) -> O
     span.end_ns = end_ns.max(span.start_ns);
     // The start record already had the name.
     let _ = record.text(NAME);
-    let said = status(&record, span, &mut builder.interner, &mut builder.notices);
-    if said != Status::Unset {
-        span.status = said;
+    let end_status = status(&record, span, &mut builder.interner, &mut builder.notices);
+    if end_status != Status::Unset {
+        span.status = end_status;
     }
     let is_new = |entry: &&Attribute| span.attributes.iter().all(|known| known.key != entry.key);
     let more: Vec<_> = record.rest().filter(is_new).cloned().collect();

@@ -48,8 +48,9 @@ pub(super) fn service(record: &Record<'_>, enclosing: &Enclosing) -> Option<Stri
         is_match.then(|| record.text(&["entityname"]).filter(|_| !is_name()))?
     };
     let of_langfuse = || record.peek("metadata.resourceattributes.service.name").and_then(text_of);
-    let said = record.text(SERVICE).or_else(of_entity).or_else(of_langfuse).or_else(of_reporter);
-    said.or_else(|| enclosing.service.clone()).or_else(of_segment)
+    let explicit =
+        record.text(SERVICE).or_else(of_entity).or_else(of_langfuse).or_else(of_reporter);
+    explicit.or_else(|| enclosing.service.clone()).or_else(of_segment)
 }
 
 /// Returns a span's resource index, from its own fields and its enclosing objects.

@@ -21,23 +21,24 @@ pub(super) fn status(
 ) -> Status {
     note_bare_number(record, notices);
     let of_tempo = || find(&span.attributes, "status").filter(|_| is_of_tempo(record));
-    let said = go_status(record).or_else(|| record.first(outcome::STATUS, outcome::parse_status));
-    let said = said.or_else(|| of_tempo().and_then(outcome::parse_status));
-    let in_a_word = |value: &Value| value.as_str().and_then(outcome::parse_status_word);
-    let said = said.or_else(|| record.first(outcome::RESULT, in_a_word));
+    let explicit =
+        go_status(record).or_else(|| record.first(outcome::STATUS, outcome::parse_status));
+    let explicit = explicit.or_else(|| of_tempo().and_then(outcome::parse_status));
+    let as_word = |value: &Value| value.as_str().and_then(outcome::parse_status_word);
+    let explicit = explicit.or_else(|| record.first(outcome::RESULT, as_word));
     // Keep the error field as an attribute if it is more than a flag.
     let is_flag = |value: &Value| matches!(value, Value::Bool(_) | Value::Int(0 | 1));
     let is_flagged = |value: &Value| (is_flag(value) && outcome::is_fault(value)).then_some(());
-    let has_failed = said == Some(Outcome::Failed)
+    let has_failed = explicit == Some(Outcome::Failed)
         || record.first(outcome::FAULT, is_flagged).is_some()
         || record.sees(outcome::FAULT, outcome::is_fault)
         || record.sees(outcome::SUCCESS, outcome::is_no_success)
         || record.sees(outcome::WORDS, outcome::is_word_for_failure);
     let from_http_status =
-        || outcome::from_http_status(&span.attributes).filter(|_| said.is_none());
+        || outcome::from_http_status(&span.attributes).filter(|_| explicit.is_none());
     let from_attributes = outcome::from_attributes(&span.attributes).or_else(from_http_status);
     let has_failed = has_failed || from_attributes == Some(Outcome::Failed);
-    let other = match said.or(from_attributes) {
+    let other = match explicit.or(from_attributes) {
         _ if has_failed => None,
         Some(Outcome::Good) => return Status::Ok,
         Some(_) => return Status::Unset,

@@ -32,9 +32,9 @@ fn free_system_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
 
 /// Returns the address space left under `ulimit -v`.
 fn free_address_space_bytes(read: &dyn Fn(&str) -> Option<String>) -> Option<u64> {
-    let most = field(&read("/proc/self/limits")?, "Max address space")?;
+    let limit = field(&read("/proc/self/limits")?, "Max address space")?;
     let used = field(&read("/proc/self/status")?, "VmSize:")? << 10;
-    Some(most.saturating_sub(used))
+    Some(limit.saturating_sub(used))
 }
 
 /// Returns the memory left under the container's limit, for either cgroup version.

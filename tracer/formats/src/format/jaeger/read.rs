@@ -258,9 +258,9 @@ impl JaegerJson {
 /// Returns the error in a Jaeger API response: `{"code":404,"msg":"trace not found"}`.
 fn reply_error(errors: &serde_json::Value) -> Option<String> {
     let first = errors.as_array().and_then(|list| list.first()).unwrap_or(errors);
-    let said = first.get("msg").unwrap_or(first);
-    let text = said.as_str().map_or_else(|| said.to_string(), str::to_owned);
-    match (said.is_null(), first.get("code").and_then(serde_json::Value::as_i64)) {
+    let error_message = first.get("msg").unwrap_or(first);
+    let text = error_message.as_str().map_or_else(|| error_message.to_string(), str::to_owned);
+    match (error_message.is_null(), first.get("code").and_then(serde_json::Value::as_i64)) {
         (true, _) => None,
         (false, Some(code)) => Some(format!("{text} ({code})")),
         (false, None) => Some(text),

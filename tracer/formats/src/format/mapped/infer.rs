@@ -99,16 +99,20 @@ fn rule(key: &str, roles: &Roles<'_>, has_keys: bool) -> Rule {
 
 /// Returns for each list whether its columns describe work, or its rows have parents or children.
 fn lists_of_work(all: &Rows<'_>, roles: &[Option<Roles<'_>>], rules: &[Option<Rule>]) -> Vec<bool> {
+    let has_calls = |list: usize| roles[list].as_ref().is_some_and(|roles| roles.describes_calls);
+    let has_work = |list: usize| roles[list].as_ref().is_some_and(|roles| roles.is_work);
+    let mut is_work: Vec<bool> =
+        (0..roles.len()).map(|list| has_work(list) && has_calls(list)).collect();
+    // Linking the rows can only add lists, and in most inputs there are none to add.
+    if rules.iter().zip(&is_work).all(|(rule, is_work)| rule.is_none() || *is_work) {
+        return is_work;
+    }
     let nodes = all.rows.iter().enumerate().map(|(at, row)| {
         let object = Object { entries: row.entries, key: row.key, ..Object::default() };
         Node::new(at, rules[row.list].as_ref()?.resolve(object))
     });
     let mut nodes: Vec<Option<Node<'_>>> = nodes.collect();
     link(all, &mut nodes);
-    let has_calls = |list: usize| roles[list].as_ref().is_some_and(|roles| roles.describes_calls);
-    let has_work = |list: usize| roles[list].as_ref().is_some_and(|roles| roles.is_work);
-    let mut is_work: Vec<bool> =
-        (0..roles.len()).map(|list| has_work(list) && has_calls(list)).collect();
     for (row, node) in all.rows.iter().zip(&nodes) {
         let Some((node, parent)) = node.as_ref().and_then(|node| Some((node, node.parent?))) else {
             continue;

@@ -73,9 +73,9 @@ fn eight_hexadecimal(word: u64) -> Option<u32> {
     const ONES: u64 = u64::MAX / 255;
     const HIGH: u64 = ONES << 7;
     // For bytes below 128, sets the high bit of each byte that is in the range.
-    let between = |word: u64, least: u8, most: u8| {
+    let between = |word: u64, least: u8, limit: u8| {
         word.wrapping_add(ONES * u64::from(128 - least))
-            & !word.wrapping_add(ONES * u64::from(127 - most))
+            & !word.wrapping_add(ONES * u64::from(127 - limit))
             & HIGH
     };
     let characters = between(word | (ONES * 0x20), b'a', b'f');
@@ -88,10 +88,10 @@ fn eight_hexadecimal(word: u64) -> Option<u32> {
     Some((fours | fours >> 16) as u32)
 }
 
-/// Parses at most `most` hexadecimal digits of either case. Returns `None` for zero, which means
+/// Parses at most `limit` hexadecimal digits of either case. Returns `None` for zero, which means
 /// "no id".
-pub(crate) fn hexadecimal(text: &[u8], most: usize) -> Option<u128> {
-    if text.len() > most { None } else { all_hexadecimal(text).filter(|number| *number != 0) }
+pub(crate) fn hexadecimal(text: &[u8], limit: usize) -> Option<u128> {
+    if text.len() > limit { None } else { all_hexadecimal(text).filter(|number| *number != 0) }
 }
 
 /// An id as written in the file.

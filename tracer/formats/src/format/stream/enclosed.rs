@@ -88,7 +88,7 @@ pub fn open(traces: TraceSet) -> TraceSet {
     }
     let TraceSet { resources, spans } = traces;
     let mut opened = Opened::default();
-    let mut told = Vec::new();
+    let mut explanations = Vec::new();
     let mut bytes_left = ALL_UNPACKED_BYTES_MAX;
     for span in spans {
         let packed = span.events.iter().filter_map(packed);
@@ -98,14 +98,14 @@ pub fn open(traces: TraceSet) -> TraceSet {
         };
         match recorded {
             Some(recorded) => {
-                told.extend(remembered::told_by(&span));
+                explanations.extend(remembered::told_by(&span));
                 recorded.into_iter().for_each(|set| opened.take(set));
             }
             None => opened.push(&resources, span),
         }
     }
-    if !told.is_empty() {
-        opened.traces.resources.push(remembered::resource_of(told));
+    if !explanations.is_empty() {
+        opened.traces.resources.push(remembered::resource_of(explanations));
     }
     opened.traces
 }
@@ -148,11 +148,11 @@ fn packed(event: &SpanEvent) -> Option<&str> {
 
 fn unpack(text: &str, bytes_left: &mut u64) -> Option<TraceSet> {
     let packed = STANDARD.decode(text).ok()?;
-    let most = UNPACKED_BYTES_MAX.min(*bytes_left);
+    let limit = UNPACKED_BYTES_MAX.min(*bytes_left);
     let mut bytes = Vec::new();
-    GzDecoder::new(&packed[..]).take(most.saturating_add(1)).read_to_end(&mut bytes).ok()?;
+    GzDecoder::new(&packed[..]).take(limit.saturating_add(1)).read_to_end(&mut bytes).ok()?;
     let length = bytes.len() as u64;
-    if length > most {
+    if length > limit {
         return None;
     }
     *bytes_left -= length;

@@ -285,7 +285,7 @@ impl<R: BufRead> SpanStream<R> {
     /// Returns the notices about skipped data and assumptions so far, in addition to the
     /// [warnings](Self::warnings).
     pub fn notices(&self) -> Vec<Notice> {
-        self.builder.told()
+        self.builder.all_notices()
     }
 
     /// Returns the reader's warnings so far. For those that can be derived from the spans, see
@@ -304,7 +304,7 @@ impl<R: BufRead> SpanStream<R> {
         let whole_spans = self.builder.whole_spans();
         match outcome {
             Ok(true) if whole_spans == 0 => match self.builder.notices.reply_error.take() {
-                Some(said) => Err(FormatError::Unknown { found: format!("it says: {said}") }),
+                Some(message) => Err(FormatError::Unknown { found: format!("it says: {message}") }),
                 None => Ok(true),
             },
             Ok(has_ended) => Ok(has_ended),

@@ -110,14 +110,14 @@ fn ranges<R: Input>(
 ) -> Vec<Range<usize>> {
     let (mut ranges, mut start) = (Vec::new(), 0);
     while ranges.len() < count && start < BYTES_MAX {
-        let (least, most) = (start + section_bytes, start + BYTES_MAX);
-        let seen = window.rest_bytes().min(most);
+        let (least, limit) = (start + section_bytes, start + BYTES_MAX);
+        let seen = window.rest_bytes().min(limit);
         match window.rest().get(least..seen).and_then(|bytes| reader.item_end(bytes)) {
             Some(end) => {
                 ranges.push(start..least + end);
                 start = least + end;
             }
-            None if seen < most && window.fill() == Filled::More => {}
+            None if seen < limit && window.fill() == Filled::More => {}
             None => break,
         }
     }

@@ -294,8 +294,9 @@ impl Table {
             return Ok(true);
         }
         let cells: Vec<String> = entries.iter().map(|entry| format!("{:?}", entry.value)).collect();
-        let said = entries.iter().filter_map(|entry| entry.value.as_str());
-        let shown = if said.clone().count() > 0 { said.collect::<Vec<_>>() } else { Vec::new() };
+        let strings = entries.iter().filter_map(|entry| entry.value.as_str());
+        let shown =
+            if strings.clone().count() > 0 { strings.collect::<Vec<_>>() } else { Vec::new() };
         let shown = if shown.is_empty() { cells.join(" ") } else { shown.join(" ") };
         let shown: String = shown.chars().take(MAX_SHOWN).collect();
         Err(format!(

@@ -50,8 +50,8 @@ pub(super) fn are_types(cells: &[String]) -> bool {
             .to_ascii_lowercase();
         TYPES.contains(&&*name)
     };
-    let mut said = cells.iter().map(|cell| cell.trim()).filter(|cell| !cell.is_empty());
-    said.clone().count() > 1 && said.all(is_type)
+    let mut filled = cells.iter().map(|cell| cell.trim()).filter(|cell| !cell.is_empty());
+    filled.clone().count() > 1 && filled.all(is_type)
 }
 
 /// Returns the column names with their units, if the cells are a unit row as profilers print it:

@@ -105,8 +105,8 @@ fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: Columns) -> Option
 fn behind_brackets(text: &str) -> &str {
     let mut depth = 1;
     let mut last = ' ';
-    for (at, letter) in text.char_indices() {
-        match letter {
+    for (at, character) in text.char_indices() {
+        match character {
             '<' => depth += 1,
             '>' if last != '-' => depth -= 1,
             _ => {}
@@ -114,7 +114,7 @@ fn behind_brackets(text: &str) -> &str {
         if depth == 0 {
             return &text[at + 1..];
         }
-        last = letter;
+        last = character;
     }
     ""
 }
@@ -127,10 +127,10 @@ fn byte_of(line: &str, column: u32, columns: Columns) -> usize {
         Columns::Characters => line.char_indices().nth(column).map_or(line.len(), |(at, _)| at),
         Columns::Utf16 => {
             let mut units = 0;
-            let mut letters = line.char_indices();
-            let found = letters.find(|(_, letter)| {
+            let mut characters = line.char_indices();
+            let found = characters.find(|(_, character)| {
                 let is_there = units >= column;
-                units += letter.len_utf16();
+                units += character.len_utf16();
                 is_there
             });
             found.map_or(line.len(), |(at, _)| at)

@@ -155,10 +155,13 @@ impl PlaywrightTrace {
         /// clock skew than this.
         const SAME_MS: f64 = 1_000.0;
         let Some(own) = number(entries, "startTime") else { return };
-        let said = number(entries, "wallTime").map(|wall| wall - own);
-        let differs = |offset: f64| said.is_some_and(|said| (said - offset).abs() > SAME_MS);
+        let stated_offset = number(entries, "wallTime").map(|wall| wall - own);
+        let differs = |offset: f64| {
+            stated_offset.is_some_and(|stated_offset| (stated_offset - offset).abs() > SAME_MS)
+        };
         if self.offset_ms.is_none_or(differs) {
-            self.offset_ms = said.or(self.offset_ms).or(self.made_ms.map(|made| made - own));
+            self.offset_ms =
+                stated_offset.or(self.offset_ms).or(self.made_ms.map(|made| made - own));
         }
     }
 

@@ -53,8 +53,8 @@ pub(crate) fn request(
     span.name = interner.text(&format!("{method} {place}"));
     let code = number(response, "status").unwrap_or(0.0) as i64;
     // The keys used by Playwright and Chrome.
-    let said = |of| ["_failureText", "_error"].iter().find_map(|key| text(of, *key));
-    span.status = match said(entry).or_else(|| said(response)) {
+    let failure_text = |of| ["_failureText", "_error"].iter().find_map(|key| text(of, *key));
+    span.status = match failure_text(entry).or_else(|| failure_text(response)) {
         Some(why) => Status::Error(interner.text(&why)),
         None if code >= 400 => Status::Error(interner.text(&format!("HTTP {code}"))),
         None => Status::Unset,

@@ -376,9 +376,11 @@ impl<'a, 'b> Loose<'a, 'b> {
                 return match self.peek() {
                     // A Rust status is identified by its variant name alone.
                     Ok(b'{') if text == "Error" => {
-                        let Value::Map(said) = self.object()? else { return Ok(None) };
+                        let Value::Map(error_fields) = self.object()? else { return Ok(None) };
                         let code = Attribute { key: "code".into(), value: Value::Str(text.into()) };
-                        Ok(Some(said.iter().cloned().chain([code]).collect::<Vec<_>>().into()))
+                        Ok(Some(
+                            error_fields.iter().cloned().chain([code]).collect::<Vec<_>>().into(),
+                        ))
                     }
                     Ok(b'{') => self.object().map(Some),
                     Ok(b'[') => self.list(),
