@@ -295,7 +295,7 @@ fn write_table(searches: &[Search], seconds: u64) {
     let (_, after) = rest.split_once(END).expect("where it ends");
     let operators = from_env("MUTANTS_OPERATORS", OPERATORS);
     let mut table = format!(
-        "| rule off | worlds of {seconds} s that show it | by | first of {operators} operators | by | what has to meet |\n\
+        "| rule | failing {seconds} s runs (first seed) | invariant | first failing of {operators} operator runs | invariant | scenario |\n\
          |---|---|---|---|---|---|\n"
     );
     for (rule, search) in Rule::ALL.iter().zip(searches) {
@@ -306,9 +306,9 @@ fn write_table(searches: &[Search], seconds: u64) {
         let most = search.by_kind.iter().max_by_key(|(_, count, _)| count);
         let worlds = match most {
             Some((invariant, count, first)) => {
-                format!("{count} of {seeds}, the first is {first} | {}", invariant.as_str())
+                format!("{count} of {seeds} ({first}) | {}", invariant.as_str())
             }
-            None => format!("none of {seeds} |"),
+            None => format!("0 of {seeds} |"),
         };
         let first = search_operators(Rules::ALL_ON.without(*rule), operators);
         let by_operators = match first {
@@ -317,7 +317,7 @@ fn write_table(searches: &[Search], seconds: u64) {
         };
         // The scenario describes the required interleaving.
         let scenario = match (most, first, rules::scripts::for_rule(*rule).first()) {
-            (None, None, Some(name)) => format!("[{name}](../core/tests/sim/scenarios/{name})"),
+            (None, None, Some(name)) => format!("[script](../core/tests/sim/scenarios/{name})"),
             (None, None, None) => {
                 rules::for_rule(*rule).first().map_or("", |scenario| scenario.shows).to_owned()
             }
