@@ -58,13 +58,13 @@ impl TwoReads {
         let (which, slower) = if after >= before { ("second", 1) } else { ("first", 0) };
         let difference = write_duration(before.abs_diff(after));
         let why = &self.0[slower].verdict.sentence;
-        say!("the {which} read took {difference} longer, {longer} against {shorter}: {why}");
+        say!("the {which} read took {difference} longer ({longer} vs {shorter}): {why}");
         for line in &self.0[slower].verdict.evidence {
             say!("  - {line}");
         }
         let waits = self.waits();
         if !waits.is_empty() {
-            say!("\nwhat they waited for:");
+            say!("\nwait states:");
         }
         for Wait { state, ns: [before, after] } in waits {
             let sign = if after >= before { '+' } else { '-' };

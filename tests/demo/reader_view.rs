@@ -147,7 +147,7 @@ fn two_reads_differ_by_what_they_waited_for() {
     let told = String::from_utf8_lossy(&output.stdout);
     assert_eq!(output.status.code(), Some(1), "they differ: {}", said(&output));
     assert!(told.starts_with("the second read took"), "{told}");
-    assert!(told.contains("what they waited for:"), "{told}");
+    assert!(told.contains("wait states:"), "{told}");
 }
 
 #[test]

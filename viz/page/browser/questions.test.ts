@@ -67,6 +67,7 @@ async function answer(input: string, expected: Expected) {
     clicks += 1;
     await cause.first().locator("button").first().click();
     await page.waitForSelector(".whys .next");
+    if (expected === SHOP) await page.waitForSelector(".common .what");
     const whom = page.locator(".whys .next, .common .what");
     assert.match((await whom.allInnerTexts()).join("\n"), expected.whom);
     await click(".whys li.chosen .link");

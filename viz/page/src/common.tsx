@@ -1,5 +1,6 @@
 /** What the selected requests have in common and the others do not: for whom it was slow. */
 
+import { useEffect, useState } from "preact/hooks";
 import { isEverything } from "./address.ts";
 import { contrast, type Difference } from "./contrast.ts";
 import { others } from "./selection.ts";
@@ -10,6 +11,10 @@ let last: { key: string; lines: Difference[] } | null = null;
 
 export function Common({ store }: { store: Store }) {
   const { data, view } = store;
+  // The first paint does not wait for the comparison.
+  const [isPainted, setPainted] = useState(false);
+  useEffect(() => void requestAnimationFrame(() => setTimeout(() => setPainted(true))), []);
+  if (!isPainted) return null;
   // A sample from a backend favours slow requests, so its shares would contradict the findings.
   if (!data || (data.all && isEverything(view.selection))) return null;
   const { rows, words } = store.subject();

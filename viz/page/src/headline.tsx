@@ -62,12 +62,12 @@ export function Headline({ store }: { store: Store }) {
         1,
       ),
   );
-  const sentence = mostFrequentVerdict(data, first.rows)?.sentence ?? "";
+  const { sentence = "", row = first.slowest } = mostFrequentVerdict(data, first.rows) ?? {};
   const { title, cause, next } = first.why;
   return (
     <Banner
       store={store}
-      label={sentence.startsWith(title) ? "" : title}
+      label={sentence.startsWith(title) ? "" : cause}
       headline={plain(sentence)}
       evidence={[
         `${counted(first.rows.length, "request")}, ${duration(first.total)} total: ${share} of the time of slow and failed requests`,
@@ -77,7 +77,7 @@ export function Headline({ store }: { store: Store }) {
       <button
         type="button"
         class="example"
-        onClick={() => store.go({ request: data.rows.id[first.slowest] ?? "", beside: "" })}
+        onClick={() => store.go({ request: data.rows.id[row] ?? "", beside: "" })}
       >
         Open example
       </button>

@@ -191,7 +191,11 @@ export function mostFrequentVerdict(data: Overview, rows: number[]) {
   const { took, sentence } = data.rows;
   most.sort((a, b) => (took[a] ?? 0) - (took[b] ?? 0));
   const middle = most[most.length >> 1] ?? -1;
-  return { count: most.length, sentence: data.sentences[sentence[middle] ?? -1] ?? "" };
+  return {
+    count: most.length,
+    row: middle,
+    sentence: data.sentences[sentence[middle] ?? -1] ?? "",
+  };
 }
 
 function When({ columns }: { columns: number[] }) {

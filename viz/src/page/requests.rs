@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use foldhash::{HashMap, HashMapExt as _, HashSet};
 use raftlens_tracer::assemble::Assembly;
+use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
@@ -139,7 +140,7 @@ pub(super) fn find(
             spans: places.len() as u32,
             is_kept: true,
             reason: None,
-            values: values(traces, span, places),
+            values: values(traces, span, places, is_read),
             work: work(&path, places, &numbers, operations),
             stacks,
         });
@@ -234,7 +235,12 @@ fn work(
 
 /// Returns a request's distinct attribute values: those of its root span, of its processes, then of
 /// its other spans. A key has several if they differ, as `service.version` does between services.
-fn values<'a>(traces: &'a TraceSet, root: &'a Span, places: &[u32]) -> Vec<(ArcStr, Value)> {
+fn values<'a>(
+    traces: &'a TraceSet,
+    root: &'a Span,
+    places: &[u32],
+    is_read: bool,
+) -> Vec<(ArcStr, Value)> {
     let spans = || places.iter().filter_map(|index| traces.spans.get(*index as usize));
     let mut seen = HashSet::default();
     let processes = [root].into_iter().chain(spans()).filter(|span| seen.insert(span.resource));
@@ -245,7 +251,11 @@ fn values<'a>(traces: &'a TraceSet, root: &'a Span, places: &[u32]) -> Vec<(ArcS
     let mut by_key: HashMap<&'a str, Vec<&'a Value>> = HashMap::new();
     let is_new = |Attribute { key, value }: &&'a Attribute| {
         let is_simple = !matches!(value, Value::Bytes(_) | Value::Array(_) | Value::Map(_));
-        if !is_simple || IGNORED_PREFIXES.iter().any(|prefix| key.starts_with(prefix)) {
+        // In a read, `owner` is the type of a function.
+        if !is_simple
+            || is_read && **key == *OWNER
+            || IGNORED_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
+        {
             return false;
         }
         let known = by_key.entry(key).or_default();
