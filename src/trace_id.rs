@@ -51,7 +51,7 @@ pub(crate) fn find(traces: &TraceSet, asked: &str) -> Result<TraceId> {
             let named: Vec<_> = several.iter().take(NAMED_MAX).map(ToString::to_string).collect();
             let more = if several.len() > NAMED_MAX { ", ..." } else { "" };
             let message = format!(
-                "trace id {asked}: {} traces begin so: {}{more}",
+                "trace id {asked}: ambiguous, {} traces match: {}{more}",
                 several.len(),
                 named.join(", ")
             );
@@ -86,7 +86,7 @@ mod tests {
             assert_eq!(find(&traces, asked).unwrap(), TraceId(expected), "{asked}");
         }
         let error = find(&traces, "4bf").unwrap_err().to_string();
-        assert!(error.contains("2 traces begin so: 4bf92f35"), "{error}");
+        assert!(error.contains("2 traces match: 4bf92f35"), "{error}");
         assert!(find(&traces, "xyz").unwrap_err().to_string().contains("hexadecimal"));
     }
 

@@ -42,7 +42,7 @@ pub(super) struct Receiving {
 
 /// Starts receiving spans on `listen` and adding them to `page`.
 pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
-    let folder = tempfile::tempdir().context("a folder for what comes")?;
+    let folder = tempfile::tempdir().context("cannot create a temporary directory")?;
     let mut settings = Settings::new(listen, folder.path().join("live.otlp.jsonl"));
     settings.rotate_after = Some(FILE_AGE);
     let receiver = Receiver::start(settings).await?;
@@ -55,7 +55,7 @@ pub(super) async fn receive(listen: Listen, page: Shared) -> Result<Receiving> {
     thread::Builder::new()
         .name("raftlens-live".to_owned())
         .spawn(move || filling.run(&path))
-        .context("no thread can be had")?;
+        .context("cannot start a thread")?;
     Ok(Receiving { receiver, page, _folder: folder })
 }
 

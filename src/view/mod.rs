@@ -36,7 +36,7 @@ type Shared = Arc<RwLock<Page>>;
 /// Serves a page until the program is interrupted.
 pub(crate) fn serve(page: Page, place: &Place) -> Result<()> {
     runtime()?.block_on(async {
-        let interrupt = Interrupt::listen().context("no signals")?;
+        let interrupt = Interrupt::listen().context("cannot handle signals")?;
         let served = open(Arc::new(RwLock::new(page)), place).await?;
         tokio::select! {
             () = interrupt.wait() => {}
@@ -49,7 +49,7 @@ pub(crate) fn serve(page: Page, place: &Place) -> Result<()> {
 /// Receives spans into a page and serves it, until the program is interrupted.
 pub(crate) fn listen(listen: Listen, page: Page, place: &Place) -> Result<()> {
     runtime()?.block_on(async {
-        let interrupt = Interrupt::listen().context("no signals")?;
+        let interrupt = Interrupt::listen().context("cannot handle signals")?;
         let page = Arc::new(RwLock::new(page));
         let receiving = live::receive(listen, Arc::clone(&page)).await?;
         let served = open(page, place).await?;
@@ -64,7 +64,7 @@ pub(crate) fn listen(listen: Listen, page: Page, place: &Place) -> Result<()> {
 
 fn runtime() -> Result<Runtime> {
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
-    runtime.enable_all().build().context("no threads can be had")
+    runtime.enable_all().build().context("cannot start threads")
 }
 
 /// Binds and prints the URL. The returned future serves the page.
@@ -74,7 +74,7 @@ async fn open(page: Shared, place: &Place) -> Result<impl Future<Output = ()>> {
     let guard = Guard::new(address);
     let url = guard.url();
     say!("{url}");
-    note!("the page is there until you press Ctrl+C");
+    note!("serving the page; press Ctrl+C to stop");
     if place.opens_browser && std::io::stdout().is_terminal() {
         open_browser(&url);
     }

@@ -262,7 +262,7 @@ fn a_trace_need_not_be_named_in_full() {
     assert!(short.starts_with("trace 4bf92f35") && !short.contains("slowest of"), "{short}");
     let output = raftlens(&["explain", "trace.json", "4bf"], folder.path());
     let said = String::from_utf8(output.stderr).unwrap();
-    assert!(output.status.code() == Some(2) && said.contains("2 traces begin so"), "{said}");
+    assert!(output.status.code() == Some(2) && said.contains("2 traces match"), "{said}");
     let drawn = text(&raftlens(&["draw", "trace.json", "--trace-id", "4bff"], folder.path()));
     assert!(drawn.contains("POST /order") && !drawn.contains("GET /cart"), "{drawn}");
 }
