@@ -4,15 +4,14 @@
 //! escaping, wrapping, alignment and colour are applied when it is rendered. The layout follows
 //! rustc's diagnostics: a labelled headline, indented details, then `help:` and `note:` lines.
 
-#![allow(dead_code, unused_imports)]
-
 pub(crate) mod figures;
 mod markdown;
 mod style;
 mod table;
 mod text;
 
-pub(crate) use style::{ReportArgs, Style, is_verbose};
+use style::Style;
+pub(crate) use style::{ReportArgs, is_verbose};
 pub(crate) use table::{Align, Table};
 
 use raftlens_tracer::model::TraceId;
@@ -121,10 +120,20 @@ impl Report {
 
     /// Adds the `raftlens explain` command for one trace of `inputs`.
     pub(crate) fn example(&mut self, inputs: &[&str], id: TraceId) -> &mut Self {
+        self.explain_command("example", inputs, id)
+    }
+
+    /// As [`example`](Self::example), under another label.
+    pub(crate) fn explain_command(
+        &mut self,
+        label: &str,
+        inputs: &[&str],
+        id: TraceId,
+    ) -> &mut Self {
         // Jaeger and Tempo cannot look a trace up by a prefix.
         let has_backend = inputs.iter().any(|input| backend(input).is_some());
         let id = if has_backend { id.to_string() } else { figures::short_id(id) };
-        self.command("example", format!("raftlens explain {} {id}", to_paste(inputs)))
+        self.command(label, format!("raftlens explain {} {id}", to_paste(inputs)))
     }
 
     /// Adds an indented table, unless it has no rows.
@@ -153,11 +162,6 @@ impl Report {
     /// Adds a `warning:` line, unless the report already has it.
     pub(crate) fn warning(&mut self, text: impl Into<String>) -> &mut Self {
         self.remark(Level::Warning, text.into())
-    }
-
-    /// Whether the report has this `help:` line, for callers that add a table under it.
-    pub(crate) fn has_help(&self, text: &str) -> bool {
-        self.blocks.contains(&Block::Remark(Level::Help, text.to_owned()))
     }
 
     fn remark(&mut self, level: Level, text: String) -> &mut Self {

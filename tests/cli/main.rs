@@ -13,6 +13,7 @@ mod planted;
 mod planted_services;
 mod precise;
 mod questions;
+mod reports;
 mod sim;
 mod tempo;
 mod views;

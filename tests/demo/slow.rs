@@ -318,7 +318,7 @@ fn a_slower_run_ends_with_a_code_of_its_own() {
     let gate = ["--fail-if-slower-than", "before.json"];
     for (input, more, code, words) in [
         ("same.json", &[][..], 0, ""),
-        ("slower.json", &[], 3, "shop GET /cart takes 8.27 ms, 3.00 ms more than before (+57 %)"),
+        ("slower.json", &[], 3, "shop GET /cart: p50 5.27 ms -> 8.27 ms (+57%"),
         ("slower.json", &["--tolerance", "80%"], 0, ""),
         ("few.json", &[], 1, "no 20 requests of the same kind"),
         ("same.json", &["--tolerance", "much"], 2, "10%"),
@@ -368,7 +368,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
                 (1, 0, "shop", "GET /cart", (0, 900), ""),
                 (2, 1, "shop", "SELECT cart", (870, 20), client),
             ]),
-            "as when it waits for a connection of the pool",
+            "connection-pool wait",
         ),
         (
             jaeger(&[

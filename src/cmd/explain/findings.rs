@@ -2,25 +2,32 @@
 
 use raftlens_tracer::Threads;
 use raftlens_tracer::assemble::Assembly;
-use raftlens_tracer::explain::{Explainer, ReasonKind, Reasons, Settings, time_reasons};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::explain::{
+    Explainer, Finding, ReasonKind, Reasons, Settings, TimeReason, time_reasons,
+};
+use raftlens_tracer::model::{TraceId, TraceSet};
 
-use crate::report::Report;
+use crate::report::figures::{count, percent};
+use crate::report::{Report, is_verbose};
+
+/// The attributes that hold a SQL statement, in the current and the earlier semantic conventions.
+const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
 
 /// The analysis of the whole input. One trace cannot show a regression, a stall or a lock holder.
-#[derive(Default)]
-pub(super) struct Context {
+pub(super) struct Context<'a> {
     found: Reasons,
+    inputs: Vec<&'a str>,
 }
 
-impl Context {
-    /// Analyzes `traces` as `raftlens slow` does.
-    pub(super) fn new(traces: TraceSet) -> Context {
+impl<'a> Context<'a> {
+    /// Analyzes the traces of `inputs` as `raftlens slow` does.
+    pub(super) fn new(traces: TraceSet, inputs: &'a [String]) -> Self {
         let settings = Settings { window_bytes: usize::MAX / 2, ..Settings::default() };
         let mut explainer = Explainer::new(settings).with_threads(Threads::available());
         explainer.keep_requests();
         explainer.add(traces);
-        Context { found: explainer.finish().paths.reasons().clone() }
+        let found = std::mem::take(explainer.finish().paths.reasons_mut());
+        Context { found, inputs: inputs.iter().map(String::as_str).collect() }
     }
 
     /// The median duration of a root operation, if it has other requests.
@@ -30,31 +37,68 @@ impl Context {
     }
 
     /// Adds the findings on the request with this root span, and returns their advice.
+    ///
+    /// One fact is one finding: a pattern that the request shows by itself is reported with its own
+    /// figures, and self time is a finding only if nothing explains it.
     pub(super) fn render(
         &self,
         report: &mut Report,
         assembly: &Assembly<'_>,
         root: usize,
     ) -> Vec<String> {
-        let Some(span) = assembly.traces().spans.get(root) else { return Vec::new() };
-        let id = span.trace_id;
-        let shared = self.found.reasons.iter().find(|reason| {
-            reason.requests.contains(&id) || reason.traces.contains(&id.to_string())
+        let Some(id) = assembly.traces().spans.get(root).map(|span| span.trace_id) else {
+            return Vec::new();
+        };
+        let own = time_reasons(assembly, root);
+        let is_pattern = |reason: &&TimeReason| matches!(reason.kind, ReasonKind::Pattern(_));
+        let (patterns, self_times): (Vec<_>, Vec<_>) = own.iter().partition(is_pattern);
+        let is_affected =
+            |finding: &&Finding| finding.examples.contains(&id) || finding.requests.contains(&id);
+        let shared = self.found.findings.iter().filter(is_affected).take(if is_verbose() {
+            usize::MAX
+        } else {
+            1
         });
-        if let Some(reason) = shared {
-            report.finding(reason.kind.as_str(), &reason.sentence);
-        }
-        for reason in time_reasons(assembly, root) {
-            let label = if reason.kind == ReasonKind::SlowOperation {
-                "self time"
-            } else {
-                reason.kind.as_str()
-            };
-            report.finding(label, reason.sentence);
-            for line in reason.evidence {
-                report.detail(line);
+        let is_own = |finding: &Finding| patterns.iter().any(|reason| reason.kind == finding.kind);
+        let mut advice = Vec::new();
+        let mut is_explained = !patterns.is_empty();
+        for finding in shared {
+            advice.extend(finding.help.iter().cloned());
+            if !is_own(finding) {
+                self.shared(report, finding, id);
+                is_explained = true;
             }
         }
-        Vec::new()
+        let self_times = self_times.into_iter().filter(|_| is_verbose() || !is_explained);
+        for reason in patterns.into_iter().chain(self_times) {
+            report.finding(reason.label(), &reason.sentence);
+            let span = assembly.traces().spans.get(reason.span);
+            let statement = STATEMENT_KEYS.iter().find_map(|key| span?.text(key));
+            if let Some(statement) = statement {
+                report.code(statement.split_whitespace().collect::<Vec<_>>().join(" "));
+            }
+            for line in &reason.evidence {
+                report.detail(line);
+            }
+            advice.extend(reason.help().map(str::to_owned));
+        }
+        advice
+    }
+
+    fn shared(&self, report: &mut Report, finding: &Finding, id: TraceId) {
+        report.finding(finding.label, &finding.headline);
+        let size = match finding.is_counted() {
+            true => String::new(),
+            false => format!(", which explains {} of excess latency", percent(finding.share)),
+        };
+        let affected = count(finding.affected, "request");
+        report.detail(format!("{}; one of {affected} with this finding{size}", finding.confidence));
+        for line in finding.evidence.iter().filter(|_| is_verbose()) {
+            report.item(line);
+        }
+        let example = finding.examples.iter().position(|example| *example == id);
+        if let Some(culprit) = example.and_then(|at| finding.culprits.get(at)) {
+            report.explain_command("blocked by", &self.inputs, *culprit);
+        }
     }
 }

@@ -117,7 +117,7 @@ pub(crate) fn run(args: &ExplainArgs) -> Result<ExitCode> {
     }
     let mut report = Report::new();
     if requests.longest().is_some() {
-        requests.render(&mut report, &Context::new(traces.clone()));
+        requests.render(&mut report, &Context::new(traces.clone(), inputs));
     }
     for story @ (read, _) in &stories {
         let p50_ns = usual.answered_ns.get(&read.facts.asked).copied().filter(|_| all.len() > 1);

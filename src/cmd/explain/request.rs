@@ -17,6 +17,8 @@ use crate::report::{Report, Table, is_verbose};
 const MAX_STEPS: usize = 30;
 /// Maximum number of root spans reported per trace, longest first.
 const MAX_ROOTS: usize = 5;
+/// Async work after the response is noted if it exceeds 1/N of the request; some cleanup is normal.
+const ASYNC_WORK_DIVISOR: u64 = 10;
 
 /// The requests of one trace: usually one, plus one for each orphan span.
 pub(super) struct Requests<'a> {
@@ -39,7 +41,7 @@ impl<'a> Requests<'a> {
     }
 
     /// Adds each request with its findings and span tree.
-    pub(super) fn render(&self, report: &mut Report, context: &Context) {
+    pub(super) fn render(&self, report: &mut Report, context: &Context<'_>) {
         for (path, outlasted_ns) in self.all.iter().take(MAX_ROOTS) {
             self.render_request(report, context, path, *outlasted_ns);
         }
@@ -64,7 +66,7 @@ impl<'a> Requests<'a> {
     fn render_request(
         &self,
         report: &mut Report,
-        context: &Context,
+        context: &Context<'_>,
         path: &CriticalPath,
         outlasted_ns: u64,
     ) {
@@ -98,7 +100,7 @@ impl<'a> Requests<'a> {
                 span.name
             ));
         }
-        if outlasted_ns > 0 {
+        if outlasted_ns > path.duration_ns() / ASYNC_WORK_DIVISOR {
             let time = duration(outlasted_ns);
             report
                 .note(format!("async work continued for {time} after the response (not counted)"));

@@ -118,7 +118,8 @@ export interface Answer {
 /** A stalled service, or one in which requests wait for a lock. */
 export interface Culprit {
   service: string;
-  /** The trace IDs of the lock holders of the examples; empty for a stall. */
+  is_stall: boolean;
+  /** For each example, the trace that held the lock or ran during the stall, if known. */
   holders: string[];
 }
 

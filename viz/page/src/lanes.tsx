@@ -38,7 +38,7 @@ export function Lanes({ store, lanes, culprit, at }: Props) {
 
 function One({ store, lane, culprit, at }: Omit<Props, "lanes"> & { lane: Lane }) {
   const isBlamed = lane.service === culprit?.service;
-  const isStalled = isBlamed && culprit.holders.length === 0;
+  const isStalled = isBlamed && culprit.is_stall;
   const isHolder = (span: LaneSpan) => isBlamed && culprit.holders.includes(span.trace ?? "");
   const rank = (span: LaneSpan) => (span.trace ? (isHolder(span) ? 1 : 2) : 0);
   const visible = lane.spans.filter((span) => at(span.at) < 100 && at(span.at + span.took) > 0);
@@ -57,7 +57,7 @@ function One({ store, lane, culprit, at }: Omit<Props, "lanes"> & { lane: Lane }
             const { trace, name, took } = span;
             const left = Math.max(at(span.at), 0);
             const width = Math.min(at(span.at + took), 100) - left;
-            const text = `${isHolder(span) ? "lock holder: " : ""}${plain(name, 100)} ${duration(took)}`;
+            const text = `${isHolder(span) ? (isStalled ? "blocking: " : "lock holder: ") : ""}${plain(name, 100)} ${duration(took)}`;
             return (
               <button
                 key={`${row} ${span.at}`}

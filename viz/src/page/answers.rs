@@ -6,12 +6,13 @@ use std::ops::Range;
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{
-    Asked, ClockPair, Explained as Found, Explainer, Group, Reason, Reasons, RequestLimit, Settings,
+    Asked, ClockPair, Explained as Found, Explainer, Finding, Group, Pattern, Reason, Reasons,
+    RequestLimit, Settings,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 
-use super::document::{Answer, BaselineLatency, Limit};
+use super::document::{Answer, BaselineLatency, Culprit, Limit};
 use super::overview::Rows;
 
 /// Maximum number of operations whose slow thresholds are reported.
@@ -157,37 +158,50 @@ fn limits_of_reads(explained: &Found) -> (Vec<Limit>, HashMap<(bool, Asked), u64
     (limits, reads_ns)
 }
 
-/// The reasons as the page shows them, with the rows of their requests.
-pub(super) fn answers<'a>(reasons: &'a [Reason], rows: &Rows<'_>, base_ns: u64) -> Vec<Answer<'a>> {
-    if reasons.is_empty() {
+/// The findings as the page shows them, with the rows of their requests.
+pub(super) fn answers<'a>(
+    findings: &'a [Finding],
+    rows: &Rows<'_>,
+    base_ns: u64,
+) -> Vec<Answer<'a>> {
+    if findings.is_empty() {
         return Vec::new();
     }
     let places: HashMap<TraceId, u32> =
-        (0..).zip(&rows.requests).map(|(row, it)| (it.trace_id, row)).collect();
-    let answer = |reason: &'a Reason| {
-        let since_ns = reason.changed.as_ref().and_then(|change| change.since_ns);
-        let of_requests = reason.requests.iter().filter_map(|id| places.get(id).copied());
-        let of_requests: HashSet<u32> = of_requests.collect();
-        let mut of_requests: Vec<u32> = of_requests.into_iter().collect();
-        of_requests.order();
-        let mut examples =
-            reason.traces.iter().filter_map(|hex| u128::from_str_radix(hex, 16).ok());
-        let example = examples.find_map(|id| places.get(&TraceId(id)).copied());
+        (0..).zip(&rows.requests).map(|(row, request)| (request.trace_id, row)).collect();
+    let answer = |finding: &'a Finding| {
+        let affected = finding.requests.iter().filter_map(|id| places.get(id).copied());
+        let mut affected: Vec<u32> = affected.collect();
+        affected.order();
+        affected.dedup();
+        let example = finding.examples.iter().find_map(|id| places.get(id).copied());
+        let is_stall = finding.pattern == Some(Pattern::Standstill);
+        let Reason { what, sentence, .. } = finding.to_reason();
+        let size = match finding.is_counted() {
+            true => format!("{:.0}% of requests", finding.share * 100.0),
+            false => format!("explains {:.0}% of excess latency", finding.share * 100.0),
+        };
+        let summary =
+            [finding.confidence.to_string(), size].into_iter().chain(finding.describe_counts());
         Answer {
-            word: format!("{} {}", reason.kind.as_str(), reason.what),
-            label: reason.kind.as_str(),
-            headline: &reason.sentence,
-            help: &[],
-            key: None,
-            culprit: None,
-            sentence: &reason.sentence,
-            evidence: &reason.evidence,
-            example: example.or(of_requests.first().copied()),
-            since: since_ns.map(|ns| ns.saturating_sub(base_ns)),
-            rows: delta_encode(&of_requests),
+            word: format!("{} {what}", finding.kind.as_str()),
+            label: finding.label,
+            headline: &finding.headline,
+            sentence,
+            evidence: summary.chain(finding.evidence.iter().cloned()).collect(),
+            help: &finding.help,
+            key: finding.predicate.as_ref().map(|predicate| &*predicate.key),
+            culprit: (is_stall || !finding.culprits.is_empty()).then(|| Culprit {
+                is_stall,
+                service: &finding.component.service,
+                holders: finding.culprits.iter().map(ToString::to_string).collect(),
+            }),
+            example: example.or(affected.first().copied()),
+            since: finding.window.map(|window| window.since_ns.saturating_sub(base_ns)),
+            rows: delta_encode(&affected),
         }
     };
-    reasons.iter().map(answer).collect()
+    findings.iter().map(answer).collect()
 }
 
 /// Delta-encodes sorted numbers, which takes fewer digits.

@@ -101,8 +101,8 @@ pub(super) struct Answer<'a> {
     pub(super) word: String,
     pub(super) label: &'a str,
     pub(super) headline: &'a str,
-    pub(super) sentence: &'a str,
-    pub(super) evidence: &'a [String],
+    pub(super) sentence: String,
+    pub(super) evidence: Vec<String>,
     pub(super) help: &'a [String],
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) key: Option<&'a str>,
@@ -118,6 +118,7 @@ pub(super) struct Answer<'a> {
 #[derive(Debug, Serialize)]
 pub(super) struct Culprit<'a> {
     pub(super) service: &'a str,
+    pub(super) is_stall: bool,
     pub(super) holders: Vec<String>,
 }
 

@@ -42,7 +42,7 @@ use std::ops::Range;
 use foldhash::HashSet;
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::logged::Logs;
-use raftlens_tracer::explain::{Explained, Reason, clocks};
+use raftlens_tracer::explain::{Explained, Finding, Novelty, clocks};
 use raftlens_tracer::model::{Resource, TraceId, TraceSet};
 use raftlens_tracer::view::Key;
 use serde::Serialize;
@@ -80,7 +80,7 @@ pub struct Page {
     operations: Operations,
     usual: Baseline,
     /// Causes of slow requests, strongest first; `None` for reads and for a stream.
-    answers: Option<Vec<Reason>>,
+    answers: Option<Vec<Finding>>,
     /// Processes that serve reads; their other activity is not a request.
     stores: Vec<Resource>,
     /// The slow thresholds, as in `raftlens slow`.
@@ -300,7 +300,8 @@ impl Page {
         self.usual.judged = Some(explained.judged);
         let Some(found) = explained.reasons else { return };
         self.usual.slow = Some(found.slow_requests.into_iter().collect());
-        self.answers.get_or_insert_default().extend(found.reasons);
+        let is_new = |finding: &Finding| finding.novelty != Some(Novelty::Preexisting);
+        self.answers.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
     }
 
     /// Evicts old requests above the limit. Normal ones go first, as long as half of the remainder

@@ -74,27 +74,33 @@ fn top_finding_matches_slow_and_lists_its_rows() {
     let overview = parse(&page.overview());
     let first = &overview["answers"][0];
     assert_eq!(first["sentence"], *expected.sentence);
-    assert_eq!(first["sentence"], "10 of 10 slow requests have region=eu, 0 of 90 others");
-    assert_eq!(first["word"], "attribute region=eu");
+    assert_eq!(first["key"], "region");
     assert_eq!(first["rows"], serde_json::json!([3, 10, 10, 10, 10, 10, 10, 10, 10, 10]));
     assert_eq!(first["example"].as_u64().unwrap() % 10, 3);
 }
 
 #[test]
-fn slow_classification_overrides_the_baseline_multiple() {
-    let mut traces = shop(400);
-    // Every tenth takes 50% longer, which only a comparison of all requests reveals.
-    for (number, span) in traces.spans.iter_mut().enumerate() {
-        if number / 2 % 10 == 3 {
-            span.end_ns = span.start_ns + if number % 2 == 0 { 8_000_000 } else { 6_000_000 };
+fn the_page_calls_slow_what_the_analysis_does() {
+    // Every tenth request takes 1.6, 2.4 or 4 times as long as the others.
+    let counts = [8_000_000, 12_000_000, 20_000_000].map(|took_ns| {
+        let mut traces = shop(400);
+        for (number, span) in traces.spans.iter_mut().enumerate() {
+            if number / 2 % 10 == 3 {
+                span.end_ns = span.start_ns + took_ns - 2_000_000 * (number as u64 % 2);
+            }
         }
-    }
-    let mut page = Page::new("shop");
-    page.add(traces);
-    let overview = parse(&page.overview());
-    let whys = overview["rows"]["why"].as_array().unwrap();
-    assert_eq!(whys.iter().filter(|why| **why == 0).count(), 40);
-    assert!(overview["answers"][0]["sentence"].as_str().unwrap().starts_with("40 of 40 slow"));
+        let mut explainer = Explainer::new(Settings::default());
+        explainer.add(traces.clone());
+        let expected = explainer.finish().paths.reasons().clone();
+        let mut page = Page::new("shop");
+        page.add(traces);
+        let overview = parse(&page.overview());
+        let slow = overview["rows"]["slow"].as_array().unwrap().iter().filter(|flag| **flag == 1);
+        assert_eq!(slow.count() as u64, expected.slow);
+        assert_eq!(overview["answers"].as_array().unwrap().len(), expected.findings.len());
+        expected.slow
+    });
+    assert_eq!(counts[2], 40);
 }
 
 #[test]
