@@ -36,6 +36,8 @@ const MEASURED = /^wait\.|duration|latency|elapsed|[._](ns|us|ms|s|secs?|seconds
 const CHOSEN = /timeout|limit|deadline|delay|ttl|interval|after/i;
 /** Numbers whose order means nothing, such as ephemeral ports. */
 const IDENTIFIER = /(^|[._])(port|pid|id)$/i;
+/** Linux assigns client ports from here on; one stands for a connection, not for a cause. */
+const EPHEMERAL_PORTS = 32_768;
 /** Of the changes of a number, so many must go up for it to be a clock. */
 const RISES = 0.9;
 /** Rows that two lines must share to be told as one. */
@@ -140,7 +142,9 @@ function values(column: Column, rows: Uint32Array, others: Uint32Array): Candida
   for (let value = 0; value < column.values.length; value++) {
     const counts: Counts = [mine[value] ?? 0, rows.length, theirs[value] ?? 0, others.length];
     const lead = leadOf(counts);
-    if (lead === 0) continue;
+    const isEphemeral =
+      column.key.endsWith("port") && Number(column.values[value]) >= EPHEMERAL_PORTS;
+    if (lead === 0 || isEphemeral) continue;
     const name = String(column.values[value]);
     const has = (row: number) => valuesOf(column, row).includes(value);
     found.push(candidate(column.key, name, condition(column.key, name), counts, lead, has));

@@ -360,7 +360,8 @@ class HeatPlot {
     ctx.textAlign = "left";
     const room = 5 * ratio;
     const width = ctx.measureText(words).width;
-    const isRight = x + room + width < bbox.left + bbox.width;
+    // The slow requests are to the right of the line.
+    const isRight = x - room - width < bbox.left;
     const at = [isRight ? x + room : x - room - width, bbox.top + 11 * ratio] as const;
     // Requests lie below the words.
     ctx.strokeStyle = this.color("--ground");

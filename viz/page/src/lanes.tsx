@@ -17,9 +17,12 @@ interface Props {
 }
 
 export function Lanes({ store, lanes, culprit, at }: Props) {
+  // The lane that explains the request must be visible without scrolling.
+  const rank = (lane: Lane) => Number(lane.service !== culprit?.service);
+  const sorted = lanes.slice().sort((a, b) => rank(a) - rank(b));
   return (
     <section class="lanes" aria-label="Processes">
-      {lanes.map((lane, index) => (
+      {sorted.map((lane, index) => (
         <One key={index} store={store} lane={lane} culprit={culprit} at={at} />
       ))}
       <p class="legend">

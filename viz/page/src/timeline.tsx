@@ -262,8 +262,10 @@ function Scale({
       {marked && <i style={marked} />}
       {ticks(from - origin, to - origin, innerWidth <= NARROW.px ? 3 : 8).map((tick) => {
         const part = (origin + tick - from) / (to - from);
+        // Its label would not fit.
+        if (part > (innerWidth <= NARROW.px ? 0.75 : 0.92)) return null;
         return (
-          <span key={tick} class={part > 0.94 ? "last" : ""} style={{ left: `${part * 100}%` }}>
+          <span key={tick} style={{ left: `${part * 100}%` }}>
             {isClose && tick > 0 ? `+${duration(tick)}` : duration(origin + tick)}
           </span>
         );
