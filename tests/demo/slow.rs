@@ -320,7 +320,7 @@ fn a_slower_run_ends_with_a_code_of_its_own() {
         ("same.json", &[][..], 0, ""),
         ("slower.json", &[], 3, "shop GET /cart: p50 5.27 ms -> 8.27 ms (+57%"),
         ("slower.json", &["--tolerance", "80%"], 0, ""),
-        ("few.json", &[], 1, "no 20 requests of the same kind"),
+        ("few.json", &[], 1, "no root operation has 20 requests"),
         ("same.json", &["--tolerance", "much"], 2, "10%"),
     ] {
         let output = raftlens(&[&["slow", input], &gate[..], more].concat(), folder.path());
@@ -390,7 +390,7 @@ fn the_first_finding_of_a_single_trace_says_where_its_time_went() {
                 (2, 1, "shop", "send", (20, 5), "span.kind=producer"),
                 (3, 2, "bill", "take", (4_000, 30), "span.kind=consumer"),
             ]),
-            "waited 3.98 s",
+            "waits 3.98 s",
         ),
     ];
     let folder = tempfile::tempdir().unwrap();
