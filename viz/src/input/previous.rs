@@ -149,7 +149,7 @@ mod tests {
             ("7", "rankdir"),
             (r#"{"rankdir":"XY","nodes":[]}"#, "rankdir"),
             (r#"{"rankdir":"LR","nodes":{}}"#, "nodes"),
-            (r#"{"rankdir":"LR","nodes":[{"id":0,"x":1,"y":1}]}"#, "box 0"),
+            (r#"{"rankdir":"LR","nodes":[{"id":0,"x":1,"y":1}]}"#, "node 0"),
             (r#"{"rankdir":"LR","nodes":[{"id":"a","x":1,"y":1},{"name":"b","x":"1"}]}"#, "`x`"),
             (r#"{"rankdir":"LR","nodes":[{"name":"b","x":1,"y":1e999}]}"#, "JSON"),
         ];
