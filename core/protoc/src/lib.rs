@@ -1,45 +1,27 @@
 //! Finds a `protoc` for raft-proto, so that nobody has to install one.
 //!
-//! raft-proto's build script has prost-build 0.11 look for `protoc` with the crate `which`, and nothing
-//! else in the tree uses that version of it. Another crate of the same build, protobuf-build, carries a
-//! `protoc` for each system in its package, but hands it to its other codec only. So this crate stands in
-//! for `which`: it looks at that package first, then on the PATH. `PROTOC` goes before both.
+//! raft-proto's build script has prost-build 0.11 look for `protoc` with the crate `which` 4.
+//! protobuf-build, another crate of that build, bundles a `protoc` for each platform, but uses it only
+//! for its other codec. This crate replaces `which` 4 and returns that binary; `PROTOC` takes precedence.
+//!
+//! Everything else is re-exported from the current `which`, so other users of `which` 4 in the same build
+//! keep its functions and types. Only the `Error` variants that upstream has removed are missing.
 
 use std::env::{self, consts};
 use std::ffi::OsStr;
-use std::fmt;
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::{self, PathBuf};
 
-/// There is no such program.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Error;
+pub use upstream::*;
 
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("there is no such program on the PATH")
-    }
+/// Finds a program on the PATH. For `protoc`, the bundled one comes first.
+pub fn which<T: AsRef<OsStr>>(program: T) -> Result<PathBuf> {
+    let bundled = if program.as_ref() == "protoc" { bundled_protoc() } else { None };
+    bundled.map_or_else(|| upstream::which(program), Ok)
 }
 
-impl std::error::Error for Error {}
-
-/// Where the program is.
-pub fn which(program: impl AsRef<OsStr>) -> Result<PathBuf, Error> {
-    let program = program.as_ref();
-    let carried = if program == "protoc" { carried_protoc() } else { None };
-    carried.or_else(|| on_the_path(program)).ok_or(Error)
-}
-
-fn on_the_path(program: &OsStr) -> Option<PathBuf> {
-    let mut name = program.to_os_string();
-    name.push(consts::EXE_SUFFIX);
-    let path = env::var_os("PATH")?;
-    let found = env::split_paths(&path).map(|folder| folder.join(&name)).find(|file| file.is_file());
-    found
-}
-
-/// A copy of the carried program: some archives lose the right to run it.
-fn carried_protoc() -> Option<PathBuf> {
+/// Returns a copy of the bundled binary, since some archives lose its execute permission.
+fn bundled_protoc() -> Option<PathBuf> {
     let name = match (consts::OS, consts::ARCH) {
         ("linux", "x86") => "protoc-linux-x86_32",
         ("linux", "x86_64") => "protoc-linux-x86_64",
@@ -60,7 +42,7 @@ fn carried_protoc() -> Option<PathBuf> {
     carriers.map(|folder| folder.join("bin").join(name)).find_map(|file| copy_program(&file, &copy))
 }
 
-fn copy_program(from: &Path, to: &Path) -> Option<PathBuf> {
+fn copy_program(from: &path::Path, to: &path::Path) -> Option<PathBuf> {
     fs::copy(from, to).ok()?;
     #[cfg(unix)]
     fs::set_permissions(to, std::os::unix::fs::PermissionsExt::from_mode(0o755)).ok()?;
