@@ -57,6 +57,14 @@ pub(crate) fn merged_log(title: &str, charts: &[Chart], log: &FlowGraph) -> Resu
     Err(crate::without::missing("source"))
 }
 
+/// Writes `note` on a node of a [`merged_log`] graph. Returns `false` if there is no such node.
+pub(crate) fn annotate(graph: &mut FlowGraph, identity: &str, note: &str) -> bool {
+    #[cfg(feature = "source")]
+    return raftlens_viz::merge::annotate(graph, identity, note);
+    #[cfg(not(feature = "source"))]
+    false
+}
+
 /// Loads the named charts, expanding directories.
 pub(crate) fn read_charts(named: &[String]) -> Result<Vec<Chart>> {
     let mut found = Vec::new();

@@ -110,6 +110,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<ExitCode> {
     let target = target(args)?;
     let source = &source_name(args.input());
     let mut report = input::read_partial(args.input())?;
+    raftlens_tracer::logs::strip_details(&mut report.traces);
     let damage = report.error.take();
     let spans = report.traces.spans.len();
     let damage = match damage {

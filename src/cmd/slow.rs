@@ -137,6 +137,7 @@ enum GroupBy {
     Region,
     Store,
     Mode,
+    Digest,
 }
 
 impl SlowArgs {
@@ -168,6 +169,14 @@ impl SlowArgs {
         Ok(filter.map_err(|error| Usage(format!("--where: {error}")))?)
     }
 
+    fn grouping(&self) -> logs::Grouping {
+        match self.group_by {
+            GroupBy::Cause => logs::Grouping::Cause,
+            GroupBy::Digest => logs::Grouping::Digest,
+            GroupBy::Region | GroupBy::Store | GroupBy::Mode => logs::Grouping::Other,
+        }
+    }
+
     fn threshold_ns(&self) -> Option<u64> {
         self.threshold.map(|threshold| u64::try_from(threshold.as_nanos()).unwrap_or(u64::MAX))
     }
@@ -177,7 +186,7 @@ impl SlowArgs {
             window_bytes: self.window_bytes.0.max(MIN_WINDOW),
             threshold_ns: self.threshold_ns(),
             group_by: match self.group_by {
-                GroupBy::Cause => explain::GroupBy::Cause,
+                GroupBy::Cause | GroupBy::Digest => explain::GroupBy::Cause,
                 GroupBy::Region => explain::GroupBy::Region,
                 GroupBy::Store => explain::GroupBy::Store,
                 GroupBy::Mode => explain::GroupBy::Mode,
@@ -243,9 +252,11 @@ fn tell(args: &SlowArgs, explained: &Explained, inputs: &[&str]) -> Result<()> {
             return Ok(());
         }
         FormatArg::Json => output::pretty_json(&match (has_logs, has_reads) {
-            (true, _) => {
-                json::with_requests(logs::as_json(explained, args.top), explained, args.top)
-            }
+            (true, _) => json::with_requests(
+                logs::as_json(explained, args.top, args.grouping()),
+                explained,
+                args.top,
+            ),
             (_, true) => json::with_requests(json::reads(explained, args.top), explained, args.top),
             _ => json::requests(explained, args.top),
         }),
@@ -270,7 +281,7 @@ fn has_requests(explained: &Explained) -> bool {
 fn print_text(args: &SlowArgs, explained: &Explained, inputs: &[&str]) {
     let has_logs = logs::are_read(explained);
     let print_store = || match has_logs {
-        true => logs::tell(explained, inputs, args.top),
+        true => logs::print(explained, inputs, args.top, args.grouping()),
         false => text::reads(explained, inputs, args.top, args.totals),
     };
     let is_compared = !args.baseline.is_empty() || !args.fail_if_slower_than.is_empty();
@@ -342,6 +353,9 @@ fn read_baseline(
 fn warn(args: &SlowArgs, explained: &Explained) {
     for line in warnings::data_quality(explained) {
         note!("warning: {line}");
+    }
+    if args.group_by == GroupBy::Digest && !logs::are_read(explained) {
+        note!("--group-by digest needs a TiDB slow log; grouping by cause");
     }
     let is_read = explained.reads.count() > 0;
     for what_if in &args.what_if {

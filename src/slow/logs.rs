@@ -1,19 +1,41 @@
-//! Text and JSON reports on slow requests found in store logs.
+//! The text report on store logs and metrics. `logs/json.rs` has the same as JSON.
 
-use std::collections::BTreeSet;
+mod json;
 
-use raftlens_tracer::explain::logged::Occurrence;
-use raftlens_tracer::explain::{Explained, Group, ReadTotals};
+pub(crate) use json::as_json;
+
+use std::collections::BTreeMap;
+
+use raftlens_tracer::explain::logged::{
+    DigestTotals, Evidence, Example, LogFinding, LogReport, Logs, RecordKind,
+};
+use raftlens_tracer::explain::{Explained, ReadTotals, Sketch};
 use raftlens_tracer::model::TraceId;
-use raftlens_tracer::write_duration;
-use serde_json::{Value, json};
 
 use crate::input_names::to_paste;
-use crate::output::{note, say};
-use crate::slow::json as slow_json;
+use crate::output::note;
+use crate::report::Align::{Left, Right};
+use crate::report::figures::{
+    count, dated_time_range, duration, share, short_id, time_of_day_ms, time_range,
+};
+use crate::report::{Report, Table, is_verbose};
 
-/// Maximum number of verdicts and locations listed per group.
-const MAX_KINDS: usize = 3;
+/// Rows of digests under a finding, and of unrecognized warnings, without `--verbose`.
+const ROWS_MAX: usize = 5;
+/// A digest gets percentiles from this many calls on.
+const PERCENTILE_CALLS: u64 = 5;
+/// Maximum length of a request or statement, in characters.
+const TEXT_CHARS_MAX: usize = 160;
+const DAY_NS: u64 = 86_400_000_000_000;
+
+/// The table that follows the first line.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Grouping {
+    Cause,
+    Digest,
+    /// The groups of the analysis: by region, store or mode.
+    Other,
+}
 
 /// Whether the input was logs instead of traces.
 pub(crate) fn are_read(explained: &Explained) -> bool {
@@ -22,183 +44,327 @@ pub(crate) fn are_read(explained: &Explained) -> bool {
     !explained.reads.logs().is_empty() || slowest.any(|slowest| slowest.read.facts.logged.is_some())
 }
 
-/// Prints the costliest cause with its next step, then slow reads and writes by cause.
-pub(crate) fn tell(explained: &Explained, inputs: &[&str], top: usize) {
-    let groups = [&explained.reads, &explained.writes].into_iter().flat_map(ReadTotals::groups);
-    let most = groups.max_by_key(|(_, group)| group.total_ns);
-    if let Some((name, first)) = most.and_then(|(name, it)| Some((name, it.slowest.first()?))) {
-        say!("{name}: {}", first.verdict.sentence);
-        say!("  next: {}\n", first.next_step());
-    }
-    let logs = explained.reads.logs();
-    warn(explained);
-    let names: BTreeSet<&str> = logs.nodes().map(|node| &*node.name).collect();
-    if !names.is_empty() {
-        say!("logs of {}", names.into_iter().collect::<Vec<_>>().join(", "));
-    }
-    for line in logs.clock_lines() {
-        say!("{line}");
-    }
-    for line in logs.measured_lines() {
-        say!("{line}");
-    }
-    let has_requests = explained.reads.count() + explained.writes.count() > 0;
-    if !has_requests {
-        say!("no slow requests: nothing in these logs says that one took long");
-    }
-    for (is_write, totals) in [(false, &explained.reads), (true, &explained.writes)] {
-        let what = Noun::new(totals, is_write);
-        if totals.count() > 0 {
-            say!("\n{}, {} failed", what.count(totals.count()), totals.failed());
-        }
-        print_groups(totals, what, inputs, top);
-    }
-    if !has_requests {
-        print_occurrences(&logs.occurrences(), top);
-    }
-}
-
-/// Prints on stderr which parts of the logs were ignored.
-fn warn(explained: &Explained) {
+/// Collects the findings, and warns on stderr about the parts of the logs that were ignored.
+fn analyze(explained: &Explained) -> LogReport {
     for warning in explained.reads.logs().warnings() {
         note!("{warning}");
     }
+    LogReport::new(explained.reads.logs(), explained.writes.logs())
 }
 
-/// Prints node events that may have blocked requests, when no slow request was logged.
-fn print_occurrences(occurrences: &[Occurrence], top: usize) {
-    if !occurrences.is_empty() {
-        say!("but this happened, and requests may have waited for it:");
+/// Prints what was read, the table of causes, and one block per finding.
+pub(crate) fn print(explained: &Explained, inputs: &[&str], top: usize, grouping: Grouping) {
+    let (found, logs) = (analyze(explained), explained.reads.logs());
+    let mut report = Report::new();
+    report.summary(summary(&found)).blank();
+    let total_ns: u128 = found.durations.values().map(Sketch::sum_ns).sum();
+    match grouping {
+        Grouping::Digest if found.digests.is_empty() => {
+            report.note("--group-by digest needs TiDB statements; the input has none")
+        }
+        Grouping::Digest => report.table(digest_table(&found.digests, top, total_ns, true)),
+        Grouping::Other => report.table(group_table(explained, top)),
+        Grouping::Cause if found.findings.len() > 1 => report.table(cause_table(&found, top)),
+        Grouping::Cause => &mut report,
+    };
+    for finding in found.findings.iter().take(top) {
+        add_finding(
+            &mut report,
+            finding,
+            inputs,
+            (grouping != Grouping::Digest).then_some(total_ns),
+        );
     }
-    for it in occurrences.iter().take(top) {
-        let times = if it.count == 1 { String::new() } else { format!(", {} times", it.count) };
-        let took = it.longest_ns.map(|ns| format!(", up to {}", write_duration(ns)));
-        say!("\n{} of {}{times}{}", it.what.as_str(), it.node.name, took.unwrap_or_default());
-        say!("    - {}", it.place);
-        if let Some(next) = it.next {
-            say!("  next: {next}");
+    if let more @ 1.. = found.findings.len().saturating_sub(top) {
+        report.blank().paragraph(format!("{}: --top {}", count(more, "more finding"), top + more));
+    }
+    if found.findings.is_empty() {
+        add_occurrences(&mut report, logs, top);
+    }
+    add_warnings(&mut report, &found);
+    report.blank();
+    // The finding of a single dump has quoted it already.
+    let is_quoted = found.nodes.is_empty() && found.dumps == found.findings.len() && !is_verbose();
+    for line in logs.measured_lines().into_iter().filter(|_| !is_quoted) {
+        report.paragraph(format!("metrics of {line}"));
+    }
+    for line in logs.clock_lines() {
+        report.note(line);
+    }
+    report.print();
+}
+
+fn noun(kind: RecordKind) -> &'static str {
+    match kind {
+        RecordKind::Read => "read",
+        RecordKind::Write => "write",
+        RecordKind::Statement => "statement",
+        RecordKind::StoreRequest => "store request",
+        RecordKind::Apply => "apply",
+        _ => "event",
+    }
+}
+
+/// Returns whether a time was logged. Input without timestamps is placed at midnight of today.
+fn is_dated(epoch_ns: u64) -> bool {
+    !epoch_ns.is_multiple_of(DAY_NS)
+}
+
+/// Returns the fields of the first line.
+fn summary(found: &LogReport) -> Vec<String> {
+    let mut sources: Vec<String> =
+        found.nodes.iter().map(|(store, nodes)| count(*nodes, &format!("{store} node"))).collect();
+    sources.extend((found.dumps > 0).then(|| format!("metrics of {}", count(found.dumps, "node"))));
+    let period = found.period_ns.filter(|(from_ns, _)| is_dated(*from_ns));
+    let mut fields = vec![
+        sources.join(", "),
+        period.map(|(from_ns, to_ns)| dated_time_range(from_ns, to_ns)).unwrap_or_default(),
+    ];
+    let requests: Vec<_> =
+        found.durations.iter().filter(|(kind, _)| **kind != RecordKind::Event).collect();
+    let name = match requests[..] {
+        [] => {
+            fields.extend((!found.nodes.is_empty()).then(|| "no slow requests".to_owned()));
+            let first = found.findings.first().map(|finding| finding.diagnosis.cause.as_str());
+            fields.push(first.map_or("no findings".to_owned(), |cause| format!("cause: {cause}")));
+            return fields;
+        }
+        [(kind, _)] => noun(*kind),
+        _ => "request",
+    };
+    let slow = count(
+        requests.iter().map(|(_, times)| times.count()).sum::<u64>(),
+        &format!("slow {name}"),
+    );
+    fields.push(match (found.digests.len(), found.bursts) {
+        (digests @ 2.., _) => format!("{slow}, {digests} digests"),
+        (_, bursts @ 2..) => format!("{slow} in {bursts} bursts"),
+        _ => slow,
+    });
+    fields.push(format!("{} failed", found.failed));
+    fields
+}
+
+fn total(durations: &Sketch) -> String {
+    duration(u64::try_from(durations.sum_ns()).unwrap_or(u64::MAX))
+}
+
+fn quantile(durations: &Sketch, quantile: f64) -> String {
+    durations.quantile_ns(quantile).map(duration).unwrap_or_default()
+}
+
+fn cause_table(found: &LogReport, top: usize) -> Table {
+    let mut table = Table::new([
+        ("cause", Left),
+        ("n", Right),
+        ("time", Right),
+        ("confidence", Left),
+        ("what happened", Left),
+    ]);
+    for LogFinding { diagnosis, count, time_ns, .. } in found.findings.iter().take(top) {
+        table.row([
+            diagnosis.cause.as_str().to_owned(),
+            if *count > 0 { count.to_string() } else { "-".to_owned() },
+            if *time_ns > 0 { duration(*time_ns) } else { "-".to_owned() },
+            diagnosis.confidence.to_string(),
+            diagnosis.summary.clone(),
+        ]);
+    }
+    table
+}
+
+fn group_table(explained: &Explained, top: usize) -> Table {
+    let mut table = Table::new([
+        ("group", Left),
+        ("n", Right),
+        ("total", Right),
+        ("max", Right),
+        ("cause of the slowest", Left),
+    ]);
+    for totals in [&explained.reads, &explained.writes] {
+        for (name, group) in totals.groups().into_iter().take(top) {
+            let Some(slowest) = group.slowest.first() else { continue };
+            let (max, cause) = (duration(slowest.read.duration_ns), slowest.verdict.cause.as_str());
+            table.row([name, &group.count.to_string(), &duration(group.total_ns), &max, cause]);
         }
     }
+    table
 }
 
-/// Singular and plural noun for the slow items.
-#[derive(Clone, Copy)]
-struct Noun {
-    one: &'static str,
-    many: &'static str,
+/// Returns the first `rows` digests, with their share of `total_ns`.
+fn digest_table(digests: &[DigestTotals], rows: usize, total_ns: u128, has_cause: bool) -> Table {
+    let shown = &digests[..rows.min(digests.len())];
+    let has_percentiles = shown.iter().any(|digest| digest.durations.count() >= PERCENTILE_CALLS);
+    let has_digests = shown.iter().any(|digest| !digest.digest.is_empty());
+    let columns = [
+        ("digest", Left, has_digests),
+        ("total", Right, true),
+        ("share", Right, true),
+        ("calls", Right, true),
+        ("p50", Right, has_percentiles),
+        ("p99", Right, has_percentiles),
+        ("max", Right, true),
+        (if has_cause { "cause" } else { "wait" }, if has_cause { Left } else { Right }, true),
+        ("statement", Left, true),
+    ];
+    let titles = columns.iter().filter(|column| column.2).map(|(title, align, _)| (*title, *align));
+    let mut table = Table::new(titles);
+    for DigestTotals { digest, statement, durations, wait_ns, cause, .. } in shown {
+        let cells = [
+            digest.chars().take(8).collect(),
+            total(durations),
+            share(durations.sum_ns(), total_ns),
+            durations.count().to_string(),
+            quantile(durations, 0.5),
+            quantile(durations, 0.99),
+            duration(durations.most_ns()),
+            if has_cause { cause.as_str().to_owned() } else { duration(*wait_ns) },
+            shortened(statement),
+        ];
+        table.row(
+            cells.into_iter().zip(&columns).filter(|(_, column)| column.2).map(|(cell, _)| cell),
+        );
+    }
+    table
 }
 
-impl Noun {
-    fn new(totals: &ReadTotals, is_write: bool) -> Noun {
-        let groups = totals.groups();
-        let first = groups.first().and_then(|(_, group)| group.slowest.first());
-        let mut told = groups.iter().flat_map(|(_, group)| &group.slowest);
-        let mut of_store = |store: &str| {
-            told.all(|slowest| {
-                slowest.read.facts.logged.as_ref().is_some_and(|logged| *logged.store == *store)
-            }) && first.is_some()
-        };
-        let (one, many) = match first.and_then(|slowest| slowest.read.facts.mode.as_deref()) {
-            Some("apply") => {
-                ("write that a member was slow to apply", "writes that members were slow to apply")
+fn duration_table(durations: &BTreeMap<RecordKind, Sketch>) -> Table {
+    let mut table =
+        Table::new([("", Left), ("n", Right), ("p50", Right), ("max", Right), ("total", Right)]);
+    for (kind, times) in durations.iter().filter(|(_, times)| times.most_ns() > 0) {
+        let plural = count(0, noun(*kind)).split_off("0 ".len());
+        table.row([
+            plural,
+            times.count().to_string(),
+            quantile(times, 0.5),
+            duration(times.most_ns()),
+            total(times),
+        ]);
+    }
+    table
+}
+
+/// Adds the block of a finding; with `total_ns`, the time of all requests, also its digests.
+fn add_finding(report: &mut Report, finding: &LogFinding, inputs: &[&str], total_ns: Option<u128>) {
+    let diagnosis = &finding.diagnosis;
+    let label = format!("cause[{}]", diagnosis.cause.as_str());
+    report.finding(label, format!("{} ({})", diagnosis.summary, diagnosis.confidence)).blank();
+    let rows = if is_verbose() { usize::MAX } else { ROWS_MAX };
+    match total_ns.filter(|_| finding.digests.iter().any(|digest| !digest.statement.is_empty())) {
+        Some(total_ns) => {
+            report.table(digest_table(&finding.digests, rows, total_ns, false));
+            if let more @ 1.. = finding.digests.len().saturating_sub(rows) {
+                report.detail(format!("{}: --verbose", count(more, "more digest")));
             }
-            Some("request to a store") => ("slow request to a store", "slow requests to stores"),
-            Some("event") => (
-                "thing that took too long, and no request",
-                "things that took too long, and no requests",
-            ),
-            _ if is_write => ("slow write", "slow writes"),
-            // A database logs statements, which may both read and write.
-            _ if of_store("TiDB") => ("slow statement", "slow statements"),
-            _ => ("slow read", "slow reads"),
-        };
-        Noun { one, many }
-    }
-
-    fn count(self, count: usize) -> String {
-        format!("{count} {}", if count == 1 { self.one } else { self.many })
-    }
-}
-
-fn print_groups(totals: &ReadTotals, what: Noun, inputs: &[&str], top: usize) {
-    let groups = totals.groups();
-    for (name, group) in groups.iter().take(top) {
-        print_group(name, group, what, inputs);
-    }
-    if groups.len() > top {
-        say!("\n{} more groups: --top {}", groups.len() - top, groups.len());
-    }
-}
-
-fn print_group(name: &str, group: &Group, what: Noun, inputs: &[&str]) {
-    let Some(first) = group.slowest.first() else { return };
-    // Point events have no duration.
-    let time = match group.total_ns {
-        0 => String::new(),
-        ns => format!(", {} together", write_duration(ns)),
-    };
-    say!("\n{name}: {}{time}", what.count(group.count));
-    let sentences = group.sentences();
-    for (sentence, count) in sentences.iter().take(MAX_KINDS).filter(|_| sentences.len() > 1) {
-        say!("  {count} of {}: {sentence}", group.count);
-    }
-    let places = group.places();
-    let shown = places.iter().take(MAX_KINDS).map(|(place, count)| format!("{place} ({count})"));
-    say!("  asked: {}", shown.collect::<Vec<_>>().join(", "));
-    let slowest = match first.read.duration_ns {
-        0 => "one of them".to_owned(),
-        ns => format!("the slowest, {}", write_duration(ns)),
-    };
-    say!("  {slowest}: {}", first.verdict.sentence);
-    for line in &first.verdict.evidence {
-        say!("    - {line}");
-    }
-    say!("  next: {}", first.next_step());
-    // A node event has no trace.
-    if first.read.trace_id != TraceId::default() {
-        say!("  see:  raftlens explain {} {}", to_paste(inputs), first.read.trace_id);
-    }
-}
-
-/// The report as JSON: reads in the same form as for traces, plus log-specific fields.
-pub(crate) fn as_json(explained: &Explained, top: usize) -> Value {
-    warn(explained);
-    let mut found = slow_json::reads(explained, top);
-    let logs = explained.reads.logs();
-    let nodes = logs.nodes().map(|node| json!({"name": &*node.name, "file": &*node.file}));
-    let writes = explained.writes.groups().into_iter().take(top).map(|(name, group)| {
-        let first = group.slowest.first();
-        json!({
-            "name": name,
-            "count": group.count,
-            "total_ns": group.total_ns,
-            "verdict": first.map(|slowest| &slowest.verdict.sentence),
-            "evidence": first.map(|slowest| &slowest.verdict.evidence),
-            "next": first.map(|slowest| slowest.next_step()),
-        })
-    });
-    let writes: Vec<Value> = writes.collect();
-    let occurrences = logs.occurrences();
-    let occurrences = occurrences.iter().take(top).map(|event| {
-        json!({
-            "node": &*event.node.name,
-            "what": event.what.as_str(),
-            "count": event.count,
-            "longest_ns": event.longest_ns,
-            "place": event.place,
-            "next": event.next,
-        })
-    });
-    if let Value::Object(found) = &mut found {
-        // Keep causes under `groups` even if only writes were slow.
-        if explained.reads.count() == 0 {
-            found.insert("groups".to_owned(), writes.clone().into());
         }
-        found.insert("occurrences".to_owned(), occurrences.collect());
-        found.insert("nodes".to_owned(), nodes.collect());
-        found.insert("measured".to_owned(), logs.measured_lines().into());
-        found.insert("writes".to_owned(), explained.writes.count().into());
-        found.insert("write_groups".to_owned(), writes.into());
+        None if finding.count > 1 => drop(report.table(duration_table(&finding.durations))),
+        None => {}
     }
-    found
+    report.blank();
+    // An event has no trace.
+    let example = finding.example.as_ref().filter(|example| example.trace_id != TraceId::default());
+    let is_dated = example.is_none_or(|example| is_dated(example.start_ns));
+    if let Some(text) = example.and_then(request_text) {
+        report.detail(format!("slowest: {text}"));
+    }
+    report.table(evidence_table(&diagnosis.evidence, is_dated));
+    if let Some(example) = example {
+        report.command(
+            "more",
+            format!("raftlens explain {} {}", to_paste(inputs), short_id(example.trace_id)),
+        );
+    }
+    report.blank();
+    let alternatives = diagnosis.alternatives.iter().map(ToString::to_string);
+    for text in diagnosis.notes.iter().cloned().chain(alternatives) {
+        report.note(text);
+    }
+    for text in &diagnosis.help {
+        report.help(text);
+    }
+}
+
+/// Returns the text of a request, after its operation unless it starts with that.
+fn request_text(example: &Example) -> Option<String> {
+    let text = shortened(example.request.as_deref().filter(|text| !text.is_empty())?);
+    let verb = example.operation.split(' ').next().unwrap_or_default().to_lowercase();
+    let has_verb = text.trim_start_matches('"').to_lowercase().starts_with(&verb);
+    Some(if has_verb { text } else { format!("{} {text}", example.operation) })
+}
+
+/// Returns a row for each cited line, and one below it for its quotation.
+fn evidence_table(lines: &[Evidence], is_dated: bool) -> Table {
+    let mut table = Table::new([("", Left), ("", Left)]);
+    for line in lines {
+        let time = if is_dated && self::is_dated(line.time_ns) {
+            time_of_day_ms(line.time_ns)
+        } else {
+            String::new()
+        };
+        // A node that is named after its file needs no second mention.
+        let node = if line.node.file.contains(&*line.node.name) { "" } else { &line.node.name };
+        let place = [&*line.location(), &time, node]
+            .map(str::to_owned)
+            .into_iter()
+            .filter(|part| !part.is_empty());
+        table.row([
+            "-->".to_owned(),
+            format!("{}: {}", place.collect::<Vec<_>>().join(" "), line.text),
+        ]);
+        if let Some(quote) = &line.quote {
+            table.row([String::new(), format!("\"{quote}\"")]);
+        }
+    }
+    table
+}
+
+fn shortened(text: &str) -> String {
+    let text = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    match text.char_indices().nth(TEXT_CHARS_MAX).filter(|_| !is_verbose()) {
+        Some((end, _)) => format!("{}...", &text[..end]),
+        None => text,
+    }
+}
+
+/// Lists the events that can delay requests, for a log without findings.
+fn add_occurrences(report: &mut Report, logs: &Logs, top: usize) {
+    let mut table =
+        Table::new([("event", Left), ("node", Left), ("n", Right), ("max", Right), ("line", Left)]);
+    let occurrences = logs.occurrences();
+    for event in occurrences.iter().take(top) {
+        let max = event.longest_ns.map_or("-".to_owned(), duration);
+        table.row([
+            event.what.as_str(),
+            &event.node.name,
+            &event.count.to_string(),
+            &max,
+            &event.place,
+        ]);
+    }
+    if !occurrences.is_empty() {
+        report.heading("events that can delay requests:").table(table);
+    }
+}
+
+fn add_warnings(report: &mut Report, found: &LogReport) {
+    // Beside findings they are context, and otherwise all that the log has.
+    let rows = match (is_verbose(), found.findings.is_empty()) {
+        (true, _) => usize::MAX,
+        (false, true) => 4 * ROWS_MAX,
+        (false, false) => ROWS_MAX,
+    };
+    let mut table = Table::new([("n", Right), ("time", Left), ("first", Left), ("message", Left)]);
+    for group in found.warnings.iter().take(rows) {
+        let (from_ns, to_ns) = group.period_ns;
+        let time = if is_dated(from_ns) { time_range(from_ns, to_ns) } else { "-".to_owned() };
+        let location = group.first.location();
+        let file = location.rsplit('/').next().unwrap_or_default();
+        table.row([&group.count.to_string(), &time, file, &group.template]);
+    }
+    if !found.warnings.is_empty() {
+        report.heading("unrecognized warnings and errors:").table(table);
+    }
+    if let more @ 1.. = found.warnings.len().saturating_sub(rows) {
+        report.detail(format!("{}: --verbose", count(more, "more message")));
+    }
 }

@@ -1,10 +1,11 @@
-//! Overlays a reference chart with the timings of slow requests from a log. Nodes that the log
-//! covers get heat colours; the others are marked as having no data.
+//! Overlays a reference chart with the timings of slow requests from a log, or of TiKV's
+//! metrics. Nodes that the log covers get heat colours; the others are marked as having no data.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use raftlens_tracer::explain::logged::{Logs, ReadBranch};
 use raftlens_tracer::logs::as_functions;
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
@@ -13,6 +14,8 @@ use raftlens_viz::{Chart, FlowGraph, Heat, Options};
 
 use super::{DrawArgs, HeatArg};
 use crate::output::note;
+use crate::overlay;
+use crate::report::figures;
 
 /// Draws `charts` with timings from a log; `None` if `traces` has no such timings.
 pub(super) fn draw(
@@ -23,22 +26,40 @@ pub(super) fn draw(
 ) -> Result<Option<ExitCode>> {
     let mut told = as_functions(traces);
     told.spans.retain(|span| trace_id.is_none_or(|id| span.trace_id == id));
-    if told.spans.is_empty() {
+    let branches = Logs::of(traces).read_branches();
+    if told.spans.is_empty() && branches.is_empty() {
         return Ok(None);
     }
     let title = args.picture.title.clone().unwrap_or_else(|| match charts {
         [chart] => chart.title.clone(),
         charts => format!("{} charts", charts.len()),
     });
-    let graph = crate::overlay::merged_log(
-        &title,
-        charts,
-        &FlowGraph::from_trace(&told, &Options::default())?,
-    )?;
+    if !branches.is_empty() {
+        let mut graph = overlay::merged_log(&title, charts, &FlowGraph::new(&title))?;
+        branches.iter().for_each(|branch| annotate(&mut graph, branch));
+        args.picture.write(&graph, Heat::None, None)?;
+        return Ok(Some(ExitCode::SUCCESS));
+    }
+    let logged = FlowGraph::from_trace(&told, &Options::default())?;
+    let graph = overlay::merged_log(&title, charts, &logged)?;
     report_log_coverage(&graph, &told);
     let heat = if args.heat == HeatArg::None { Heat::Share } else { args.heat.into() };
     args.picture.write(&graph, heat, None)?;
     Ok(Some(ExitCode::SUCCESS))
+}
+
+/// Writes the count and latency of a branch of TiKV's read path on its node, and prints them.
+fn annotate(graph: &mut FlowGraph, branch: &ReadBranch) {
+    let mut parts = vec![figures::count(branch.count, "read")];
+    let mean_ns = branch.total_ns.checked_div(branch.count).filter(|ns| *ns > 0);
+    parts.extend(mean_ns.map(|ns| format!("mean {}", write_duration(ns))));
+    parts.extend(branch.p99_ns.map(|ns| format!("p99 <= {}", write_duration(ns))));
+    let reasons = branch.reasons.as_ref().map(|reasons| format!(" ({reasons})"));
+    let text = parts.join(", ") + &reasons.unwrap_or_default();
+    match overlay::annotate(graph, branch.function, &text) {
+        true => note!("{}: {text}", branch.name),
+        false => note!("{}: {text}; {} is not on this chart", branch.name, branch.function),
+    }
 }
 
 /// Prints the time of each node that the log covers, and the number of nodes it does not.

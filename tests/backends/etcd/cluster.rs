@@ -145,6 +145,14 @@ impl Cluster {
         Ok(cluster)
     }
 
+    /// Stops the members one by one with SIGTERM. The last one outlives an election timeout.
+    pub(crate) fn shut_down(&self) {
+        for member in &self.members {
+            member.signal("-TERM");
+            std::thread::sleep(Duration::from_millis(2_200));
+        }
+    }
+
     /// The index of the member that all follow.
     pub(crate) fn leader(&self) -> Option<usize> {
         let known: Option<Vec<_>> = self.members.iter().map(Member::leader).collect();

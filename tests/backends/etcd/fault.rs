@@ -46,10 +46,14 @@ pub(crate) enum Fault {
     IsolatedAsks,
     /// Messages of the leader take a little longer.
     MildNetwork,
+    /// The leader is paused many times, for about half a second each.
+    ShortPauses,
+    /// No fault, but the logs run through an orderly shutdown of all members.
+    Shutdown,
 }
 
 impl Fault {
-    pub(crate) const ALL: [Fault; 18] = [
+    pub(crate) const ALL: [Fault; 20] = [
         Fault::Nothing,
         Fault::LeaderDisk,
         Fault::ReaderDisk,
@@ -68,6 +72,8 @@ impl Fault {
         Fault::Isolated,
         Fault::IsolatedAsks,
         Fault::MildNetwork,
+        Fault::ShortPauses,
+        Fault::Shutdown,
     ];
 
     /// How many members the cluster has.
@@ -90,7 +96,7 @@ impl Fault {
     /// The cause that a verdict should name; none where no read is slow.
     pub(crate) fn cause(self) -> Option<&'static str> {
         match self {
-            Fault::Nothing => None,
+            Fault::Nothing | Fault::Shutdown => None,
             Fault::LeaderDisk | Fault::ReaderDisk | Fault::MildDisks | Fault::MildLeaderDisk => {
                 Some("disk_sync")
             }
@@ -98,7 +104,7 @@ impl Fault {
             Fault::Defragmentation => Some("defragmentation"),
             Fault::Compaction => Some("compaction"),
             Fault::NoMajority => Some("no_leader"),
-            Fault::LeaderStops | Fault::ReaderStops => Some("runtime_stall"),
+            Fault::LeaderStops | Fault::ReaderStops | Fault::ShortPauses => Some("runtime_stall"),
             Fault::Network | Fault::MildNetwork | Fault::IsolatedAsks => Some("quorum_network"),
             Fault::LeaderDies | Fault::Isolated => Some("leader_change"),
             Fault::Lag => Some("apply_lag_replica"),
@@ -154,14 +160,15 @@ pub(crate) fn plant(cluster: &Cluster, fault: Fault, draw: &mut Draw) -> Planted
     let place = format!("{} leads, {} is read", led_by.name, read.name);
     let mut longest_read = Duration::ZERO;
     let how = match fault {
-        Fault::Nothing => {
+        Fault::Nothing | Fault::Shutdown => {
             longest_read = load(cluster, reader, Duration::from_secs(4));
             format!("the longest read took {} ms", longest_read.as_millis())
         }
         Fault::LeaderDisk => slow_disk(cluster, led_by, reader, draw.ms(1050, 1800)),
         Fault::ReaderDisk => slow_disk(cluster, read, reader, draw.ms(1050, 1800)),
-        Fault::LeaderStops => stops(cluster, led_by, reader, draw.ms(450, 850)),
-        Fault::ReaderStops => stops(cluster, read, reader, draw.ms(600, 2500)),
+        Fault::LeaderStops => stops(cluster, led_by, reader, draw.ms(450, 850), 3),
+        Fault::ShortPauses => stops(cluster, led_by, reader, draw.ms(300, 600), 7),
+        Fault::ReaderStops => stops(cluster, read, reader, draw.ms(600, 2500), 3),
         Fault::Network | Fault::MildNetwork => {
             let delay = if fault == Fault::Network { draw.ms(200, 450) } else { draw.ms(70, 160) };
             led_by.proxy.delay(delay);
@@ -343,17 +350,17 @@ fn trace(member: &Member, call: &str, what: &str) -> Child {
     child.expect("strace is installed")
 }
 
-fn stops(cluster: &Cluster, member: &Member, reader: usize, pause: Duration) -> String {
+fn stops(cluster: &Cluster, member: &Member, reader: usize, pause: Duration, count: u32) -> String {
     std::thread::scope(|scope| {
         scope.spawn(|| load(cluster, reader, Duration::from_secs(6)));
-        for _ in 0..3 {
-            sleep(Duration::from_millis(900));
+        for _ in 0..count {
+            sleep(Duration::from_millis(2_700) / count);
             member.signal("-STOP");
             sleep(pause);
             member.signal("-CONT");
         }
     });
-    format!("{} stands still for {} ms, three times", member.name, pause.as_millis())
+    format!("{} is paused {count} times for {} ms", member.name, pause.as_millis())
 }
 
 /// The follower stands still while much is written, and is then read at once. The pause is longer than

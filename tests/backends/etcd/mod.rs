@@ -14,6 +14,7 @@ mod fault;
 
 use std::collections::BTreeMap;
 use std::env;
+use std::fmt;
 use std::fs;
 use std::ops::Range;
 use std::path::Path;
@@ -24,7 +25,7 @@ use cluster::{Cluster, Edition};
 use fault::{Draw, Fault, Planted, missing_tool, plant};
 use serde_json::Value;
 
-/// So many of the runs with a fault must be told right.
+/// Minimum share of the runs whose injected cause is reported first or as one of two alternatives.
 const RIGHT_MIN: f64 = 0.95;
 /// From this time on etcd logs a request as slow. Where reads took so long with nothing planted, the
 /// machine was busy, and there is no wrong answer.
@@ -74,14 +75,46 @@ fn measure(cluster: &Cluster, folder: &Path, when: &str) {
     }
 }
 
-/// The cause that most of the time of slow reads is given to; none if no read was slow.
-fn verdict(folder: &Path, with_metrics: bool) -> Option<String> {
+/// The first finding of a report.
+struct Verdict {
+    cause: String,
+    confidence: String,
+    alternatives: Vec<String>,
+}
+
+impl Verdict {
+    fn names(&self, cause: Option<&str>) -> bool {
+        let mut stated = [&self.cause].into_iter().chain(self.alternatives.iter().take(2));
+        stated.any(|stated| Some(&**stated) == cause)
+    }
+
+    fn is_confirmed_and_wrong(&self, cause: Option<&str>) -> bool {
+        self.confidence == "confirmed" && Some(&*self.cause) != cause
+    }
+}
+
+impl fmt::Display for Verdict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} ({})", self.cause, self.confidence)?;
+        self.alternatives.iter().try_for_each(|cause| write!(f, " or {cause}"))
+    }
+}
+
+/// Returns the first finding; `None` if nothing was slow.
+fn verdict(folder: &Path, with_metrics: bool) -> Option<Verdict> {
     let logs = files(folder).into_iter().filter(|it| with_metrics || it.ends_with(".log"));
     let mut command = Command::new(env!("CARGO_BIN_EXE_raftlens"));
     let output = command.args(["slow", "--json"]).args(logs).current_dir(folder).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
     let found: Value = serde_json::from_slice(&output.stdout).unwrap();
-    Some(found["groups"].as_array()?.first()?["name"].as_str()?.to_owned())
+    let group = found["groups"].as_array()?.first()?;
+    let text = |value: &Value| value.as_str().unwrap_or_default().to_owned();
+    let alternatives = group["alternatives"].as_array().into_iter().flatten();
+    Some(Verdict {
+        cause: text(&group["name"]),
+        confidence: text(&group["confidence"]),
+        alternatives: alternatives.map(|alternative| text(&alternative["cause"])).collect(),
+    })
 }
 
 /// Whether it is known how long the longest read took.
@@ -102,7 +135,7 @@ fn the_planted_fault_is_the_verdict() {
     };
     let keep = env::var_os("RAFTLENS_ETCD_KEEP");
     let mut matrix: BTreeMap<(Fault, String), usize> = BTreeMap::new();
-    let (mut planted, mut right, mut clean_wrong) = (0, 0, 0);
+    let (mut planted, mut right, mut clean_wrong, mut confirmed_wrong) = (0, 0, 0, 0);
     for edition in editions() {
         for fault in Fault::ALL.into_iter().filter(is_chosen) {
             for seed in seeds() {
@@ -113,25 +146,34 @@ fn the_planted_fault_is_the_verdict() {
                 measure(&cluster, folder.path(), "before");
                 let planted_now = plant(&cluster, fault, &mut Draw::new(seed));
                 measure(&cluster, folder.path(), "after");
+                if fault == Fault::Shutdown || (seed + fault as u64).is_multiple_of(3) {
+                    cluster.shut_down();
+                }
                 drop(cluster);
                 let found = verdict(folder.path(), false);
                 let measured = verdict(folder.path(), true);
                 let is_in_log = planted_now.longest_read >= LOGGED_FROM;
                 let was_busy = fault.cause().is_none() && is_in_log;
                 let is_quick = was_measured(&planted_now) && found.is_none() && !is_in_log;
-                let is_right = found.as_deref() == fault.cause() || is_quick;
-                let word = found.unwrap_or_else(|| "nothing".to_owned());
+                let cause = fault.cause();
+                let is_right = is_quick
+                    || found.as_ref().map_or(cause.is_none(), |verdict| verdict.names(cause));
+                let is_wrong =
+                    |verdict: &&Verdict| !was_busy && verdict.is_confirmed_and_wrong(cause);
+                confirmed_wrong += found.iter().chain(&measured).filter(is_wrong).count();
+                let word = found.map_or("nothing".to_owned(), |verdict| verdict.to_string());
                 let mark = match (is_right, was_busy) {
                     (true, _) => "right",
                     (false, true) => "BUSY",
                     (false, false) => "WRONG",
                 };
                 let (name, how) = (edition.name, planted_now.how);
-                let beside = measured.filter(|it| *it != word);
+                let beside =
+                    measured.map(|verdict| verdict.to_string()).filter(|text| *text != word);
                 let beside = beside.map(|it| format!("; with metrics: {it}")).unwrap_or_default();
                 println!("{mark}: etcd {name}, {fault:?}, seed {seed} ({how}): {word}{beside}");
                 match fault {
-                    Fault::Nothing => {
+                    Fault::Nothing | Fault::Shutdown => {
                         clean_wrong += usize::from(!is_right && !was_busy);
                     }
                     _ => (planted, right) = (planted + 1, right + usize::from(is_right)),
@@ -155,5 +197,6 @@ fn the_planted_fault_is_the_verdict() {
     println!("{right} of {planted} runs with a fault are right, {clean_wrong} clean ones are not");
     assert!(planted + clean_wrong > 0 || !matrix.is_empty(), "no etcd was named");
     assert_eq!(clean_wrong, 0, "a slow read was claimed where there was none");
+    assert_eq!(confirmed_wrong, 0, "a confirmed verdict was wrong");
     assert!(right as f64 >= planted as f64 * RIGHT_MIN, "{right} of {planted}");
 }

@@ -56,6 +56,12 @@ steps! {
     CachedTable = "lease of a cached table", Lock;
     /// Coprocessor requests to the store, in total.
     Coprocessor = "coprocessor", Unattributed;
+    /// Loading regions from PD into the region cache, to split a request into tasks.
+    RegionCache = "load regions", Unattributed;
+    /// Waiting for a gRPC thread of the store.
+    GrpcQueue = "gRPC queue", Queue;
+    /// TiFlash's ReadIndex and apply wait, undivided.
+    LearnerRead = "learner read", Agreement;
     /// Waiting in the queue of the coprocessor's thread pool.
     CoprocessorQueue = "coprocessor queue", Queue;
     /// Taking a snapshot on the store.

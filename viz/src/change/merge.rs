@@ -85,6 +85,16 @@ pub fn merge_log(title: &str, documented: &[Chart], logged: &FlowGraph) -> FlowG
     graph
 }
 
+/// Writes a measurement on the node `identity` of a [`merge_log`] graph, which then no longer counts
+/// as without data. Returns `false` if the graph has no such node.
+pub fn annotate(graph: &mut FlowGraph, identity: &str, note: &str) -> bool {
+    let found = graph.boxes().find(|(_, node)| node.identity == identity).map(|(id, _)| id);
+    let Some(id) = found else { return false };
+    let node = graph.flow_box_mut(id);
+    (node.provenance, node.note) = (Provenance::Unsaid, Some(note.to_owned()));
+    true
+}
+
 /// The merged graph under construction.
 struct Merged {
     graph: FlowGraph,

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn everything_is_in_brackets() {
+    fn everything_is_bracketed() {
         let line = r#"x [2022/01/27 14:20:50.487 +08:00] [WARN] [store.rs:645] ["[store 2] took \"long\""] ["cost time"=1.4s] [peers="[a, b]"] [takes=7]"#;
         let expected = [
             ("msg", r#"[store 2] took "long""#),

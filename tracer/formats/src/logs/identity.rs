@@ -2,10 +2,9 @@
 //! concatenated or interleaved.
 
 use super::attributes::{RELEASES, resource, text};
-use super::kube::NAME as KUBERNETES;
+use super::matcher::KUBERNETES;
 use super::node::Node;
-use super::service;
-use super::table::Store;
+use super::schema::Store;
 use raftlens_model::TraceSet;
 
 /// Maximum number of nodes per input. Further ones are merged, since their ids must change for
@@ -27,7 +26,7 @@ pub(super) struct Identity {
     /// The releases that match its log format.
     releases: Option<&'static str>,
     /// The identity used in its spans, fixed when the first one is built.
-    told: Option<FrozenIdentity>,
+    frozen: Option<FrozenIdentity>,
     /// Its resource index in the current batch.
     resource: Option<u32>,
 }
@@ -44,14 +43,14 @@ struct FrozenIdentity {
 
 impl Identity {
     /// Records the version that the node logged.
-    pub(super) fn runs(&mut self, version: &str) {
+    pub(super) fn set_version(&mut self, version: &str) {
         self.version = Some(version.to_owned());
     }
 
     /// Infers the release from the source file named in a line.
-    pub(super) fn is_logged_by(&mut self, caller: &str, store: &Store) {
-        let known = store.releases.iter().find(|(file, _)| caller.starts_with(file));
-        self.releases = self.releases.or(known.map(|(_, releases)| *releases));
+    pub(super) fn infer_release(&mut self, caller: &str, store: &'static Store) {
+        let known = store.releases.iter().find(|release| caller.starts_with(&release.caller));
+        self.releases = self.releases.or(known.map(|release| &*release.versions));
     }
 
     /// Creates a node with the logged name or, without one, to be named after its file.
@@ -64,7 +63,7 @@ impl Identity {
         if let Some(resource) = self.resource {
             return resource;
         }
-        let told = self.told.get_or_insert_with(|| FrozenIdentity {
+        let frozen = self.frozen.get_or_insert_with(|| FrozenIdentity {
             instance: self.name.clone().or_else(|| self.source.clone()),
             member: self.member.clone(),
             version: self.version.clone(),
@@ -73,11 +72,11 @@ impl Identity {
         let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
         let mut resource = resource(
             self.service,
-            told.instance.as_deref(),
-            told.member.as_deref(),
-            told.version.as_deref(),
+            frozen.instance.as_deref(),
+            frozen.member.as_deref(),
+            frozen.version.as_deref(),
         );
-        resource.attributes.extend(told.releases.map(|releases| text(RELEASES, releases)));
+        resource.attributes.extend(frozen.releases.map(|releases| text(RELEASES, releases)));
         traces.resources.push(resource);
         self.resource = Some(place);
         place
@@ -104,15 +103,15 @@ pub(super) struct Nodes {
 }
 
 /// Returns whether a line's identifier is compatible with a node's known one.
-fn fits(known: Option<&str>, said: Option<&str>) -> bool {
-    known.is_none() || said.is_none() || known == said
+fn fits(known: Option<&str>, logged: Option<&str>) -> bool {
+    known.is_none() || logged.is_none() || known == logged
 }
 
 impl Nodes {
     /// Returns the node that logged a line, from the line's envelope and fields.
     pub(super) fn identify(
         &mut self,
-        store: &Store,
+        store: &'static Store,
         source: Option<&str>,
         member: Option<&str>,
         name: Option<&str>,
@@ -144,20 +143,38 @@ impl Nodes {
         let node = &mut self.nodes[self.current];
         let known = &mut node.identity;
         // Kubernetes components may log to the same file as their data store.
-        if store.name != KUBERNETES || known.service.is_empty() {
+        // etcd and TiKV share some messages of their Raft libraries.
+        let is_shared = known.service == "etcd" && store.name == "TiKV";
+        if store.name != KUBERNETES && !is_shared || known.service.is_empty() {
             if known.service == KUBERNETES {
-                (known.told, known.resource) = (None, None);
+                (known.frozen, known.resource) = (None, None);
             }
-            known.service = service(store);
+            known.service = &store.name;
         }
-        for (place, said) in
+        for (place, logged) in
             [(&mut known.source, source), (&mut known.member, member), (&mut known.name, name)]
         {
-            if let (None, Some(said)) = (&place, said) {
-                *place = Some(said.to_owned());
+            if let (None, Some(logged)) = (&place, logged) {
+                *place = Some(logged.to_owned());
             }
         }
         node
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.nodes.is_empty()
+    }
+
+    /// Returns the node of an input that has exactly one.
+    pub(super) fn only(&mut self) -> Option<&mut Identity> {
+        let [node] = &mut self.nodes[..] else { return None };
+        Some(&mut node.identity)
+    }
+
+    /// Returns the node with this pod or host in the envelope of its lines, or else the first one.
+    pub(super) fn by_source(&mut self, source: Option<&str>) -> Option<&mut Identity> {
+        let index = self.nodes.iter().position(|node| node.identity.source.as_deref() == source);
+        Some(&mut self.nodes.get_mut(index.unwrap_or(0))?.identity)
     }
 
     /// Flushes all buffered spans.

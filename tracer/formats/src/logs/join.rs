@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 use foldhash::fast::RandomState;
 
 use super::attributes::{INSTANCE, is_of_log};
-use super::tables::is_request_of_store;
+use super::matcher::is_request_of_store;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value, find};
 

@@ -10,8 +10,9 @@
 use std::collections::BTreeMap;
 
 use super::attributes::{number, resource, text};
-use super::kube::NAME;
+use super::details;
 use super::line::Line;
+use super::matcher::KUBERNETES;
 use super::spans::id_of;
 use super::time::{parse_duration, parse_moment, year_of};
 use raftlens_model::{ArcStr, Span, SpanId, SpanKind, TraceId, TraceSet, WaitState};
@@ -22,7 +23,8 @@ const SAME_NS: u64 = 5_000_000;
 const OPEN_MAX: usize = 1_024;
 /// Maps words in a step's name to its wait state; the first match wins. Most steps are named after
 /// the work that they completed.
-const STEPS: [(&str, WaitState); 16] = [
+const STEPS: [(&str, WaitState); 17] = [
+    ("APF queue", WaitState::Queue),
     // Admission webhooks are called before the write.
     ("webhook", WaitState::Admission),
     ("About to store object in database", WaitState::Admission),
@@ -45,26 +47,28 @@ const STEPS: [(&str, WaitState); 16] = [
 
 /// A request with lines still to come.
 #[derive(Debug, Default)]
-struct Open {
-    name: String,
-    detail: String,
-    source: Option<String>,
-    start_ns: u64,
-    took_ns: u64,
-    line: u64,
-    steps: Vec<(String, u64)>,
+pub(super) struct OpenTrace {
+    pub(super) name: String,
+    pub(super) detail: String,
+    pub(super) source: Option<String>,
+    pub(super) start_ns: u64,
+    pub(super) took_ns: u64,
+    pub(super) line: u64,
+    pub(super) steps: Vec<(String, u64)>,
     /// The enclosing step of the next steps, and its remaining self time.
-    around: Option<(String, u64)>,
+    pub(super) around: Option<(String, u64)>,
     /// The last enclosing step that ended: its index, and its end as a time of day.
-    ended: Option<(usize, u64)>,
-    keys: Option<u64>,
-    bytes: Option<u64>,
+    pub(super) ended: Option<(usize, u64)>,
+    pub(super) keys: Option<u64>,
+    pub(super) bytes: Option<u64>,
+    /// The webhook that took longest, with its duration.
+    pub(super) webhook: Option<(u64, String)>,
 }
 
 /// The request traces that are being parsed.
 #[derive(Debug, Default)]
 pub(super) struct Traces {
-    open: BTreeMap<String, Open>,
+    open: BTreeMap<String, OpenTrace>,
     /// The year of the last request; other lines omit theirs.
     pub(super) year: Option<u64>,
     /// End time of the request whose header was read, in UTC if the header has a zone.
@@ -75,12 +79,13 @@ pub(super) struct Traces {
     resources: BTreeMap<Option<String>, u32>,
 }
 
-impl Open {
+impl OpenTrace {
     /// Adds a step. From 1.26 on steps are nested, in brackets that span several lines.
     fn step(&mut self, text: &str, name: &str) {
         if text.starts_with("[\"") {
             self.leave();
             let (took_ns, start_ns) = (took(text), began(text));
+            self.webhook = self.webhook.take().max(webhook_in(text).map(|name| (took_ns, name)));
             // The enclosing step was logged earlier, and keeps only the remainder.
             if let Some((at, end_ns)) = self.ended
                 && start_ns < end_ns
@@ -159,6 +164,11 @@ fn began(step: &str) -> u64 {
         * 1_000_000
 }
 
+/// Returns the name in `webhook:NAME`.
+fn webhook_in(step: &str) -> Option<String> {
+    step.split_once("webhook:")?.1.split([',', ' ']).next().map(str::to_owned)
+}
+
 /// Returns the number after `name`.
 fn counted(step: &str, name: &str) -> Option<u64> {
     let behind = step.split_once(name)?.1;
@@ -211,19 +221,20 @@ impl Traces {
                 self.open.pop_first();
             }
             let detail = rest.split(" (").next().unwrap_or(rest);
-            let open = Open {
+            let open = OpenTrace {
                 name: quoted.to_owned(),
                 detail: detail.chars().take(400).collect(),
                 source: line.source.as_deref().map(str::to_owned),
                 start_ns,
                 took_ns,
                 line: number_of,
-                ..Open::default()
+                webhook: webhook_in(rest).map(|name| (took_ns, name)),
+                ..OpenTrace::default()
             };
             self.open.insert(id.to_owned(), open);
         } else if rest.ends_with("END") {
             let Some(open) = self.open.remove(id) else { return };
-            self.tell(open, traces);
+            self.emit(open, traces);
         } else if let Some(open) = self.open.get_mut(id)
             && let Some((took_ns, name)) = old_step(rest)
         {
@@ -233,10 +244,11 @@ impl Traces {
         }
     }
 
-    fn tell(&mut self, open: Open, traces: &mut TraceSet) {
+    /// Adds the trace of a request.
+    pub(super) fn emit(&mut self, open: OpenTrace, traces: &mut TraceSet) {
         let place = *self.resources.entry(open.source.clone()).or_insert_with(|| {
             let place = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
-            traces.resources.push(resource(NAME, open.source.as_deref(), None, None));
+            traces.resources.push(resource(KUBERNETES, open.source.as_deref(), None, None));
             place
         });
         let mut open = open;
@@ -248,7 +260,9 @@ impl Traces {
             None if self.answer.0.abs_diff(end_ns) <= SAME_NS => open.bytes = Some(self.answer.1),
             None => {}
         }
-        let is_read = ["List", "Get", "Watch"].iter().any(|word| open.name.starts_with(word))
+        let is_read = ["List", "Get", "Watch", "list ", "get "]
+            .iter()
+            .any(|word| open.name.starts_with(word))
             || ["method:GET", "verb:GET", "verb:LIST"]
                 .iter()
                 .any(|word| open.detail.contains(word));
@@ -297,6 +311,7 @@ impl Traces {
         ];
         root.attributes.extend(open.keys.map(|keys| number("engine.keys", keys)));
         root.attributes.extend(open.bytes.map(|bytes| number("response.bytes", bytes)));
+        root.attributes.extend(open.webhook.map(|(_, name)| text(details::WEBHOOK, name)));
         traces.spans.push(root);
         traces.spans.append(&mut spans);
     }
@@ -304,7 +319,7 @@ impl Traces {
     /// Emits the requests that are unfinished at the end of the log.
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         for (_, open) in std::mem::take(&mut self.open) {
-            self.tell(open, traces);
+            self.emit(open, traces);
         }
     }
 

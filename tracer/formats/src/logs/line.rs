@@ -45,6 +45,32 @@ impl Default for Body<'_> {
 }
 
 impl Line<'_> {
+    /// Returns the message of a JSON record, or the whole text of any other line.
+    pub(super) fn message(&self) -> Option<&str> {
+        match &self.body {
+            Body::Fields(fields) => Some(&fields.iter().find(|(key, _)| is_message(key))?.1),
+            Body::Text(text) | Body::Nested(text) => Some(text),
+        }
+    }
+
+    /// Returns the values of a JSON record, or the whole text of any other line.
+    pub(super) fn texts(&self) -> impl Iterator<Item = &str> {
+        let (fields, text) = match &self.body {
+            Body::Fields(fields) => (&fields[..], None),
+            Body::Text(text) | Body::Nested(text) => (&[][..], Some(&**text)),
+        };
+        fields.iter().map(|(_, value)| &**value).chain(text)
+    }
+
+    /// Returns whether the line contains `part`, or has the JSON field that it gives as `name=value`.
+    pub(super) fn contains(&self, part: &str) -> bool {
+        let is_field = |(key, value): &(Cow<'_, str>, Cow<'_, str>)| {
+            part.split_once('=') == Some((key, value))
+        };
+        matches!(&self.body, Body::Fields(fields) if fields.iter().any(is_field))
+            || self.texts().any(|text| text.contains(part))
+    }
+
     /// Converts to an owned line.
     pub(super) fn into_owned(self) -> Line<'static> {
         let body = match self.body {

@@ -1,62 +1,78 @@
-//! Reads a node's Prometheus metrics, as returned by `curl …/metrics`, for the disk latency and
-//! peer RTT that logs lack.
+//! Reads Prometheus metrics in the text exposition format, as returned by `curl …/metrics`, for the
+//! latencies that logs lack. `stores/metrics.toml` lists those that are kept.
 //!
-//! A dump becomes one span of the node, with the values in one attribute; `explain` interprets
+//! Each instance in a dump becomes one span, with the values in one attribute; `explain` interprets
 //! them.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
+use std::sync::OnceLock;
 
-use super::attributes::{EVENT, MEMBER, text};
-use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
-use raftlens_model::{Happening, Resource, Span, SpanId, SpanKind, TraceId, TraceSet};
+use serde::Deserialize;
 
-/// The histograms that are kept, each with its short name.
-const HISTOGRAMS: [(&str, &str); 3] = [
-    ("etcd_disk_wal_fsync_duration_seconds_bucket", "fsync"),
-    ("etcd_disk_backend_commit_duration_seconds_bucket", "commit"),
-    ("etcd_network_peer_round_trip_time_seconds_bucket", "way"),
-];
-/// The scalar metrics that are kept.
-const NUMBERS: [(&str, &str); 6] = [
-    ("etcd_server_leader_changes_seen_total", "leader_changes"),
-    ("etcd_server_has_leader", "has_leader"),
-    ("etcd_mvcc_db_total_size_in_bytes", "bytes"),
-    ("etcd_server_quota_backend_bytes", "bytes_max"),
-    ("container_cpu_cfs_periods_total", "periods"),
-    ("container_cpu_cfs_throttled_periods_total", "throttled"),
-];
-/// Markers that identify a metrics dump.
-const LOOKS: [&str; 4] = [
-    "etcd_disk_wal_fsync_duration_seconds",
-    "etcd_disk_backend_commit_duration_seconds",
-    "etcd_network_peer_round_trip_time_seconds",
-    "etcd_server_has_leader",
-];
+use super::attributes::{EVENT, resource, text};
+use raftlens_model::{Happening, Span, SpanId, SpanKind, TraceId, TraceSet};
 
-/// Returns whether the input is a metrics dump: the lines of `prefix` start with metric names.
+/// Maximum number of instances per dump; further ones are merged with the unnamed one.
+const INSTANCES_MAX: usize = 1_000;
+
+/// A metric that verdicts use.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Metric {
+    /// Its Prometheus name.
+    pub name: String,
+    /// Its name in the attribute `log.metrics`.
+    pub key: String,
+    /// Whether it is a gauge rather than a counter.
+    #[serde(default)]
+    pub is_gauge: bool,
+    store: String,
+    by: Option<String>,
+    only: Option<(String, String)>,
+    scale: Option<f64>,
+}
+
+/// Returns the metrics that verdicts use.
+pub fn known_metrics() -> &'static [Metric] {
+    static TABLE: OnceLock<BTreeMap<String, Vec<Metric>>> = OnceLock::new();
+    let parse = || toml::from_str(include_str!("stores/metrics.toml")).unwrap_or_default();
+    TABLE.get_or_init(parse).get("metrics").map_or(&[], Vec::as_slice)
+}
+
+/// Returns whether the input is a metrics dump: it starts with a comment or a store's metric.
 pub(super) fn is_dump(prefix: &[u8]) -> bool {
     let mut lines = prefix.split(|byte| *byte == b'\n').map(<[u8]>::trim_ascii);
     let first = lines.find(|line| !line.is_empty()).unwrap_or_default();
-    let is_comment = first.starts_with(b"# HELP ") || first.starts_with(b"# TYPE ");
-    let is_etcd = LOOKS.iter().any(|look| memchr::memmem::find(prefix, look.as_bytes()).is_some());
-    is_comment || first.starts_with(b"etcd_") && is_etcd
+    let starts_with =
+        |starts: &[&str]| starts.iter().any(|text| first.starts_with(text.as_bytes()));
+    let is_found = |metric: &Metric| memchr::memmem::find(prefix, metric.name.as_bytes()).is_some();
+    starts_with(&["# HELP ", "# TYPE "])
+        || starts_with(&["etcd_", "tikv_", "grpc_server_"]) && known_metrics().iter().any(is_found)
 }
 
 /// Reads a dump line by line.
 #[derive(Debug, Default)]
 pub(super) struct Metrics {
-    member: Option<String>,
-    pod: Option<String>,
-    /// Bucket upper bounds and counts, by short name and peer.
-    counts: BTreeMap<(&'static str, String), Vec<(String, u64)>>,
-    numbers: BTreeMap<&'static str, u64>,
+    /// By the label `instance`, which is empty in a node's own dump.
+    instances: BTreeMap<String, Instance>,
 }
 
-/// The value of a label.
+/// The metrics of one node.
+#[derive(Debug, Default)]
+struct Instance {
+    store: Option<&'static str>,
+    member: Option<String>,
+    pod: Option<String>,
+    /// Bucket upper bounds and cumulative counts, by key and label value.
+    histograms: BTreeMap<(&'static str, String), Vec<(String, u64)>>,
+    numbers: BTreeMap<(&'static str, String), u64>,
+}
+
+/// Returns the value of a label.
 fn label<'a>(labels: &'a str, name: &str) -> Option<&'a str> {
-    let (_, behind) = labels.split_once(name)?;
-    behind.strip_prefix("=\"")?.split('"').next()
+    let mut pairs = labels.split(',').filter_map(|pair| pair.split_once('='));
+    pairs.find(|(key, _)| key.trim() == name).map(|(_, value)| value.trim().trim_matches('"'))
 }
 
 impl Metrics {
@@ -64,6 +80,10 @@ impl Metrics {
     pub(super) fn line(&mut self, line: &str) {
         let line = line.trim();
         let (name, rest) = line.split_at(line.find(['{', ' ']).unwrap_or(line.len()));
+        let metric = known_metrics().iter().find(|metric| metric.name == name);
+        if metric.is_none() && name != "etcd_server_id" {
+            return;
+        }
         let (labels, value) = match rest.strip_prefix('{') {
             Some(rest) => rest.rsplit_once('}').unwrap_or_default(),
             None => ("", rest),
@@ -72,51 +92,82 @@ impl Metrics {
         let Some(number) = number.filter(|number| number.is_finite() && *number >= 0.0) else {
             return;
         };
-        if name == "etcd_server_id" {
-            self.member = label(labels, "server_id").map(str::to_owned);
+        // Container metrics are reported for all containers of a host, under the host's instance.
+        let pod = label(labels, "pod").filter(|_| name.starts_with("container_"));
+        let is_other_container = pod.is_some_and(|pod| !pod.starts_with("etcd"))
+            || label(labels, "container") == Some("");
+        let is_selected =
+            metric.and_then(|metric| metric.only.as_ref()).is_none_or(|(key, start)| {
+                label(labels, key).is_some_and(|value| value.starts_with(start))
+            });
+        if is_other_container || !is_selected {
+            return;
         }
-        if let Some((_, word)) = HISTOGRAMS.iter().find(|(known, _)| *known == name)
-            && let Some(limit) = label(labels, "le")
-        {
-            let peer = label(labels, "To").unwrap_or_default().to_owned();
-            let counts = self.counts.entry((*word, peer)).or_default();
-            counts.push((limit.to_owned(), number as u64));
-        }
-        if let Some((_, word)) = NUMBERS.iter().find(|(known, _)| *known == name) {
-            // Container metrics are reported for all containers of a host.
-            let pod = label(labels, "pod");
-            if pod.is_some_and(|pod| !pod.starts_with("etcd"))
-                || label(labels, "container") == Some("")
-            {
-                return;
-            }
-            self.pod = self.pod.take().or_else(|| pod.map(str::to_owned));
-            self.numbers.insert(*word, number as u64);
+        let instance = label(labels, "instance").map(|instance| pod.unwrap_or(instance));
+        let instance = instance.filter(|name| {
+            self.instances.len() < INSTANCES_MAX || self.instances.contains_key(*name)
+        });
+        let instance = self.instances.entry(instance.unwrap_or_default().to_owned()).or_default();
+        instance.pod = instance.pod.take().or_else(|| pod.map(str::to_owned));
+        match metric {
+            Some(metric) => instance.add(metric, labels, number),
+            None => instance.member = label(labels, "server_id").map(str::to_owned),
         }
     }
 
-    /// Adds the dump's span, unless the dump was empty.
-    pub(super) fn finish(self, traces: &mut TraceSet) {
-        if self.counts.is_empty() && self.numbers.is_empty() {
-            return;
+    /// Adds a span for each instance; one without values if no metric was known.
+    pub(super) fn finish(mut self, traces: &mut TraceSet) {
+        if self.instances.is_empty() {
+            self.instances.insert(String::new(), Instance::default());
         }
-        let mut told = String::new();
-        for ((word, peer), buckets) in &self.counts {
-            let _ = write!(told, "{word}/{peer}");
-            for (limit, count) in buckets {
-                let _ = write!(told, " {limit}:{count}");
+        for (name, instance) in self.instances {
+            instance.emit(&name, traces);
+        }
+    }
+}
+
+impl Instance {
+    /// Adds a sample. Series that differ only in labels that are not kept are summed.
+    fn add(&mut self, metric: &'static Metric, labels: &str, number: f64) {
+        self.store = Some(&metric.store);
+        let by = metric.by.as_deref().and_then(|name| label(labels, name)).unwrap_or_default();
+        let series = (&*metric.key, by.replace([' ', ';'], "_"));
+        let count = match label(labels, "le") {
+            Some(bound) => {
+                let buckets = self.histograms.entry(series).or_default();
+                let index = buckets.iter().position(|(known, _)| known == bound);
+                let index = index.unwrap_or_else(|| {
+                    buckets.push((bound.to_owned(), 0));
+                    buckets.len() - 1
+                });
+                &mut buckets[index].1
             }
-            told.push(';');
+            None => self.numbers.entry(series).or_default(),
+        };
+        *count = count.saturating_add((number * metric.scale.unwrap_or(1.0)).round() as u64);
+    }
+
+    fn emit(mut self, name: &str, traces: &mut TraceSet) {
+        let mut values = String::new();
+        for ((key, by), buckets) in &mut self.histograms {
+            let seconds = |bound: &str| bound.parse().unwrap_or(f64::INFINITY);
+            buckets.sort_by(|one, two| seconds(&one.0).total_cmp(&seconds(&two.0)));
+            let _ = write!(values, "{key}/{by}");
+            for (bound, count) in buckets {
+                let _ = write!(values, " {bound}:{count}");
+            }
+            values.push(';');
         }
-        for (word, number) in &self.numbers {
-            let _ = write!(told, "{word}/ :{number};");
+        for ((key, by), number) in &self.numbers {
+            let _ = write!(values, "{key}/{by} :{number};");
         }
-        let mut attributes = vec![text(SERVICE_NAME, "etcd"), text(SOURCE, "log")];
-        attributes.extend(self.member.map(|member| text(MEMBER, member)));
-        attributes.extend(self.pod.map(|pod| text(super::attributes::INSTANCE, pod)));
+        let mut node =
+            resource(self.store.unwrap_or("metrics"), None, self.member.as_deref(), None);
+        let instance = Some(name).filter(|name| !name.is_empty()).or(self.pod.as_deref());
+        node.attributes.extend(instance.map(|name| text(super::attributes::INSTANCE, name)));
         let resource = u32::try_from(traces.resources.len()).unwrap_or(u32::MAX);
-        traces.resources.push(Resource { attributes });
-        let id = super::spans::id_of(&[told.as_bytes()]);
+        traces.resources.push(node);
+        let id = super::spans::id_of(&[format!("{name}{values}").as_bytes()]);
         traces.spans.push(Span {
             trace_id: TraceId(id),
             span_id: SpanId((id as u64).max(1)),
@@ -124,7 +175,10 @@ impl Metrics {
             kind: SpanKind::Internal,
             resource,
             scope_name: "raftlens.log".into(),
-            attributes: vec![text(EVENT, Happening::Measured.as_str()), text("log.metrics", told)],
+            attributes: vec![
+                text(EVENT, Happening::Measured.as_str()),
+                text("log.metrics", values),
+            ],
             ..Span::default()
         });
     }
@@ -133,6 +187,7 @@ impl Metrics {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::logs::attributes::MEMBER;
 
     const DUMP: &str = r#"# HELP etcd_disk_wal_fsync_duration_seconds The latency distributions of fsync called by WAL.
 # TYPE etcd_disk_wal_fsync_duration_seconds histogram
@@ -152,7 +207,7 @@ etcd_server_has_leader 1
         let mut traces = TraceSet::default();
         metrics.finish(&mut traces);
         assert_eq!(traces.resources[0].attributes[2], text(MEMBER, "a1"));
-        let told = "fsync/ 0.001:10 +Inf:12;way/b2 0.0001:3;has_leader/ :1;";
-        assert_eq!(traces.spans[0].attributes[1], text("log.metrics", told));
+        let values = "fsync/ 0.001:10 +Inf:12;way/b2 0.0001:3;has_leader/ :1;";
+        assert_eq!(traces.spans[0].attributes[1], text("log.metrics", values));
     }
 }

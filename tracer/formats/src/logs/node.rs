@@ -5,8 +5,8 @@ use std::mem;
 
 use super::identity::Identity;
 use super::request::{Request, Round};
+use super::schema::{EventKind, Field, Kind, MessageKind, Store};
 use super::spans;
-use super::table::{Field, Kind, MessageKind, Store};
 use super::template::Values;
 use super::time::parse_duration;
 use raftlens_model::Happening;
@@ -25,23 +25,29 @@ const REPEAT_WINDOW_NS: u64 = 2_000_000_000;
 /// Time in nanoseconds for which a ReadIndex round is kept for reads that end after it.
 const KEPT_NS: u64 = 20_000_000_000;
 
-/// A message with its timestamp.
+/// Maximum length of a quoted message, in characters.
+const QUOTE_CHARS_MAX: usize = 120;
+
+/// A matched line.
 #[derive(Clone, Copy)]
-pub(super) struct Event {
+pub(super) struct Entry<'a> {
     /// When it was logged, in nanoseconds since the Unix epoch.
     pub(super) at_ns: u64,
     /// Resolution of the timestamp, in nanoseconds.
     pub(super) resolution_ns: u64,
     /// The 1-based line number.
     pub(super) line: u64,
-    pub(super) tells: MessageKind,
+    pub(super) kind: MessageKind,
     pub(super) store: &'static Store,
+    /// The message as logged.
+    pub(super) quote: &'a str,
+    pub(super) tag: Option<&'static str>,
 }
 
 /// A node event.
 #[derive(Clone, Debug)]
-pub(super) struct Happened {
-    pub(super) what: Happening,
+pub(super) struct NodeEvent {
+    pub(super) kind: EventKind,
     pub(super) start_ns: u64,
     pub(super) end_ns: u64,
     pub(super) line: u64,
@@ -52,12 +58,52 @@ pub(super) struct Happened {
     pub(super) peer: Option<String>,
     pub(super) term: Option<String>,
     pub(super) region: Option<u64>,
+    pub(super) message: Option<String>,
+    pub(super) tag: Option<&'static str>,
 }
 
-impl Happened {
+impl NodeEvent {
+    /// Creates an event that has only a time range and a line.
+    pub(super) fn new(
+        kind: impl Into<EventKind>,
+        (start_ns, end_ns): (u64, u64),
+        line: u64,
+    ) -> Self {
+        NodeEvent {
+            kind: kind.into(),
+            start_ns,
+            end_ns,
+            line,
+            count: 1,
+            took_ns: None,
+            peer: None,
+            term: None,
+            region: None,
+            message: None,
+            tag: None,
+        }
+    }
+
     /// Returns whether `other` repeats this event.
-    fn is_like(&self, other: &Happened) -> bool {
-        self.what == other.what && self.region == other.region && self.peer == other.peer
+    fn is_like(&self, other: &NodeEvent) -> bool {
+        self.kind == other.kind && self.region == other.region && self.peer == other.peer
+    }
+
+    /// Returns whether repetitions are merged: those of frequent events without a duration.
+    fn is_mergeable(&self) -> bool {
+        match self.kind {
+            EventKind::Standard(kind) => kind.comes_often(),
+            EventKind::Named(_) => self.took_ns.is_none(),
+        }
+    }
+}
+
+/// Shortens a message for a quotation.
+fn quoted(message: &str) -> String {
+    let message = message.trim();
+    match message.char_indices().nth(QUOTE_CHARS_MAX) {
+        Some((end, _)) => format!("{}...", &message[..end]),
+        None => message.to_owned(),
     }
 }
 
@@ -82,7 +128,9 @@ pub(super) struct Node {
     /// ReadIndex rounds, in the order of their lines.
     rounds: VecDeque<Round>,
     /// The most recent event of each kind and peer.
-    happened: Vec<Happened>,
+    pending: Vec<NodeEvent>,
+    /// Process starts. They are emitted last, when the node's name is known.
+    startups: Vec<NodeEvent>,
     /// The time and the number of the first line that was read, and the time of the last one.
     first: Option<(u64, u64)>,
     last_ns: u64,
@@ -106,91 +154,98 @@ impl Node {
     /// Takes a message; returns `false` if it is about a request and lacks its duration.
     pub(super) fn take(
         &mut self,
-        event: &Event,
+        entry: &Entry<'_>,
         values: &Values<'_>,
         traces: &mut TraceSet,
     ) -> bool {
-        let needs_duration = match event.tells {
-            MessageKind::Request(_)
-            | MessageKind::Step(..)
-            | MessageKind::Stats
-            | MessageKind::Steps => true,
-            MessageKind::Waits(_) => values.waits.is_empty(),
-            _ => false,
-        };
-        self.take_message(event, values, traces);
-        !needs_duration || values.get(Field::Took).and_then(parse_duration).is_some()
-    }
-
-    fn take_message(&mut self, event: &Event, values: &Values<'_>, traces: &mut TraceSet) {
-        match event.tells {
-            MessageKind::Member | MessageKind::Traced => {}
-            MessageKind::Happened(what) => {
-                // A lost peer may in fact have been rejected, and a rejection can have many
-                // reasons.
+        let mut has_duration = values.get(Field::Took).and_then(parse_duration).is_some();
+        match entry.kind {
+            MessageKind::Startup => {
+                // One start logs several such lines.
+                let is_new = |last: &NodeEvent| last.end_ns.abs_diff(entry.at_ns) > KEPT_NS;
+                if self.startups.last().is_none_or(is_new) && self.startups.len() < KEPT_MAX {
+                    let at_ns = (entry.at_ns, entry.at_ns);
+                    self.startups.push(NodeEvent::new(EventKind::STARTUP, at_ns, entry.line));
+                }
+                return true;
+            }
+            MessageKind::Identity
+            | MessageKind::Trace
+            | MessageKind::Audit
+            | MessageKind::Statement => return true,
+            MessageKind::Event(kind) => {
+                has_duration = true;
+                // A lost peer may in fact have been rejected, and a rejection can have many reasons.
                 let error = values.get(Field::Error).unwrap_or_default();
                 let signs = ["x509: ", "bad certificate", "certificate authority", "DNSNames ["];
-                let is_refused = signs.iter().any(|word| error.contains(word));
-                match what {
-                    Happening::LostPeer if is_refused => {
-                        self.happened(Happening::BadCertificate, event, values, traces);
-                    }
-                    Happening::BadCertificate if !is_refused => {}
-                    _ => self.happened(what, event, values, traces),
+                let is_tls_error = signs.iter().any(|word| error.contains(word));
+                if kind == Happening::LostPeer && is_tls_error {
+                    self.add_event(Happening::BadCertificate.into(), entry, values, traces);
+                } else if kind != Happening::BadCertificate || is_tls_error {
+                    self.add_event(kind, entry, values, traces);
                 }
             }
-            // Statements are not tracked per node.
-            MessageKind::Statement => {}
-            MessageKind::Waits(kind) => {
-                self.requests.extend(Request::from_waits(
-                    kind,
-                    values.waits.clone(),
-                    event,
-                    values,
-                ));
-            }
-            MessageKind::Step(kind, step) => {
-                self.requests.extend(Request::from_step(kind, step, event, values));
-            }
-            MessageKind::Request(kind) => {
-                let request = Request::from_single_line(kind, event, values);
-                let slow_from_ns = event.store.slow_from_ns;
-                let is_slow = |it: &Request| it.end_ns - it.start_ns >= slow_from_ns;
-                let is_told = request.is_some();
-                if let Some(request) =
-                    request.filter(is_slow).filter(|request| !request.is_long_running(event.store))
-                {
-                    if let Some(what) = request.tells(event.store) {
-                        self.happened(what, event, values, traces);
-                    } else if request.kind == Kind::Apply && !request.is_heavy(event.store) {
-                        self.happened(Happening::SlowApply, event, values, traces);
+            MessageKind::Waits => {
+                has_duration |= !values.waits.is_empty();
+                if let Some(request) = Request::from_waits(values.waits.clone(), entry, values) {
+                    // At debug level, TiFlash has logged the steps one by one as well.
+                    let mut recent = self.requests.iter().rev().take(PENDING_EVENTS_MAX);
+                    if let Some(age) = recent.position(|part| request.includes(part)) {
+                        self.requests.remove(self.requests.len() - 1 - age);
                     }
-                    self.request(request);
-                } else if !is_told && slow_from_ns == 0 {
-                    // The line was truncated before the duration, but the request was certainly
-                    // slow.
-                    self.happened(Happening::SlowApply, event, values, traces);
+                    self.requests.push_back(request);
                 }
             }
-            MessageKind::Stats => {
-                if let Some(request) = Request::from_rpc_stats(event, values) {
+            MessageKind::Step(step) => {
+                self.requests.extend(Request::from_step(step, entry, values))
+            }
+            MessageKind::Request(kind) => self.take_request(kind, entry, values, traces),
+            MessageKind::RpcStats => {
+                if let Some(request) = Request::from_rpc_stats(entry, values) {
                     self.request(request);
                 }
             }
-            MessageKind::Steps => {
-                let Some(request) = Request::from_steps(event, values) else { return };
-                match request.kind {
-                    Kind::ReadRound => {
-                        self.rounds.push_back(request.into_round());
-                        if self.rounds.len() > KEPT_MAX {
-                            self.rounds.pop_front();
-                        }
+            MessageKind::Steps => match Request::from_steps(entry, values) {
+                Some(request) if request.kind == Kind::ReadRound => {
+                    self.rounds.push_back(request.into_round());
+                    if self.rounds.len() > KEPT_MAX {
+                        self.rounds.pop_front();
                     }
-                    Kind::Read | Kind::Write | Kind::Apply => self.request(request),
                 }
-            }
+                Some(request) => self.request(request),
+                None => return has_duration,
+            },
         }
-        self.settle(event.at_ns.saturating_sub(SETTLED_NS), traces);
+        self.settle(entry.at_ns.saturating_sub(SETTLED_NS), traces);
+        has_duration
+    }
+
+    /// Takes a line that describes a whole request, and the node event that it implies.
+    fn take_request(
+        &mut self,
+        kind: Kind,
+        entry: &Entry<'_>,
+        values: &Values<'_>,
+        traces: &mut TraceSet,
+    ) {
+        let store = entry.store;
+        let Some(request) = Request::from_single_line(kind, entry, values) else {
+            // The line was truncated before the duration, but the request was certainly slow.
+            if store.slow_from_ms == 0 {
+                self.add_event(Happening::SlowApply.into(), entry, values, traces);
+            }
+            return;
+        };
+        let took_ms = (request.end_ns - request.start_ns) / 1_000_000;
+        if took_ms < store.slow_from_ms || request.is_long_running(store) {
+            return;
+        }
+        let is_slow_apply = request.kind == Kind::Apply && !request.is_expensive(store);
+        let slow_apply = is_slow_apply.then_some(Happening::SlowApply.into());
+        if let Some(event) = request.implied_event(store).or(slow_apply) {
+            self.add_event(event, entry, values, traces);
+        }
+        self.request(request);
     }
 
     /// Adds a request, merging it if another line describes the same one.
@@ -202,55 +257,58 @@ impl Node {
         }
     }
 
-    fn happened(
+    fn add_event(
         &mut self,
-        what: Happening,
-        event: &Event,
+        kind: EventKind,
+        entry: &Entry<'_>,
         values: &Values<'_>,
         traces: &mut TraceSet,
     ) {
         // A node that is waiting for an election has no leader yet.
-        if what == Happening::NewLeader && values.get(Field::Peer).is_none() {
+        if kind == Happening::NewLeader && values.get(Field::Peer).is_none() {
             return;
         }
         // A learner does not count towards the quorum.
-        if what == Happening::MemberAdded && values.get(Field::Learner) == Some("true") {
+        if kind == Happening::MemberAdded && values.get(Field::Learner) == Some("true") {
             return;
         }
         let took_ns = values.get(Field::Took).and_then(parse_duration);
         // Clock skew is not elapsed time.
-        let lasted_ns = took_ns.filter(|_| what != Happening::ClockDrift).unwrap_or(0);
-        let new = Happened {
-            what,
-            start_ns: event.at_ns.saturating_sub(lasted_ns),
-            end_ns: event.at_ns,
-            line: event.line,
+        let lasted_ns = took_ns.filter(|_| kind != Happening::ClockDrift).unwrap_or(0);
+        let new = NodeEvent {
+            kind,
+            start_ns: entry.at_ns.saturating_sub(lasted_ns),
+            end_ns: entry.at_ns,
+            line: entry.line,
             count: 1,
             took_ns,
             peer: values.get(Field::Peer).map(str::to_owned),
             term: values.get(Field::Term).map(str::to_owned),
             region: region_of(values),
+            message: entry.quote.lines().next().map(quoted),
+            tag: entry.tag,
         };
-        let mut earlier = self.happened.iter_mut();
+        let mut earlier = self.pending.iter_mut();
         let Some(earlier) = earlier.find(|event| event.is_like(&new)) else {
-            if self.happened.len() >= PENDING_EVENTS_MAX {
-                spans::happened(&mut self.identity, &self.happened.remove(0), traces);
+            if self.pending.len() >= PENDING_EVENTS_MAX {
+                spans::event(&mut self.identity, &self.pending.remove(0), traces);
             }
-            self.happened.push(new);
+            self.pending.push(new);
             return;
         };
         // Some logs list the newest line first.
         let is_again = new.start_ns <= earlier.end_ns.saturating_add(REPEAT_WINDOW_NS)
             && earlier.start_ns <= new.end_ns.saturating_add(REPEAT_WINDOW_NS);
-        if what.comes_often() && is_again {
+        if new.is_mergeable() && is_again {
             earlier.start_ns = earlier.start_ns.min(new.start_ns);
             earlier.end_ns = earlier.end_ns.max(new.end_ns);
             earlier.took_ns = earlier.took_ns.max(new.took_ns);
             earlier.count += 1;
+            earlier.tag = new.tag;
             return;
         }
         let earlier = mem::replace(earlier, new);
-        spans::happened(&mut self.identity, &earlier, traces);
+        spans::event(&mut self.identity, &earlier, traces);
     }
 
     /// Emits the requests that ended by `until_ns`.
@@ -262,13 +320,13 @@ impl Node {
             spans::request(&mut self.identity, &request, &self.rounds, traces);
         }
         let mut at = 0;
-        while let Some(it) = self.happened.get(at) {
-            if it.end_ns.saturating_add(REPEAT_WINDOW_NS) > until_ns {
+        while let Some(event) = self.pending.get(at) {
+            if event.end_ns.saturating_add(REPEAT_WINDOW_NS) > until_ns {
                 at += 1;
                 continue;
             }
-            let happened = self.happened.remove(at);
-            spans::happened(&mut self.identity, &happened, traces);
+            let event = self.pending.remove(at);
+            spans::event(&mut self.identity, &event, traces);
         }
         while self
             .rounds
@@ -283,17 +341,9 @@ impl Node {
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         self.settle(u64::MAX, traces);
         let Some((start_ns, line)) = self.first.take() else { return };
-        let log = Happened {
-            what: Happening::Log,
-            start_ns: start_ns.min(self.last_ns),
-            end_ns: self.last_ns,
-            line,
-            count: 1,
-            took_ns: None,
-            peer: None,
-            term: None,
-            region: None,
-        };
-        spans::happened(&mut self.identity, &log, traces);
+        let log = NodeEvent::new(Happening::Log, (start_ns.min(self.last_ns), self.last_ns), line);
+        for event in [log].into_iter().chain(mem::take(&mut self.startups)) {
+            spans::event(&mut self.identity, &event, traces);
+        }
     }
 }

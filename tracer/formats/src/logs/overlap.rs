@@ -22,6 +22,8 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use super::attributes::{EVENT, FILE, IN_ARCHIVE, INSTANCE, MEMBER, is_of_log, node_of};
+use super::details::{self, is_annotation};
+use super::schema::EventKind;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Happening, Resource, Span, TraceId, TraceSet, Value, find};
 
@@ -169,7 +171,7 @@ struct Record {
     is_request: bool,
     has_steps: bool,
     is_run: bool,
-    /// Whether it is the time range of a file, which is no line of it.
+    /// Whether it describes a file rather than one of its records.
     is_range: bool,
 }
 
@@ -182,6 +184,8 @@ impl Record {
         });
         let request = text("log.request");
         let subject = [EVENT, "log.peer", "log.term", "log.metrics"].map(text);
+        let is_warning = text(EVENT) == Some(EventKind::WARNING.as_str());
+        let subject = (subject, text(details::MESSAGE).filter(|_| is_warning));
         let mut shape = hasher.build_hasher();
         (&root.name, has_steps).hash(&mut shape);
         root.attributes.iter().for_each(|attribute| attribute.key.hash(&mut shape));
@@ -194,7 +198,7 @@ impl Record {
             is_request: request.is_some(),
             has_steps,
             is_run: root.attribute("log.count").is_some(),
-            is_range: is_log_range(root),
+            is_range: is_log_range(root) || is_annotation(root),
         }
     }
 

@@ -1,11 +1,11 @@
 //! Requests assembled from log lines, and the ReadIndex rounds that served reads.
 
-use super::node::Event;
-use super::table::{Field, Kind, Number, Step, Store};
+use super::node::Entry;
+use super::schema::{EventKind, Field, Kind, Number, Step, Store};
 use super::template::Values;
 use super::time::parse_duration;
-use super::{fields, moment_of};
-use raftlens_model::{Attribute, Happening, StoreStep};
+use super::{fields, moment_ns};
+use raftlens_model::{Attribute, StoreStep};
 
 /// Two lines describe one request if their durations and end times agree within this many
 /// nanoseconds.
@@ -70,13 +70,13 @@ impl Request {
     /// Parses a request that one line describes in full.
     pub(super) fn from_single_line(
         kind: Kind,
-        event: &Event,
+        entry: &Entry<'_>,
         values: &Values<'_>,
     ) -> Option<Request> {
-        let store = event.store;
+        let store = entry.store;
         let took_ns = parse_duration(values.get(Field::Took)?)?;
         let is_read =
-            values.get(Field::Prefix).is_some_and(|prefix| prefix.starts_with(store.read_prefix));
+            values.get(Field::Prefix).is_some_and(|prefix| prefix.starts_with(&store.read_prefix));
         let response = values.get(Field::Response).unwrap_or_default();
         let error = values.get(Field::Error).or_else(|| response.strip_prefix("error:"));
         // An HTTP status is an error if it is 500 or above.
@@ -84,31 +84,32 @@ impl Request {
         Some(Request {
             kind: if is_read { Kind::Read } else { kind },
             operation: None,
-            start_ns: event.at_ns.saturating_sub(took_ns),
-            end_ns: event.at_ns,
-            lines: vec![event.line],
+            start_ns: entry.at_ns.saturating_sub(took_ns),
+            end_ns: entry.at_ns,
+            lines: vec![entry.line],
             request: values.get(Field::Request).map(shortened),
             error: error.map(shortened),
-            numbers: numbers_in(store.numbers, response),
+            numbers: numbers_in(&store.numbers, response),
             steps: None,
             applied: None,
             line_kinds: LineKind::Warning as u8,
             logs_steps: false,
-            resolution_ns: event.resolution_ns,
+            resolution_ns: entry.resolution_ns,
         })
     }
 
     /// Parses the RPC handler's statistics: the duration and the response size.
-    pub(super) fn from_rpc_stats(event: &Event, values: &Values<'_>) -> Option<Request> {
-        let store = event.store;
+    pub(super) fn from_rpc_stats(entry: &Entry<'_>, values: &Values<'_>) -> Option<Request> {
+        let store = entry.store;
         let took_ns = parse_duration(values.get(Field::Took)?)?;
         let name = values.get(Field::Operation)?;
         let known = store.operations.iter().find(|known| known.text == name);
         let request = values.get(Field::Request).map(shortened);
         let bytes: i64 =
             values.get(Field::Response).and_then(|number| number.parse().ok()).unwrap_or(-1);
-        let end_ns = event.at_ns;
-        let start_ns = moment_of(values, Field::Start).unwrap_or(end_ns.saturating_sub(took_ns));
+        let end_ns = entry.at_ns;
+        let start_ns =
+            values.get(Field::Start).and_then(moment_ns).unwrap_or(end_ns.saturating_sub(took_ns));
         // Every response has a header, so an empty one is a failure.
         let has_failed = bytes == 0 || took_ns >= REQUEST_TIMEOUT_NS;
         let bytes = u64::try_from(bytes).ok().filter(|bytes| *bytes > 0);
@@ -117,7 +118,7 @@ impl Request {
             operation: name.rsplit('/').next().map(str::to_owned),
             start_ns,
             end_ns: start_ns.saturating_add(took_ns),
-            lines: vec![event.line],
+            lines: vec![entry.line],
             request,
             error: has_failed.then(|| "no answer".to_owned()),
             numbers: bytes
@@ -128,78 +129,77 @@ impl Request {
             applied: None,
             line_kinds: LineKind::RpcStats as u8,
             logs_steps: false,
-            resolution_ns: event.resolution_ns,
+            resolution_ns: entry.resolution_ns,
         })
     }
 
     /// Parses a request whose waits are logged as separate fields.
     pub(super) fn from_waits(
-        kind: Kind,
         waits: Vec<(&'static Step, u64)>,
-        event: &Event,
+        entry: &Entry<'_>,
         values: &Values<'_>,
     ) -> Option<Request> {
         let sum_ns = waits.iter().map(|(_, ns)| *ns).fold(0, u64::saturating_add);
         // Early versions do not log the total duration.
         let stated_ns = values.get(Field::Took).and_then(parse_duration);
         let took_ns = stated_ns.or((!waits.is_empty()).then_some(sum_ns))?;
-        let told = values.get(Field::Response).unwrap_or_default();
+        let response = values.get(Field::Response).unwrap_or_default();
         Some(Request {
-            kind,
+            kind: Kind::Read,
             operation: values.get(Field::Operation).map(str::to_owned),
-            start_ns: event.at_ns.saturating_sub(took_ns.max(sum_ns)),
-            end_ns: event.at_ns,
-            lines: vec![event.line],
+            start_ns: entry.at_ns.saturating_sub(took_ns.max(sum_ns)),
+            end_ns: entry.at_ns,
+            lines: vec![entry.line],
             request: values.get(Field::Request).map(shortened),
             error: None,
-            numbers: numbers_in(event.store.numbers, told),
+            numbers: numbers_in(&entry.store.numbers, response),
             steps: Some(waits),
             logs_steps: true,
             applied: None,
             line_kinds: LineKind::Steps as u8,
-            resolution_ns: event.resolution_ns,
+            resolution_ns: entry.resolution_ns,
         })
     }
 
     /// Returns whether the request is inherently expensive, and so no evidence about its node.
-    pub(super) fn is_heavy(&self, store: &Store) -> bool {
+    pub(super) fn is_expensive(&self, store: &Store) -> bool {
         let text = self.request.as_deref().unwrap_or_default();
-        store.heavy.iter().any(|work| text.contains(work))
+        store.expensive_requests.iter().any(|work| text.contains(work))
     }
 
     /// Returns whether the request runs until it is cancelled, so that its duration is meaningless.
     pub(super) fn is_long_running(&self, store: &Store) -> bool {
         let text = self.request.as_deref().unwrap_or_default();
-        store.endless.iter().any(|word| text.contains(word))
+        store.long_running_requests.iter().any(|word| text.contains(word))
     }
 
     /// Returns the node event that this request implies.
-    pub(super) fn tells(&self, store: &Store) -> Option<Happening> {
+    pub(super) fn implied_event(&self, store: &'static Store) -> Option<EventKind> {
         let text = self.request.as_deref().unwrap_or_default();
-        store.implied_events.iter().find(|(work, _)| text.contains(work)).map(|(_, what)| *what)
+        let implied = store.implied_events.iter().find(|implied| text.contains(&implied.text))?;
+        Some(EventKind::new(&implied.event))
     }
 
     /// Parses a request of which the line describes one step.
     pub(super) fn from_step(
-        kind: Kind,
         step: StoreStep,
-        event: &Event,
+        entry: &Entry<'_>,
         values: &Values<'_>,
     ) -> Option<Request> {
         let took_ns = values.get(Field::Took).and_then(parse_duration)?;
-        let known = event.store.steps.iter().find(|known| known.name == step.as_str())?;
-        Request::from_waits(kind, vec![(known, took_ns)], event, values)
+        let known = entry.store.steps.iter().find(|known| known.name == step.as_str())?;
+        Request::from_waits(vec![(known, took_ns)], entry, values)
     }
 
     /// Parses an operation with its steps.
-    pub(super) fn from_steps(event: &Event, values: &Values<'_>) -> Option<Request> {
-        let store = event.store;
+    pub(super) fn from_steps(entry: &Entry<'_>, values: &Values<'_>) -> Option<Request> {
+        let store = entry.store;
         let took_ns = parse_duration(values.get(Field::Took)?)?;
         let operation = values.get(Field::Operation)?;
         let detail = values.get(Field::Detail).unwrap_or_default();
         let known = store.operations.iter().find(|known| known.text == operation);
-        let is_read = detail.contains(store.read_only);
-        let end_ns = moment_of(values, Field::End).unwrap_or(event.at_ns);
+        let is_read = detail.contains(&store.read_only_detail);
+        let end_ns = values.get(Field::End).and_then(moment_ns).unwrap_or(entry.at_ns);
         // The start has the same resolution as the end, but the duration is always exact to the
         // nanosecond.
         let start_ns = end_ns.saturating_sub(took_ns);
@@ -210,15 +210,15 @@ impl Request {
             operation: Some(operation.to_owned()),
             start_ns,
             end_ns,
-            lines: vec![event.line],
+            lines: vec![entry.line],
             request: (!detail.is_empty()).then(|| shortened(detail)),
             error: None,
-            numbers: numbers_in(store.numbers, detail),
+            numbers: numbers_in(&store.numbers, detail),
             steps: Some(steps),
             applied: None,
             line_kinds: LineKind::Steps as u8,
             logs_steps: false,
-            resolution_ns: event.resolution_ns,
+            resolution_ns: entry.resolution_ns,
         })
     }
 
@@ -236,10 +236,13 @@ impl Request {
             (one, two) if one == two => {
                 let took = |it: &Request| it.end_ns.saturating_sub(it.start_ns);
                 let apart_ns = self.end_ns.abs_diff(other.end_ns);
-                let is_door = (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
+                let has_rpc_stats =
+                    (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
                 let begins_with = self.start_ns.abs_diff(other.start_ns) <= about;
                 took(self).abs_diff(took(other)) <= SAME_NS && apart_ns <= about
-                    || is_door && begins_with && apart_ns <= about.saturating_add(RPC_OVERHEAD_NS)
+                    || has_rpc_stats
+                        && begins_with
+                        && apart_ns <= about.saturating_add(RPC_OVERHEAD_NS)
             }
             _ => false,
         }
@@ -278,6 +281,15 @@ impl Request {
         }
     }
 
+    /// Returns whether `part` is a single step of this request that was logged by itself.
+    pub(super) fn includes(&self, part: &Request) -> bool {
+        let Some([(step, ns)]) = part.steps.as_deref() else { return false };
+        self.steps
+            .iter()
+            .flatten()
+            .any(|(own, own_ns)| own.name == step.name && own.text != step.text && own_ns == ns)
+    }
+
     /// Converts this request to a ReadIndex round.
     pub(super) fn into_round(self) -> Round {
         Round {
@@ -299,18 +311,18 @@ pub(super) fn shortened(text: &str) -> String {
     text.get(..end).unwrap_or_default().trim().to_owned()
 }
 
-fn numbers_in(numbers: &[Number], text: &str) -> Vec<Attribute> {
-    let number = |number: &Number| {
+fn numbers_in(numbers: &'static [Number], text: &str) -> Vec<Attribute> {
+    let number = |number: &'static Number| {
         // `size:` must not match `req_size:`.
         let is_word = |at: &usize| {
             let before = text.get(..*at).and_then(|before| before.bytes().next_back());
             !before.is_some_and(|byte| byte.is_ascii_alphanumeric() || byte == b'_')
         };
-        let mut places = text.match_indices(number.before).map(|(at, _)| at);
+        let mut places = text.match_indices(&*number.before).map(|(at, _)| at);
         let rest = text.get(places.find(is_word)? + number.before.len()..)?;
         let digits = rest.find(|character: char| !character.is_ascii_digit()).unwrap_or(rest.len());
         let value = rest.get(..digits)?.parse().ok()?;
-        Some(super::attributes::number(number.attribute, value))
+        Some(super::attributes::number(&number.attribute, value))
     };
     numbers.iter().filter_map(number).collect()
 }
@@ -318,7 +330,7 @@ fn numbers_in(numbers: &[Number], text: &str) -> Vec<Attribute> {
 /// A step such as `trace[7] 'read index received'  (duration: 769.9ms)`.
 fn step_of(store: &'static Store, text: &str) -> Option<(&'static Step, u64)> {
     let (_, words) = text.split_once('\'')?;
-    let step = store.steps.iter().find(|known| words.starts_with(known.text))?;
+    let step = store.steps.iter().find(|known| words.starts_with(&known.text))?;
     let (_, took) = text.rsplit_once("(duration: ")?;
     Some((step, parse_duration(took.trim_end().strip_suffix(')')?)?))
 }

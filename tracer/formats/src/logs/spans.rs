@@ -3,10 +3,11 @@
 use std::collections::VecDeque;
 
 use super::attributes::{EVENT, TOOK, number, shared, text};
+use super::details;
 use super::identity::Identity;
-use super::node::Happened;
+use super::node::NodeEvent;
 use super::request::{Request, Round};
-use super::table::{Kind, Step};
+use super::schema::{Kind, Step};
 use raftlens_model::WaitState;
 use raftlens_model::duration::write_duration;
 use raftlens_model::sorting::Order as _;
@@ -48,12 +49,12 @@ pub(super) fn root(
 }
 
 /// Adds the span of a node event.
-pub(super) fn happened(identity: &mut Identity, event: &Happened, traces: &mut TraceSet) {
+pub(super) fn event(identity: &mut Identity, event: &NodeEvent, traces: &mut TraceSet) {
     let mut span =
-        root(identity, (event.start_ns, event.end_ns), (event.line, event.what.as_str()), traces);
-    span.name = event.what.as_str().into();
+        root(identity, (event.start_ns, event.end_ns), (event.line, event.kind.as_str()), traces);
+    span.name = event.kind.as_str().into();
     span.kind = SpanKind::Internal;
-    span.attributes.push(text(EVENT, event.what.as_str()));
+    span.attributes.push(text(EVENT, event.kind.as_str()));
     span.attributes.push(number("log.line", event.line));
     span.attributes.extend(event.peer.as_deref().map(|peer| text("log.peer", peer)));
     span.attributes.extend(event.term.as_deref().map(|term| text("log.term", term)));
@@ -62,6 +63,8 @@ pub(super) fn happened(identity: &mut Identity, event: &Happened, traces: &mut T
     if event.count > 1 {
         span.attributes.push(number("log.count", event.count));
     }
+    span.attributes.extend(event.message.as_deref().map(|quote| text(details::MESSAGE, quote)));
+    span.attributes.extend(event.tag.map(|tag| text(details::TAG, shared(tag))));
     traces.spans.push(span);
 }
 
@@ -104,6 +107,9 @@ pub(super) fn request(
     if request.logs_steps {
         root.attributes.push(text("log.says", format!("it took {}", write_duration(took_ns))));
     }
+    if request.steps.iter().flatten().any(|(step, _)| step.is_undivided) {
+        root.attributes.push(text(details::TAG, shared(details::UNDIVIDED_WAIT)));
+    }
     let (waits, round) = waits(request, rounds);
     if let Some(round) = round {
         root.attributes.extend(round.numbers.iter().cloned());
@@ -117,7 +123,7 @@ pub(super) fn request(
         attributes.extend(wait.line.map(|line| number("log.line", line)));
         if request.logs_steps && !wait.field.is_empty() {
             let took = write_duration(wait.to_ns - wait.from_ns);
-            let field = wait.field.trim_matches(['[', ':', ' ']);
+            let field = wait.field.trim_matches(['[', ':', ' ', '=']);
             attributes.push(text("log.says", format!("{field}={took}")));
         }
         traces.spans.push(Span {
@@ -147,8 +153,8 @@ fn waits<'a>(request: &Request, rounds: &'a VecDeque<Round>) -> (Vec<Wait>, Opti
             own = own.or(agreed(&mut waits, step, (now, to_ns), rounds));
         } else {
             waits.push(Wait {
-                step: step.name,
-                field: step.text,
+                step: &step.name,
+                field: &step.text,
                 state: step.state,
                 from_ns: now,
                 to_ns,
@@ -205,11 +211,16 @@ fn agreed<'a>(
     overlapping.into_iter().rev().find(|round| round.end_ns.abs_diff(to_ns) <= RESUME_TOLERANCE_NS)
 }
 
-fn push(waits: &mut Vec<Wait>, step: &Step, (from_ns, to_ns): (u64, u64), line: Option<u64>) {
+fn push(
+    waits: &mut Vec<Wait>,
+    step: &'static Step,
+    (from_ns, to_ns): (u64, u64),
+    line: Option<u64>,
+) {
     if to_ns > from_ns {
         waits.push(Wait {
-            step: step.name,
-            field: step.text,
+            step: &step.name,
+            field: &step.text,
             state: step.state,
             from_ns,
             to_ns,

@@ -4,7 +4,7 @@ use std::borrow::Cow;
 
 use super::brackets::Pair;
 use super::fields::quoted;
-use super::table::{Field, Step, Store};
+use super::schema::{Field, Step, Store};
 use super::time::parse_duration;
 
 /// A message template with placeholders.
@@ -45,27 +45,26 @@ impl<'a> Values<'a> {
     /// Collects the fields and steps that the store's table lists.
     pub(super) fn take_fields(&mut self, store: &'static Store, fields: &'a [Pair<'a>]) {
         for (name, value) in fields {
-            let field = store.fields.iter().find(|(known, _)| *known == &**name);
-            if let Some((_, field)) = field {
+            if let Some(field) = store.fields.get(&**name) {
                 self.set(*field, Cow::Borrowed(value));
             }
         }
-        for step in store.steps {
+        for step in store.steps.iter().filter(|_| store.is_bracketed) {
             let value = fields.iter().find(|(name, _)| *name == step.text);
             let ns = value.and_then(|(_, value)| parse_duration(value));
             // A total follows the steps that it sums up.
-            let is_sum = step.text == "wait_time" && !self.waits.is_empty();
+            let is_sum = step.is_undivided && !self.waits.is_empty();
             self.waits.extend(ns.filter(|_| !is_sum).map(|ns| (step, ns)));
         }
     }
 
-    /// Collects the steps whose duration `text` gives in seconds: `wait takes Some(0.09)`.
+    /// Collects the steps whose duration `text` gives, such as `wait takes Some(0.09)`.
     pub(super) fn take_steps_in(&mut self, store: &'static Store, text: &str) {
-        for step in store.steps {
-            let value = text.split_once(step.text).map(|(_, behind)| behind);
+        for step in &store.steps {
+            let value = text.split_once(&*step.text).map(|(_, behind)| behind);
             let value = value.map(|text| text.strip_prefix("Some(").unwrap_or(text));
-            let ns =
-                value.and_then(|text| parse_duration(text.split([',', ')', ' ', ']']).next()?));
+            let value = value.and_then(|text| text.split([',', ')', ' ', ']', '"']).next());
+            let ns = value.and_then(|value| parse_duration(&format!("{value}{}", step.unit)));
             self.waits.extend(ns.map(|ns| (step, ns)));
         }
         self.set(Field::Response, Cow::Owned(text.to_owned()));

@@ -1,7 +1,7 @@
 //! Parses the timestamps and durations in logs.
 //!
 //! Supported timestamps are RFC 3339 (also without a zone, or without the colon in it),
-//! `2006/01/02 15:04:05`, `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
+//! `2006/01/02 15:04:05` (also with dots), `W060102 15:04:05`, the yearless `Jan _2 15:04:05` and `W0102 15:04:05`,
 //! and seconds since 1970. Durations use Go's syntax: `1m2.5s`, `112.9ms`, `5.991µs`.
 
 use crate::calendar::days_since_epoch;
@@ -162,7 +162,7 @@ pub(super) fn parse_moment(bytes: &[u8], year: u64) -> Option<Moment> {
     if digits > 4 {
         return since_epoch(first, digits, reader);
     }
-    let separator = reader.sign(b"-/")?;
+    let separator = reader.sign(b"-/.")?;
     let month = reader.number(2..=2)?;
     reader.sign(&[separator])?;
     let day = reader.number(2..=2)?;

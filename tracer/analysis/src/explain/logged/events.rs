@@ -5,10 +5,77 @@
 //! complete binary tree over the events in which each node holds the earliest start and the latest
 //! end below it. Indexes are built on first use and dropped when an event is added.
 
-use super::logs::{Event, Window};
 use super::memo::Memo;
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
+
+/// A node event, with times on that node's clock.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Event {
+    pub(super) start_ns: u64,
+    pub(super) end_ns: u64,
+    /// The file of its line: a rotated log has several.
+    pub(super) file: ArcStr,
+    pub(super) line: i64,
+    /// The logged duration or delay.
+    pub(super) took_ns: Option<u64>,
+    /// The other member that it refers to.
+    pub(super) peer: Option<ArcStr>,
+    /// The Raft term, the revision of a compaction, or the start timestamp of a transaction.
+    pub(super) term: Option<ArcStr>,
+    pub(super) region: Option<i64>,
+    /// The message as logged.
+    pub(super) message: Option<ArcStr>,
+    /// The tag of the message in the store's table.
+    pub(super) tag: Option<ArcStr>,
+    /// The number of lines that it stands for.
+    pub(super) count: u64,
+}
+
+impl Event {
+    /// Returns its term or revision as a number; 0 if it has none.
+    pub(super) fn term_number(&self) -> u64 {
+        self.term.as_deref().and_then(|term| term.parse().ok()).unwrap_or(0)
+    }
+
+    pub(super) fn has_tag(&self, tag: &str) -> bool {
+        self.tag.as_deref() == Some(tag)
+    }
+}
+
+/// A closed time interval on the clock of one node, in nanoseconds since the Unix epoch.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Window {
+    pub(super) from_ns: u64,
+    pub(super) to_ns: u64,
+}
+
+impl Window {
+    /// All time.
+    pub(super) const ALL: Window = Window { from_ns: 0, to_ns: u64::MAX };
+
+    pub(super) fn new(from_ns: u64, duration_ns: u64) -> Window {
+        Window { from_ns, to_ns: from_ns.saturating_add(duration_ns) }
+    }
+
+    /// Extends the window at both ends.
+    pub(super) fn wider(self, before_ns: u64, after_ns: u64) -> Window {
+        let from_ns = self.from_ns.saturating_sub(before_ns);
+        Window { from_ns, to_ns: self.to_ns.saturating_add(after_ns) }
+    }
+
+    pub(super) fn moved(self, ns: i64) -> Window {
+        Window {
+            from_ns: self.from_ns.saturating_add_signed(ns),
+            to_ns: self.to_ns.saturating_add_signed(ns),
+        }
+    }
+
+    /// Returns how long an event lasted within the window.
+    pub(super) fn overlap_ns(self, event: &Event) -> u64 {
+        event.end_ns.min(self.to_ns).saturating_sub(event.start_ns.max(self.from_ns))
+    }
+}
 
 /// Events of one kind.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -1,105 +1,103 @@
-//! Why a request of Kubernetes was slow, as the API server tells it: the step that took longest, and if that was
-//! for etcd, what happened there at that moment.
+//! Explains a request to the Kubernetes API server by its longest step and, if that was a wait for
+//! etcd, by etcd's logs.
 
-use super::logs::{Logs, Window};
-use super::{Logged, happened, verdict};
-use crate::explain::{Attribution, Cause, Verdict, WaitState};
+use super::diagnosis::{Diagnosis, Evidence};
+use super::events::Window;
+use super::logs::Logs;
+use super::{Logged, event_findings, verdict};
+use crate::explain::{Attribution, Cause, Confidence, WaitState};
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
-/// A list of so many objects is large, and so is an answer of so many bytes.
-const MANY: i64 = 1_000;
+/// A list is large from twice the default page size on, and a response from this many bytes on.
+const LARGE_OBJECTS: i64 = 1_000;
 const LARGE_BYTES: i64 = 10 << 20;
-/// A webhook is given up when the request ends, or a moment later.
-const MOMENT_NS: u64 = 100_000_000;
+/// A webhook failure is logged at most this many nanoseconds after its request has ended.
+const LOG_DELAY_NS: u64 = 100_000_000;
 
-/// Why the request took its time.
-pub(super) fn judge(read: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
-    if happened::is_near(read, logs) {
-        // Its data is in another database than etcd.
-        return happened::judge(read, logged, logs);
+pub(super) fn diagnose(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    if event_findings::has_event_near(request, logs) {
+        // Its data store is not etcd.
+        return event_findings::diagnose(request, logged, logs);
     }
-    let took = write_duration(read.duration_ns);
-    let line = logged.node.line(logged.line);
-    let state = read.largest().filter(|(_, ns)| *ns > read.duration_ns / 2);
-    let (state, state_ns) = state.map_or((None, 0), |(state, ns)| (Some(state), ns));
-    let spent = write_duration(state_ns);
-    let verdict = |cause, sentence: &str, evidence| {
-        let sentence = sentence.to_owned();
-        Verdict { cause, state, state_ns, sentence, evidence }
+    let longest = request.largest().filter(|(_, ns)| *ns > request.duration_ns / 2);
+    let state = longest.map(|(state, _)| state);
+    let (spent, took) =
+        (write_duration(longest.map_or(0, |(_, ns)| ns)), write_duration(request.duration_ns));
+    let text = match state {
+        Some(WaitState::Admission) => format!("{spent} of {took} in admission"),
+        Some(WaitState::Client) => format!("{spent} of {took} writing the response"),
+        Some(WaitState::Agreement) => format!("{spent} of {took} waiting for etcd"),
+        Some(WaitState::Queue) => format!("{spent} of {took} in an APF queue"),
+        _ => format!("took {took}"),
     };
-    let admission = "the API server waited for a webhook, or for what else has to admit a request";
-    if state == Some(WaitState::Admission) {
-        let words = "went by until it was admitted or converted; the line names the webhook";
-        return verdict(
-            Cause::Admission,
-            admission,
-            vec![format!("{line}: {spent} of {took} {words}")],
-        );
-    }
-    if let Some(webhook) = failed_webhook(read, logs) {
-        let evidence = vec![format!("{line}: it took {took}"), webhook];
-        return verdict(Cause::Admission, admission, evidence);
-    }
-    let keys = logged.keys.filter(|keys| *keys >= MANY);
-    let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
-    if state == Some(WaitState::Client) {
-        let evidence = vec![format!("{line}: {spent} of {took} went into writing the answer")];
-        let size = keys.map(|keys| format!("{keys} objects"));
-        let size = size.or(bytes.map(|it| format!("{:.0} MB", it as f64 / 1e6)));
-        return match size {
-            Some(size) => verdict(
-                Cause::LargeRange,
-                &format!("the answer was large, {size}, and had to be packed and sent"),
-                evidence,
-            ),
-            None => verdict(
-                Cause::SlowClient,
-                "its client took the answer slowly, or it was large",
-                evidence,
-            ),
-        };
-    }
-    let is_stored = state == Some(WaitState::Agreement);
-    let mut evidence = vec![format!("{line}: {spent} of {took} were spent waiting for etcd")];
-    if logs.covers_etcd(read.start_ns, read.start_ns.saturating_add(read.duration_ns))
-        && (is_stored || read.shares.len() <= 1)
-    {
-        // The logs of etcd are there, too.
-        let mut found = verdict::judge(read, logged, logs);
-        evidence.extend(found.evidence.drain(1..));
-        return verdict(found.cause, &found.sentence, evidence);
-    }
-    if let Some(keys) = keys {
-        return verdict(Cause::LargeRange, &format!("it listed {keys} objects"), evidence);
-    }
-    if is_stored {
-        if logged.is_write {
-            evidence
-                .push("possible: a webhook or a quota, which it asks in the same step".to_owned());
-        }
-        evidence.push("the logs of etcd of that time say why: give them, too".to_owned());
-        return verdict(Cause::QuorumSlow, "the API server waited for etcd", evidence);
-    }
-    if read.shares.len() <= 1 {
-        let evidence = vec![
-            format!("{line}: it took {took}, and no step of it is told"),
-            "the logs of etcd of that time say more: give them, too".to_owned(),
-        ];
-        let sentence = "the API server does not say what it waited for, most often etcd";
-        return verdict(Cause::Unknown, sentence, evidence);
-    }
-    let sentence = "most of its time was spent in the API server itself";
-    verdict(Cause::Unknown, sentence, vec![format!("{line}: it took {took}")])
+    let mut diagnosis = find_cause(request, logged, logs, state);
+    diagnosis.evidence.insert(0, logged.cite(request, text));
+    Diagnosis { longest_wait: longest, ..diagnosis }
 }
 
-/// The line that says that a webhook gave no answer while the request waited.
-fn failed_webhook(read: &Attribution, logs: &Logs) -> Option<String> {
-    let to_ns = read.start_ns.saturating_add(read.duration_ns);
-    let window = Window { from_ns: read.start_ns, to_ns }.wider(0, MOMENT_NS);
+fn find_cause(
+    request: &Attribution,
+    logged: &Logged,
+    logs: &Logs,
+    state: Option<WaitState>,
+) -> Diagnosis {
+    let failure = failed_webhook(request, logs);
+    if state == Some(WaitState::Admission) || failure.is_some() {
+        let called =
+            logs.details.get(request.trace_id).and_then(|detail| detail.webhook.as_deref());
+        let diagnosis = match called.or(failure.as_ref().and_then(|(webhook, _)| *webhook)) {
+            Some(name) => {
+                Diagnosis::confirmed(Cause::Admission, format!("slow admission webhook {name}"))
+            }
+            None => Diagnosis::likely(Cause::Admission, "slow admission, usually a webhook"),
+        };
+        let limit = if called.is_some() { Confidence::Confirmed } else { Confidence::Likely };
+        return diagnosis.at_most(limit).cite(failure.map(|(_, line)| line));
+    }
+    let objects =
+        logged.keys.filter(|keys| *keys >= LARGE_OBJECTS).map(|keys| format!("{keys} objects"));
+    if state == Some(WaitState::Client) {
+        let bytes = logged.bytes.filter(|bytes| *bytes >= LARGE_BYTES);
+        return match objects.or(bytes.map(|bytes| format!("{:.0} MB", bytes as f64 / 1e6))) {
+            Some(size) => Diagnosis::likely(
+                Cause::LargeRange,
+                format!("large response: {size} to serialize and send"),
+            ),
+            None => Diagnosis::possible(Cause::SlowClient, "the client read the response slowly")
+                .or([Cause::LargeRange]),
+        };
+    }
+    if state == Some(WaitState::Queue) {
+        return Diagnosis::confirmed(Cause::StoreQueue, "queued by API Priority and Fairness");
+    }
+    let (is_storage, has_steps) = (state == Some(WaitState::Agreement), request.shares.len() > 1);
+    let end_ns = request.start_ns.saturating_add(request.duration_ns);
+    if logs.covers_etcd(request.start_ns, end_ns) && (is_storage || !has_steps) {
+        return verdict::find_cause(request, logged, logs);
+    }
+    if let Some(objects) = objects {
+        Diagnosis::likely(Cause::LargeRange, format!("large list: {objects}"))
+    } else if is_storage {
+        // A write's storage step may include admission.
+        Diagnosis::likely(Cause::QuorumSlow, "the API server waited for etcd")
+            .or(logged.is_write.then_some(Cause::Admission))
+    } else if has_steps {
+        Diagnosis::possible(Cause::Unknown, "most of the time was spent in the API server itself")
+    } else {
+        Diagnosis::possible(Cause::Unknown, "the API server logged no steps")
+            .or([Cause::QuorumSlow])
+    }
+}
+
+/// Returns the name and line of a webhook that failed during the request.
+fn failed_webhook<'a>(
+    request: &Attribution,
+    logs: &'a Logs,
+) -> Option<(Option<&'a str>, Evidence)> {
+    let window = Window::new(request.start_ns, request.duration_ns).wider(0, LOG_DELAY_NS);
     logs.all().find_map(|node| {
-        let (event, _) = node.during(Happening::WebhookFailed, node, window).next()?;
-        let webhook = event.peer.as_deref().unwrap_or("a webhook");
-        Some(format!("{}: {webhook} did not answer in time", node.line(event)))
+        let event = node.during(Happening::WebhookFailed, node, window).next()?;
+        Some((event.peer.as_deref(), node.cite(event, "webhook call failed")))
     })
 }

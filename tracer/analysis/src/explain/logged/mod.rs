@@ -1,32 +1,50 @@
-//! Reads and writes that the log of a store tells, as [`logs`](raftlens_formats::logs) makes spans of it: where
-//! their time went, and why.
+//! Explains the requests and node events that [`logs`](raftlens_formats::logs) reads from a store's log.
 //!
-//! A log tells little of each request, but much of the nodes. So the verdict on one is found in what
-//! happened to the nodes meanwhile ([`Logs`]), and every such thing is named by file and line
-//! (`verdict.rs`). A store that tells each step of a request is asked for the longest one first (`waits.rs`,
-//! `steps.rs`).
+//! A log has little on each request but much on the nodes, so a verdict correlates a request with the
+//! events of all nodes at that time ([`Logs`]), and cites each by file and line. [`LogReport`] has
+//! the findings of a whole input.
+//!
+//! | input | rules |
+//! |---|---|
+//! | etcd, hashicorp/raft, NATS | `verdict.rs` weighs the evidence for each cause |
+//! | TiDB, TiKV, TiFlash | `steps.rs` starts from the longest logged step |
+//! | the Kubernetes API server | `kube.rs`, which defers to etcd's rules |
+//! | other stores, and events without a request | `event_findings.rs`, by the table `stores/events.toml` |
+//! | metrics | `etcd_metrics.rs` and `tikv_metrics.rs` |
+//!
+//! The advice is in `stores/`, one file per store.
 
+mod details;
+mod diagnosis;
+mod etcd_metrics;
+mod event_findings;
 mod events;
-mod happened;
+mod incidents;
 mod kube;
 mod logs;
-mod measured;
 mod memo;
-mod next_step;
-mod next_step_databases;
-mod next_step_tidb;
+mod metrics;
+mod node_log;
 mod occurrences;
+mod report;
 mod steps;
-mod troubles;
+mod summary;
+mod tables;
+mod tikv_metrics;
 mod verdict;
 mod waits;
 mod waits_of_node;
 
+pub(super) use details::Details;
+pub use diagnosis::{Alternative, Diagnosis, Evidence};
+pub(super) use incidents::incidents;
 pub use logs::{Logs, NodeName};
-pub use next_step::next_step;
-pub(super) use next_step::next_step_of;
 pub use occurrences::Occurrence;
-pub(super) use troubles::troubles;
+pub use report::{LogFinding, LogReport, WarningGroup};
+pub use summary::{DigestTotals, Example, RecordKind};
+pub use tables::next_step;
+pub(super) use tables::next_step_of;
+pub use tikv_metrics::ReadBranch;
 pub use waits::{LoggedWait, LoggedWaits};
 pub(super) use waits_of_node::WaitsOfNodes;
 
@@ -36,40 +54,53 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, Value, find};
 
-/// How traces call the API server of Kubernetes.
+/// Service names of stores.
+const ETCD: &str = "etcd";
 const KUBERNETES: &str = "kube-apiserver";
+const TIKV: &str = "TiKV";
 
-/// How [`Facts::mode`] says that a member applied a write which others may tell as a whole.
+/// The [`Facts::mode`] of a write's apply phase on one member.
 pub(crate) const APPLY: &str = "apply";
+/// The [`Facts::mode`] of a node event or a metrics dump that stands in for a request.
+const EVENT: &str = "event";
 
-/// Whether this is only a part of a request: every member applies a write, and a statement asks many stores.
+/// Returns whether a mode is only a part of a request: every member applies a write, and a statement
+/// sends many store requests.
 pub(crate) fn is_part(mode: &str) -> bool {
     matches!(mode, APPLY | STORE_REQUEST)
 }
 
-/// What a log says of one request.
+/// The origin and size of a logged request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Logged {
     /// The store, such as `etcd`.
     pub store: ArcStr,
-    /// The node that was asked.
+    /// The node that served it.
     pub node: NodeName,
-    /// The line that tells it.
+    /// Its line number.
     pub line: i64,
-    /// It wrote, and did not only read.
+    /// Whether it is a write.
     pub is_write: bool,
-    /// How many bytes it gave back.
+    /// The response size in bytes.
     pub bytes: Option<i64>,
-    /// How many keys it gave back.
+    /// The number of keys returned.
     pub keys: Option<i64>,
 }
 
-/// Whether a span is a request that a log tells.
+impl Logged {
+    /// Cites the request's own line.
+    fn cite(&self, request: &Attribution, text: String) -> Evidence {
+        let time_ns = request.start_ns.saturating_add(request.duration_ns);
+        Evidence { node: self.node.clone(), line: self.line, time_ns, text, quote: None }
+    }
+}
+
+/// Returns whether a span is a logged request.
 pub(super) fn is_request<'a>(span: impl SpanView<'a>) -> bool {
     span.has(Key::LogRequest)
 }
 
-/// Where the time of the request at span `root` went: its waits are its children.
+/// Attributes the time of the request at span `root` to its waits, which are its children.
 pub(super) fn attribute<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     root: usize,
@@ -77,16 +108,16 @@ pub(super) fn attribute<S: SpanSet>(
     let spans = assembly.traces();
     let span = spans.view(root)?;
     let (start_ns, end_ns) = (span.start_ns(), span.end_ns().max(span.start_ns()));
-    let (shares, waits) = waits::lay(assembly, root, (start_ns, end_ns));
+    let (shares, waits) = waits::divide(assembly, root, (start_ns, end_ns));
     let resource = spans.resources().get(span.resource() as usize);
     let logged = Logged {
-        store: resource.and_then(|it| it.service_name()).unwrap_or_default().into(),
-        node: NodeName::of(resource),
+        store: resource.and_then(|resource| resource.service_name()).unwrap_or_default().into(),
+        node: NodeName::from_resource(resource),
         line: span.number(Key::LogLine).unwrap_or(0),
         // Statements are compared with one another, whether they write or not.
         is_write: span
             .text(Key::LogRequest)
-            .is_some_and(|it| !matches!(&**it, "read" | "statement" | STORE_REQUEST)),
+            .is_some_and(|kind| !matches!(&**kind, "read" | "statement" | STORE_REQUEST)),
         bytes: span.number(Key::ResponseBytes),
         keys: span.number(Key::Keys),
     };
@@ -94,14 +125,14 @@ pub(super) fn attribute<S: SpanSet>(
         read_index: span.number(Key::ReadIndex),
         applied_index: span.number(Key::AppliedIndex),
         error: span.text(Key::Error).cloned(),
-        mode: span.text(Key::LogRequest).filter(|it| is_part(it)).cloned(),
-        region: waits.as_ref().and_then(|it| it.longest.first()?.region),
+        mode: span.text(Key::LogRequest).filter(|kind| is_part(kind)).cloned(),
+        region: waits.as_ref().and_then(|waits| waits.longest.first()?.region),
         logged: Some(Box::new(logged)),
         waits: waits.map(Box::new),
-        version: resource.and_then(|it| {
+        version: resource.and_then(|resource| {
             let mut names = ["service.version", "log.releases"].into_iter();
-            match names.find_map(|name| find(&it.attributes, name))? {
-                Value::Str(told) => Some(ArcStr::clone(told)),
+            match names.find_map(|name| find(&resource.attributes, name))? {
+                Value::Str(version) => Some(ArcStr::clone(version)),
                 _ => None,
             }
         }),
@@ -111,12 +142,55 @@ pub(super) fn attribute<S: SpanSet>(
     Some(Attribution { root, trace_id, start_ns, duration_ns, shares, facts })
 }
 
-/// Why the request took its time, or failed.
-pub(super) fn judge(read: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
-    match &read.facts.waits {
-        Some(waits) => steps::judge(read, logged, waits, logs),
-        None if happened::is_it(read, logged) => happened::judge(read, logged, logs),
-        None if *logged.store == *KUBERNETES => kube::judge(read, logged, logs),
-        None => verdict::judge(read, logged, logs),
+/// Returns the verdict on a logged request.
+pub(super) fn judge(request: &Attribution, logged: &Logged, logs: &Logs) -> Verdict {
+    complete(find_cause(request, logged, logs), request, logged).verdict()
+}
+
+/// Applies the rules of the request's store. The result may lack evidence and advice.
+fn find_cause(request: &Attribution, logged: &Logged, logs: &Logs) -> Diagnosis {
+    if let Some(waits) = &request.facts.waits {
+        steps::find_cause(request, logged, waits, logs)
+    } else if let Some(diagnosis) = incidents::diagnose_metrics(request, logged, logs) {
+        diagnosis
+    } else if event_findings::applies(request, logged) {
+        event_findings::diagnose(request, logged, logs)
+    } else if *logged.store == *KUBERNETES {
+        kube::diagnose(request, logged, logs)
+    } else {
+        verdict::diagnose(request, logged, logs)
+    }
+}
+
+/// Adds the remaining evidence and the advice to the result of [`find_cause`].
+fn complete(diagnosis: Diagnosis, request: &Attribution, logged: &Logged) -> Diagnosis {
+    let version = request.facts.version.as_deref().unwrap_or_default();
+    steps::cite_waits(diagnosis, request, logged).with_advice(&logged.store, version)
+}
+
+impl Logs {
+    /// Diagnoses a request; `None` unless it is from a log.
+    pub fn diagnose(&self, request: &Attribution) -> Option<Diagnosis> {
+        let logged = request.facts.logged.as_deref()?;
+        Some(complete(find_cause(request, logged, self), request, logged))
+    }
+
+    /// Judges a slow request and counts it in the summary; `None` unless it is from a log. To save
+    /// time, a verdict that `is_kept` rejects lacks evidence.
+    pub(super) fn judge_and_count(
+        &mut self,
+        request: &Attribution,
+        is_kept: impl FnOnce(&Verdict) -> bool,
+    ) -> Option<Verdict> {
+        let logged = request.facts.logged.as_deref()?;
+        let mut diagnosis = find_cause(request, logged, self);
+        let mut verdict = diagnosis.verdict();
+        if self.summary.is_slowest(request, diagnosis.cause) || is_kept(&verdict) {
+            diagnosis = complete(diagnosis, request, logged);
+            verdict = diagnosis.verdict();
+        }
+        let detail = self.details.take(request.trace_id).unwrap_or_default();
+        self.summary.add(request, logged, detail, diagnosis);
+        Some(verdict)
     }
 }

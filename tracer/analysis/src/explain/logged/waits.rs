@@ -1,5 +1,4 @@
-//! What a request waited for by its log: its time cut into waits, and the longest of them with the words
-//! of the log.
+//! Divides the time of a logged request among its waits, and keeps the longest with their evidence.
 
 use crate::explain::Share;
 use raftlens_model::assemble::Assembly;
@@ -7,67 +6,67 @@ use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 use raftlens_model::{ArcStr, WaitState};
 
-/// So many of the longest waits are kept of a request.
+/// The number of longest waits that are kept per request.
 const KEPT: usize = 4;
 
-/// A wait that a log tells.
+/// A wait within a logged request.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LoggedWait {
-    /// What the request did or waited for; empty for the time of which nothing is said.
+    /// The name of the step; empty for unattributed time.
     pub step: ArcStr,
-    /// The state that it is counted to.
+    /// Its wait state.
     pub state: WaitState,
-    /// When it began, about, in nanoseconds since the Unix epoch.
+    /// Its approximate start, in nanoseconds since the Unix epoch.
     pub from_ns: u64,
-    /// How long it took, in nanoseconds.
+    /// Its duration, in nanoseconds.
     pub ns: u64,
-    /// The store that it waited for, if another one than was asked.
+    /// The address of the store that it waited for; empty for the node that logged it.
     pub store: ArcStr,
     /// The region.
     pub region: Option<i64>,
-    /// The line that tells it.
+    /// Its line number.
     pub line: i64,
-    /// What that line says.
+    /// The fields of that line, as logged.
     pub says: ArcStr,
 }
 
-/// What a log tells step by step of a request.
+/// The logged steps and counters of a request.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct LoggedWaits {
     /// The longest waits, the longest first.
     pub longest: Vec<LoggedWait>,
-    /// Keys that were looked at, and versions of keys that were gone through for that.
+    /// Keys processed.
     pub keys: i64,
-    /// See `keys`.
+    /// MVCC versions scanned.
     pub versions: i64,
-    /// Deleted keys that were passed.
+    /// Tombstones skipped.
     pub tombstones: i64,
-    /// Keys that were written.
+    /// Keys written.
     pub written_keys: i64,
-    /// What the plan of a statement says took long in it; empty if it was not asked.
+    /// The slowest operator of the statement's plan; empty if the plan was not decoded.
     pub plan: ArcStr,
 }
 
-/// Cuts the time of the request at span `root` by its waits; what is inside of a wait counts first.
-pub(super) fn lay<S: SpanSet>(
+/// Divides the time of the request at span `root` among its waits; the innermost wait gets it.
+pub(super) fn divide<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     root: usize,
     (start_ns, end_ns): (u64, u64),
 ) -> (Vec<Share>, Option<LoggedWaits>) {
-    let asked = assembly.traces().view(root);
-    let mut laid = Laid {
+    let request = assembly.traces().view(root);
+    let mut divider = Divider {
         assembly,
-        home: asked.map_or(0, |span| span.resource()),
-        region: asked.and_then(|span| span.number(Key::Region)),
+        home: request.map_or(0, |span| span.resource()),
+        region: request.and_then(|span| span.number(Key::Region)),
         now: start_ns,
         shares: Vec::new(),
         waits: Vec::new(),
     };
-    laid.span(root, end_ns, 0);
-    laid.until(end_ns, WaitState::Unattributed);
-    let Laid { shares, mut waits, .. } = laid;
-    let told = assembly.traces().view(root).filter(|span| span.has(Key::LogSays));
-    let told = told.map(|span| {
+    divider.span(root, end_ns, 0);
+    divider.until(end_ns, WaitState::Unattributed);
+    let Divider { shares, mut waits, .. } = divider;
+    let logged = assembly.traces().view(root).filter(|span| span.has(Key::LogSays));
+    let logged = logged.map(|span| {
         let count = |key| span.number(key).unwrap_or(0);
         waits.order_by_key(|wait| std::cmp::Reverse(wait.ns));
         waits.truncate(KEPT);
@@ -80,25 +79,25 @@ pub(super) fn lay<S: SpanSet>(
             plan: span.text(Key::LogPlan).cloned().unwrap_or_default(),
         }
     });
-    (shares, told)
+    (shares, logged)
 }
 
-/// Waits inside of each other are no deeper than this.
+/// Maximum nesting depth of waits.
 const DEPTH_MAX: usize = 8;
 
-struct Laid<'a, 'b, S: SpanSet> {
+struct Divider<'a, 'b, S: SpanSet> {
     assembly: &'b Assembly<'a, S>,
-    /// The resource of the node that was asked.
+    /// The resource of the node that logged the request.
     home: u32,
-    /// The region that was asked for, if that is known of the request as a whole.
+    /// The region of the whole request, if it has one.
     region: Option<i64>,
     now: u64,
     shares: Vec<Share>,
     waits: Vec<LoggedWait>,
 }
 
-impl<S: SpanSet> Laid<'_, '_, S> {
-    /// Gives the time until `to_ns` to a state, if it is still to be had.
+impl<S: SpanSet> Divider<'_, '_, S> {
+    /// Attributes the unattributed time up to `to_ns` to a state.
     fn until(&mut self, to_ns: u64, state: WaitState) {
         if to_ns > self.now {
             self.shares.push(Share { state, from_ns: self.now, to_ns });
@@ -110,7 +109,8 @@ impl<S: SpanSet> Laid<'_, '_, S> {
         let spans = self.assembly.traces();
         let Some(span) = spans.view(at) else { return };
         let word = span.text(Key::WaitState);
-        let state = word.and_then(|word| WaitState::ALL.iter().find(|it| it.as_str() == &**word));
+        let state =
+            word.and_then(|word| WaitState::ALL.iter().find(|state| state.as_str() == &**word));
         let state = state.copied().unwrap_or(WaitState::Unattributed);
         let end_ns = end_ns.min(span.end_ns());
         let mut children: Vec<(u64, usize)> = Vec::new();
@@ -140,7 +140,9 @@ impl<S: SpanSet> Laid<'_, '_, S> {
                 state,
                 from_ns,
                 ns: own_ns,
-                store: store.map(|it| super::NodeName::of(Some(it)).name).unwrap_or_default(),
+                store: store
+                    .map(|store| super::NodeName::from_resource(Some(store)).name)
+                    .unwrap_or_default(),
                 region: span.number(Key::Region).or(self.region),
                 line: span.number(Key::LogLine).unwrap_or(0),
                 says: span.text(Key::LogSays).cloned().unwrap_or_default(),

@@ -1,32 +1,34 @@
-//! How long the reads of one node waited for a majority. A way that is long is so each time, and a disk is now quick
-//! and now slow: that tells them apart where no line does.
+//! The distribution of a node's quorum waits. Network latency delays every read by about the same
+//! time, whereas a disk delays only reads behind a write, which separates them where no line does.
 
 use std::collections::BTreeMap;
 
-use super::NodeName;
 use super::memo::Memo;
-use super::troubles::EVENT;
+use super::{EVENT, NodeName};
 use crate::explain::{Attribution, WaitState};
 use raftlens_model::ArcStr;
 use raftlens_model::sorting::Order as _;
 
-/// More waits of one node than this are not kept.
+/// Maximum number of waits kept per node.
 const KEPT_MAX: usize = 20_000;
-/// So many must be there before they say anything.
-const ENOUGH: usize = 8;
-/// Shorter rounds are in no log, but for pieces of them.
+/// Minimum number of waits for a classification.
+const SAMPLES_MIN: usize = 8;
+/// etcd logs only ReadIndex rounds of at least this many nanoseconds.
 const ROUND_NS: u64 = 100_000_000;
-/// Shorter ones are in no log, so waits that begin there may be the longest of many.
+/// Waits just above the logging threshold may be the tail of many shorter ones.
 const LOGGED_FROM_NS: u64 = 115_000_000;
+/// Reads are slow without a break if they cover this percentage of a period. In clusters with
+/// injected faults, network delay gave over 99% and slow disks at most 75%.
+const CONTINUOUS_PERCENT: u64 = 95;
 
-/// What the waits of a node are like.
+/// The shape of a node's waits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Waits {
-    /// Three of four took as long, from the first to the second time in nanoseconds.
-    Alike(u64, u64),
-    /// Some took several times as long as others.
-    Different,
-    /// There are too few of them, or they say neither.
+    /// Uniform or uninterrupted, with p10 and p75 in nanoseconds.
+    Uniform(u64, u64),
+    /// The p90 is at least twice the p10.
+    Variable,
+    /// Too few, or neither.
     Unclear,
 }
 
@@ -37,46 +39,48 @@ pub(in crate::explain) struct WaitsOfNodes(BTreeMap<ArcStr, WaitsOfNode>);
 /// The waits of one node, in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct WaitsOfNode {
-    /// How long rounds took, or whole reads where the log does not divide their time.
+    /// Durations of ReadIndex rounds, or of whole reads where the log has no steps.
     rounds: Vec<u64>,
-    /// How long reads took whose rounds are in no log, since they are short. A read may have waited for the end
-    /// of another round before its own.
+    /// Durations of reads whose rounds were too short to be logged. A read may span two rounds.
     reads: Vec<u64>,
+    /// The start and end of each of these reads.
+    intervals: Vec<(u64, u64)>,
     classified: Memo<Waits>,
 }
 
 impl WaitsOfNodes {
-    /// Takes a read, if the log of a node tells it.
+    /// Adds a successful logged read; other requests are ignored.
     pub(in crate::explain) fn add(&mut self, read: &Attribution) {
         let facts = &read.facts;
-        let Some(logged) = facts.logged.as_deref().filter(|it| !it.is_write) else { return };
+        let Some(logged) = facts.logged.as_deref().filter(|logged| !logged.is_write) else {
+            return;
+        };
         if facts.error.is_some() || facts.mode.as_deref() == Some(EVENT) {
             return;
         }
-        // It may have had to wait for the end of another round before its own.
-        let rounds = read.shares.iter().filter(|it| it.state == WaitState::Quorum);
-        let rounds = rounds.map(|it| it.to_ns.saturating_sub(it.from_ns));
-        // The next round may have begun just before it ended.
+        // A read overlaps its own round fully, and the previous or next one in part.
+        let rounds = read.shares.iter().filter(|share| share.state == WaitState::Quorum);
+        let rounds = rounds.map(|share| share.to_ns.saturating_sub(share.from_ns));
         let longest_ns = rounds.filter(|ns| *ns >= ROUND_NS).max();
         let is_only =
-            |states: &[WaitState]| read.shares.iter().all(|it| states.contains(&it.state));
-        let of_node = self.0.entry(ArcStr::clone(&logged.node.name)).or_default();
+            |states: &[WaitState]| read.shares.iter().all(|share| states.contains(&share.state));
+        let node = self.0.entry(ArcStr::clone(&logged.node.name)).or_default();
         let (waits, ns) = match longest_ns {
-            Some(ns) => (&mut of_node.rounds, ns),
-            None if is_only(&[WaitState::Unattributed]) => (&mut of_node.rounds, read.duration_ns),
+            Some(ns) => (&mut node.rounds, ns),
+            None if is_only(&[WaitState::Unattributed]) => (&mut node.rounds, read.duration_ns),
             None if is_only(&[WaitState::Agreement, WaitState::Unattributed]) => {
-                (&mut of_node.reads, read.duration_ns)
+                (&mut node.reads, read.duration_ns)
             }
             None => return,
         };
         if waits.len() < KEPT_MAX {
             waits.push(ns);
-            of_node.classified = Memo::default();
+            node.intervals.push((read.start_ns, read.start_ns.saturating_add(read.duration_ns)));
+            node.classified = Memo::default();
         }
     }
 
-    /// What those of one node are like.
-    pub(super) fn of(&self, node: &NodeName) -> Waits {
+    pub(super) fn classify(&self, node: &NodeName) -> Waits {
         let waits = self.0.get(&node.name);
         waits.map_or(Waits::Unclear, |waits| *waits.classified.get(|| waits.classify()))
     }
@@ -85,23 +89,37 @@ impl WaitsOfNodes {
 impl WaitsOfNode {
     /// Classifies the distribution by its p10, p75 and p90.
     fn classify(&self) -> Waits {
-        // Some rounds of many are long enough for the log by chance.
+        // A few of many short rounds exceed the logging threshold by chance.
         let has_rounds = self.rounds.len() >= self.reads.len();
         let mut waits = if has_rounds { &self.rounds } else { &self.reads }.clone();
         waits.order();
-        let at = |part: usize| waits.get(waits.len() * part / 20).copied().unwrap_or(0);
-        // A busy machine makes some longer, whatever they waited for, and of many reads some shorter.
-        let (first, short, long, longest) = (at(0), at(2), at(15), at(18));
-        let (least, spread) = if has_rounds { (first, short / 4) } else { (short, short / 3) };
-        if waits.len() < ENOUGH {
+        let at = |percent: usize| waits.get(waits.len() * percent / 100).copied().unwrap_or(0);
+        let (min, p10, p75, p90) = (at(0), at(10), at(75), at(90));
+        let (least, spread) = if has_rounds { (min, p10 / 4) } else { (p10, p10 / 3) };
+        if waits.len() < SAMPLES_MIN {
             Waits::Unclear
-        } else if least >= LOGGED_FROM_NS && long <= short + spread {
-            Waits::Alike(short, long)
-        } else if longest >= 2 * short {
-            Waits::Different
+        } else if least >= LOGGED_FROM_NS && p75 <= p10 + spread || self.is_continuous(p75) {
+            Waits::Uniform(p10, p75)
+        } else if p90 >= 2 * p10 {
+            Waits::Variable
         } else {
             Waits::Unclear
         }
+    }
+
+    /// Returns whether slow reads follow each other without a break, for many times `typical_ns`.
+    fn is_continuous(&self, typical_ns: u64) -> bool {
+        let mut intervals = self.intervals.clone();
+        intervals.order();
+        let Some(&(first_ns, _)) = intervals.first() else { return false };
+        let (mut covered_ns, mut until_ns) = (0, first_ns);
+        for (start_ns, end_ns) in intervals {
+            covered_ns += end_ns.saturating_sub(start_ns.max(until_ns));
+            until_ns = until_ns.max(end_ns);
+        }
+        let period_ns = until_ns - first_ns;
+        period_ns / SAMPLES_MIN as u64 >= typical_ns
+            && covered_ns >= period_ns / 100 * CONTINUOUS_PERCENT
     }
 }
 
@@ -109,32 +127,32 @@ impl WaitsOfNode {
 mod tests {
     use super::*;
 
-    fn of(ms: &[u64]) -> Waits {
+    fn classify(ms: &[u64]) -> Waits {
         let rounds = ms.iter().map(|ms| ms * 1_000_000).collect();
         let node = NodeName { name: "n1".into(), file: "".into() };
         let waits = WaitsOfNode { rounds, ..WaitsOfNode::default() };
-        WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).of(&node)
+        WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).classify(&node)
     }
 
     #[test]
-    fn reads_tell_it_where_rounds_are_too_short_for_the_log() {
+    fn reads_are_used_where_rounds_are_too_short_to_be_logged() {
         let node = NodeName { name: "n1".into(), file: "".into() };
         let ms = |all: &[u64]| all.iter().map(|ms| ms * 1_000_000).collect();
         let reads = ms(&[102, 118, 121, 131, 136, 139, 140, 144, 146, 147, 148, 149, 158, 203]);
         let waits = WaitsOfNode { rounds: ms(&[104, 111, 180]), reads, ..WaitsOfNode::default() };
-        let waits = WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).of(&node);
-        assert_eq!(waits, Waits::Alike(118_000_000, 148_000_000));
+        let waits = WaitsOfNodes(BTreeMap::from([("n1".into(), waits)])).classify(&node);
+        assert_eq!(waits, Waits::Uniform(118_000_000, 148_000_000));
     }
 
     #[test]
-    fn a_long_way_is_long_each_time() {
+    fn network_latency_is_uniform() {
         assert_eq!(
-            of(&[209, 210, 210, 212, 213, 213, 216, 219, 219, 226]),
-            Waits::Alike(210_000_000, 219_000_000)
+            classify(&[209, 210, 210, 212, 213, 213, 216, 219, 219, 226]),
+            Waits::Uniform(210_000_000, 219_000_000)
         );
-        assert_eq!(of(&[102, 103, 120, 144, 159, 170, 201, 238, 264, 303]), Waits::Different);
-        // The longest of many that are in no log.
-        assert_eq!(of(&[100, 101, 101, 102, 104, 105, 107, 108, 110, 112]), Waits::Unclear);
-        assert_eq!(of(&[209, 210]), Waits::Unclear);
+        assert_eq!(classify(&[102, 103, 120, 144, 159, 170, 201, 238, 264, 303]), Waits::Variable);
+        // The tail of many waits below the logging threshold.
+        assert_eq!(classify(&[100, 101, 101, 102, 104, 105, 107, 108, 110, 112]), Waits::Unclear);
+        assert_eq!(classify(&[209, 210]), Waits::Unclear);
     }
 }

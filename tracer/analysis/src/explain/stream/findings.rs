@@ -9,7 +9,7 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use crate::explain::clocks::{Clocks, Messages, Shifts};
-use crate::explain::logged::{is_part, troubles};
+use crate::explain::logged::{Details, incidents, is_part};
 use crate::explain::read::attribution::{Attribution, attribute, is_store_work, reads};
 use crate::explain::requests::Attributes;
 use crate::explain::requests::attributes::{AttributeIds, News};
@@ -43,6 +43,7 @@ pub(super) struct Round {
     /// The attribute ids and the fingerprint of each resource.
     pub(super) resources: Vec<(Vec<u32>, u64)>,
     pub(super) remembered: Verdicts,
+    pub(super) log_details: Details,
     /// The spans themselves, if this is the only round: they are corrected as their briefs are.
     pub(super) whole: Option<TraceSet>,
     pub(super) threads: Threads,
@@ -61,6 +62,7 @@ pub(super) struct Findings {
     pub(super) missing_carriers: u64,
     /// Verdicts that came with reads, for when they are explained.
     remembered: Verdicts,
+    log_details: Details,
     /// For each span of the round, whether it was explained as the root of a request.
     is_done: Vec<bool>,
     /// Those of the last round, whose room serves again.
@@ -79,6 +81,7 @@ impl Findings {
             sent_again: 0,
             missing_carriers: 0,
             remembered: Verdicts::default(),
+            log_details: Details::default(),
             is_done: Vec::new(),
             spare: Briefs::default(),
         }
@@ -87,6 +90,7 @@ impl Findings {
     /// Explains the traces that are due.
     pub(super) fn explain_round(&mut self, round: &mut Round) {
         self.remembered.extend(round.remembered.drain());
+        self.log_details.append(&mut round.log_details);
         self.attributes.learn(mem::take(&mut round.attributes));
         self.is_done.resize(round.due.len(), false);
         let mut sent_again = Vec::new();
@@ -119,8 +123,7 @@ impl Findings {
             reads.into_iter().for_each(|it| self.reads.add(it));
         }
         if self.reads.count() + self.writes.count() == 0 {
-            let troubles = troubles(self.writes.logs());
-            troubles.into_iter().for_each(|it| self.writes.add(it));
+            incidents(self.writes.logs()).into_iter().for_each(|it| self.writes.add(it));
         }
     }
 
@@ -190,8 +193,9 @@ impl Findings {
             let set = assembly.traces();
             for at in (0..set.count()).filter(|at| has_logs && set.is_among(due, *at)) {
                 if let Some(span) = set.view(at).filter(|it| it.has(Key::LogEvent)) {
-                    self.reads.add_happening(span, set.resources());
-                    self.writes.add_happening(span, set.resources());
+                    let detail = self.log_details.take(span.trace_id());
+                    self.reads.logs().add(span, set.resources(), detail.as_ref());
+                    self.writes.logs().add(span, set.resources(), detail.as_ref());
                 }
             }
             for (root, read) in reads {
@@ -229,6 +233,11 @@ impl Findings {
     fn add_read(&mut self, set: &Part<'_>, root: usize, read: Attribution) {
         let is_logged = read.facts.logged.is_some();
         let is_in_parts = is_logged && read.facts.mode.as_deref().is_some_and(is_part);
+        let detail = is_logged.then(|| self.log_details.take(read.trace_id)).flatten();
+        if !is_in_parts || self.in_parts.len() < PARTS_MAX {
+            let judge = if is_write(&read) { &mut self.writes } else { &mut self.reads };
+            judge.logs().details.insert(read.trace_id, detail);
+        }
         match is_write(&read) {
             _ if is_in_parts && self.in_parts.len() < PARTS_MAX => self.in_parts.push(read),
             _ if is_in_parts => {}

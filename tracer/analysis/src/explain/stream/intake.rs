@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::mem;
 
+use crate::explain::logged::Details;
 use crate::explain::stream::findings::{Findings, Round};
 use crate::explain::stream::linked_traces::Parts;
 use crate::explain::stream::open_traces::OpenTraces;
@@ -16,6 +17,7 @@ pub(super) struct Intake {
     pub(super) batches: VecDeque<TraceSet>,
     /// Verdicts that came with reads since the last round.
     remembered: Verdicts,
+    log_details: Details,
     /// Whether the last batch filled the window, and no round has followed.
     is_due: bool,
 }
@@ -23,7 +25,13 @@ pub(super) struct Intake {
 impl Intake {
     pub(super) fn new(window_bytes: usize) -> Self {
         let open = OpenTraces::new(window_bytes);
-        Intake { open, batches: VecDeque::new(), remembered: Verdicts::default(), is_due: false }
+        Intake {
+            open,
+            batches: VecDeque::new(),
+            remembered: Verdicts::default(),
+            log_details: Details::default(),
+            is_due: false,
+        }
     }
 
     /// Takes in batches until there are no more, or the window is full; whether it is.
@@ -32,6 +40,7 @@ impl Intake {
             && let Some(mut batch) = self.batches.pop_front()
         {
             remembered::take(&mut batch, &mut self.remembered);
+            self.log_details.collect(&batch);
             self.open.add(batch);
             self.is_due = self.open.is_full();
         }
@@ -62,6 +71,7 @@ impl Intake {
             attributes: open.attributes.news(),
             resources,
             remembered: mem::take(&mut self.remembered),
+            log_details: mem::take(&mut self.log_details),
             whole: open.whole.take(),
             threads: threads.clone(),
         }

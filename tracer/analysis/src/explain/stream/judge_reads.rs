@@ -20,10 +20,9 @@ use crate::explain::read::facts::Asked;
 use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
-use raftlens_model::Resource;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::remembered::Remembered;
-use raftlens_model::view::{SpanSet, SpanView};
+use raftlens_model::view::SpanSet;
 
 /// The size of a block of buffered reads, in bytes.
 const BLOCK_BYTES: usize = 32 << 20;
@@ -91,13 +90,8 @@ impl JudgeReads {
     }
 
     /// Returns the events of the nodes' logs so far.
-    pub(crate) fn logs(&self) -> &Logs {
-        &self.totals.logs
-    }
-
-    /// Adds an event from a node's log.
-    pub(crate) fn add_happening<'a>(&mut self, span: impl SpanView<'a>, resources: &[Resource]) {
-        self.totals.logs.add(span, resources);
+    pub(crate) fn logs(&mut self) -> &mut Logs {
+        &mut self.totals.logs
     }
 
     /// Adds the context from the spans of a round. Call it before adding the round's reads.
@@ -172,13 +166,9 @@ impl JudgeReads {
                 _ => is_logged || read.duration_ns >= limit_ns,
             };
             if is_slow || read.facts.error.is_some() {
-                let has_steps = read.facts.waits.is_some();
-                usual.around.logs.is_brief = has_steps;
-                let mut judged = judge(&read, &usual);
-                if has_steps && self.totals.is_among_slowest(&read, &judged) {
-                    usual.around.logs.is_brief = false;
-                    judged = judge(&read, &usual);
-                }
+                let is_kept = |verdict: &_| self.totals.is_among_slowest(&read, verdict);
+                let judged = usual.around.logs.judge_and_count(&read, is_kept);
+                let judged = judged.unwrap_or_else(|| judge(&read, &usual));
                 let verdict = match told {
                     Some(told) => judged.replaced_by(told),
                     None => judged,
@@ -187,10 +177,10 @@ impl JudgeReads {
                 self.totals.add_slow(first + place, Told { read, verdict });
             } else {
                 usual.around.spans.forget(&read);
+                usual.around.logs.details.take(read.trace_id);
                 self.totals.add_ordinary(&read);
             }
         }
-        usual.around.logs.is_brief = false;
         self.totals.logs = mem::take(&mut usual.around.logs);
         self.spans = mem::take(&mut usual.around.spans);
         self.usual = Some(usual);

@@ -60,6 +60,9 @@ fields! {
     CopTime = "cop_time";
     Process = "process_time" | "kv_process_ms";
     Wait = "wait_time" | "kv_wait_ms";
+    Suspend = "suspend_time" | "kv_suspend_ms";
+    BuildTasks = "build_task_duration";
+    LearnerRead = "tot_learner_read";
     CopTasks = "num_cop_tasks";
     ProcessMax = "cop_proc_max" | "process_max_time" | "cop_process:max_time";
     ProcessAddress = "cop_proc_addr" | "process_max_addr" | "cop_process:max_addr";
@@ -78,6 +81,7 @@ fields! {
     Region = "region_id";
     // Writes.
     Locks = "lockkeys_time";
+    LockRpc = "slowest_lock_rpc_detail";
     Prewrite = "prewrite_time";
     PrewriteRpc = "slowest_prewrite_rpc_detail";
     Binlog = "wait_prewrite_binlog_time" | "binlog_prewrite_time";

@@ -20,7 +20,7 @@ use memchr::memchr_iter;
 use super::Unread;
 use super::brackets::Pair;
 use super::identity::Identity;
-use super::node::Happened;
+use super::node::NodeEvent;
 use super::time::parse_moment;
 use fields::Field;
 pub(crate) use plan::{PlanReader, is_plan};
@@ -148,18 +148,9 @@ impl Statements {
     pub(super) fn finish(&mut self, traces: &mut TraceSet) {
         for server in &mut self.servers {
             let (start_ns, line) = server.first;
-            let log = Happened {
-                what: Happening::Log,
-                start_ns: start_ns.min(server.last_ns),
-                end_ns: server.last_ns,
-                line,
-                count: 1,
-                took_ns: None,
-                peer: None,
-                term: None,
-                region: None,
-            };
-            super::spans::happened(&mut server.identity, &log, traces);
+            let range_ns = (start_ns.min(server.last_ns), server.last_ns);
+            let log = NodeEvent::new(Happening::Log, range_ns, line);
+            super::spans::event(&mut server.identity, &log, traces);
         }
         self.servers.clear();
     }

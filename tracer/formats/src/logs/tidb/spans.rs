@@ -5,11 +5,11 @@ use super::fields::Field;
 use super::plan::Plan;
 use super::record::Record;
 use super::statement::{Evidence, PARTS_MAX, Part, parts};
-use crate::logs::STORE_REQUEST;
 use crate::logs::attributes::{number, resource, shared, text};
 use crate::logs::identity::Identity;
 use crate::logs::request::shortened;
 use crate::logs::spans::{id_of, root};
+use crate::logs::{STORE_REQUEST, details};
 use raftlens_model::{Attribute, Span, SpanId, SpanKind, Status, StoreStep, TraceSet};
 
 /// Service name of the stores that a statement refers to.
@@ -66,7 +66,7 @@ struct Breakdown<'a> {
 
 /// Breaks a statement's latency down by its fields, or by its plan if the fields leave most of it
 /// unattributed.
-fn told<'a>(
+fn break_down<'a>(
     record: &Record<'a>,
     took_ns: u64,
     plan: &'a mut Option<Plan>,
@@ -77,8 +77,9 @@ fn told<'a>(
     let open_ns = took_ns.saturating_sub(named_ns);
     let longest = longest(&parts).filter(|part| part.ns > open_ns);
     let step = longest.map_or(StoreStep::Operator, |part| part.step);
-    // Use the plan's breakdown only if the fields leave most of the time unattributed.
-    if !slowest.is_new_maximum(step, took_ns) && step != StoreStep::Operator {
+    // These steps are remainders or totals, which the plan may divide.
+    let is_coarse = matches!(step, StoreStep::OnTheWay | StoreStep::LockKeys);
+    if !slowest.is_new_maximum(step, took_ns) && step != StoreStep::Operator && !is_coarse {
         return Breakdown { parts, plan: None, words: None };
     }
     // The second field is equivalent, and is present when the first was too long.
@@ -91,7 +92,8 @@ fn told<'a>(
     let waited = record.ns(Field::WaitMax) > record.ns(Field::ProcessMax);
     let store = if waited { Field::WaitAddress } else { Field::ProcessAddress };
     let mut words = plan.longest(record.text(store));
-    if step == StoreStep::Operator && plan.took_ns() > open_ns / 2 {
+    let is_finer = is_coarse && plan.has_further_waits() && plan.took_ns() > took_ns / 2;
+    if is_finer || step == StoreStep::Operator && plan.took_ns() > open_ns / 2 {
         parts = plan.parts(plan.took_ns().min(took_ns), least_ns.max(1));
         let first_line = record.line(field);
         parts.iter_mut().for_each(|part| part.line += first_line);
@@ -101,7 +103,7 @@ fn told<'a>(
         // Up to 4.0, point gets have no statistics.
         parts.push(Part::from_requests(open_ns, record.first_line));
     }
-    let words: Vec<String> = [words, plan.surprise()].into_iter().flatten().collect();
+    let words: Vec<String> = [words, plan.misestimate()].into_iter().flatten().collect();
     Breakdown {
         parts,
         plan: Some(plan),
@@ -144,9 +146,18 @@ pub(super) fn statement(
         span.status = Status::Error(words.into());
     }
     let mut plan = None;
-    let Breakdown { parts, plan, words } = told(record, end_ns - start_ns, &mut plan, slowest);
+    let Breakdown { parts, plan, words } =
+        break_down(record, end_ns - start_ns, &mut plan, slowest);
     span.attributes.extend(attributes(record, sql, plan));
     span.attributes.extend(words.map(|words| text("log.plan", words)));
+    let table = plan.and_then(Plan::misestimated_table);
+    span.attributes.extend(table.map(|table| text(details::MISESTIMATED_TABLE, table)));
+    // TiDB logs the snapshot wait separately from 6.3 on.
+    let has_snapshot_time = !record.text(Field::Snapshot).is_empty()
+        || plan.is_some_and(|plan| plan.mentions("get_snapshot_time"));
+    if !has_snapshot_time && parts.iter().any(|part| part.step == StoreStep::CoprocessorQueue) {
+        span.attributes.push(text(details::TAG, shared(details::UNDIVIDED_WAIT)));
+    }
     // Quote the log only for the phase that took most of the time.
     let longest_ns = longest(&parts).map_or(0, |part| part.ns);
     let (trace_id, root_id, home) = (span.trace_id, span.span_id, span.resource);
@@ -224,11 +235,22 @@ fn attributes(record: &Record<'_>, sql: &str, plan: Option<&Plan>) -> Vec<Attrib
     ] {
         let of_plan = || plan.map_or(0, |plan| plan.count(field));
         let value = Some(record.number(field)).filter(|number| *number > 0).unwrap_or_else(of_plan);
+        let value = if value == 0 && field == Field::DeletedKeys {
+            prewrite_tombstones(record)
+        } else {
+            value
+        };
         if value > 0 {
             attributes.push(number(key, value));
         }
     }
     attributes
+}
+
+/// Returns the tombstones that the slowest prewrite request skipped.
+fn prewrite_tombstones(record: &Record<'_>) -> u64 {
+    let rest = record.text(Field::PrewriteRpc).split_once("delete_skipped_count: ");
+    rest.and_then(|(_, rest)| rest.split([',', '}']).next()?.parse().ok()).unwrap_or(0)
 }
 
 /// Returns the log's own text for a phase.

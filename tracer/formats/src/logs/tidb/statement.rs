@@ -15,6 +15,9 @@ use raftlens_model::StoreStep;
 /// Phases shorter than 1/N of the statement's duration are omitted.
 pub(super) const PARTS_MAX: u64 = 200;
 
+/// The evidence for throttling by resource control.
+const THROTTLED: &[(&str, Field)] = &[("Time_queued_by_rc", Field::Limited)];
+
 /// A phase of a statement's execution.
 #[derive(Clone, Debug, PartialEq)]
 pub(in crate::logs) struct Part<'a> {
@@ -159,8 +162,20 @@ impl<'a> Parts<'a, '_> {
         let add = |all: &mut Self, step, field, says| all.add(step, record.ns(field), says);
         add(self, StoreStep::Timestamp, Field::Timestamp, &[("Wait_TS", Field::Timestamp)]);
         add(self, StoreStep::Memory, Field::MemoryWait, &[("Mem_arbitration", Field::MemoryWait)]);
-        add(self, StoreStep::Limited, Field::Limited, &[("Time_queued_by_rc", Field::Limited)]);
-        add(self, StoreStep::LockKeys, Field::Locks, &[("LockKeys_time", Field::Locks)]);
+        if self.concurrent_throttling_ns() == 0 {
+            add(self, StoreStep::Limited, Field::Limited, THROTTLED);
+        }
+        let says = &[("LockKeys_time", Field::Locks)];
+        let mut lock_ns = add(self, StoreStep::LockKeys, Field::Locks, says);
+        // This times the whole call, including its Raft write.
+        let details = record.text(Field::LockRpc);
+        self.request_inside(details, ("slowest_rpc", Field::LockRpc), &mut lock_ns);
+        if record.ns(Field::BuildTasks) >= self.least_ns {
+            let says = &[("build_task_duration", Field::BuildTasks)];
+            self.add(StoreStep::RegionCache, record.ns(Field::BuildTasks), says);
+        }
+        let says = &[("tot_learner_read", Field::LearnerRead)];
+        self.add(StoreStep::LearnerRead, record.ns(Field::LearnerRead), says);
         add(
             self,
             StoreStep::Retry,
@@ -169,12 +184,24 @@ impl<'a> Parts<'a, '_> {
         );
     }
 
+    /// Returns `Time_queued_by_rc` if it is a sum over concurrent requests, and otherwise 0.
+    fn concurrent_throttling_ns(&self) -> u64 {
+        let is_concurrent = self.record.number(Field::CopTasks) > 1;
+        if is_concurrent { self.record.ns(Field::Limited) } else { 0 }
+    }
+
     fn read(&mut self) {
         let record = self.record;
         let (wait_ns, process_ns) = (record.ns(Field::Wait), record.ns(Field::Process));
         let cop_backoff_ns = record.ns(Field::Backoff);
         let snapshot_ns = record.ns(Field::Snapshot);
-        let sum_ns = wait_ns.max(snapshot_ns) + process_ns + cop_backoff_ns;
+        let others = [
+            process_ns,
+            cop_backoff_ns,
+            record.ns(Field::Suspend),
+            self.concurrent_throttling_ns(),
+        ];
+        let sum_ns = others.into_iter().fold(wait_ns.max(snapshot_ns), u64::saturating_add);
         if sum_ns > 0 {
             self.coprocessor(sum_ns, snapshot_ns, cop_backoff_ns);
         }
@@ -245,6 +272,7 @@ impl<'a> Parts<'a, '_> {
             ("Wait_time", Field::Wait),
             ("Cop_wait_addr", Field::WaitAddress),
         ];
+        const SUSPENDED: &[(&str, Field)] = &[("Suspend_time", Field::Suspend)];
         const BLOCKS: &[(&str, Field)] = &[
             ("Rocksdb_block_read_time", Field::BlockReadTime),
             ("Rocksdb_block_read_count", Field::BlocksRead),
@@ -268,6 +296,8 @@ impl<'a> Parts<'a, '_> {
                 QUEUE,
             ),
             (StoreStep::Snapshot, snapshot_ns, waited, SNAPSHOT),
+            (StoreStep::Suspended, record.ns(Field::Suspend), worked, SUSPENDED),
+            (StoreStep::Limited, self.concurrent_throttling_ns(), "", THROTTLED),
             (StoreStep::Blocks, blocks_ns, worked, BLOCKS),
             (
                 StoreStep::Process,

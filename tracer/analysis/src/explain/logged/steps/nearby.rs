@@ -1,72 +1,108 @@
-//! What the stores logged around the longest wait of a request, and how such a line is quoted.
+//! Finds and cites the events that the stores logged around a request's wait.
 
 use super::Case;
-use crate::explain::logged::logs::{Event, NodeLog, Window};
+use crate::explain::logged::TIKV;
+use crate::explain::logged::diagnosis::Evidence;
+use crate::explain::logged::events::{Event, Window};
+use crate::explain::logged::logs::Dump;
+use crate::explain::logged::node_log::NodeLog;
+use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
-/// What happens within this time around a wait may be its reason.
+/// An event within this many nanoseconds of a wait may be its cause.
 pub(super) const NEAR_NS: u64 = 1_000_000_000;
+/// TiKV's default election timeout at its longest, in nanoseconds. A leader change explains no
+/// longer wait.
+const ELECTION_NS: u64 = 20_000_000_000;
+const TRANSFER_REJECTED: EventKind = EventKind::Named("leader transfer rejected");
 
-/// What a store logs when a region gets another leader, what says most first.
+/// The events of a leader change, most informative first.
 const LEADER_CHANGES: [Happening; 4] =
     [Happening::LeaderTransfer, Happening::Election, Happening::RoleChange, Happening::NotLeader];
 
 impl Case<'_> {
-    /// What happened in the log of a store at that time, in the region or to the store as a whole.
-    pub(super) fn near(&self, what: Happening) -> Option<(&NodeLog, &Event)> {
-        let (from_ns, ns) = (self.wait.from_ns, self.wait.ns);
-        let window = Window { from_ns, to_ns: from_ns.saturating_add(ns) }.wider(NEAR_NS, NEAR_NS);
+    pub(super) fn window(&self) -> Window {
+        Window::new(self.wait.from_ns, self.wait.ns)
+    }
+
+    /// Returns the first event of a kind in `window` that `accept`s, on any node.
+    pub(super) fn find(
+        &self,
+        kind: impl Into<EventKind> + Copy,
+        window: Window,
+        accept: impl Fn(&NodeLog, &Event) -> bool,
+    ) -> Option<(&NodeLog, &Event)> {
         let clock = self.logs.node(&self.logged.node)?;
-        let fits = |node: &NodeLog, event: &Event| match (event.region, self.wait.region) {
-            (Some(of), Some(region)) => of == region,
-            // The region of many requests is not told, and neither is the one that kept a thread busy.
-            _ => self.is_store(node),
-        };
         self.logs.all().find_map(|node| {
-            let mut events = node.during(what, clock, window);
-            events.find(|(event, _)| fits(node, event)).map(|(event, _)| (node, event))
+            Some((node, node.during(kind, clock, window).find(|event| accept(node, event))?))
         })
     }
 
-    /// Whether a log is that of the store which the request waited for: its name has the address.
-    fn is_store(&self, node: &NodeLog) -> bool {
-        let host = self.wait.store.rsplit_once(':').map_or(&*self.wait.store, |(host, _)| host);
-        !host.is_empty() && (node.name.name.contains(host) || node.name.file.contains(host))
-            || node.name == self.logged.node
+    /// Returns whether an event is about the request's region or, if either has none, its store.
+    fn concerns(&self, node: &NodeLog, event: &Event) -> bool {
+        match (event.region, self.wait.region) {
+            (Some(logged), Some(region)) => logged == region,
+            _ => node.name.has_host(&self.wait.store) || node.name == self.logged.node,
+        }
     }
 
-    /// The leadership of a region went elsewhere: a line, with the store that got it if it says so.
-    pub(super) fn moved(&self, node: &NodeLog, event: &Event) -> String {
+    /// Cites an event near the wait that concerns the request.
+    pub(super) fn cite_near(
+        &self,
+        kind: impl Into<EventKind> + Copy,
+        text: &str,
+    ) -> Option<Evidence> {
+        let window = self.window().wider(NEAR_NS, NEAR_NS);
+        let (node, event) = self.find(kind, window, |node, event| self.concerns(node, event))?;
+        let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns)));
+        Some(node.cite(event, format!("{text}{}", took.unwrap_or_default())))
+    }
+
+    /// Cites a leader change near the wait that concerns the request.
+    pub(super) fn leader_change(&self) -> Option<Evidence> {
+        let window = self.window().wider(NEAR_NS, NEAR_NS);
+        self.leader_change_in(window, |node, event| self.concerns(node, event))
+    }
+
+    /// Cites a leader change in `window` that `accept`s and that can explain the whole wait.
+    pub(super) fn leader_change_in(
+        &self,
+        window: Window,
+        accept: impl Fn(&NodeLog, &Event) -> bool,
+    ) -> Option<Evidence> {
+        let window = Window {
+            from_ns: window.from_ns.max(window.to_ns.saturating_sub(ELECTION_NS)),
+            ..window
+        };
+        let is_rejected = |node: &NodeLog, transfer: &Event| {
+            let mut rejections =
+                node.during(TRANSFER_REJECTED, node, Window::new(transfer.end_ns, NEAR_NS));
+            rejections.any(|rejection| rejection.region == transfer.region)
+        };
+        let (node, event) = LEADER_CHANGES.into_iter().find_map(|kind| {
+            let is_transfer = kind == Happening::LeaderTransfer;
+            self.find(kind, window, |node, event| {
+                accept(node, event) && !(is_transfer && is_rejected(node, event))
+            })
+        })?;
         let store = event.peer.as_deref().and_then(|peer| peer.split_once("store_id: "));
         let to = store.map_or(String::new(), |(_, store)| format!(" to store {store}"));
         let region = event.region.map_or(String::new(), |region| format!(" of region {region}"));
-        self.event(node, event, &format!("the leadership{region} was moved{to}"))
+        Some(node.cite(event, format!("the leader{region} moved{to}")))
     }
 
-    pub(super) fn event(&self, node: &NodeLog, event: &Event, words: &str) -> String {
-        let took = event.took_ns.map(|ns| format!(", {}", write_duration(ns))).unwrap_or_default();
-        format!("{}: {words}{took}", node.name.line(event.line))
-    }
-
-    /// The first line that says that a region got another leader.
-    pub(super) fn leader_changed_in(
-        &self,
-        region: i64,
-        window: Window,
-    ) -> Option<(&NodeLog, &Event)> {
-        let window = window.wider(NEAR_NS, 0);
-        let clock = self.logs.node(&self.logged.node)?;
-        let of_region = |event: &Event| event.region == Some(region);
-        LEADER_CHANGES.into_iter().find_map(|what| {
-            self.logs.all().find_map(|node| {
-                let mut events = node.during(what, clock, window).map(|(event, _)| event);
-                events.find(|event| of_region(event)).map(|event| (node, event))
-            })
-        })
-    }
-
-    pub(super) fn leader_changed(&self) -> Option<(&NodeLog, &Event)> {
-        LEADER_CHANGES.into_iter().find_map(|what| self.near(what))
+    /// Returns the metrics of the store: the dump that is named after its host, or else the only one,
+    /// unless that is named after another IP address.
+    pub(super) fn dump(&self) -> Option<&Dump> {
+        let dumps = || self.logs.dumps().iter().filter(|dump| *dump.store == *TIKV);
+        let has_address = |dump: &Dump| {
+            let mut words = dump.name.name.split(|c: char| !c.is_ascii_digit() && c != '.');
+            words.any(|word| word.trim_matches('.').parse::<std::net::Ipv4Addr>().is_ok())
+        };
+        let only = dumps().next().filter(|dump| {
+            dumps().count() == 1 && (self.wait.store.is_empty() || !has_address(dump))
+        });
+        dumps().find(|dump| dump.name.has_host(&self.wait.store)).or(only)
     }
 }

@@ -1,171 +1,192 @@
-//! Rules for a disk. etcd logs a sync only from one second on, so one that takes less is seen by what
-//! it holds up: heartbeats of the leader, and the applying of writes on any member.
+//! Rules for a slow disk. etcd logs an fsync only above 1 s, so a shorter one shows only in what it
+//! delays: the leader's heartbeats, and apply on any member. A paused process delays the same, and
+//! one that is paused during an fsync even logs that as slow.
 
-use super::{Case, Found, MOMENT_NS, NEAR_NS, UNSEEN_SYNCS, Window};
-use crate::explain::logged::logs::{Event, NodeLog};
-use crate::explain::{Cause, WaitState};
+use super::{Case, MOMENT_NS, NEAR_NS, UNLOGGED_FSYNCS};
+use crate::explain::logged::diagnosis::Diagnosis;
+use crate::explain::logged::etcd_metrics;
+use crate::explain::logged::events::{Event, Window};
+use crate::explain::logged::node_log::NodeLog;
+use crate::explain::{Cause, Confidence};
 use raftlens_model::Happening;
 
-/// A heartbeat that is late is late by this much more: so long after the last one it is due.
-const HEARTBEAT_NS: u64 = 200_000_000;
-/// A process that stands still does so now and then, and a slow disk is slow at every write: so many late
-/// heartbeats in ten seconds are those of a disk.
-const OFTEN: usize = 5;
-/// Members whose disks are one, or as busy, are slow within the same second.
-const SAME_MOMENT_NS: u64 = 1_000_000_000;
-/// So many entries are no backlog.
+/// etcd logs the time by which a heartbeat exceeds two intervals, so the gap is this much longer.
+const HEARTBEAT_GAP_NS: u64 = 200_000_000;
+/// This many slow fsyncs within a minute are not pauses that happened to fall into an fsync.
+const REPEATED_FSYNCS: usize = 3;
+/// This many heartbeat gaps without time in between show a disk that is slow at every write.
+const BACK_TO_BACK_GAPS: usize = 3;
+/// Members on a shared disk are slow within this many nanoseconds of each other.
+const SHARED_DISK_NS: u64 = 1_000_000_000;
+/// A lag of at most this many entries is no backlog.
 const FEW_ENTRIES: i64 = 3;
 
+/// Returns the time in which a leader sent no heartbeat.
+fn gap(late: &Event) -> Window {
+    Window { from_ns: late.start_ns.saturating_sub(HEARTBEAT_GAP_NS), to_ns: late.end_ns }
+}
+
 impl Case<'_> {
-    pub(super) fn slow_disk(&self) -> Option<Found> {
-        let slow =
-            self.needed().find_map(|node| Some((node, self.weighty(node, Happening::SlowSync)?)));
-        let (node, event) = slow?;
-        let line = self.told(node, event, "a slow sync of the disk");
-        let role = if self.is_leader(node) { ", which led," } else { "" };
-        let sentence = format!("{}{role} waited for its disk", self.name(node));
-        Some(Found::new(Cause::DiskSync, sentence, [line]))
+    fn slow_disk_on(&self, node: &NodeLog, confidence: Confidence) -> Diagnosis {
+        let summary = format!("slow disk on {}", self.name_with_role(node));
+        let diagnosis = Diagnosis::new(Cause::DiskSync, confidence, summary);
+        diagnosis.or((confidence < Confidence::Confirmed).then_some(Cause::RuntimeStall))
     }
 
-    /// The leader sent nothing for a while. Usually its disk is why, unless it seems to have stood still.
-    pub(super) fn late_heartbeat(&self) -> Option<Found> {
+    fn minute_around(&self) -> Window {
+        self.window.wider(6 * NEAR_NS, 6 * NEAR_NS)
+    }
+
+    /// A needed member logged slow fsyncs during the request.
+    pub(super) fn slow_fsync(&self) -> Option<Diagnosis> {
+        self.needed().find_map(|node| self.slow_fsync_on(node))
+    }
+
+    pub(super) fn own_slow_fsync(&self) -> Option<Diagnosis> {
+        self.slow_fsync_on(self.node)
+    }
+
+    fn slow_fsync_on(&self, node: &NodeLog) -> Option<Diagnosis> {
+        let event = self.dominant(node, Happening::SlowSync)?;
+        let mut around = node.during(Happening::SlowSync, self.node, self.minute_around());
+        let is_repeated = around.nth(REPEATED_FSYNCS - 1).is_some();
+        let confidence = if is_repeated { Confidence::Confirmed } else { Confidence::Likely };
+        Some(self.slow_disk_on(node, confidence).cite([self.cite(node, event, "slow fsync")]))
+    }
+
+    /// A needed member logged a slow fsync shortly before or after the request.
+    pub(super) fn fsync_nearby(&self) -> Option<Diagnosis> {
+        self.needed().find_map(|node| {
+            let line =
+                self.cite_longest(node, Happening::SlowSync, self.near(), "slow fsync nearby")?;
+            Some(self.slow_disk_on(node, Confidence::Possible).cite([line]))
+        })
+    }
+
+    /// The leader sent no heartbeat during much of the request.
+    pub(super) fn late_heartbeat(&self) -> Option<Diagnosis> {
         let leader = self.leader?;
-        let event = self.weighty(leader, Happening::LateHeartbeat)?;
-        Some(self.of_late_heartbeat(leader, event))
+        if let Some(late) = self.dominant(leader, Happening::LateHeartbeat) {
+            return Some(self.disk_or_stall(leader, late));
+        }
+        // Requests that piled up during a gap are served right after it.
+        let late = self.longest(
+            leader,
+            Happening::LateHeartbeat,
+            Window::new(self.window.from_ns, 0).wider(MOMENT_NS, MOMENT_NS),
+        )?;
+        (late.took_ns? >= self.request.duration_ns)
+            .then(|| self.disk_or_stall(leader, late).at_most(Confidence::Possible))
     }
 
-    /// Its only log is that of the leader, which had been late with its own heartbeats shortly before it got no
-    /// answer.
-    pub(super) fn late_before(&self) -> Option<Found> {
+    /// The request failed on a leader that sent heartbeats late around that time.
+    pub(super) fn late_heartbeat_nearby(&self) -> Option<Diagnosis> {
         let leader = self.leader.filter(|leader| leader.name == self.node.name)?;
-        self.read.facts.error.as_ref()?;
-        let (event, _) = leader.longest(Happening::LateHeartbeat, self.node, self.near())?;
-        Some(self.of_late_heartbeat(leader, event))
+        self.request.facts.error.as_ref()?;
+        let late = self.longest(leader, Happening::LateHeartbeat, self.near())?;
+        Some(self.disk_or_stall(leader, late).at_most(Confidence::Possible))
     }
 
-    pub(super) fn of_late_heartbeat(&self, leader: &NodeLog, event: &Event) -> Found {
+    /// Decides whether a late heartbeat came from the leader's disk or from a pause of its process.
+    pub(super) fn disk_or_stall(&self, leader: &NodeLog, late: &Event) -> Diagnosis {
         let name = self.name(leader);
-        let near = self.near();
-        let late = self.told_all(leader, Happening::LateHeartbeat, near, "a heartbeat was late");
-        let mut lines: Vec<String> = late.into_iter().collect();
-        let around = self.window.wider(6 * NEAR_NS, 6 * NEAR_NS);
-        if let Some((sync, _)) = leader.longest(Happening::SlowSync, self.node, around) {
-            lines.push(self.told(leader, sync, "a slow sync of the disk"));
-            let sentence = format!("{name}, which led, sent nothing, and its disk was slow then");
-            return Found::new(Cause::DiskSync, sentence, lines);
-        }
-        let others = self.logs.others(&leader.name);
-        let moment = self.window.wider(SAME_MOMENT_NS, SAME_MOMENT_NS);
-        let words = "it was slow to apply a write at the same moment";
-        let applied: Vec<String> = others
-            .filter_map(|node| self.told_all(node, Happening::SlowApply, moment, words))
-            .collect();
-        let is_alone = self.logs.others(&leader.name).next().is_none();
-        if self.has_fast_disk(leader) {
-            lines.push("its syncs and commits were measured, and are fast".to_owned());
-            let sentence = format!("{name}, which led, stood still");
-            return Found::new(Cause::RuntimeStall, sentence, lines);
-        }
-        if applied.is_empty()
-            && !is_alone
-            && !self.is_often(leader)
-            && !self.applied_slowly(leader, event)
-        {
-            lines.push(
-                "no member was slow to apply a write then, and other heartbeats were in time, so it was no \
-                 disk that is always slow. A single sync of less than 1 s would look the same: \
-                 etcd_disk_wal_fsync_duration_seconds counts them"
-                    .to_owned(),
-            );
-            let sentence = format!("{name}, which led, stood still");
-            return Found::new(Cause::RuntimeStall, sentence, lines);
-        }
-        lines.extend(applied);
-        let words = "it was slow to apply a write";
-        lines.extend(self.told_all(leader, Happening::SlowApply, near, words));
-        lines.push(UNSEEN_SYNCS.to_owned());
-        let sentence = format!("{name}, which led, waited for its disk");
-        Found::new(Cause::DiskSync, sentence, lines)
-    }
-
-    /// Whether heartbeats were late again and again.
-    pub(super) fn is_often(&self, leader: &NodeLog) -> bool {
-        let late = leader.during(Happening::LateHeartbeat, self.node, self.near());
-        // One for each of the others is logged at the same time.
-        let mut moments: Vec<u64> = late.map(|(event, _)| event.end_ns / MOMENT_NS).collect();
-        moments.sort_unstable();
-        moments.dedup_by(|one, before| one.abs_diff(*before) <= 1);
-        moments.len() >= OFTEN
-    }
-
-    /// Whether the leader was slow to apply a write, and not only because it stood still in the middle of
-    /// that.
-    fn applied_slowly(&self, leader: &NodeLog, late: &Event) -> bool {
-        let gap = Window {
-            from_ns: late.start_ns.saturating_sub(HEARTBEAT_NS + MOMENT_NS),
-            to_ns: late.end_ns.saturating_add(MOMENT_NS),
+        let heartbeat = [self.cite(leader, late, "late heartbeat")];
+        let disk = |confidence| self.slow_disk_on(leader, confidence).cite(heartbeat.clone());
+        let stall = |confidence| {
+            let summary = format!("the leader, {name}, stalled");
+            Diagnosis::new(Cause::RuntimeStall, confidence, summary)
+                .cite(heartbeat.clone())
+                .or([Cause::DiskSync])
         };
-        let mut applied = leader.during(Happening::SlowApply, self.node, self.near());
-        applied.any(|(event, _)| event.start_ns < gap.from_ns || event.end_ns > gap.to_ns)
+        if let Some(line) =
+            self.cite_longest(leader, Happening::SlowSync, self.minute_around(), "slow fsync")
+        {
+            return disk(Confidence::Likely).cite([line]);
+        }
+        let gaps = self.heartbeat_gaps(leader);
+        if let Some(dump) = self.logs.dump_of(leader)
+            && let Some(fsyncs) = etcd_metrics::fsyncs_over(&dump.metrics, MOMENT_NS)
+            && fsyncs.saturating_mul(2) < gaps.len() as u64
+        {
+            let text =
+                format!("{fsyncs} fsyncs over 100 ms, too few for {} late heartbeats", gaps.len());
+            return stall(Confidence::Likely).cite([dump.cite(text)]);
+        }
+        let same_time = self.window.wider(SHARED_DISK_NS, SHARED_DISK_NS);
+        let slow_apply =
+            |node| self.cite_longest(node, Happening::SlowApply, same_time, "slow apply");
+        let elsewhere: Vec<_> = self.logs.others(&leader.name).filter_map(slow_apply).collect();
+        // A pause also stretches an apply, but only one that lies within a gap.
+        let is_in_gap = |apply: &Event| {
+            let mut gaps = gaps.iter().map(|gap| gap.wider(MOMENT_NS, MOMENT_NS));
+            gaps.any(|gap| gap.from_ns <= apply.start_ns && apply.end_ns <= gap.to_ns)
+        };
+        let mut applies = leader.during(Happening::SlowApply, self.node, self.near());
+        let outside = applies.find(|apply| !is_in_gap(apply));
+        if !elsewhere.is_empty() || outside.is_some() || is_back_to_back(&gaps) {
+            let own =
+                slow_apply(leader).or(outside.map(|apply| self.cite(leader, apply, "slow apply")));
+            return disk(Confidence::Likely).cite(own).cite(elsewhere).note(UNLOGGED_FSYNCS);
+        }
+        // Without the other members' logs, the usual cause comes first.
+        let is_alone = self.logs.others(&leader.name).next().is_none();
+        let diagnosis =
+            if is_alone { disk(Confidence::Possible) } else { stall(Confidence::Possible) };
+        diagnosis.note("the log cannot tell a paused process from an fsync below 1 s; pass the leader's /metrics to decide")
     }
 
-    /// A member that the request needed was slow to apply writes, which takes microseconds unless the
-    /// database is closed for a commit to the disk.
-    pub(super) fn slow_applying(&self) -> Option<Found> {
-        let words = "it was slow to apply a write, which waits for commits to the disk";
-        let near = self.window.wider(SAME_MOMENT_NS, SAME_MOMENT_NS);
-        let (node, line) = self.needed().find_map(|node| {
-            // A line that was cut off does not say what was slow, and a short wait explains no long one.
-            let took_ns = node.longest(Happening::SlowApply, self.node, near)?.0.took_ns?;
-            if took_ns < self.read.duration_ns / 4 {
-                return None;
-            }
-            Some((node, self.told_all(node, Happening::SlowApply, near, words)?))
-        })?;
-        let role = if self.is_leader(node) { ", which led," } else { "" };
-        let sentence = format!("{}{role} waited for its disk", self.name(node));
-        Some(Found::new(Cause::DiskSync, sentence, [line, UNSEEN_SYNCS.to_owned()]))
+    /// Returns the distinct heartbeat gaps near the request, in order.
+    pub(super) fn heartbeat_gaps(&self, leader: &NodeLog) -> Vec<Window> {
+        let late =
+            leader.during(Happening::LateHeartbeat, self.node, self.near().wider(NEAR_NS, NEAR_NS));
+        let mut gaps: Vec<Window> = late.map(gap).collect();
+        // Each gap is logged once per follower.
+        gaps.dedup_by(|next, gap| next.to_ns.abs_diff(gap.to_ns) <= MOMENT_NS);
+        gaps
     }
 
-    /// It waited long for so little to be applied that applying cannot have been busy: it was held up.
-    pub(super) fn few_entries_behind(&self) -> Option<Found> {
+    /// A needed member applied slowly. Apply takes microseconds unless a backend commit blocks it.
+    pub(super) fn slow_apply(&self) -> Option<Diagnosis> {
+        let near = self.window.wider(SHARED_DISK_NS, SHARED_DISK_NS);
+        self.needed().find_map(|node| {
+            // A truncated line has no duration, and a short apply explains no long wait.
+            let took_ns = self.longest(node, Happening::SlowApply, near)?.took_ns?;
+            let line = self.cite_longest(node, Happening::SlowApply, near, "slow apply")?;
+            (took_ns >= self.request.duration_ns / 4).then(|| {
+                self.slow_disk_on(node, Confidence::Possible).cite([line]).note(UNLOGGED_FSYNCS)
+            })
+        })
+    }
+
+    /// The read waited long for so few entries that apply must have been blocked.
+    pub(super) fn few_entries_behind(&self) -> Option<Diagnosis> {
         let behind = self.entries_behind();
-        let is_other = self.has_fast_disk(self.node) || self.was_away().is_some();
-        if !(1..=FEW_ENTRIES).contains(&behind) || is_other {
+        let has_other_cause = self.has_fast_disk(self.node) || self.reconnected().is_some();
+        if !(1..=FEW_ENTRIES).contains(&behind) || has_other_cause {
             return None;
         }
-        let entries = if behind == 1 { "entry" } else { "entries" };
-        let line = format!(
-            "it waited for {behind} {entries} to be applied, which takes microseconds unless a commit is \
-             written; one huge write, or too little processor time, would look the same"
+        let note = format!(
+            "the apply lag was only {behind}, so apply was probably blocked by a backend commit"
         );
-        let sentence = format!("{} waited for a commit to its disk", self.name(self.node));
-        Some(Found::new(Cause::DiskSync, sentence, [line, UNSEEN_SYNCS.to_owned()]))
+        Some(self.slow_disk_on(self.node, Confidence::Likely).note(note).note(UNLOGGED_FSYNCS))
     }
 
-    /// There is one member, so whoever waits for a majority waits for its disk.
-    pub(super) fn only_member(&self) -> Option<Found> {
-        let is_waiting = self.is_mostly(&[WaitState::Quorum, WaitState::Agreement]);
+    /// In a single-member cluster, a quorum wait is a wait for the disk.
+    pub(super) fn only_member(&self) -> Option<Diagnosis> {
         let is_alone = self.leader_id.is_some_and(|id| *id == *self.node.member())
             && self.logs.others(&self.node.name).next().is_none()
             && !self.node.has_peers();
-        if !is_waiting || !is_alone {
-            return None;
-        }
-        let sentence =
-            format!("{} is the only member, and waited for its disk", self.name(self.node));
-        Some(Found::new(Cause::DiskSync, sentence, [UNSEEN_SYNCS.to_owned()]))
+        (is_alone && self.waits_for_quorum()).then(|| {
+            let diagnosis = self.slow_disk_on(self.node, Confidence::Likely);
+            diagnosis
+                .note("it is the only member, so there is no network wait")
+                .note(UNLOGGED_FSYNCS)
+        })
     }
+}
 
-    /// The disk was slow shortly before or after.
-    pub(super) fn disk_nearby(&self) -> Option<Found> {
-        let near = self.needed().find_map(|node| {
-            let (event, _) = node.longest(Happening::SlowSync, self.node, self.near())?;
-            Some((node, event))
-        });
-        let (node, event) = near?;
-        let line = self.told(node, event, "a slow sync of the disk, shortly before or after");
-        let sentence = format!("the disk of {} was slow then", self.name(node));
-        Some(Found::new(Cause::DiskSync, sentence, [line]))
-    }
+/// Returns whether several gaps follow each other with at most a heartbeat interval in between.
+pub(super) fn is_back_to_back(gaps: &[Window]) -> bool {
+    let touch = |pair: &[Window]| pair[1].from_ns <= pair[0].to_ns.saturating_add(MOMENT_NS);
+    gaps.windows(BACK_TO_BACK_GAPS).any(|run| run.windows(2).all(touch))
 }

@@ -1,301 +1,283 @@
-//! Rules for who leads and who is there: elections, members that come and go, connections.
+//! Rules for leadership and membership: elections, restarts, isolated members and new voters.
 
 use std::collections::BTreeSet;
 
-use super::{Case, Found, LATE_TIMER_NS, MOMENT_NS, NEAR_NS, Window};
-use crate::explain::logged::logs::{Event, NodeLog};
-use crate::explain::{Cause, WaitState};
+use super::disk::is_back_to_back;
+use super::{Case, LATE_TIMER_NS, MOMENT_NS, NEAR_NS};
+use crate::explain::logged::diagnosis::{Diagnosis, Evidence};
+use crate::explain::logged::events::{Event, Window};
+use crate::explain::logged::incidents::shutdown_before;
+use crate::explain::logged::node_log::NodeLog;
+use crate::explain::{Cause, Confidence};
+use raftlens_formats::logs::EventKind;
 use raftlens_model::Happening;
 use raftlens_model::duration::write_duration;
 
-/// A leader is lost for long when others would have had time for several elections.
-const LONG_WITHOUT_LEADER_NS: u64 = 10_000_000_000;
-/// Peers that lost a node so much earlier than it lost them were connected to one that did not run.
-const NOTICED_LATE_NS: u64 = 1_000_000_000;
-/// Who was added so long ago and does not run is no new member any more.
-const NEW_NS: u64 = 600_000_000_000;
+/// A cluster without a leader for this many nanoseconds had time for several elections.
+const LEADERLESS_NS: u64 = 10_000_000_000;
+/// A member counts as new for this many nanoseconds after it was added.
+const NEW_MEMBER_NS: u64 = 600_000_000_000;
 
-/// How many peers these are: some messages name one as `n2`, others as `{Voter n2 10.0.0.2:8300}`.
-fn distinct(peers: &BTreeSet<&str>) -> usize {
+/// Counts distinct peers: some messages name one as `n2`, others as `{Voter n2 10.0.0.2:8300}`.
+fn count_distinct(peers: &BTreeSet<&str>) -> usize {
     let is_part = |peer: &&&str| {
-        let mut words = peers.iter().flat_map(|it| it.split([' ', '{', '}']).skip(1));
+        let mut words = peers.iter().flat_map(|other| other.split([' ', '{', '}']).skip(1));
         words.any(|word| word == **peer)
     };
     peers.iter().filter(|peer| !is_part(peer)).count()
 }
 
 impl Case<'_> {
-    /// A voter was added and does not run yet: it counts for the majority all the same.
-    pub(super) fn new_voter(&self) -> Option<Found> {
-        let is_waiting = self.is_mostly(&[WaitState::Quorum, WaitState::Agreement]);
-        if !is_waiting && self.read.facts.error.is_none() {
+    /// A voter was added and is not running yet, but already counts towards the quorum.
+    pub(super) fn new_voter(&self) -> Option<Diagnosis> {
+        if !self.waits_for_quorum() && self.request.facts.error.is_none() {
             return None;
         }
-        let window = self.window.wider(NEW_NS, 0);
-        let (node, added, peer) = self.all().find_map(|node| {
-            let mut added =
-                node.during(Happening::MemberAdded, self.node, window).map(|(it, _)| it);
-            let is_new = |event: &&Event| self.is_new_voter(node, event);
-            let added = added.find(is_new)?;
-            Some((node, added, added.peer.as_deref()?))
-        })?;
-        let mut lines = vec![self.told(node, added, &format!("member {peer} was added"))];
-        let lost = node.during(Happening::LostPeer, self.node, window).map(|(event, _)| event);
-        let lost = lost.filter(|event| event.peer.as_deref() == Some(peer)).last();
-        lines.extend(lost.map(|event| self.told(node, event, "it could not reach that member")));
-        let sentence = format!(
-            "a voter was just added and did not run yet, but counts for the majority: {peer}"
-        );
-        Some(Found::new(Cause::NewVoter, sentence, lines))
-    }
-
-    /// Whether a member was added to a cluster that ran, and had not been reached when the request came.
-    fn is_new_voter(&self, node: &NodeLog, added: &Event) -> bool {
-        let Some(peer) = added.peer.as_deref().filter(|peer| **peer != *node.member()) else {
-            return false;
-        };
-        // The first members of a cluster are added all at once.
-        let around = Window { from_ns: added.end_ns, to_ns: added.end_ns }.wider(NEAR_NS, NEAR_NS);
-        let all = node.events(Happening::MemberAdded).overlapping(around);
-        let together = all.filter(|it| it.peer.as_deref() != Some(node.member())).take(2).count();
-        let since = Window {
-            from_ns: added.end_ns,
-            to_ns: node.on_own_clock(self.node, self.window.from_ns),
-        };
-        let mut reached = node.events(Happening::PeerActive).overlapping(since);
-        let is_reached = reached.any(|it| {
-            it.peer.as_deref() == Some(peer)
-                && it.end_ns >= since.from_ns
-                && it.end_ns <= since.to_ns
-        });
-        together == 1 && !is_reached
-    }
-
-    /// The node lost its peers and its leader, and found the same leader again in the same term: the others
-    /// had gone on without it.
-    pub(super) fn cut_off(&self) -> Option<Found> {
-        let window = self.window.wider(MOMENT_NS, MOMENT_NS);
-        let lost = self.first(self.node, Happening::LostLeader, window)?;
-        let again = self.node.found_again(lost)?;
-        let before =
-            Window { from_ns: lost.end_ns.saturating_sub(2 * NEAR_NS), to_ns: lost.end_ns };
-        let peer = self.first(self.node, Happening::LostPeer, before)?;
-        let name = self.name(self.node);
-        let lines = [
-            self.told(self.node, peer, "it had lost a peer"),
-            self.told(self.node, lost, "it had lost its leader"),
-            self.told(self.node, again, "it had the same leader again, in the same term"),
-        ];
-        let took = write_duration(again.end_ns.saturating_sub(lost.end_ns));
-        let sentence = format!(
-            "{name} was cut off from the others, which went on; it knew no leader for {took}"
-        );
-        Some(Found::new(Cause::QuorumNetwork, sentence, lines))
-    }
-
-    /// There was an election, or nobody led.
-    pub(super) fn leader_change(&self) -> Option<Found> {
-        let window = self.window.wider(MOMENT_NS, MOMENT_NS);
-        let lost = |node| self.first(node, Happening::LostLeader, window);
-        let new = |node| self.first(node, Happening::NewLeader, window);
-        let lost_at = self.all().find_map(|node| Some((node, lost(node)?)));
-        let new_at = self.all().find_map(|node| Some((node, new(node)?)));
-        let says_so =
-            self.read.facts.error.as_deref().is_some_and(|error| {
-                error.contains("leader changed") || error.contains("no leader")
-            });
-        if lost_at.is_none() && new_at.is_none() && !says_so {
-            return self.leaderless();
-        }
-        let mut lines = Vec::new();
-        lines.extend(lost_at.map(|(node, event)| self.told(node, event, "it had lost its leader")));
-        lines.extend(new_at.map(|(node, event)| self.told(node, event, "it had a new leader")));
-        if let Some(found) = self.returned_member(&mut lines) {
-            return Some(found);
-        }
-        let why = self.gave_up_late(&mut lines).or_else(|| self.why_leader_fell(&mut lines));
-        if let Some(found) = why {
-            return Some(found);
-        }
-        let old = self.leader.map_or("the leader", |leader| self.name(leader));
-        let again = self.all().filter_map(|node| {
-            let since = lost_at.map_or(self.window.to_ns, |(_, event)| event.end_ns);
-            Some(node.events(Happening::NewLeader).first_ending_from(since)?.end_ns - since)
-        });
-        let without_ns = again.min();
-        if new_at.is_none() && without_ns.is_none_or(|ns| ns > LONG_WITHOUT_LEADER_NS) {
-            let for_how_long = match without_ns {
-                Some(ns) => format!("for {}", write_duration(ns)),
-                None => "from then on, as far as these logs go".to_owned(),
-            };
-            let sentence = format!("nobody led {for_how_long}");
-            lines.extend(self.lost_peers().map(|(_, line)| line));
-            return Some(Found::new(Cause::NoLeader, sentence, lines));
-        }
-        if let Some((node, line)) = self.lost_peers() {
-            lines.push(line);
-            let sentence =
-                format!("{} lost all its peers at once, and with them the leader", self.name(node));
-            return Some(Found::new(Cause::QuorumNetwork, sentence, lines));
-        }
-        let sentence = format!("{old} no longer led, and another node was elected");
-        Some(Found::new(Cause::LeaderChange, sentence, lines))
-    }
-
-    /// Nobody led when the request came, and nobody does yet.
-    fn leaderless(&self) -> Option<Found> {
-        let last = |what| self.node.events(what).last_ending_by(self.window.to_ns);
-        let none = self.node.longest(Happening::NoLeader, self.node, self.window);
-        let lost = [last(Happening::LostLeader), last(Happening::LostQuorum)].into_iter().flatten();
-        let lost = lost
-            .max_by_key(|it| it.end_ns)
-            .filter(|lost| last(Happening::NewLeader).is_none_or(|new| new.end_ns <= lost.end_ns));
-        let (event, words) = match (lost, none) {
-            (Some(event), _) => (event, "it had lost its leader"),
-            (None, Some((event, _))) => (event, "it knew no leader"),
-            (None, None) => return None,
-        };
-        let mut lines = vec![self.told(self.node, event, words)];
-        lines.extend(self.lost_peers().map(|(_, line)| line));
-        Some(Found::new(Cause::NoLeader, "nobody led".to_owned(), lines))
-    }
-
-    /// A member had been cut off, went on asking for votes, and came back with a later term than that of
-    /// the leader, which then has to follow.
-    fn returned_member(&self, lines: &mut Vec<String>) -> Option<Found> {
-        let window = self.window.wider(NEAR_NS, MOMENT_NS);
-        let (node, event) = self.all().find_map(|node| {
-            let lost = self.first(node, Happening::LostLeader, window)?;
-            // Only who led has to give that up.
-            lost.peer
-                .as_deref()
-                .filter(|leader| **leader == *node.member() && !leader.is_empty())?;
-            let mut later = node.during(Happening::HigherTerm, self.node, window);
-            let (event, _) =
-                later.find(|(it, _)| it.end_ns <= lost.end_ns.saturating_add(MOMENT_NS))?;
-            Some((node, event))
-        })?;
-        let peer = event.peer.as_deref()?;
-        // Whoever was elected had the votes of others, who missed the leader, too.
-        let is_elected = self.all().any(|node| {
-            let after = Window { from_ns: event.end_ns, to_ns: event.end_ns };
-            let mut new =
-                node.events(Happening::NewLeader).overlapping(after.wider(MOMENT_NS, NEAR_NS));
-            new.any(|it| it.peer.as_deref() == Some(peer))
-        });
-        if is_elected {
-            return None;
-        }
-        let (name, who) =
-            (self.name(node), self.logs.member(peer).map_or(peer, |it| self.name(it)));
-        lines.push(self.told(node, event, &format!("a message of {who} had a higher term")));
-        lines.push(
-            "--pre-vote lets a member ask first whether anybody would vote for it; it is on by default \
-             from 3.5 on"
-                .to_owned(),
-        );
-        let sentence =
-            format!("{who} came back with a higher term, and {name} had to give up the lead");
-        Some(Found::new(Cause::LeaderChange, sentence, std::mem::take(lines)))
-    }
-
-    /// A node that the request needed and that lost all others at once, with the line that shows it.
-    fn lost_peers(&self) -> Option<(&NodeLog, String)> {
-        let window = self.window.wider(2 * NEAR_NS, 0);
-        self.needed().find_map(|node| {
-            let lost = node.during(Happening::LostPeer, self.node, window);
-            let peers: BTreeSet<&str> =
-                lost.filter_map(|(event, _)| event.peer.as_deref()).collect();
-            let event = self.first(node, Happening::LostPeer, window)?;
-            let count = distinct(&peers);
-            let words = format!("it had lost {count} peers at once");
-            (count > 1).then(|| (node, self.told(node, event, &words)))
+        let window = self.window.wider(NEW_MEMBER_NS, 0);
+        self.all().find_map(|node| {
+            let mut added = node.during(Happening::MemberAdded, self.node, window);
+            let added = added.find(|event| self.is_new_voter(node, event))?;
+            let peer = added.peer.as_deref()?;
+            let lost = node
+                .during(Happening::LostPeer, self.node, window)
+                .filter(|event| event.peer == added.peer);
+            let lost =
+                lost.last().map(|event| self.cite(node, event, "that member is unreachable"));
+            let confidence =
+                if lost.is_some() { Confidence::Confirmed } else { Confidence::Likely };
+            let summary = format!(
+                "voter {peer} was just added and is not running, but counts towards the quorum"
+            );
+            Some(
+                Diagnosis::new(Cause::NewVoter, confidence, summary)
+                    .cite([self.cite(node, added, "member added")])
+                    .cite(lost),
+            )
         })
     }
 
-    /// What the log of the leader that was lost says: its disk, or that it did not run.
-    fn why_leader_fell(&self, lines: &mut Vec<String>) -> Option<Found> {
-        let leader = self.leader?;
-        let window = self.window.wider(NEAR_NS / 2, NEAR_NS / 2);
-        let name = self.name(leader);
-        if let Some((event, _)) = leader.longest(Happening::SlowSync, self.node, window) {
-            lines.push(self.told(leader, event, "a slow sync of its disk"));
-            let sentence =
-                format!("{name} led and waited for its disk, until another one was elected");
-            return Some(Found::new(Cause::DiskSync, sentence, std::mem::take(lines)));
+    /// Returns whether a member joined a running cluster and had not connected when the request arrived.
+    fn is_new_voter(&self, node: &NodeLog, added: &Event) -> bool {
+        if added.peer.as_deref().is_none_or(|peer| peer == node.member()) {
+            return false;
         }
-        let before = self.window.wider(NEAR_NS, 0);
-        if self.is_often(leader)
-            && let Some((event, _)) = leader.longest(Happening::LateHeartbeat, self.node, before)
+        // The initial members are added all at once.
+        let around = Window::new(added.end_ns, 0).wider(NEAR_NS, NEAR_NS);
+        let all = node.events(Happening::MemberAdded).overlapping(around);
+        let together =
+            all.filter(|event| event.peer.as_deref() != Some(node.member())).take(2).count();
+        let since = Window {
+            from_ns: added.end_ns,
+            to_ns: self.node.on_clock_of(self.window.from_ns, node),
+        };
+        let mut connected = node.events(Happening::PeerActive).overlapping(since);
+        together == 1 && !connected.any(|event| event.peer == added.peer)
+    }
+
+    /// The serving node lost its peers and its leader, then found the same leader in the same term.
+    pub(super) fn isolated(&self) -> Option<Diagnosis> {
+        let lost =
+            self.first(self.node, Happening::LostLeader, self.window.wider(MOMENT_NS, MOMENT_NS))?;
+        let again = self.node.found_again(lost)?;
+        let peer = self.first(
+            self.node,
+            Happening::LostPeer,
+            Window::new(lost.end_ns, 0).wider(2 * NEAR_NS, 0),
+        )?;
+        let took = write_duration(again.end_ns.saturating_sub(lost.end_ns));
+        let summary = format!(
+            "{} was partitioned from the others and had no leader for {took}",
+            self.name(self.node)
+        );
+        Some(Diagnosis::likely(Cause::QuorumNetwork, summary).cite([
+            self.cite(self.node, peer, "lost a peer"),
+            self.cite(self.node, lost, "lost the leader"),
+            self.cite(self.node, again, "same leader in the same term"),
+        ]))
+    }
+
+    /// There was an election, or no leader.
+    pub(super) fn leader_change(&self) -> Option<Diagnosis> {
+        let window = self.window.wider(MOMENT_NS, MOMENT_NS);
+        let find = |kind| self.all().find_map(|node| Some((node, self.first(node, kind, window)?)));
+        let (lost, elected) = (find(Happening::LostLeader), find(Happening::NewLeader));
+        let error = self.request.facts.error.as_deref().unwrap_or_default();
+        if lost.is_none()
+            && elected.is_none()
+            && !error.contains("leader changed")
+            && !error.contains("no leader")
         {
-            let mut found = self.of_late_heartbeat(leader, event);
-            lines.append(&mut found.evidence);
-            found.evidence = std::mem::take(lines);
-            return Some(found);
+            return self.leaderless().map(|diagnosis| self.planned_restart().unwrap_or(diagnosis));
         }
-        // Whoever runs and is connected notices a new term at once.
-        let others = self.logs.others(&leader.name);
-        let elected = others.filter_map(|node| {
+        let lines = [(lost, "lost the leader"), (elected, "new leader")];
+        let lines = lines
+            .into_iter()
+            .filter_map(|(found, text)| found.map(|(node, event)| self.cite(node, event, text)));
+        let found = self.planned_restart().or_else(|| self.returned_member());
+        let found = found.or_else(|| self.stepped_down_late()).or_else(|| self.why_leader_failed());
+        let mut diagnosis =
+            found.unwrap_or_else(|| self.election(lost.map(|(_, event)| event), elected.is_some()));
+        let others = std::mem::replace(&mut diagnosis.evidence, lines.collect());
+        Some(diagnosis.cite(others))
+    }
+
+    /// Describes an election whose reason the logs do not show.
+    fn election(&self, lost: Option<&Event>, is_elected: bool) -> Diagnosis {
+        let since_ns = lost.map_or(self.window.to_ns, |event| event.end_ns);
+        let next = |node: &NodeLog| {
+            Some(node.events(Happening::NewLeader).first_ending_from(since_ns)?.end_ns - since_ns)
+        };
+        let leaderless_ns = self.all().filter_map(next).min();
+        let lost_peers = self.lost_all_peers();
+        if !is_elected && leaderless_ns.is_none_or(|ns| ns > LEADERLESS_NS) {
+            let how_long = leaderless_ns.map_or("until the end of the logs".to_owned(), |ns| {
+                format!("for {}", write_duration(ns))
+            });
+            return Diagnosis::likely(Cause::NoLeader, format!("no leader {how_long}"))
+                .cite(lost_peers);
+        }
+        if let Some(line) = lost_peers {
+            let summary =
+                format!("{} lost all its peers at once, and with them the leader", line.node.name);
+            return Diagnosis::likely(Cause::QuorumNetwork, summary)
+                .cite([line])
+                .or([Cause::RuntimeStall]);
+        }
+        let old = self.leader.map_or(String::new(), |leader| format!(", {},", self.name(leader)));
+        Diagnosis::likely(
+            Cause::LeaderChange,
+            format!("the leader{old} was lost and another was elected"),
+        )
+    }
+
+    /// A member was shut down, or the serving node was starting and had no leader yet.
+    fn planned_restart(&self) -> Option<Diagnosis> {
+        let stop = shutdown_before(self.logs, self.node, self.window.to_ns);
+        let (node, event, what) =
+            stop.map(|(node, event)| (node, event, "orderly shutdown")).or_else(|| {
+                let start = self
+                    .node
+                    .during(EventKind::STARTUP, self.node, self.window.wider(LEADERLESS_NS, 0))
+                    .last()?;
+                let led = self.node.events(Happening::NewLeader).first_ending_from(start.end_ns)?;
+                let is_first =
+                    led.end_ns >= self.window.from_ns && led.end_ns - start.end_ns <= LEADERLESS_NS;
+                is_first.then_some((self.node, start, "start-up"))
+            })?;
+        let diagnosis = Diagnosis::likely(
+            Cause::LeaderChange,
+            format!("leader change during the {what} of {}", self.name(node)),
+        );
+        Some(diagnosis.cite([node.cite(event, what)]).with_topic("planned_restart"))
+    }
+
+    /// There was no leader when the request arrived, nor when it ended.
+    fn leaderless(&self) -> Option<Diagnosis> {
+        let last = |kind| self.node.events(kind).last_ending_by(self.window.to_ns);
+        let lost = [last(Happening::LostLeader), last(Happening::LostQuorum)].into_iter().flatten();
+        let lost = lost.max_by_key(|event| event.end_ns);
+        let lost = lost
+            .filter(|lost| last(Happening::NewLeader).is_none_or(|new| new.end_ns <= lost.end_ns));
+        let line = match lost {
+            Some(event) => self.cite(self.node, event, "lost the leader"),
+            None => self.cite(
+                self.node,
+                self.longest(self.node, Happening::NoLeader, self.window)?,
+                "no leader",
+            ),
+        };
+        Some(
+            Diagnosis::likely(Cause::NoLeader, "the cluster had no leader")
+                .cite([line])
+                .cite(self.lost_all_peers()),
+        )
+    }
+
+    /// An isolated member kept campaigning and returned with a higher term, which deposed the leader.
+    fn returned_member(&self) -> Option<Diagnosis> {
+        let window = self.window.wider(NEAR_NS, MOMENT_NS);
+        let (node, event) = self.all().find_map(|node| {
+            let lost = self.first(node, Happening::LostLeader, window)?;
+            lost.peer.as_deref().filter(|leader| *leader == node.member() && !leader.is_empty())?;
+            let mut higher = node.during(Happening::HigherTerm, self.node, window);
+            Some((
+                node,
+                higher.find(|event| event.end_ns <= lost.end_ns.saturating_add(MOMENT_NS))?,
+            ))
+        })?;
+        // A candidate that won had the votes of others, who had lost the leader too.
+        let after = Window::new(event.end_ns, NEAR_NS).wider(MOMENT_NS, 0);
+        let mut elections =
+            self.all().flat_map(|node| node.events(Happening::NewLeader).overlapping(after));
+        if event.peer.is_none() || elections.any(|election| election.peer == event.peer) {
+            return None;
+        }
+        let (name, peer) = (self.name(node), self.peer_name(event));
+        let summary = format!(
+            "{peer} rejoined with a higher term and forced the leader, {name}, to step down"
+        );
+        let mut diagnosis = Diagnosis::likely(Cause::LeaderChange, summary);
+        diagnosis.help.push("--pre-vote prevents this; it is the default from 3.5 on".to_owned());
+        Some(diagnosis.cite([self.cite(node, event, &format!("higher term from {peer}"))]))
+    }
+
+    /// Cites a needed member that lost several peers at once.
+    fn lost_all_peers(&self) -> Option<Evidence> {
+        let window = self.window.wider(2 * NEAR_NS, 0);
+        self.needed().find_map(|node| {
+            let lost = node.during(Happening::LostPeer, self.node, window);
+            let count = count_distinct(&lost.filter_map(|event| event.peer.as_deref()).collect());
+            let event = self.first(node, Happening::LostPeer, window)?;
+            (count > 1).then(|| self.cite(node, event, &format!("lost {count} peers at once")))
+        })
+    }
+
+    pub(super) fn stalled_until_election(&self, leader: &NodeLog) -> Diagnosis {
+        let summary =
+            format!("the leader, {}, stalled until another was elected", self.name(leader));
+        Diagnosis::likely(Cause::RuntimeStall, summary)
+    }
+
+    /// Finds the reason for an election in the former leader's log: its disk, a partition or a stall.
+    fn why_leader_failed(&self) -> Option<Diagnosis> {
+        let leader = self.leader?;
+        let (window, name) = (self.window.wider(NEAR_NS / 2, NEAR_NS / 2), self.name(leader));
+        if let Some(line) = self.cite_longest(leader, Happening::SlowSync, window, "slow fsync") {
+            let summary = format!("slow disk on the leader, {name}, which lost its leadership");
+            return Some(
+                Diagnosis::likely(Cause::DiskSync, summary).cite([line]).or([Cause::RuntimeStall]),
+            );
+        }
+        if is_back_to_back(&self.heartbeat_gaps(leader))
+            && let Some(late) =
+                self.longest(leader, Happening::LateHeartbeat, self.window.wider(NEAR_NS, 0))
+        {
+            return Some(self.disk_or_stall(leader, late));
+        }
+        // A member that is running and connected learns of a new term at once.
+        let elected = self.logs.others(&leader.name).filter_map(|node| {
             let event = self.first(node, Happening::NewLeader, window)?;
-            Some((node.on_clock_of(event.end_ns, leader), event.term.clone()))
+            Some((node.on_clock_of(event.end_ns, leader), event.term.as_ref()))
         });
         let (elected_ns, term) = elected.min_by_key(|(at_ns, _)| *at_ns)?;
-        let noticed = leader.events(Happening::NewLeader).with_term(term.as_ref()).next()?;
-        let late_ns = noticed.end_ns.saturating_sub(elected_ns);
-        let is_cut_off = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|what| {
-            leader
-                .during(what, self.node, window)
-                .any(|(it, _)| it.end_ns + MOMENT_NS < noticed.end_ns)
+        let noticed = leader.events(Happening::NewLeader).with_term(term).next()?;
+        let late_ns = noticed.end_ns.checked_sub(elected_ns).filter(|ns| *ns >= LATE_TIMER_NS)?;
+        let was_running = [Happening::LostQuorum, Happening::LostPeer].into_iter().any(|kind| {
+            let mut events = leader.during(kind, self.node, window);
+            events.any(|event| event.end_ns.saturating_add(MOMENT_NS) < noticed.end_ns)
         });
-        if late_ns < LATE_TIMER_NS {
-            return None;
-        }
-        let late = write_duration(late_ns);
-        let line = format!("{}: it noticed that {late} later", leader.line(noticed));
-        lines.push(line);
-        let (cause, sentence) = if is_cut_off {
-            (Cause::QuorumNetwork, format!("{name} led and was cut off from the others"))
-        } else {
-            (
-                Cause::RuntimeStall,
-                format!("{name} led and did not run, until another one was elected"),
-            )
+        let diagnosis = match was_running {
+            true => Diagnosis::likely(
+                Cause::QuorumNetwork,
+                format!("the leader, {name}, was partitioned from its followers"),
+            ),
+            false => self.stalled_until_election(leader).or([Cause::DiskSync]),
         };
-        Some(Found::new(cause, sentence, std::mem::take(lines)))
-    }
-
-    /// A leader does without one of several peers, unless that was asked.
-    fn can_do_without(&self, node: &NodeLog, lost: &Event) -> bool {
-        let peer = lost.peer.as_deref().and_then(|id| self.logs.member(id));
-        let is_asked = peer.is_none_or(|peer| peer.name == self.node.name);
-        let others = self.logs.others(&node.name);
-        let window = self.window.wider(2 * NEAR_NS, 0);
-        let is_lost = |other: &&NodeLog| {
-            let mut events = node.during(Happening::LostPeer, self.node, window);
-            events.any(|(it, _)| it.peer.as_deref() == Some(other.member()))
-        };
-        let (lost, left): (Vec<_>, Vec<_>) = others.partition(is_lost);
-        self.is_leader(node) && !is_asked && left.len() >= lost.len()
-    }
-
-    pub(super) fn lost_peer(&self) -> Option<Found> {
-        let (node, event) = self.needed().find_map(|node| {
-            let (event, _) = node.longest(Happening::LostPeer, self.node, self.window)?;
-            (!self.can_do_without(node, event)).then_some((node, event))
-        })?;
-        // Who stood still loses its peers when it runs again, long after they have lost it.
-        let before_ns = event.start_ns.saturating_sub(NOTICED_LATE_NS);
-        let before = Window { from_ns: before_ns.saturating_sub(2 * NEAR_NS), to_ns: before_ns };
-        if node.name == self.node.name && self.missed_in(before, Happening::LostPeer, "").is_some()
-        {
-            return None;
-        }
-        let peer = event
-            .peer
-            .as_deref()
-            .map_or("a peer", |id| self.logs.member(id).map_or(id, |node| self.name(node)));
-        let line = self.told(node, event, &format!("it had lost {peer}"));
-        let sentence = format!("the connection between {} and {peer} was broken", self.name(node));
-        Some(Found::new(Cause::QuorumNetwork, sentence, [line]))
+        Some(diagnosis.cite(
+            [leader.cite(
+                noticed,
+                format!("learned of the election {} late", write_duration(late_ns)),
+            )],
+        ))
     }
 }

@@ -1,74 +1,75 @@
-//! Rules for what the nodes have counted of themselves.
+//! Rules that use etcd's metrics. These cover more time than one request, so they confirm nothing.
 
-use super::{Case, Found};
-use crate::explain::logged::logs::{Counted, NodeLog};
-use crate::explain::{Cause, WaitState};
-use raftlens_model::duration::write_duration;
+use super::Case;
+use crate::explain::logged::diagnosis::Diagnosis;
+use crate::explain::logged::etcd_metrics;
+use crate::explain::logged::logs::Dump;
+use crate::explain::logged::node_log::NodeLog;
+use crate::explain::{Cause, Confidence};
+use raftlens_model::Happening;
 
-/// A request waits for a few syncs, one after the other, and for a few messages.
-const A_FEW: u64 = 4;
+/// A request waits for at most this many fsyncs or round trips in sequence.
+const SEQUENTIAL_MAX: u64 = 4;
 
 impl Case<'_> {
-    fn line(&self, counted: &Counted, words: &str) -> String {
-        let file =
-            if counted.name.file.is_empty() { &counted.name.name } else { &counted.name.file };
-        format!("{file}: {words}")
-    }
-
-    /// The nodes that were needed, with what they have counted; a dump without a log is all that is known
-    /// of its node.
-    fn counted(&self) -> Vec<(&str, &Counted)> {
-        let of = |node| Some((self.name(node), self.logs.counted_of(node)?));
-        let mut known: Vec<_> = self.needed().filter_map(of).collect();
-        if known.is_empty() {
-            known.extend(self.logs.counted().iter().map(|it| (&*it.name.name, it)));
+    /// Returns the metrics of the needed members by name, or else all metrics.
+    fn dumps(&self) -> Vec<(&str, &Dump)> {
+        let of_node = |node| Some((self.name(node), self.logs.dump_of(node)?));
+        let mut dumps: Vec<_> = self.needed().filter_map(of_node).collect();
+        if dumps.is_empty() {
+            dumps.extend(self.logs.dumps().iter().map(|dump| (&*dump.name.name, dump)));
         }
-        known
+        dumps
     }
 
-    /// The node had no processor time, its disk took long, or the way to a peer did: as it was measured.
-    pub(super) fn measured(&self) -> Option<Found> {
-        let is_waiting = !self.is_mostly(&[WaitState::EngineRead])
-            || self.logged.keys.is_none_or(|keys| keys < 1_000);
-        let counted = self.counted();
-        let explains = |ns: u64| ns.saturating_mul(A_FEW) >= self.read.duration_ns;
-        if !is_waiting {
-            return None;
-        }
-        let throttled = counted.iter().find_map(|(name, it)| {
-            let words =
-                format!("no processor time in {} % of its periods", it.measured.throttled()?);
-            let sentence = format!("{name} was throttled");
-            Some(Found::new(Cause::RuntimeStall, sentence, [self.line(it, &words)]))
-        });
-        let disk = || {
-            counted.iter().find_map(|(name, it)| {
-                let (_, words) = it.measured.slow_disk()?;
-                if self.logs.has_nodes() && !explains(it.measured.usual_sync_ns()) {
-                    return None;
-                }
-                let sentence = format!("{name} has a slow disk");
-                Some(Found::new(Cause::DiskSync, sentence, [self.line(it, &words)]))
-            })
-        };
-        let way = || {
-            counted.iter().find_map(|(name, it)| {
-                let (ns, peer) = it.measured.longest_way().filter(|(ns, _)| explains(*ns))?;
-                let peer = self.logs.member(peer).map_or(peer, |node| self.name(node));
-                let words = format!(
-                    "99 % of messages to {peer} and back took up to {}",
-                    write_duration(ns)
-                );
-                let sentence = format!("messages between {name} and {peer} took long");
-                Some(Found::new(Cause::QuorumNetwork, sentence, [self.line(it, &words)]))
-            })
-        };
-        // Messages to a node that was away took long for that reason.
-        throttled.or_else(disk).or_else(|| way().filter(|_| self.was_away().is_none()))
+    /// Returns whether a latency of `ns` can account for the request's duration.
+    fn explains(&self, ns: u64) -> bool {
+        ns.saturating_mul(SEQUENTIAL_MAX) >= self.request.duration_ns
     }
 
-    /// Whether a node's disk was measured, and is fast: then it was something else.
+    pub(super) fn measured_throttling(&self) -> Option<Diagnosis> {
+        self.dumps().into_iter().find_map(|(name, dump)| {
+            let line = dump.cite(etcd_metrics::throttling(&dump.metrics)?);
+            Some(
+                Diagnosis::likely(Cause::RuntimeStall, format!("{name} was CPU throttled"))
+                    .cite([line]),
+            )
+        })
+    }
+
+    pub(super) fn measured_disk(&self) -> Option<Diagnosis> {
+        self.dumps().into_iter().find_map(|(name, dump)| {
+            let (_, text) = etcd_metrics::slow_disk(&dump.metrics)?;
+            self.explains(etcd_metrics::typical_disk_ns(&dump.metrics)).then(|| {
+                Diagnosis::likely(Cause::DiskSync, format!("slow disk on {name}"))
+                    .cite([dump.cite(text)])
+            })
+        })
+    }
+
+    pub(super) fn measured_rtt(&self) -> Option<Diagnosis> {
+        let diagnosis = self.dumps().into_iter().find_map(|(name, dump)| {
+            let (p99, peer) = etcd_metrics::highest_rtt(&dump.metrics)
+                .filter(|(p99, _)| self.explains(p99.at_most_ns))?;
+            let peer = self.logs.member(peer).map_or(peer, |node| self.name(node));
+            let summary = format!("network delay between {name} and {peer}");
+            Some(
+                Diagnosis::likely(Cause::QuorumNetwork, summary)
+                    .cite([dump.cite(format!("RTT to {peer} p99 {p99}"))]),
+            )
+        })?;
+        // Probes to a stalled or disconnected member take long, too.
+        let is_late = self
+            .leader
+            .is_some_and(|leader| self.dominant(leader, Happening::LateHeartbeat).is_some());
+        let limit = if is_late { Confidence::Possible } else { Confidence::Likely };
+        self.reconnected()
+            .is_none()
+            .then(|| diagnosis.at_most(limit).or([Cause::RuntimeStall, Cause::DiskSync]))
+    }
+
+    /// Returns whether a node's metrics rule out its disk.
     pub(super) fn has_fast_disk(&self, node: &NodeLog) -> bool {
-        self.logs.counted_of(node).is_some_and(|it| it.measured.has_fast_disk())
+        self.logs.dump_of(node).is_some_and(|dump| etcd_metrics::has_fast_disk(&dump.metrics))
     }
 }

@@ -1,20 +1,41 @@
-//! Rules for work on the data: that of the request itself, and that of the node which held it up.
+//! Rules for work on the data: the request's own, and the node's maintenance that blocked it.
 
-use super::{Case, Found, MOMENT_NS};
-use crate::explain::logged::logs::{Event, Window};
-use crate::explain::logged::troubles::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
-use crate::explain::{Cause, WaitState};
+use super::{Case, MOMENT_NS, UNLOGGED_FSYNCS};
+use crate::explain::logged::diagnosis::Diagnosis;
+use crate::explain::logged::events::Window;
+use crate::explain::logged::incidents::{DAMAGED, FOREIGN, NO_SPACE, REFUSED, TOO_MANY};
+use crate::explain::{Cause, Confidence, WaitState};
 use raftlens_model::Happening;
 
-/// An answer of so many bytes, or so many keys, is large.
+/// A response is large from this many bytes or keys on.
 const LARGE_BYTES: i64 = 1 << 20;
 const LARGE_KEYS: i64 = 1_000;
-/// So many entries behind, a replica has more to do than to wait for its leader.
-const FAR_BEHIND: i64 = 20;
-/// Removing a revision takes microseconds; who needs so long for one waits for the disk.
+/// A replica that lags by this many entries has a backlog.
+const BACKLOG_ENTRIES: i64 = 20;
+/// Compacting a revision takes microseconds; this many nanoseconds per revision are disk waits.
 const SLOW_REVISION_NS: u64 = 2_000_000;
-/// The releases that remove old revisions without a pause between the batches.
+/// The releases that do not pause between compaction batches.
 const WITHOUT_PAUSES: [&str; 3] = ["3.5.16", "3.5.17", "3.5.18"];
+/// Errors that name their cause, with the text that follows the node's name.
+const REFUSALS: [(&str, Cause, &str); 5] = [
+    (NO_SPACE, Cause::OutOfSpace, "has exceeded its backend quota and rejects writes"),
+    (
+        FOREIGN,
+        Cause::ForeignMember,
+        "and its peers have different cluster IDs: one was started with other data",
+    ),
+    (REFUSED, Cause::Certificate, "and a peer or client failed TLS certificate verification"),
+    (
+        DAMAGED,
+        Cause::DamagedData,
+        "has corrupt or missing data, as after a power failure or an emptied data directory",
+    ),
+    (
+        TOO_MANY,
+        Cause::ApplyLagLeader,
+        "rejected requests because apply lags thousands of entries behind commit",
+    ),
+];
 
 impl Case<'_> {
     fn is_large(&self) -> bool {
@@ -22,119 +43,96 @@ impl Case<'_> {
             || self.logged.keys.is_some_and(|keys| keys >= LARGE_KEYS)
     }
 
-    /// It was refused for a reason that the answer names.
-    pub(super) fn refused(&self) -> Option<Found> {
-        let error = self.read.facts.error.as_deref()?;
-        let name = self.name(self.node);
-        let (cause, sentence) = if error.contains(NO_SPACE) {
-            let words = "has reached the size that its data may have, and takes no more writes";
-            (Cause::OutOfSpace, format!("{name} {words}"))
-        } else if error.contains(FOREIGN) {
-            let words = "and its peers are members of different clusters, and do not listen to each other: one of \
-                         them was started with other data";
-            (Cause::ForeignMember, format!("{name} {words}"))
-        } else if error.contains(REFUSED) {
-            let words = "and another one do not accept each other's certificates";
-            (Cause::Certificate, format!("{name} {words}"))
-        } else if error.contains(DAMAGED) {
-            let words = "cannot use its data: part of it is damaged or gone, as after a power failure, or where its \
-                         folder was emptied";
-            (Cause::DamagedData, format!("{name} {words}"))
-        } else if error.contains(TOO_MANY) {
-            let words =
-                "took no more requests, since thousands that were agreed on had yet to be applied";
-            (Cause::ApplyLagLeader, format!("{name} {words}"))
-        } else {
-            return None;
-        };
-        Some(Found::new(cause, sentence, []))
+    /// The request failed with an error that names its cause.
+    pub(super) fn refused(&self) -> Option<Diagnosis> {
+        let error = self.request.facts.error.as_deref()?;
+        let (_, cause, text) = REFUSALS.iter().find(|(part, ..)| error.contains(part))?;
+        Some(Diagnosis::confirmed(*cause, format!("{} {text}", self.name(self.node))))
     }
 
-    /// The time went into reading the data itself.
-    pub(super) fn own_work(&self) -> Option<Found> {
+    /// Most of the time was spent in the storage engine.
+    pub(super) fn own_work(&self) -> Option<Diagnosis> {
         if !self.is_mostly(&[WaitState::EngineRead]) {
             return None;
         }
-        let node = self.name(self.node);
-        if let Some(found) = self.defragmentation() {
-            return Some(found);
+        let large = || self.is_large().then(|| self.large_range(Confidence::Confirmed));
+        let found = self
+            .defragmentation()
+            .or_else(large)
+            .or_else(|| self.compaction())
+            .or_else(|| self.passwords());
+        if found.is_some() || self.entries_behind() >= BACKLOG_ENTRIES {
+            return found;
         }
-        if self.is_large() {
-            return Some(self.of_large_answer());
-        }
-        if let Some(found) = self.compaction().or_else(|| self.passwords()) {
-            return Some(found);
-        }
-        if self.entries_behind() >= FAR_BEHIND {
-            return None;
-        }
-        if let Some(found) = self.woke_up() {
-            return Some(found);
-        }
-        let words = match self.logged.keys {
-            _ if self.logged.is_write => "applying a write takes microseconds".to_owned(),
-            None | Some(0) => "it gave back little".to_owned(),
-            Some(1) => "it gave back one key".to_owned(),
-            Some(keys) => format!("it gave back {keys} keys"),
-        };
-        let why = format!(
-            "{words}: so it did not work for so long but waited for the database, which is closed \
-             while a commit is written to the disk"
-        );
-        let near = self.node.longest(Happening::SlowSync, self.node, self.near());
-        let near = near.map_or_else(
-            || {
-                "a processor that it did not get would look the same: no sync of 1 s or more was logged"
-                    .to_owned()
-            },
-            |(event, _)| self.told(self.node, event, "a slow sync of the disk"),
-        );
-        let sentence = format!("{node} waited for a commit to its disk");
-        Some(Found::new(Cause::DiskSync, sentence, [why, near]))
+        self.resumed().or_else(|| {
+            let work = if self.logged.is_write { "apply" } else { "a small read" };
+            let summary = format!(
+                "{work} on {} was probably blocked by a backend commit",
+                self.name(self.node)
+            );
+            let diagnosis = match self.cite_longest(
+                self.node,
+                Happening::SlowSync,
+                self.near(),
+                "slow fsync",
+            ) {
+                Some(line) => Diagnosis::likely(Cause::DiskSync, summary).cite([line]),
+                None => Diagnosis::possible(Cause::DiskSync, summary).note(UNLOGGED_FSYNCS),
+            };
+            Some(diagnosis.or([Cause::RuntimeStall]))
+        })
     }
 
-    fn defragmentation(&self) -> Option<Found> {
-        let node = self.node;
-        let ended = node.longest(Happening::Defragmentation, node, self.window.wider(0, MOMENT_NS));
-        let began = node.longest(Happening::DefragmentationBegan, node, self.window);
-        let (event, _) = ended.or(began)?;
-        let sentence = format!("{} was being defragmented, which serves nobody", self.name(node));
-        let line = self.told(node, event, "the defragmentation");
-        Some(Found::new(Cause::Defragmentation, sentence, [line]))
+    fn defragmentation(&self) -> Option<Diagnosis> {
+        let ended =
+            self.longest(self.node, Happening::Defragmentation, self.window.wider(0, MOMENT_NS));
+        let event = ended
+            .or_else(|| self.longest(self.node, Happening::DefragmentationBegan, self.window))?;
+        let summary = format!("defragmentation blocked all requests on {}", self.name(self.node));
+        Some(Diagnosis::confirmed(Cause::Defragmentation, summary).cite([self.cite(
+            self.node,
+            event,
+            "defragmentation",
+        )]))
     }
 
-    /// Old revisions were being removed for a good part of the request.
-    fn compaction(&self) -> Option<Found> {
+    /// A compaction ran during much of the request.
+    fn compaction(&self) -> Option<Diagnosis> {
         let (node, name) = (self.node, self.name(self.node));
-        let event = self.weighty(node, Happening::Compaction)?;
-        let mut lines = vec![self.told(node, event, "the compaction had ended")];
-        if let Some(revisions) = self.revisions(event)
+        let event = self.dominant(node, Happening::Compaction)?;
+        let line = [self.cite(node, event, "compaction")];
+        let previous = node.events(Happening::Compaction).term_before(event.term_number());
+        if let Some(revisions) =
+            previous.and_then(|previous| event.term_number().checked_sub(previous))
             && event.took_ns? / revisions.max(1) > SLOW_REVISION_NS
         {
-            lines.push(format!("it removed no more than {revisions} revisions in that time"));
-            let sentence =
-                format!("{name} waited for its disk, and so did the removal of old revisions");
-            return Some(Found::new(Cause::DiskSync, sentence, lines));
+            let diagnosis = Diagnosis::likely(
+                Cause::DiskSync,
+                format!("slow disk on {name}, which also slowed a compaction"),
+            );
+            return Some(
+                diagnosis
+                    .cite(line)
+                    .note(format!("the compaction covered only {revisions} revisions"))
+                    .or([Cause::Compaction]),
+            );
         }
-        if let Some(version) = WITHOUT_PAUSES.iter().find(|it| **it == node.version()) {
-            lines.push(format!(
-                "etcd {version} makes no pauses between the batches, and so holds up all else; 3.5.19 \
-                 makes them again"
+        let mut diagnosis = Diagnosis::likely(
+            Cause::Compaction,
+            format!("a compaction blocked requests on {name}"),
+        )
+        .cite(line);
+        if let Some(version) = WITHOUT_PAUSES.iter().find(|version| **version == node.version()) {
+            diagnosis = diagnosis.note(format!(
+                "etcd {version} does not pause between compaction batches; 3.5.19 fixes that"
             ));
         }
-        let sentence = format!("{name} removed old revisions meanwhile, which held up all else");
-        Some(Found::new(Cause::Compaction, sentence, lines))
+        Some(diagnosis)
     }
 
-    /// How many revisions a compaction had to look at: those since the one before.
-    fn revisions(&self, event: &Event) -> Option<u64> {
-        let now = event.term_number();
-        now.checked_sub(self.node.events(Happening::Compaction).term_before(now)?)
-    }
-
-    /// The node could not apply what the request had to see, since it was busy with its own data.
-    pub(super) fn applying_held_up(&self) -> Option<Found> {
-        // Up to 3.3 the log does not divide the time of a request.
+    /// Maintenance on the serving node blocked the apply that the request waited for.
+    pub(super) fn apply_blocked(&self) -> Option<Diagnosis> {
+        // Up to 3.3 the log has no steps.
         let waits =
             [WaitState::ApplyLag, WaitState::Agreement, WaitState::Quorum, WaitState::Unattributed];
         if !self.is_mostly(&waits) {
@@ -146,63 +144,66 @@ impl Case<'_> {
             .or_else(|| self.snapshot(self.window.wider(0, MOMENT_NS)))
     }
 
-    /// It took in a snapshot meanwhile, before which it can apply nothing.
-    fn snapshot(&self, window: Window) -> Option<Found> {
-        let (event, _) = self.node.longest(Happening::SnapshotApplied, self.node, window)?;
-        let name = self.name(self.node);
-        let sentence = format!("{name} had fallen so far behind that it needed a snapshot");
-        let line = self.told(self.node, event, "it has put in a snapshot");
-        Some(Found::new(Cause::SnapshotInstall, sentence, [line]))
+    fn snapshot(&self, window: Window) -> Option<Diagnosis> {
+        let line =
+            self.cite_longest(self.node, Happening::SnapshotApplied, window, "snapshot applied")?;
+        let summary =
+            format!("{} was so far behind that it had to install a snapshot", self.name(self.node));
+        Some(Diagnosis::likely(Cause::SnapshotInstall, summary).cite([line]))
     }
 
-    /// Passwords were checked for a good part of the request, one after the other.
-    fn passwords(&self) -> Option<Found> {
-        let (node, name) = (self.node, self.name(self.node));
-        self.weighty(node, Happening::PasswordCheck)?;
-        let words = "checking a password";
-        let line = self.told_all(node, Happening::PasswordCheck, self.near(), words);
-        let sentence = format!("{name} was checking passwords, which takes much processor time");
-        Some(Found::new(Cause::Authentication, sentence, line))
+    /// Password checks, which run in the apply loop, covered much of the request.
+    fn passwords(&self) -> Option<Diagnosis> {
+        self.dominant(self.node, Happening::PasswordCheck)?;
+        let line =
+            self.cite_longest(self.node, Happening::PasswordCheck, self.near(), "password check");
+        let summary = format!("{} was busy with bcrypt password checks", self.name(self.node));
+        Some(Diagnosis::likely(Cause::Authentication, summary).cite(line))
     }
 
-    fn of_large_answer(&self) -> Found {
-        let (keys, bytes) = (self.logged.keys.unwrap_or(0), self.logged.bytes.unwrap_or(0));
-        let size = match bytes {
-            0 => String::new(),
-            _ => format!(" of {:.1} MB together", bytes as f64 / 1e6),
-        };
-        let counted = if keys == 1 { "1 key".to_owned() } else { format!("{keys} keys") };
-        Found::new(Cause::LargeRange, format!("it read {counted}{size}"), [])
+    fn large_range(&self, confidence: Confidence) -> Diagnosis {
+        let keys = self.logged.keys.unwrap_or(0);
+        let size = self
+            .logged
+            .bytes
+            .filter(|bytes| *bytes > 0)
+            .map(|bytes| format!(", {:.1} MB", bytes as f64 / 1e6));
+        let noun = if keys == 1 { "key" } else { "keys" };
+        Diagnosis::new(
+            Cause::LargeRange,
+            confidence,
+            format!("large range read: {keys} {noun}{}", size.unwrap_or_default()),
+        )
     }
 
-    /// The node had not applied what the request had to see.
-    pub(super) fn behind(&self) -> Option<Found> {
+    /// The serving node's applied index was behind the read index.
+    pub(super) fn apply_lag(&self) -> Option<Diagnosis> {
         let behind = self.entries_behind();
-        if !self.is_mostly(&[WaitState::ApplyLag]) && behind < FAR_BEHIND {
+        if !self.is_mostly(&[WaitState::ApplyLag]) && behind < BACKLOG_ENTRIES {
             return None;
         }
-        let disk = self.slow_disk();
-        if let Some(found) = disk.or_else(|| self.disk_nearby().filter(|_| behind < FAR_BEHIND)) {
-            return Some(found);
-        }
-        let node = self.name(self.node);
-        if let Some(found) = self.snapshot(self.near()) {
-            return Some(found);
-        }
-        if let Some(found) = self.few_entries_behind() {
-            return Some(found);
-        }
-        let is_leader = self.is_leader(self.node);
-        let cause = if is_leader { Cause::ApplyLagLeader } else { Cause::ApplyLagReplica };
-        let line =
-            format!("it had to see what was {behind} entries ahead of what {node} had applied");
-        let dropped = self.dropped();
-        let sentence = format!("{node} was behind, and had to catch up first");
-        Some(Found::new(cause, sentence, [line].into_iter().chain(dropped)))
+        let nearby = || self.fsync_nearby().filter(|_| behind < BACKLOG_ENTRIES);
+        let cause = self.slow_fsync().or_else(nearby).or_else(|| self.snapshot(self.near()));
+        cause.or_else(|| self.few_entries_behind()).or_else(|| {
+            let cause = if self.is_leader(self.node) {
+                Cause::ApplyLagLeader
+            } else {
+                Cause::ApplyLagReplica
+            };
+            let diagnosis =
+                Diagnosis::likely(cause, format!("apply lag on {}", self.name(self.node)));
+            let note = format!("its applied index was {behind} entries behind the read index");
+            Some(
+                diagnosis
+                    .cite(self.dropped_messages())
+                    .note(note)
+                    .or([Cause::DiskSync, Cause::RuntimeStall]),
+            )
+        })
     }
 
-    pub(super) fn large_answer(&self) -> Option<Found> {
-        let is_told = self.is_mostly(&[WaitState::Quorum, WaitState::Agreement]);
-        (self.is_large() && !is_told).then(|| self.of_large_answer())
+    /// The response was large, and no step accounts for the time.
+    pub(super) fn large_response(&self) -> Option<Diagnosis> {
+        (self.is_large() && !self.waits_for_quorum()).then(|| self.large_range(Confidence::Likely))
     }
 }

@@ -16,7 +16,7 @@ const DAY_SECONDS: u64 = 86_400;
 /// Returns whether `prefix` has an executed plan.
 pub(crate) fn is_plan(prefix: &[u8]) -> bool {
     let has = |text: &str| memchr::memmem::find(prefix, text.as_bytes()).is_some();
-    has("operator info") && has("execution info") && has("time:")
+    (has("operator info") || has("actRows")) && has("execution info") && has("time:")
 }
 
 /// Reader for plans. They are small, so all are parsed at the end of the input.

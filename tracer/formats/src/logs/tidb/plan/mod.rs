@@ -60,6 +60,10 @@ impl Operator {
         parse_duration(behind.split(',').next()?)
     }
 
+    fn is_in_tiflash(&self) -> bool {
+        self.info.contains("tiflash_task")
+    }
+
     /// Formats the operator as `HashJoin_23 (inner join, equal:[eq(a, b)])`.
     fn words(&self) -> String {
         let what = if self.object.is_empty() { &self.what } else { &self.object };
@@ -184,16 +188,42 @@ impl Plan {
         (*ns > 0).then(|| format!("{own} of {took} were spent in {words}{on}{store}"))
     }
 
-    /// Describes an operator that returned far more rows than estimated.
-    pub(super) fn surprise(&self) -> Option<String> {
-        let surprises = self.operators.iter().filter_map(|operator| {
+    /// Returns whether the plan has waits that the slow log's fields omit.
+    pub(super) fn has_further_waits(&self) -> bool {
+        let names =
+            ["total_suspend_time", "build_task_duration", "slowest_rpc", "tot_learner_read"];
+        names.into_iter().any(|name| self.mentions(name))
+    }
+
+    /// Returns whether any operator has a statistic of this name.
+    pub(super) fn mentions(&self, name: &str) -> bool {
+        self.operators.iter().any(|operator| operator.info.contains(name))
+    }
+
+    /// Returns the index and row count of the operator whose rows were underestimated most.
+    fn worst_estimate(&self) -> Option<(usize, u64)> {
+        let misestimates = self.operators.iter().enumerate().filter_map(|(index, operator)| {
             let rows = operator.rows.filter(|rows| *rows >= ROWS_MIN)?;
-            let times = rows as f64 / operator.expected_rows.max(1.0);
-            (times >= ROWS_TIMES).then_some((times, rows, operator))
+            let ratio = rows as f64 / operator.expected_rows.max(1.0);
+            (ratio >= ROWS_TIMES).then_some((ratio, index, rows))
         });
-        let (_, rows, it) = surprises.max_by(|one, two| one.0.total_cmp(&two.0))?;
-        let (name, expected) = (it.words(), it.expected_rows.max(1.0));
+        misestimates
+            .max_by(|one, two| one.0.total_cmp(&two.0))
+            .map(|(_, index, rows)| (index, rows))
+    }
+
+    /// Describes an operator that returned far more rows than estimated.
+    pub(super) fn misestimate(&self) -> Option<String> {
+        let (index, rows) = self.worst_estimate()?;
+        let operator = self.operators.get(index)?;
+        let (name, expected) = (operator.words(), operator.expected_rows.max(1.0));
         Some(format!("{name} gave {rows} rows where {expected:.0} had been expected"))
+    }
+
+    /// Returns the table of that operator, or the first one that it reads.
+    pub(super) fn misestimated_table(&self) -> Option<&str> {
+        let mut operators = self.operators.iter().skip(self.worst_estimate()?.0);
+        operators.find_map(|operator| operator.object.strip_prefix("table:")?.split(',').next())
     }
 }
 

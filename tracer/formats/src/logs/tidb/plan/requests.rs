@@ -11,8 +11,11 @@ use raftlens_model::StoreStep;
 const OF_REQUESTS: [&str; 7] =
     ["cop_task:", "rpc num:", "rpc_info:", "Get:{", "Get_rpc:{", "lock_keys:", "commit_txn:"];
 /// Detail groups that map to a single slow log field.
-const WHOLE: [(&str, Field); 2] =
-    [("slowest_prewrite_rpc: ", Field::PrewriteRpc), ("commit_primary_rpc: ", Field::CommitRpc)];
+const WHOLE: [(&str, Field); 3] = [
+    ("slowest_rpc: ", Field::LockRpc),
+    ("slowest_prewrite_rpc: ", Field::PrewriteRpc),
+    ("commit_primary_rpc: ", Field::CommitRpc),
+];
 
 /// Returns whether an operator's statistics show store requests.
 pub(super) fn asks_stores(info: &str) -> bool {
@@ -24,6 +27,9 @@ fn field_of(around: &str, name: &str) -> Option<Field> {
     Some(match (around, name) {
         ("cop_task", "tot_proc") | ("time_detail", "total_process_time") => Field::Process,
         ("cop_task", "tot_wait") | ("time_detail", "total_wait_time") => Field::Wait,
+        ("time_detail", "total_suspend_time") => Field::Suspend,
+        ("cop_task", "build_task_duration") => Field::BuildTasks,
+        (_, "tot_learner_read") => Field::LearnerRead,
         ("cop_task", "num") => Field::CopTasks,
         (_, "get_snapshot_time") => Field::Snapshot,
         ("scan_detail", "total_process_keys") | ("cop_task", "proc_keys") => Field::ProcessedKeys,
@@ -65,7 +71,7 @@ fn take<'a>(operator: &'a Operator, record: &mut Record<'a>) {
         }
     }
     // Stores report their processing time even without request statistics.
-    if operator.is_in_store && record.text(Field::Process).is_empty() {
+    if operator.is_in_store && !operator.is_in_tiflash() && record.text(Field::Process).is_empty() {
         let worked = ["proc max:", "time:"].into_iter().find_map(|name| {
             let (_, behind) = operator.info.split_once(name)?;
             behind.split([',', '}']).next()
@@ -83,12 +89,14 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
     take(operator, &mut record);
     // Its store-side operators are its descendants, except those under another requesting operator.
     let mut other = usize::MAX;
+    let mut uses_tiflash = false;
     for below in behind.iter().take_while(|child| child.depth > operator.depth) {
         if below.depth <= other {
             other = if below.took_ns().is_some() { below.depth } else { usize::MAX };
         }
         if other == usize::MAX && below.is_in_store {
             take(below, &mut record);
+            uses_tiflash |= below.is_in_tiflash();
         }
     }
     let mut parts = statement::parts(&record, own_ns);
@@ -100,8 +108,8 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
             part.says = Evidence::Operator(operator);
         }
     }
-    let told_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
-    let mut left_ns = own_ns.saturating_sub(told_ns);
+    let attributed_ns: u64 = parts.iter().filter(|part| !part.is_inside).map(|part| part.ns).sum();
+    let mut left_ns = own_ns.saturating_sub(attributed_ns);
     if let Some(longest) = record.backoffs.iter().max_by_key(|backoff| backoff.ns) {
         let sum_ns: u64 =
             record.backoffs.iter().map(|backoff| backoff.ns).fold(0, u64::saturating_add);
@@ -111,8 +119,13 @@ pub(super) fn parts(plan: &Plan, at: usize, own_ns: u64) -> Vec<Part<'_>> {
         parts.push(part);
     }
     // The wait for responses exceeds the time that the stores report.
-    let is_told = !record.text(Field::Process).is_empty() || !record.text(Field::Wait).is_empty();
-    let step = if is_told { StoreStep::OnTheWay } else { StoreStep::Requests };
+    let has_store_time =
+        !record.text(Field::Process).is_empty() || !record.text(Field::Wait).is_empty();
+    let step = match (uses_tiflash, has_store_time) {
+        (true, _) => StoreStep::Operator,
+        (false, true) => StoreStep::OnTheWay,
+        (false, false) => StoreStep::Requests,
+    };
     parts.push(Part::from_operator(step, left_ns, operator));
     parts
 }

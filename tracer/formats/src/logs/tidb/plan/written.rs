@@ -35,7 +35,8 @@ impl Column {
 fn columns(cells: &[&str]) -> Option<Vec<Column>> {
     let columns: Vec<Column> = cells.iter().map(|cell| Column::from_name(cell)).collect();
     let has = |column| columns.contains(&column);
-    (has(Column::Id) && has(Column::Task) && has(Column::What)).then_some(columns)
+    (has(Column::Id) && has(Column::Task) && (has(Column::What) || has(Column::Info)))
+        .then_some(columns)
 }
 
 /// The cells of a line: between bars, or with tabs in between.

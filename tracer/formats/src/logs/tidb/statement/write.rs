@@ -90,7 +90,7 @@ impl<'a> Parts<'a, '_> {
     }
 
     /// Adds the store-side waits of a phase's slowest request.
-    fn request_inside(
+    pub(super) fn request_inside(
         &mut self,
         details: &'a str,
         (name, field): (&'static str, Field),
@@ -105,6 +105,8 @@ impl<'a> Parts<'a, '_> {
                 ("", "region_id") => return region = value.parse().unwrap_or(0),
                 ("", "store") => return store = value,
                 (_, "tikv_wall_time") => return wall_ns = parse_duration(value).unwrap_or(0),
+                (_, "tikv_grpc_wait_time") => StoreStep::GrpcQueue,
+                ("scheduler", "process") => StoreStep::Process,
                 (_, "latch_wait") => StoreStep::Latch,
                 (_, "pessimistic_lock_wait") => StoreStep::LockWait,
                 (_, "throttle") => StoreStep::FlowControl,
@@ -122,6 +124,13 @@ impl<'a> Parts<'a, '_> {
                 persist_ns = ns;
             }
             found.push((step, ns, key, value));
+        });
+        // The scheduler's processing includes its block reads.
+        let blocks = found.iter().find(|(step, ..)| *step == StoreStep::Blocks);
+        let blocks_ns = blocks.map_or(0, |(_, ns, ..)| *ns);
+        found.retain_mut(|(step, ns, ..)| {
+            *ns = ns.saturating_sub(if *step == StoreStep::Process { blocks_ns } else { 0 });
+            *ns >= self.least_ns || !matches!(step, StoreStep::Process | StoreStep::GrpcQueue)
         });
         // Sort by step; the order in the text is only roughly chronological.
         found.sort_by_key(|(step, ..)| *step as u8);

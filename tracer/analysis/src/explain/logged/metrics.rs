@@ -1,0 +1,146 @@
+//! A node's Prometheus counters and histograms, from one dump or as the difference of two.
+
+use std::fmt;
+
+use raftlens_formats::logs::known_metrics;
+use raftlens_model::duration::write_duration;
+
+/// The metrics of one node.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Metrics {
+    series: Vec<Series>,
+}
+
+/// A histogram or, with a single bucket, a counter or gauge.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Series {
+    key: String,
+    /// The value of the label that distinguishes it from other series of the metric.
+    pub(super) label: String,
+    /// Upper bounds in nanoseconds (`u64::MAX` for `+Inf`), with cumulative counts.
+    buckets: Vec<(u64, u64)>,
+}
+
+/// The bucket that holds a quantile. Its bounds are in nanoseconds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Quantile {
+    /// 0 for the first bucket.
+    pub(super) above_ns: u64,
+    /// Twice the lower bound for the bucket `+Inf`.
+    pub(super) at_most_ns: u64,
+    is_unbounded: bool,
+}
+
+impl fmt::Display for Quantile {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.is_unbounded {
+            true => write!(f, "> {}", write_duration(self.above_ns)),
+            false => write!(f, "<= {}", write_duration(self.at_most_ns)),
+        }
+    }
+}
+
+impl Series {
+    /// Returns the number of observations, or the value of a counter or gauge.
+    pub(super) fn count(&self) -> u64 {
+        self.buckets.last().map_or(0, |(_, count)| *count)
+    }
+
+    /// Returns the bucket of a percentile, or `None` without observations.
+    pub(super) fn percentile(&self, percent: u64) -> Option<Quantile> {
+        let rank = u128::from(self.count()) * u128::from(percent);
+        let index = self.buckets.iter().position(|(_, count)| u128::from(*count) * 100 >= rank)?;
+        let above_ns = index.checked_sub(1).map_or(0, |lower| self.buckets[lower].0);
+        let is_unbounded = self.buckets[index].0 == u64::MAX;
+        let at_most_ns =
+            if is_unbounded { above_ns.saturating_mul(2) } else { self.buckets[index].0 };
+        (rank > 0).then_some(Quantile { above_ns, at_most_ns, is_unbounded })
+    }
+
+    /// Returns the first bucket bound of at least `ns`, and the number of observations above it.
+    pub(super) fn count_above(&self, ns: u64) -> Option<(u64, u64)> {
+        let (bound_ns, within) = self.buckets.iter().find(|(bound_ns, _)| *bound_ns >= ns)?;
+        Some((*bound_ns, self.count().saturating_sub(*within))).filter(|(_, count)| *count > 0)
+    }
+
+    fn since(&self, before: &Series) -> Series {
+        let pairs = self.buckets.iter().zip(&before.buckets);
+        let buckets = pairs.map(|((bound, now), (_, then))| (*bound, now.saturating_sub(*then)));
+        Series { buckets: buckets.collect(), ..self.clone() }
+    }
+
+    fn is_gauge(&self) -> bool {
+        known_metrics().iter().any(|metric| metric.is_gauge && metric.key == self.key)
+    }
+}
+
+impl Metrics {
+    /// Parses the attribute `log.metrics`: `fsync/ 0.001:10 0.002:12;has_leader/ :1;`.
+    pub(super) fn parse(text: &str) -> Metrics {
+        let bucket = |text: &str| {
+            let (bound, count) = text.split_once(':')?;
+            let seconds = if bound.is_empty() { 0.0 } else { bound.parse::<f64>().ok()? };
+            // The cast saturates, so `+Inf` becomes `u64::MAX`.
+            Some(((seconds * 1e9).round() as u64, count.parse().ok()?))
+        };
+        let series = |part: &str| {
+            let (name, rest) = part.split_once(' ')?;
+            let (key, label) = name.split_once('/')?;
+            let buckets = rest.split(' ').filter_map(bucket).collect();
+            Some(Series { key: key.to_owned(), label: label.to_owned(), buckets })
+        };
+        Metrics { series: text.split(';').filter_map(series).collect() }
+    }
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.series.is_empty()
+    }
+
+    /// Returns all series of a metric, by its key in `stores/metrics.toml`.
+    pub(super) fn all(&self, key: &str) -> impl Iterator<Item = &Series> {
+        self.series.iter().filter(move |series| series.key == key)
+    }
+
+    pub(super) fn get(&self, key: &str, label: &str) -> Option<&Series> {
+        self.series.iter().find(|series| series.key == key && series.label == label)
+    }
+
+    /// Returns the value of a counter or gauge without labels.
+    pub(super) fn number(&self, key: &str) -> Option<u64> {
+        self.get(key, "").map(Series::count)
+    }
+
+    /// Returns the increase between two dumps of one node, whichever was taken first.
+    pub(super) fn between(self, other: Metrics) -> Metrics {
+        let total = |metrics: &Metrics| -> u128 {
+            let counters = metrics.series.iter().filter(|series| !series.is_gauge());
+            counters.map(|series| u128::from(series.count())).sum()
+        };
+        let (before, after) =
+            if total(&self) <= total(&other) { (self, other) } else { (other, self) };
+        let increase = |now: &Series| {
+            // A counter that went down was reset by a restart.
+            let then = before.get(&now.key, &now.label).filter(|then| then.count() <= now.count());
+            then.filter(|_| !now.is_gauge()).map_or_else(|| now.clone(), |then| now.since(then))
+        };
+        Metrics { series: after.series.iter().map(increase).collect() }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn two_dumps_give_the_increase_in_either_order() {
+        let before = Metrics::parse("fsync/ 0.008:1000 0.512:1000 +Inf:1000;has_leader/ :1;");
+        let after = Metrics::parse("fsync/ 0.008:1010 0.512:1099 +Inf:1100;has_leader/ :1;");
+        let between = before.clone().between(after.clone());
+        assert_eq!(between, after.between(before));
+        assert_eq!((between.number("fsync"), between.number("has_leader")), (Some(100), Some(1)));
+        let fsync = between.get("fsync", "").unwrap();
+        assert_eq!(fsync.percentile(99).unwrap().to_string(), "<= 512 ms");
+        assert_eq!(fsync.percentile(100).unwrap().to_string(), "> 512 ms");
+        assert_eq!(fsync.count_above(100_000_000), Some((512_000_000, 1)));
+    }
+}

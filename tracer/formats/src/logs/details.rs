@@ -1,0 +1,38 @@
+//! The annotations that only reports use: quoted messages, unrecognized warnings and the like.
+
+use super::attributes::EVENT;
+use super::schema::EventKind;
+use raftlens_model::{Span, TraceSet, Value};
+
+/// The common prefix of the detail attributes.
+pub const PREFIX: &str = "log.detail.";
+/// The message of a node event as logged, or the template of unrecognized warnings.
+pub const MESSAGE: &str = "log.detail.message";
+/// A label that refines an event or a request, such as `peer inactive` or [`UNDIVIDED_WAIT`].
+pub const TAG: &str = "log.detail.tag";
+/// The admission webhook that a request called.
+pub const WEBHOOK: &str = "log.detail.webhook";
+/// The table whose row count the optimizer underestimated by orders of magnitude.
+pub const MISESTIMATED_TABLE: &str = "log.detail.misestimated_table";
+
+/// The tag of a request whose logged wait is queue time plus snapshot time.
+pub const UNDIVIDED_WAIT: &str = "undivided wait";
+
+/// Removes the attributes `log.detail.*` and the spans that only annotate a log, which leaves the
+/// requests and events. Exports use it, so that their content is the same in every version.
+pub fn strip_details(traces: &mut TraceSet) {
+    if !traces.resources.iter().any(super::is_of_log) {
+        return;
+    }
+    traces.spans.retain(|span| !is_annotation(span));
+    for span in &mut traces.spans {
+        span.attributes.retain(|attribute| !attribute.key.starts_with(PREFIX));
+    }
+}
+
+/// Returns whether a span only annotates a log.
+pub fn is_annotation(span: &Span) -> bool {
+    let name = span.attribute(EVENT).and_then(Value::as_str);
+    let kinds = [EventKind::STARTUP, EventKind::LAST_LINE, EventKind::WARNING];
+    kinds.iter().any(|kind| name == Some(kind.as_str()))
+}

@@ -1,0 +1,231 @@
+//! Matches a line against its store's messages, and passes it to the node, statement or request trace
+//! that it belongs to.
+
+use std::borrow::Cow;
+
+use super::brackets::{self, Pair};
+use super::identity::{Identity, Nodes};
+use super::kube_traces::{self, Traces};
+use super::line::{self, Body, Line};
+use super::matcher::{Pattern, StoreMatcher};
+use super::node::{Entry, NodeEvent};
+use super::schema::{EventKind, Field, MessageKind};
+use super::template::Values;
+use super::tidb::Statements;
+use super::time::{Moment, YEAR_DAYS};
+use super::warnings::Warnings;
+use super::{kube_audit, pairs, spans};
+use raftlens_model::{Happening, TraceSet};
+
+/// Number of leading bytes searched for the timestamp of a bracketed line.
+const MOMENT_BYTES_MAX: usize = 200;
+
+/// The consumers of the messages of one input.
+pub(super) struct Dispatcher {
+    nodes: Nodes,
+    /// Request traces of the Kubernetes API server.
+    traces: Traces,
+    /// Statements in TiDB's server log.
+    pub(super) statements: Statements,
+    /// The year for timestamps without one.
+    pub(super) year: u64,
+    /// UTC offset for timestamps without a zone, in nanoseconds.
+    utc_offset_ns: i64,
+    /// Start of the day used for lines without any timestamp.
+    day_ns: u64,
+    /// Whether any statement or request trace was seen.
+    has_requests: bool,
+}
+
+/// A line that matched a message.
+struct Matched<'a> {
+    pattern: &'a Pattern,
+    moment: Option<Moment>,
+    /// The message as logged.
+    quote: &'a str,
+}
+
+impl Dispatcher {
+    /// Creates a dispatcher for an input that is read `days` after the Unix epoch.
+    pub(super) fn new(days: u64) -> Dispatcher {
+        Dispatcher {
+            nodes: Nodes::default(),
+            traces: Traces::default(),
+            statements: Statements::default(),
+            year: 1970 + (days as f64 / YEAR_DAYS) as u64,
+            utc_offset_ns: 0,
+            day_ns: days.saturating_mul(86_400_000_000_000),
+            has_requests: false,
+        }
+    }
+
+    /// Processes a line. Returns whether it has the duration that its message needs, or `None` for
+    /// an unknown message.
+    pub(super) fn take(
+        &mut self,
+        matcher: &StoreMatcher,
+        line: &Line<'_>,
+        number: u64,
+        traces: &mut TraceSet,
+    ) -> Option<bool> {
+        let store = matcher.store;
+        let bracketed = match &line.body {
+            Body::Text(text) if store.is_bracketed => Some(brackets::fields(text)?),
+            // PD embeds etcd and logs its messages in PD's own format.
+            Body::Text(text) if text.starts_with('[') && !store.fields.is_empty() => {
+                brackets::fields(text)
+            }
+            _ => None,
+        };
+        let mut values = Values::default();
+        let Matched { pattern, moment, quote } =
+            self.match_message(matcher, line, bracketed.as_deref(), &mut values)?;
+        let text = line.message().unwrap_or_default();
+        for capture in &pattern.message.captures {
+            if let Some(value) = line.texts().find_map(|text| capture.find(text)) {
+                values.set(capture.field, Cow::Borrowed(value));
+            }
+        }
+        match pattern.kind {
+            MessageKind::Statement => {
+                let fields = bracketed.unwrap_or_else(|| pairs::fields(text));
+                let at_ns = moment.map_or(0, |moment| moment.ns);
+                self.statements.add_fields(&fields, at_ns, number, traces);
+                self.has_requests = true;
+                return Some(true);
+            }
+            MessageKind::Trace => return Some(self.take_trace_line(line, number, traces)),
+            MessageKind::Waits if values.waits.is_empty() => values.take_steps_in(store, text),
+            _ => {}
+        }
+        let source = line.source.as_deref();
+        let node =
+            self.nodes.identify(store, source, values.get(Field::Member), values.get(Field::Name));
+        // A line without a timestamp inherits the previous one.
+        let (at_ns, resolution_ns) = moment.map_or(
+            (if node.last_ns() > 0 { node.last_ns() } else { self.day_ns }, u64::MAX),
+            |moment| (moment.in_utc(self.utc_offset_ns).ns, moment.resolution_ns),
+        );
+        node.saw(at_ns, number);
+        if let Some(version) = values.get(Field::Version) {
+            node.identity.set_version(version);
+        }
+        if let Body::Fields(fields) = &line.body
+            && let Some((_, caller)) = fields.iter().find(|(key, _)| key == "caller")
+        {
+            node.identity.infer_release(caller, store);
+        }
+        let (kind, tag) = (pattern.kind, pattern.message.tag.as_deref());
+        let entry = Entry { at_ns, resolution_ns, line: number, kind, store, quote, tag };
+        Some(node.take(&entry, &values, traces))
+    }
+
+    /// Finds the message of a line and collects its `values`.
+    fn match_message<'a>(
+        &self,
+        matcher: &'a StoreMatcher,
+        line: &'a Line<'_>,
+        bracketed: Option<&'a [Pair<'a>]>,
+        values: &mut Values<'a>,
+    ) -> Option<Matched<'a>> {
+        let (fields, moment) = match (&line.body, bracketed) {
+            (Body::Fields(fields), _) => (&fields[..], line.moment),
+            (Body::Text(text), Some(fields)) => {
+                // The limit may fall inside a character.
+                let mut ends = (0..=text.len().min(MOMENT_BYTES_MAX)).rev();
+                let head = ends.find_map(|end| text.get(..end)).unwrap_or_default();
+                // Fields may hold timestamps of their own.
+                let head = head.split_once("] [\"").map_or(head, |(head, _)| head);
+                (fields, line::last_moment(head, self.year).or(line.moment))
+            }
+            (Body::Text(text) | Body::Nested(text), _) => {
+                let (pattern, start) = matcher.message(text, line, values)?;
+                let (before, quote) = text.split_at_checked(start)?;
+                let moment = line::last_moment(before, self.year).or(line.moment);
+                return Some(Matched { pattern, moment, quote });
+            }
+        };
+        values.take_fields(matcher.store, fields);
+        let (_, message) = fields.iter().find(|(key, _)| line::is_message(key))?;
+        if let (Body::Text(text), true) = (&line.body, matcher.store.is_bracketed) {
+            // Numbers without a field of their own are extracted from the response.
+            values.set(Field::Response, Cow::Borrowed(text));
+        }
+        // Some messages are in the error field, or in any other of a bracketed line.
+        let is_searched = |key: &str| matcher.store.is_bracketed || matches!(key, "error" | "err");
+        let others = fields.iter().filter(|(key, _)| !line::is_message(key) && is_searched(key));
+        let mut texts = [message].into_iter().chain(others.map(|(_, value)| value));
+        texts.find_map(|text| {
+            let (pattern, _) = matcher.message(text, line, values)?;
+            Some(Matched { pattern, moment, quote: text })
+        })
+    }
+
+    /// Processes a line of a Kubernetes request trace. Returns `false` for a header without a time.
+    fn take_trace_line(&mut self, line: &Line<'_>, number: u64, traces: &mut TraceSet) -> bool {
+        let (Body::Text(text) | Body::Nested(text)) = &line.body else { return true };
+        self.has_requests = true;
+        self.traces.line(line, text, (number, self.year), traces);
+        self.year = self.traces.year.unwrap_or(self.year);
+        let Some(ended_ns) = self.traces.ended_ns.take() else {
+            return !kube_traces::is_header(text);
+        };
+        // A header is written when the request has ended, which reveals the local time zone.
+        let before = text.split("Trace[").next().unwrap_or_default();
+        if let Some(logged) = line::last_moment(before, self.year) {
+            self.utc_offset_ns = logged.utc_offset_ns(ended_ns).unwrap_or(self.utc_offset_ns);
+        }
+        true
+    }
+
+    /// Processes a line of a Kubernetes audit log.
+    pub(super) fn take_audit_event(&mut self, line: &str, number: u64, traces: &mut TraceSet) {
+        if let Some(request) = kube_audit::slow_request(line, number) {
+            self.has_requests = true;
+            self.traces.emit(request, traces);
+        }
+    }
+
+    /// Emits everything that is buffered. `service` is the store by the input's signature, and
+    /// `range_ns` has the times of its first and last line.
+    pub(super) fn finish(
+        &mut self,
+        service: Option<&'static str>,
+        range_ns: (Option<u64>, Option<u64>),
+        warnings: &mut Warnings,
+        traces: &mut TraceSet,
+    ) {
+        self.nodes.finish(traces);
+        self.traces.finish(traces);
+        self.statements.finish(traces);
+        let mut unnamed = service.map(|service| Identity::new(service, None));
+        let last_ns = range_ns.1.or(range_ns.0).unwrap_or(self.day_ns);
+        if let Some(identity) = self.nodes.only() {
+            let last_line = NodeEvent::new(EventKind::LAST_LINE, (last_ns, last_ns), 0);
+            if range_ns.1.is_some() {
+                spans::event(identity, &last_line, traces);
+            }
+        } else if let Some(identity) = &mut unnamed
+            && self.nodes.is_empty()
+            && !self.has_requests
+        {
+            let first_ns = range_ns.0.unwrap_or(last_ns).min(last_ns);
+            spans::event(identity, &NodeEvent::new(Happening::Log, (first_ns, last_ns), 1), traces);
+        }
+        for (source, mut group) in warnings.take() {
+            if group.end_ns == 0 {
+                (group.start_ns, group.end_ns) = (last_ns, last_ns);
+            }
+            if let Some(identity) = self.nodes.by_source(source.as_deref()).or(unnamed.as_mut()) {
+                spans::event(identity, &group, traces);
+            }
+        }
+    }
+
+    /// Resets the resource indices after a batch was emitted.
+    pub(super) fn forget_resources(&mut self) {
+        self.nodes.forget_resources();
+        self.traces.forget_resources();
+        self.statements.batch_is_taken();
+    }
+}

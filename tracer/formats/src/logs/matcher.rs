@@ -1,0 +1,174 @@
+//! The compiled message tables of all stores, which prefilter lines and match messages.
+
+use std::sync::OnceLock;
+
+use aho_corasick::{AhoCorasick, MatchKind};
+
+use super::line::Line;
+use super::schema::{EventKind, Message, MessageKind, Store};
+use super::template::{Template, Values};
+
+/// Service name of the Kubernetes API server.
+pub(super) const KUBERNETES: &str = "kube-apiserver";
+/// Maximum number of lines of one record.
+const CONTINUATION_LINES_MAX: usize = 20;
+
+/// The tables. Of two markers that start at the same byte, that of the earlier table wins.
+const SOURCES: [&str; 15] = [
+    include_str!("stores/etcd.toml"),
+    include_str!("stores/kubernetes.toml"),
+    include_str!("stores/tidb_text.toml"),
+    include_str!("stores/tikv.toml"),
+    include_str!("stores/tiflash.toml"),
+    include_str!("stores/pd.toml"),
+    include_str!("stores/tidb.toml"),
+    include_str!("stores/tikv_text.toml"),
+    include_str!("stores/tiflash_text.toml"),
+    include_str!("stores/pd_text.toml"),
+    include_str!("stores/hashicorp.toml"),
+    include_str!("stores/nats.toml"),
+    include_str!("stores/kine.toml"),
+    include_str!("stores/cockroach.toml"),
+    include_str!("stores/kudu.toml"),
+];
+
+/// Returns the parsed tables. A unit test ensures that none is invalid.
+fn stores() -> &'static [Store] {
+    static STORES: OnceLock<Vec<Store>> = OnceLock::new();
+    STORES.get_or_init(|| SOURCES.iter().filter_map(|text| toml::from_str(text).ok()).collect())
+}
+
+/// Returns the kinds of all events in the tables.
+#[doc(hidden)]
+pub fn event_kinds() -> impl Iterator<Item = EventKind> {
+    let messages = stores().iter().flat_map(|store| &store.messages);
+    messages.filter_map(|message| match message.kind()? {
+        MessageKind::Event(kind) => Some(kind),
+        _ => None,
+    })
+}
+
+/// Returns whether `span_name` is that of a known store's server span.
+pub(super) fn is_request_of_store(span_name: &str) -> bool {
+    let mut prefixes = stores().iter().map(|store| &*store.server_span_prefix);
+    prefixes.any(|prefix| !prefix.is_empty() && span_name.starts_with(prefix))
+}
+
+/// Returns the first store that has one of its signatures in `bytes`.
+pub(super) fn store_by_signature(bytes: &[u8]) -> Option<&'static Store> {
+    let is_found = |text: &String| memchr::memmem::find(bytes, text.as_bytes()).is_some();
+    stores().iter().find(|store| store.signatures.iter().any(is_found))
+}
+
+/// A message of a table, compiled.
+pub(super) struct Pattern {
+    template: Template,
+    pub(super) kind: MessageKind,
+    pub(super) message: &'static Message,
+}
+
+/// A store's compiled messages.
+pub(super) struct StoreMatcher {
+    pub(super) store: &'static Store,
+    patterns: Vec<Pattern>,
+}
+
+/// The prefilter that finds relevant lines.
+pub(super) struct Matcher {
+    markers: AhoCorasick,
+    stores: Vec<StoreMatcher>,
+    /// For each marker, the store that has it.
+    owners: Vec<usize>,
+}
+
+impl Matcher {
+    /// Returns the matcher, which is built on first use.
+    pub(super) fn get() -> Option<&'static Matcher> {
+        static MATCHER: OnceLock<Option<Matcher>> = OnceLock::new();
+        MATCHER.get_or_init(Matcher::new).as_ref()
+    }
+
+    fn new() -> Option<Matcher> {
+        let (mut markers, mut owners, mut matchers) = (Vec::new(), Vec::new(), Vec::new());
+        for (index, store) in stores().iter().enumerate() {
+            let compile = |message: &'static Message| {
+                let template = Template::new(&message.template);
+                Some(Pattern { template, kind: message.kind()?, message })
+            };
+            let patterns: Vec<_> = store.messages.iter().filter_map(compile).collect();
+            for Pattern { template, message, .. } in &patterns {
+                markers.push(message.marker.as_deref().unwrap_or_else(|| template.marker()));
+                owners.push(index);
+            }
+            matchers.push(StoreMatcher { store, patterns });
+        }
+        let markers = AhoCorasick::builder().match_kind(MatchKind::LeftmostFirst).build(markers);
+        Some(Matcher { markers: markers.ok()?, stores: matchers, owners })
+    }
+
+    /// Returns the offset of the next marker, and the store that it belongs to.
+    pub(super) fn find(&self, bytes: &[u8]) -> Option<(usize, &StoreMatcher)> {
+        let found = self.markers.find(bytes)?;
+        let owner = self.owners.get(found.pattern().as_usize())?;
+        Some((found.start(), self.stores.get(*owner)?))
+    }
+}
+
+impl StoreMatcher {
+    /// Returns whether the store has a message of this kind.
+    pub(super) fn has_kind(&self, kind: MessageKind) -> bool {
+        self.patterns.iter().any(|pattern| pattern.kind == kind)
+    }
+
+    /// Returns the end of the first record of `bytes`, or `None` if it may continue beyond them.
+    pub(super) fn end(&self, bytes: &[u8]) -> Option<usize> {
+        if !self.store.has_continuation_lines {
+            return memchr::memchr(b'\n', bytes);
+        }
+        // A continuation line starts with a field: `process_time:1m6.7s`.
+        let continues = |at: usize| {
+            let next = bytes.get(at + 1..).unwrap_or_default();
+            let name =
+                next.iter().take_while(|byte| byte.is_ascii_lowercase() || **byte == b'_').count();
+            // The name may continue in the next chunk.
+            next.get(name).map(|after| name > 0 && *after == b':')
+        };
+        for (count, at) in memchr::memchr_iter(b'\n', bytes).enumerate() {
+            if count >= CONTINUATION_LINES_MAX || !continues(at)? {
+                return Some(at);
+            }
+        }
+        None
+    }
+
+    /// Returns the message that `text`, a part of `line`, contains, and its offset.
+    pub(super) fn message<'a>(
+        &self,
+        text: &'a str,
+        line: &Line<'_>,
+        values: &mut Values<'a>,
+    ) -> Option<(&Pattern, usize)> {
+        let applies = |Pattern { message, .. }: &&Pattern| {
+            (!message.is_exact || text == message.template)
+                && message.requires.as_deref().is_none_or(|part| line.contains(part))
+        };
+        let mut patterns = self.patterns.iter().filter(applies);
+        patterns.find_map(|pattern| Some((pattern, pattern.template.fill(text, values)?)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn every_table_is_valid() {
+        for text in SOURCES {
+            toml::from_str::<Store>(text).unwrap();
+        }
+        for message in stores().iter().flat_map(|store| &store.messages) {
+            assert!(message.kind().is_some(), "{}", message.template);
+        }
+        assert!(Matcher::get().is_some());
+    }
+}

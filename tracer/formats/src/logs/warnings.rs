@@ -1,0 +1,112 @@
+//! Groups the warnings and errors that no message table has by template.
+//!
+//! A template is the message with every word that contains a digit masked, which is the
+//! preprocessing step of Drain (He et al., ICWS 2017). Structured logs need no more than that, since
+//! their variable parts are in fields.
+
+use std::collections::BTreeMap;
+use std::sync::OnceLock;
+
+use aho_corasick::AhoCorasick;
+
+use super::brackets;
+use super::line::{self, Body, Line};
+use super::node::NodeEvent;
+use super::packed::Packed;
+use super::schema::EventKind;
+
+/// The level of a warning or error in the formats of TiDB, zap, capnslog and older versions.
+const LEVELS: [&str; 15] = [
+    "] [WARN] [",
+    "] [ERROR] [",
+    "] [FATAL] [",
+    r#""level":"warn""#,
+    r#""level":"error""#,
+    r#""level":"fatal""#,
+    r#"\"level\":\"warn\""#,
+    r#"\"level\":\"error\""#,
+    "\twarn\t",
+    "\terror\t",
+    " W | ",
+    " E | ",
+    " C | ",
+    ": [warning] ",
+    ": [error] ",
+];
+/// Maximum number of templates per input, which bounds memory. Further ones count as [`OTHERS`].
+const TEMPLATES_MAX: usize = 200;
+const OTHERS: &str = "(other messages)";
+/// Maximum number of words of a template.
+const WORDS_MAX: usize = 16;
+
+fn levels() -> Option<&'static AhoCorasick> {
+    static SEARCHER: OnceLock<Option<AhoCorasick>> = OnceLock::new();
+    SEARCHER.get_or_init(|| AhoCorasick::new(LEVELS).ok()).as_ref()
+}
+
+/// The unrecognized warnings of one input, by the source in their envelope and by template.
+#[derive(Default)]
+pub(super) struct Warnings(BTreeMap<(Option<String>, String), NodeEvent>);
+
+impl Warnings {
+    /// Counts the warnings among `lines`, the first of which has the 1-based number `first_line`.
+    pub(super) fn scan(&mut self, lines: &[u8], first_line: u64, year: u64) {
+        let Some(levels) = levels() else { return };
+        let (mut rest, mut number) = (lines, first_line);
+        while let Some(found) = levels.find(rest) {
+            let start = memchr::memrchr(b'\n', &rest[..found.start()]).map_or(0, |end| end + 1);
+            number += memchr::memchr_iter(b'\n', &rest[..start]).count() as u64;
+            let end = memchr::memchr(b'\n', &rest[start..]).map_or(rest.len(), |end| start + end);
+            let packed = Packed { has_known_message: &|text| levels.is_match(text), year };
+            self.add(
+                &line::unwrap(String::from_utf8_lossy(&rest[start..end]), &packed),
+                number,
+                year,
+            );
+            rest = &rest[end..];
+        }
+    }
+
+    fn add(&mut self, line: &Line<'_>, number: u64, year: u64) {
+        let (template, moment) = match &line.body {
+            Body::Fields(_) => (template(line.message().unwrap_or_default()), line.moment),
+            Body::Text(text) => {
+                let Some(level) = levels().and_then(|levels| levels.find(&**text)) else { return };
+                let fields = brackets::fields(text);
+                let message = fields.as_ref().and_then(|fields| fields.first());
+                let message = message.map_or(&text[level.end()..], |(_, message)| message);
+                (template(message), line::last_moment(&text[..level.start()], year).or(line.moment))
+            }
+            Body::Nested(_) => return,
+        };
+        let mut key = (line.source.as_deref().map(str::to_owned), template);
+        if key.1.is_empty() || self.0.len() >= TEMPLATES_MAX && !self.0.contains_key(&key) {
+            key = (None, OTHERS.to_owned());
+        }
+        let at_ns = moment.map_or(0, |moment| moment.ns);
+        let group = self.0.entry(key).or_insert_with_key(|(_, template)| NodeEvent {
+            count: 0,
+            message: Some(template.clone()),
+            ..NodeEvent::new(EventKind::WARNING, (at_ns, at_ns), number)
+        });
+        group.count += 1;
+        if at_ns > 0 {
+            group.start_ns = if group.start_ns == 0 { at_ns } else { group.start_ns.min(at_ns) };
+            group.end_ns = group.end_ns.max(at_ns);
+        }
+    }
+
+    /// Removes and returns the groups, each with its source.
+    pub(super) fn take(&mut self) -> impl Iterator<Item = (Option<String>, NodeEvent)> + use<> {
+        std::mem::take(&mut self.0).into_iter().map(|((source, _), group)| (source, group))
+    }
+}
+
+fn template(message: &str) -> String {
+    let is_variable = |word: &str| word.len() > 60 || word.contains(|c: char| c.is_ascii_digit());
+    let words = message.split_whitespace().take(WORDS_MAX);
+    let mut words: Vec<&str> =
+        words.map(|word| if is_variable(word) { "<*>" } else { word }).collect();
+    words.dedup();
+    words.join(" ")
+}
