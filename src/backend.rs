@@ -71,6 +71,13 @@ pub(crate) fn read_live(input: &str) -> Result<ReadReport> {
         fetched.caveats.iter().for_each(|caveat| note!("ClickHouse: {caveat}"));
         return Ok(fetched.report);
     }
+    if input.starts_with(live::PROMETHEUS_SCHEME) {
+        let fetch = |query: live::PrometheusQuery| query.fetch(std::time::SystemTime::now());
+        return input.parse().and_then(fetch).map_err(|error| match error {
+            live::PrometheusError::Address(_) => Usage(error.to_string()).into(),
+            other => other.into(),
+        });
+    }
     if input.starts_with(live::TEMPO_SCHEME) {
         let usage = |error: TempoError| match error {
             TempoError::Address(_) | TempoError::Headers => Usage(error.to_string()).into(),
@@ -108,8 +115,8 @@ fn report_limit(name: &str, is_reached: bool, limit: u64) {
 /// Fetches faster traces as a baseline when `input` selects only slow ones, which cannot be
 /// explained without it. Traces in `selected` are excluded.
 pub(crate) fn read_faster(input: &str, selected: &TraceSet) -> Option<TraceSet> {
-    if is_database(input) {
-        // ClickHouse queries have no duration filter.
+    if is_database(input) || input.starts_with(live::PROMETHEUS_SCHEME) {
+        // These queries have no duration filter.
         return None;
     }
     let mut faster = if input.starts_with(live::TEMPO_SCHEME) {

@@ -10,9 +10,10 @@ use crate::redaction;
 const MAX_NAMED: usize = 3;
 
 /// URL prefixes of the backends, with their display names.
-const BACKENDS: [(&str, &str); 3] = [
+const BACKENDS: [(&str, &str); 4] = [
     (live::SCHEME, "Jaeger"),
     (live::TEMPO_SCHEME, "Tempo"),
+    (live::PROMETHEUS_SCHEME, "Prometheus"),
     (live::CLICKHOUSE_SCHEME, "ClickHouse"),
 ];
 

@@ -4,6 +4,7 @@
 mod clickhouse;
 mod etcd;
 mod jaeger;
+mod prometheus;
 mod proxy;
 mod small_stores;
 #[path = "../spans/mod.rs"]

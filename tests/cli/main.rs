@@ -9,6 +9,7 @@ mod diff;
 mod dot;
 mod draw;
 mod help;
+mod log_reports;
 mod planted;
 mod planted_services;
 mod precise;

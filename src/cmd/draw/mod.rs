@@ -138,13 +138,12 @@ impl DrawArgs {
         self.from.as_deref().unwrap_or(&self.input)
     }
 
-    /// Reads all inputs, treating each node in a log as a separate service.
+    /// Reads all inputs, joining logged requests to their spans.
     fn traces(&self) -> Result<TraceSet> {
         let inputs: Vec<&str> =
             std::iter::once(self.input()).chain(self.more.iter().map(String::as_str)).collect();
         let mut traces = read_all(&inputs)?;
         join(&mut traces);
-        tell_nodes_apart(&mut traces);
         Ok(traces)
     }
 }
@@ -166,7 +165,7 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     if charts::is_dot(args.input()) {
         return draw_dot(args);
     }
-    let traces = args.traces()?;
+    let mut traces = args.traces()?;
     let trace_id = args.trace_id.as_deref();
     let trace_id = trace_id.map(|asked| trace_id::find(&traces, asked)).transpose()?;
     if !charts.is_empty()
@@ -174,6 +173,7 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
     {
         return Ok(code);
     }
+    tell_nodes_apart(&mut traces);
     let title = args.picture.title.clone().or_else(|| match charts.as_slice() {
         [chart] => Some(chart.title.clone()),
         _ => None,

@@ -12,40 +12,40 @@ const TOLD: &[(&str, &str, &[&str])] = &[
 Apr 02 08:00:09 edge k3s[21]: time="2024-04-02T08:00:09Z" level=info msg="Slow SQL (started: 2024-04-02 08:00:05.0 +0000 UTC m=+9.9) (total time: 4.0s):  SELECT * FROM ( SELECT MAX(rkv.id) AS id FROM kine AS rkv) : [[/registry/pods/% false]]"
 "#,
         "disk_sync",
-        &["edge waited for its disk", "iostat"],
+        &["slow disk on edge", "iostat"],
     ),
     (
         r#"time="2024-04-02T08:00:01Z" level=error msg="Compact failed: failed to record compact revision: sql: transaction has already been committed or rolled back"
 time="2024-04-02T08:00:09Z" level=info msg="Slow SQL: SELECT current_rev, id, name FROM kine" duration=4.1s started="2024-04-02T08:00:04.9Z"
 "#,
         "many_revisions",
-        &["could not remove old revisions", "line 1: failed compaction"],
+        &["compaction failed", "line 1: failed compaction"],
     ),
     (
         r#"time="2024-04-02T08:00:09Z" level=info msg="Slow SQL: SELECT current_rev, id, name FROM kine" duration=4.1s started="2024-04-02T08:00:04.9Z"
 "#,
         "engine",
-        &["possible: a slow disk under the database; old revisions"],
+        &["also possible: many_revisions"],
     ),
     (
         "W240402 08:00:01.000000 291 3@pebble/event.go:798 ⋮ [n1,s1,pebble] 12  disk slowness detected: sync on file 000412.log has been ongoing for 5.2s
 W240402 08:00:06.000000 77 kv/kvserver/liveness/liveness.go:753 ⋮ [n1,liveness-hb] 13  slow heartbeat took 6.5s; err=context deadline exceeded
 ",
         "disk_sync",
-        &["line 1: slow sync, up to 5.20 s", "storage.wal.fsync.latency"],
+        &["line 1: slow fsync, 5.20 s", "storage.wal.fsync.latency"],
     ),
     (
         "W190402 08:00:00.000000 288 storage/replica_write.go:199  [n2,s2,r27/2:/Table/51] have been waiting 60.38s for proposing command Put [/Table/51].
 ",
         "no_leader",
-        &["a majority of the replicas of some ranges", "cockroach node status"],
+        &["a quorum of the replicas of some ranges", "cockroach node status"],
     ),
     (
         "W0402 08:00:00.115000 24926 log.cc:679] Time spent Fsync log took a long time: real 2.115s\tuser 0.000s\tsys 0.000s
 W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Write took a long time: 2.367s
 ",
         "disk_sync",
-        &["line 1: slow sync, up to 2.12 s"],
+        &["line 1: slow fsync, 2.12 s"],
     ),
     // A short sync explains no long read.
     (
@@ -53,7 +53,7 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Write took a long tim
 W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time: 4.498s
 ",
         "engine",
-        &["took long to read", "EXPLAIN"],
+        &["slow read", "EXPLAIN"],
     ),
     (
         "2024-04-02T08:00:00.100Z [WARN]  nomad.raft: failed to contact: server-id=n2 time=512ms
@@ -61,20 +61,20 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time
 2024-04-02T08:00:00.101Z [WARN]  nomad.raft: failed to contact quorum of nodes, stepping down
 ",
         "no_leader",
-        &["led, got no answer from a majority, and gave up the lead", "possible: the network"],
+        &["lost contact with a quorum and stepped down", "also possible: quorum_network"],
     ),
     // TiDB before 3.0.
     (
         "2017/07/04 08:00:25 region_request.go:165: [warning] tikv reports `ServerIsBusy`, reason: scheduler is busy, ctx: region_id:71 region_epoch:<conf_ver:5 version:193 > peer:<id:23 store_id:4 > , retry later
 ",
         "store_busy",
-        &["was turned away by store_id:4, which had too much to do"],
+        &["store_id:4 was overloaded"],
     ),
     (
         "2019/03/29 08:00:18.616 pd.go:108: [warning] get timestamp too slow: 980.576175ms
 ",
         "timestamp_oracle",
-        &["up to 981 ms"],
+        &["slow TSO, 981 ms"],
     ),
     // Who cannot be reached is named.
     (
@@ -91,13 +91,13 @@ W0402 08:00:01.000000 25111 long_operation_tracker.cc:142] Read took a long time
 W240402 08:00:09.100000 6899601491 kv/kvserver/liveness/liveness.go:752 ⋮ [T1,n24,liveness-hb] 20  slow heartbeat took 2.6s; err=heartbeat failed on epoch increment
 ",
         "disk_sync",
-        &["waited for its disk", "line 1: slow sync, up to 3.00 s"],
+        &["slow disk on", "line 1: slow fsync, 3.00 s"],
     ),
     (
         "I240402 08:00:05.100000 51 util/admission/io_load_listener.go:597 ⋮ [T1,n4,s4] 38  IO overload: compaction score 1.550 (1365 ssts, 31 sub-levels), L0 growth 207 MiB; write stalls 4
 ",
         "write_stall",
-        &["held writes up until its engine had caught up"],
+        &["write stall on"],
     ),
     // The console shows the time in a line of its own.
     (
@@ -109,14 +109,14 @@ storage/store.go:3919
 storage/node_liveness.go:501
 ",
         "poller_busy",
-        &["line 2: slow raft thread"],
+        &["line 2: slow raft loop"],
     ),
     // A server answers such requests by itself.
     (
         "[7] 2025/06/24 08:00:57.837519 [WRN] Internal subscription on \"$JS.API.STREAM.INFO.tills\" took too long: 7.67s
 ",
         "runtime_stall",
-        &["took long over it itself", "processors"],
+        &["slow to process it locally", "4 CPUs"],
     ),
     (
         "[1] 2021/08/24 08:00:01.607999 [WRN] JetStream cluster stream 'A > tills' has NO quorum, stalled.
@@ -129,25 +129,25 @@ storage/node_liveness.go:501
         "[7] 2024/10/03 08:00:57.943668 [WRN] RAFT [9R4RvVMj - _meta_] Falling behind in health check, commit 59078 != applied 58988
 ",
         "apply_lag_replica",
-        &["was behind"],
+        &["lagged behind"],
     ),
     (
         "    2017/10/08 08:00:00 [ERR] consul.kvs: Apply failed: timed out enqueuing operation
 ",
         "disk_sync",
-        &["took no new writes", "raft.leader.dispatchLog"],
+        &["timed out enqueuing writes", "raft.leader.dispatchLog"],
     ),
     (
         "I240402 08:00:01.000000 434 kv/kvserver/replica_circuit_breaker.go:149 ⋮ [n3,s3,r2/2:‹/System›] 76  breaker: now tripped with error: replica unavailable: (n3,s3):2 unable to serve request to r2:‹/System› [(n1,s1):1, (n3,s3):2, (n2,s2):3]: lost quorum (down: (n1,s1):1,(n2,s2):3); closed timestamp: 1712044801.0,0
 ",
         "no_leader",
-        &["a majority of the replicas of some ranges", "(n1,s1):1,(n2,s2):3"],
+        &["a quorum of the replicas of some ranges", "(n1,s1):1,(n2,s2):3"],
     ),
     (
         "[7] 2024/04/02 08:00:01.000000 [WRN] Healthcheck failed: \"JetStream is not current with the meta leader\"
 ",
         "apply_lag_replica",
-        &["was behind", "nats server report jetstream"],
+        &["lagged behind", "nats server report jetstream"],
     ),
     (
         r#"[2024/04/02 08:00:01.000 +00:00] [WARN] [backoff.go:152] ["regionMiss backoffer.maxSleep 40000ms is exceeded, errors:\nmessage:\"region 77 not found\""]
@@ -159,13 +159,13 @@ storage/node_liveness.go:501
         r#"[2024/04/02 08:00:01.000 +00:00] [WARN] [backoff.go:152] ["tikvServerBusy backoffer.maxSleep 40000ms is exceeded, errors:\nserver is busy"]
 "#,
         "store_busy",
-        &["which had too much to do"],
+        &["was overloaded"],
     ),
     (
         "2024/04/02 08:00:01 [WARN] memberlist: Was able to connect to till-2 but other probes failed, network may be misconfigured
 ",
         "quorum_network",
-        &["got no answer from till-2"],
+        &["got no response from till-2"],
     ),
 ];
 

@@ -113,7 +113,7 @@ fn a_member_that_was_cut_off_alone_is_named_with_how_long() {
     let groups = explained.writes.groups();
     let groups = if groups.is_empty() { explained.reads.groups() } else { groups };
     let sentence = &groups[0].1.slowest[0].verdict.sentence;
-    assert!(sentence.contains("was cut off from the others, which went on"), "{sentence}");
+    assert!(sentence.contains("was partitioned from the others"), "{sentence}");
     assert!(sentence.contains("6.20 s"), "{sentence}");
 }
 
@@ -121,7 +121,7 @@ fn a_member_that_was_cut_off_alone_is_named_with_how_long() {
 fn a_warning_alone_tells_how_many_keys_were_read() {
     let explained = explain("large-range.log");
     let sentence = &explained.reads.groups()[0].1.slowest[0].verdict.sentence;
-    assert_eq!(sentence, "it read 41201 keys of 401.2 MB together");
+    assert_eq!(sentence, "large range read: 41201 keys, 401.2 MB");
 }
 
 #[test]
@@ -144,10 +144,7 @@ fn what_was_measured_settles_what_a_log_leaves_open() {
         let explained = explain_all(&[log, metrics]);
         assert_eq!(cause(&explained), Some(expected), "{metrics}");
         let lines = explained.reads.logs().measured_lines();
-        assert!(
-            lines[0].starts_with("waits-for-a-majority: 99 % of its syncs within"),
-            "{lines:?}"
-        );
+        assert!(lines[0].starts_with("waits-for-a-majority: WAL fsync p99 <="), "{lines:?}");
     }
     assert_eq!(cause(&explain("metrics-slow-disk.txt")), Some("disk_sync"));
     assert_eq!(cause(&explain("metrics-in-order.txt")), None);

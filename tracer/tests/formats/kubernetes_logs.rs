@@ -17,7 +17,7 @@ Trace[12]: [30.03s] [30.01s] Object stored in database
 Trace[12]: [30.03s] [20ms] END
 "#,
         "admission",
-        &["webhook", "till.shop.svc did not answer in time", "line 3"],
+        &["webhook till.shop.svc", "line 3: webhook call failed"],
     ),
     // Steps inside of a step, over several lines.
     (
@@ -28,7 +28,7 @@ Trace[21]: ---"Write to database call succeeded" len:812 10ms (08:00:05.000)
 Trace[21]: [4.0s] [4.0s] END
 "#,
         "admission",
-        &["3.99 s of 4.00 s went by until it was admitted"],
+        &["3.99 s of 4.00 s in admission", "webhook validate.rules.svc"],
     ),
     // An update asks webhooks between reading the object and writing it.
     (
@@ -51,19 +51,19 @@ Trace[23]:   ---"About to decrypt data using DEK" 611ms (08:00:05.111)]
 Trace[23]: [136.0s] [136.0s] END
 "#,
         "unknown",
-        &["most of its time was spent in the API server itself"],
+        &["most of the time was spent in the API server itself"],
     ),
     (
         r#"2024-04-02 08:00:28,201 ERROR: Request to server http://192.0.2.7:2379 failed: MaxRetryError('HTTPConnectionPool(host=192.0.2.7, port=2379): Read timed out.')
 "#,
         "quorum_slow",
-        &["got no answer from its database in time", "http://192.0.2.7:2379"],
+        &["to its database timed out", "http://192.0.2.7:2379"],
     ),
     (
         r#"W0402 08:00:31.000100       1 dispatcher.go:181] Failed calling webhook, failing closed till.shop.svc: failed calling webhook "till.shop.svc": Post https://till.shop.svc:443/mutate?timeout=30s: context deadline exceeded
 "#,
         "admission",
-        &["got no answer in time from a webhook that it has to ask: till.shop.svc"],
+        &["webhook till.shop.svc failed or timed out"],
     ),
     // Whoever is turned away at once is not slow, but nothing is in order.
     (
@@ -71,19 +71,19 @@ Trace[23]: [136.0s] [136.0s] END
 I0402 08:00:05.000200      18 wrap.go:42] GET /api/v1/pods?limit=500: (2.1ms) 200 [[kubelet/v1.11.19] 192.0.2.11:52472]
 ",
         "store_busy",
-        &["refused requests, since it had too many", "apiserver_flowcontrol"],
+        &["was overloaded and rejected requests", "apiserver_flowcontrol"],
     ),
     (
         r#"I0402 08:00:05.000100      18 httplog.go:132] "HTTP" verb="GET" URI="/api/v1/pods" latency="310.2µs" userAgent="lister/v0" audit-ID="7" srcIP="192.0.2.10:5" resp=429
 "#,
         "store_busy",
-        &["busy"],
+        &["request rejected"],
     ),
     (
         "I0402 08:00:05.000000      23 request.go:665] Waited for 11.39491933s due to client-side throttling, not priority and fairness, request: GET:https://10.96.0.1:443/apis/batch/v1?timeout=32s
 ",
         "resource_limit",
-        &["held back its own requests", "--kube-api-qps"],
+        &["client-side rate limit", "--kube-api-qps"],
     ),
     // The size of the answer stands in the trace of writing it.
     (
@@ -95,14 +95,14 @@ Trace[32]: ---"Writing http response done" count:400 44000ms (08:00:45.001)
 Trace[32]: [44.001s] [44.001s] END
 "#,
         "large_range",
-        &["the answer was large, 304 MB", "limit=500"],
+        &["large response: 304 MB", "limit=500"],
     ),
     (
         r#"E0402 08:00:05.892957       1 available_controller.go:524] v1beta1.tills.example.com failed with: failing or missing response from https://10.96.2.15:443/apis/tills.example.com/v1beta1: context deadline exceeded
 E0402 08:00:09.897957       1 wrap.go:54] timeout or abort while handling: method=GET URI="/apis/tills.example.com/v1beta1" audit-ID="0b"
 "#,
         "extension_api",
-        &["the server behind v1beta1.tills.example.com", "kubectl get apiservices"],
+        &["API server for v1beta1.tills.example.com", "kubectl get apiservices"],
     ),
     // k3s on SQLite: what the requests waited for was no etcd.
     (
@@ -111,7 +111,7 @@ Apr 02 08:00:06 edge k3s[17]: Trace[41]: [5.0s] [5.0s] END
 Apr 02 08:00:06 edge k3s[17]: E0402 08:00:06.000900      17 status.go:71] apiserver received an error that is not an metav1.Status: sqlite3.Error{Code:5, ExtendedCode:5, err:"database is locked"}
 "#,
         "disk_sync",
-        &["edge waited for its disk", "/var/lib/rancher/k3s/server/db"],
+        &["slow disk on edge", "/var/lib/rancher/k3s/server/db"],
     ),
     (
         "I0402 08:00:47.163545       1 leaderelection.go:287] failed to renew lease kube-system/kube-scheduler: failed to tryAcquireOrRenew context deadline exceeded
@@ -124,19 +124,19 @@ F0402 08:00:47.164039       1 server.go:264] leaderelection lost
         r#"E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is not an metav1.Status: &status.statusError{Code:14, Message:"etcdserver: request timed out"}
 "#,
         "quorum_slow",
-        &["got no answer from its database in time"],
+        &["to its database timed out"],
     ),
     (
         r#"E0402 08:00:07.000000       1 controller.go:187] failed to update lease, error: etcdserver: mvcc: database space exceeded
 "#,
         "out_of_space",
-        &["had no room left", "etcdctl defrag"],
+        &["is out of space", "etcdctl defrag"],
     ),
     (
         r#"W0402 08:00:02.000000       1 clientconn.go:1223] grpc: addrConn.createTransport failed to connect to {https://127.0.0.1:2379  <nil> 0 <nil>}. Err :connection error: desc = "transport: Error while dialing dial tcp 127.0.0.1:2379: connect: connection refused". Reconnecting...
 "#,
         "store_unreachable",
-        &["got no connection to 127.0.0.1, where its data is", "crictl"],
+        &["its data store at 127.0.0.1", "crictl"],
     ),
     // What it does not reach is another server than etcd.
     (
@@ -144,7 +144,7 @@ F0402 08:00:47.164039       1 server.go:264] leaderelection lost
 E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is not an metav1.Status: &status.statusError{Code:14, Message:"etcdserver: request timed out"}
 "#,
         "quorum_slow",
-        &["got no answer from its database in time"],
+        &["to its database timed out"],
     ),
     (
         r#"W0402 08:00:02.000000       1 logging.go:59] [core] [Channel #3 SubChannel #4] grpc: addrConn.createTransport failed to connect to {
@@ -152,14 +152,14 @@ E0402 08:00:07.000000       1 status.go:71] apiserver received an error that is 
 }. Err: connection error: desc = "transport: authentication handshake failed: x509: certificate has expired or is not yet valid: current time 2024-04-02T08:00:02Z is after 2024-04-01T00:00:00Z"
 "#,
         "certificate",
-        &["most often etcd, do not accept each other's certificates", "kubeadm certs"],
+        &["TLS certificate verification failed", "kubeadm certs"],
     ),
     // The error says what the message does not.
     (
         r#"{"level":"warn","ts":"2024-04-02T08:00:02Z","msg":"retrying of unary invoker failed","error":"rpc error: code = ResourceExhausted desc = etcdserver: mvcc: database space exceeded"}
 "#,
         "out_of_space",
-        &["had no room left"],
+        &["is out of space"],
     ),
 ];
 

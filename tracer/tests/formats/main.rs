@@ -10,6 +10,7 @@ mod foreign_files;
 mod jobs_and_builds;
 mod kept_spans;
 mod kubernetes_logs;
+mod log_findings;
 #[path = "../made/mod.rs"]
 mod made;
 mod mappings;

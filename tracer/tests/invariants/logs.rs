@@ -310,3 +310,22 @@ fn a_log_is_recognized_when_every_known_message_is_wrapped() {
     let original = text(&log(Store::Kine, 20, &mut SmallRng::seed_from_u64(9)));
     assert_eq!(requests(&plain(&map_lines(&original, |line| wrap_words(line, 70))).0), 20);
 }
+
+#[test]
+fn concurrent_requests_for_different_keys_are_not_merged() {
+    // The file begins between the two lines of the first request.
+    let records = [
+        request(Store::EtcdJson, 1, 9_000_000, 1_500),
+        request(Store::EtcdJson, 2, 9_000_300, 1_502),
+    ]
+    .concat();
+    let file = |name: &str, records: &[String]| (name.to_owned(), text(records).into_bytes());
+    let files = [file("db.log.1", &records), file("db.log", &records[1..])];
+    assert_eq!(requests(&read_files(&files, 8)), 2);
+}
+
+#[test]
+fn a_request_that_is_cut_inside_its_first_field_is_reported() {
+    let line = request(Store::Kine, 1, 9_000_000, 1_500).remove(0);
+    assert_eq!(plain(&line[..91]).1, [Notice::SkippedRecords(1)]);
+}

@@ -78,9 +78,12 @@ impl Dispatcher {
             _ => None,
         };
         let mut values = Values::default();
-        let Matched { pattern, moment, quote } =
-            self.match_message(matcher, line, bracketed.as_deref(), &mut values)?;
         let text = line.message().unwrap_or_default();
+        let matched = self.match_message(matcher, line, bracketed.as_deref(), &mut values);
+        let Some(Matched { pattern, moment, quote }) = matched else {
+            // The line was cut inside the first field of a request.
+            return matcher.starts_request(text).then_some(false);
+        };
         for capture in &pattern.message.captures {
             if let Some(value) = line.texts().find_map(|text| capture.find(text)) {
                 values.set(capture.field, Cow::Borrowed(value));

@@ -120,6 +120,14 @@ impl StoreMatcher {
         self.patterns.iter().any(|pattern| pattern.kind == kind)
     }
 
+    /// Returns whether `text` has the distinctive start of a request's message.
+    pub(super) fn starts_request(&self, text: &str) -> bool {
+        let requests =
+            self.patterns.iter().filter(|pattern| matches!(pattern.kind, MessageKind::Request(_)));
+        let mut starts = requests.filter_map(|pattern| pattern.template.distinctive_start());
+        starts.any(|start| text.contains(start))
+    }
+
     /// Returns the end of the first record of `bytes`, or `None` if it may continue beyond them.
     pub(super) fn end(&self, bytes: &[u8]) -> Option<usize> {
         if !self.store.has_continuation_lines {

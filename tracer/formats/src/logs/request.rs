@@ -225,7 +225,8 @@ impl Request {
     /// Returns whether `other` describes the same request. One line may have the steps, another the
     /// response, and for a write a third only the apply time.
     pub(super) fn is_same(&self, other: &Request) -> bool {
-        if self.line_kinds & other.line_kinds != 0 {
+        let has_other_key = self.key().zip(other.key()).is_some_and(|(one, two)| one != two);
+        if self.line_kinds & other.line_kinds != 0 || has_other_key {
             return false;
         }
         let about =
@@ -246,6 +247,16 @@ impl Request {
             }
             _ => false,
         }
+    }
+
+    /// Returns the first key of an etcd range request, unless its lines would escape it differently.
+    fn key(&self) -> Option<&str> {
+        let text = self.request.as_deref()?;
+        let between = |start, end| Some(text.strip_prefix(start)?.split_once(end)?.0);
+        let key = between("key:\"", "\"").or_else(|| between("{range_begin:", "; "))?;
+        key.bytes()
+            .all(|byte| byte.is_ascii_alphanumeric() || b"/-_.".contains(&byte))
+            .then_some(key)
     }
 
     /// Returns whether `other` can be the apply phase of this write.

@@ -94,6 +94,11 @@ impl Template {
         literals.max_by_key(|literal| literal.len()).unwrap_or_default()
     }
 
+    /// Returns the literal before the first placeholder, if that is the marker.
+    pub(super) fn distinctive_start(&self) -> Option<&'static str> {
+        (self.begin == self.marker()).then_some(self.begin)
+    }
+
     /// Matches `text`, captures the placeholders into `values`, and returns the offset of the
     /// match. The match is unanchored and tolerates a truncated end.
     pub(super) fn fill<'a>(&self, text: &'a str, values: &mut Values<'a>) -> Option<usize> {

@@ -48,6 +48,7 @@ pub(crate) mod clickhouse;
 mod client;
 mod error;
 mod http;
+mod prometheus;
 mod query;
 pub(crate) mod tempo;
 mod time;
@@ -56,6 +57,7 @@ mod time;
 pub use clickhouse::{CLICKHOUSE_SCHEME, ClickHouseError, ClickHouseFetched, ClickHouseQuery};
 pub use client::Fetched;
 pub use error::LiveError;
+pub use prometheus::{PROMETHEUS_SCHEME, PrometheusError, PrometheusQuery};
 pub use query::{Api, JaegerQuery};
 #[cfg(feature = "clickhouse")]
 pub use tempo::metrics::TempoMetricsError;

@@ -168,7 +168,7 @@ impl Case<'_> {
             }
             StoreStep::CachedTable => {
                 Diagnosis::likely(Cause::LockWait, "a write to a cached table waited for its read lease to expire")
-                    .with_topic("cached_table")
+                    .note("the lease lasts tidb_table_cache_lease seconds").with_topic("cached_table")
             }
             StoreStep::Latch => on_store(Cause::LockWait, "latch wait behind writes of the same keys"),
             StoreStep::CoprocessorQueue | StoreStep::Suspended => self.queue_wait(step, &store),
