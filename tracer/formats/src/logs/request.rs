@@ -225,8 +225,7 @@ impl Request {
     /// Returns whether `other` describes the same request. One line may have the steps, another the
     /// response, and for a write a third only the apply time.
     pub(super) fn is_same(&self, other: &Request) -> bool {
-        let has_other_key = self.key().zip(other.key()).is_some_and(|(one, two)| one != two);
-        if self.line_kinds & other.line_kinds != 0 || has_other_key {
+        if self.line_kinds & other.line_kinds != 0 {
             return false;
         }
         let about =
@@ -240,7 +239,8 @@ impl Request {
                 let has_rpc_stats =
                     (self.line_kinds | other.line_kinds) & LineKind::RpcStats as u8 != 0;
                 let begins_with = self.start_ns.abs_diff(other.start_ns) <= about;
-                took(self).abs_diff(took(other)) <= SAME_NS && apart_ns <= about
+                let has_other_key = self.key().zip(other.key()).is_some_and(|(a, b)| a != b);
+                !has_other_key && took(self).abs_diff(took(other)) <= SAME_NS && apart_ns <= about
                     || has_rpc_stats
                         && begins_with
                         && apart_ns <= about.saturating_add(RPC_OVERHEAD_NS)
