@@ -163,7 +163,7 @@ impl ReportedCauses {
                 Some(known) => known.seen = now,
                 None if self.last.contains(&current.cause) => {
                     messages.push(format!(
-                        "since {}: {}",
+                        "started {}: {}",
                         clock(current.since_ns),
                         current.sentence
                     ));

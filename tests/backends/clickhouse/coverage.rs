@@ -72,7 +72,7 @@ fn sampled_spans_count_with_their_weight() {
     derive(&server, "thinned", "if(Duration > 1e8, '', 'a=b,ot=th:c') AS TraceState", condition);
     let kept = server.ask("SELECT toUInt32(count() / 3) FROM thinned WHERE Duration <= 1e8");
     let [kept]: [u64; 1] = serde_json::from_str(&kept).unwrap();
-    for parameters in [SAMPLED, "limit=100&service=office"] {
+    for parameters in [SAMPLED, "limit=100&service=office", "limit=9000"] {
         assert_finds_opera(&slow(&server, &format!("table=thinned&{parameters}")).0, 59 + 4 * kept);
     }
 }

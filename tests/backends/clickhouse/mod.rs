@@ -119,6 +119,12 @@ fn a_file_with_the_same_traces_gives_the_same_reasons() {
         let [of_database, of_file] = [reasons(&input), reasons(file)];
         assert_eq!(of_database, of_file);
         assert_eq!(of_database[0]["what"], "hall=opera", "{of_database:#?}");
+        for limit in [100, 1_000] {
+            let sampled = reasons(&format!("{input}&limit={limit}&maxSpans=11000"));
+            for field in ["kind", "what", "slow_with", "others_with", "changed"] {
+                assert_eq!(sampled[0][field], of_file[0][field], "limit={limit}: {sampled:#?}");
+            }
+        }
     }
 }
 

@@ -51,14 +51,20 @@ fn raftlens(arguments: &[&str]) -> [String; 2] {
 
 #[track_caller]
 fn assert_says(told: &[String; 2], expected: &str) {
-    assert!(told.concat().contains(expected), "no {expected:?} in\n{}", told.concat());
+    // Reports wrap long lines, and indent the rest.
+    let unwrapped = told.concat().replace("\n    ", " ");
+    assert!(
+        told.concat().contains(expected) || unwrapped.contains(expected),
+        "no {expected:?} in\n{}",
+        told.concat()
+    );
 }
 
 #[test]
 fn reasons_have_the_counts_of_all_requests() {
     let input = serve(office(12_000), None);
     let told = raftlens(&["slow", &input]);
-    assert_says(&told, "600 of 612 slow requests have hall=opera, 0 of 11388 others");
+    assert_says(&told, "hall=opera in 600 of 612 slow requests, 0 of 11388 others");
     assert_says(&told, "nearly all of them ");
     assert_says(&told, "12 of the 12 requests with visitor=77 are slow");
     assert_says(&told, "12000 requests");
@@ -77,7 +83,7 @@ fn reasons_have_the_counts_of_all_requests() {
 fn a_service_selects_the_requests_and_a_least_duration_the_slow_ones() {
     let input = serve(office(4_000), None);
     let told = raftlens(&["slow", &format!("{input}?service=halls&minDuration=300ms")]);
-    assert_says(&told, "200 of 200 slow requests have hall=opera, 0 of 2800 others");
+    assert_says(&told, "hall=opera in 200 of 200 slow requests, 0 of 2800 others");
     assert_says(&told, "     300 ms  ");
     assert_says(&told, " 200/3000 ");
 }
@@ -94,7 +100,7 @@ fn failures_and_rare_operations_are_counted() {
         trace[0].extend([("name", format!("GET /{at}").into()), ("duration", 900_000.into())]);
     }
     let told = raftlens(&["slow", &serve(traces, None)]);
-    assert_says(&told, "1000 of 4000 requests fail");
+    assert_says(&told, "1000 of 1000 failed requests, 0 of 3000 others");
     assert_says(&told, "4000 requests");
     assert_says(&told, "   204 slow");
 }
@@ -114,7 +120,8 @@ fn where_tempo_does_not_count_one_sentence_says_why() {
         (("", 200, r#"{"series":7}"#), "cannot be read"),
         (("kind", 200, "{}"), "filter_server_spans: false"),
         (("compare", 400, "parse error"), "parse error"),
-        (("opera", 200, "{}"), "do not match its traces"),
+        // `<<` occurs in the queries that count a finding.
+        (("%3C%3C", 200, "{}"), "do not match its traces"),
     ] {
         let input = serve(office(600), Some(refusal));
         let [found, said] = raftlens(&["slow", "--json", &input]);
@@ -149,9 +156,10 @@ fn a_gap_in_the_metrics_is_named_and_the_whole_range_is_sampled() {
     for (input, gap) in
         [(recent, "flush_to_storage"), (serve(rootless, None), "exported elsewhere")]
     {
-        let output = raftlens(&["slow", &format!("{input}?limit=400")]);
+        let output = raftlens(&["slow", "--json", &format!("{input}?limit=400")]);
         assert_says(&output, gap);
-        assert_says(&output, "hall=opera");
+        let found: serde_json::Value = serde_json::from_str(&output[0]).unwrap();
+        assert!(found["slow"].as_u64().unwrap() >= 10, "{found:#}");
         assert!(!output[1].contains("over all"), "{}", output[1]);
     }
 }

@@ -52,12 +52,14 @@ pub use requests::{
     compare_requests, time_reasons,
 };
 #[doc(hidden)]
-pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted, words};
+pub use requests::{CountedOperation, STEP_LIMITS, keys, limits_of_counted};
 pub use stream::Unfit;
 pub use stream::explainer::{self, Explained, Explainer, Settings};
 #[doc(hidden)]
 pub use stream::judge_reads::slow_from_ns;
 pub(crate) use stream::judge_reads::usual_limit_ns;
+#[doc(hidden)]
+pub use stream::trace_state::adjusted_count;
 pub use totals::contrast::{self, Difference, contrast};
 pub use totals::histogram::{self as sketch, Sketch};
 pub use totals::path_totals::{self, Operation, PathTotals};

@@ -15,34 +15,34 @@
 //! # }
 //! ```
 //!
-//! The analysis has six steps. From step 4 on it is in `answer.rs`, for which `clickhouse/` and
+//! The analysis has six steps. From step 4 on it is in `analysis.rs`, for which `clickhouse/` and
 //! `tempo/` each implement `Counter`:
 //!
 //! 1. All requests are counted by root operation, time and duration (`survey.rs`). If there are
 //!    few, all are fetched and analysed like a file.
 //! 2. Twelve short time windows are sampled. ClickHouse returns them in full, so the sample
 //!    includes concurrent requests.
-//! 3. `limits.rs` computes latency thresholds. If few requests are slow, additional ones are
+//! 3. `thresholds.rs` computes latency thresholds. If few requests are slow, additional ones are
 //!    fetched.
 //! 4. [`Explainer`](raftlens_analysis::explain::Explainer) produces findings.
 //! 5. `contrast.rs` searches all slow requests for attribute values too rare for the sample.
-//! 6. `marks.rs` turns each finding into a predicate, the backend counts all matching requests, and
-//!    `tell.rs` adds the counts and the onset time (`since.rs`) to the findings. Findings that the
+//! 6. `predicates.rs` turns each finding into a predicate, the backend counts all matching requests, and
+//!    `findings.rs` adds the counts and the onset time (`onset.rs`) to the findings. Findings that the
 //!    counts refute are dropped.
 
-mod answer;
+mod analysis;
 mod clickhouse;
-mod limits;
-mod marks;
-mod since;
-mod tell;
+mod findings;
+mod onset;
+mod predicates;
 mod tempo;
+mod thresholds;
 
 use crate::live::clickhouse::connection::Connection;
 use crate::live::{ClickHouseError, ClickHouseQuery};
 use raftlens_analysis::explain::{Explained, Reason, Settings};
 
-use clickhouse::ask;
+use clickhouse::run;
 pub use tempo::explain_tempo;
 
 /// The result of a backend analysis, and the data it is based on.
@@ -100,7 +100,7 @@ pub fn explain(query: &ClickHouseQuery, settings: &Settings) -> Result<Asked, Cl
     explain_and_tell(query, settings, &mut |_| {})
 }
 
-/// Like [`explain`], but passes a preliminary result to `tell` as soon as there is one.
+/// Like [`explain`], but passes a preliminary result to `on_preliminary` as soon as there is one.
 ///
 /// # Errors
 ///
@@ -108,14 +108,14 @@ pub fn explain(query: &ClickHouseQuery, settings: &Settings) -> Result<Asked, Cl
 pub fn explain_and_tell(
     query: &ClickHouseQuery,
     settings: &Settings,
-    tell: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Asked, ClickHouseError> {
     let connection = Connection::new(query)?;
-    let asked = ask(&connection, query, settings, tell)?;
+    let result = run(&connection, query, settings, on_preliminary)?;
     Ok(Asked {
         received_bytes: connection.received_bytes(),
         is_bounded: connection.has_limits(),
-        ..asked
+        ..result
     })
 }
 
@@ -129,5 +129,5 @@ pub fn queries(
     query: &ClickHouseQuery,
     settings: &Settings,
 ) -> Result<Vec<String>, ClickHouseError> {
-    query.dry_run(|database| ask(database, query, settings, &mut |_| {}).map(drop))
+    query.dry_run(|database| run(database, query, settings, &mut |_| {}).map(drop))
 }

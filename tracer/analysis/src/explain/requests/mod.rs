@@ -12,6 +12,7 @@
 //! All thresholds are in `tuning.rs`. `single.rs` explains one request, and `diff.rs` compares two.
 
 mod analyzer;
+mod backend_finding;
 mod busy_time;
 mod compare;
 mod detect;
@@ -26,8 +27,6 @@ mod select;
 mod single;
 mod statistics;
 mod tuning;
-#[doc(hidden)]
-pub mod words;
 
 pub(crate) use analyzer::{Analyzer, Attributes, Collector, Extracted};
 pub use diff::{ComparedPart, Comparison, PartChange, compare_requests};

@@ -10,6 +10,6 @@ pub(crate) mod judge_reads;
 mod key_cache;
 mod linked_traces;
 mod open_traces;
-mod trace_state;
+pub(crate) mod trace_state;
 
 pub use open_traces::Unfit;

@@ -7,7 +7,7 @@ const COUNT_MAX: f64 = (1 << 24) as f64;
 
 /// Returns the number of spans that a span stands for, if it has the rejection threshold `ot=th:` of
 /// OpenTelemetry's probability sampling: 2^56 / (2^56 - threshold).
-pub(super) fn adjusted_count(trace_state: &str) -> Option<f64> {
+pub fn adjusted_count(trace_state: &str) -> Option<f64> {
     if trace_state.is_empty() {
         return None;
     }

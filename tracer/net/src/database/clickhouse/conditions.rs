@@ -1,7 +1,7 @@
 //! Translates request predicates to SQL.
 
-use crate::database::limits::{OTHERS, SlowThreshold};
-use crate::database::marks::{Condition, Key, as_text};
+use crate::database::predicates::{Condition, Key, as_text};
+use crate::database::thresholds::{OTHERS, SlowThreshold};
 use crate::live::clickhouse::sql;
 use crate::live::clickhouse::survey::FAILED;
 use crate::live::clickhouse::table::Table;
@@ -17,8 +17,8 @@ pub(super) fn meets(table: &Table, condition: &Condition) -> String {
         Condition::Is(key, value) => {
             format!("{} = {}", column(key), sql::text(&as_text(value).unwrap_or_default()))
         }
-        Condition::From(key, least) => {
-            format!("ifNull(toFloat64OrNull({}) >= {least}, 0)", column(key))
+        Condition::AtLeast(key, min) => {
+            format!("ifNull(toFloat64OrNull({}) >= {min}, 0)", column(key))
         }
         Condition::Below(key, limit) => {
             format!("ifNull(toFloat64OrNull({}) < {limit}, 0)", column(key))
@@ -32,22 +32,22 @@ pub(super) fn meets(table: &Table, condition: &Condition) -> String {
                 all.iter().map(|pair| format!("({})", sql::texts(pair))).collect();
             format!("(ServiceName, SpanName) IN ({})", each.join(", "))
         }
-        Condition::MinDuration(least_ns) => format!("toInt64(Duration) >= {least_ns}"),
+        Condition::MinDuration(min_ns) => format!("toInt64(Duration) >= {min_ns}"),
         Condition::Failed => FAILED.to_owned(),
     }
 }
 
 /// SQL expression that is true for slow requests.
-pub(in crate::database) fn is_slow(limits: &[SlowThreshold]) -> String {
-    let mut services: Vec<&str> = limits.iter().map(|limit| &*limit.service).collect();
+pub(in crate::database) fn is_slow(thresholds: &[SlowThreshold]) -> String {
+    let mut services: Vec<&str> = thresholds.iter().map(|limit| &*limit.service).collect();
     services.order();
     services.dedup();
     // Names are looked up once per block instead of once per row.
-    let of_service = |service: &&str| {
-        let of_service = || limits.iter().filter(|limit| limit.service == **service);
-        let others = of_service().find(|limit| limit.operation == OTHERS);
+    let in_service = |service: &&str| {
+        let in_service = || thresholds.iter().filter(|limit| limit.service == **service);
+        let others = in_service().find(|limit| limit.operation == OTHERS);
         let others = others.map_or_else(|| NEVER.to_owned(), |limit| limit.limit_ns.to_string());
-        let own = || of_service().filter(|limit| limit.operation != OTHERS);
+        let own = || in_service().filter(|limit| limit.operation != OTHERS);
         let names = sql::texts(own().map(|limit| &limit.operation));
         let from: Vec<String> = own().map(|limit| limit.limit_ns.to_string()).collect();
         if from.is_empty() {
@@ -59,7 +59,7 @@ pub(in crate::database) fn is_slow(limits: &[SlowThreshold]) -> String {
             from.join(", ")
         )
     };
-    let each: Vec<String> = services.iter().map(of_service).collect();
+    let each: Vec<String> = services.iter().map(in_service).collect();
     match each.is_empty() {
         true => "0".to_owned(),
         false => format!("toInt64(Duration) >= multiIf({}, {NEVER})", each.join(", ")),

@@ -4,9 +4,9 @@
 use serde::Deserialize;
 
 use super::conditions::is_slow;
-use crate::database::limits::{SlowThreshold, slow};
-use crate::database::marks::{Key, LabelledPredicate};
-use crate::database::tell::{SLOW_MIN, is_mostly_slow};
+use crate::database::findings::{SLOW_MIN, is_mostly_slow};
+use crate::database::predicates::{Key, LabelledPredicate};
+use crate::database::thresholds::{SlowThreshold, slow};
 use crate::live::clickhouse::ClickHouseError;
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
@@ -35,10 +35,10 @@ struct Row {
 pub(super) fn contrast(
     source: &Source<'_>,
     survey: &Survey,
-    limits: &[SlowThreshold],
+    thresholds: &[SlowThreshold],
 ) -> Result<Vec<LabelledPredicate>, ClickHouseError> {
     let Some([of_span, of_resource]) = source.table.pairs() else { return Ok(Vec::new()) };
-    let is_slow = is_slow(limits);
+    let is_slow = is_slow(thresholds);
     let windows = sql::starts_in_any(&survey.windows(REQUESTS_MAX, PARTS));
     let pairs = |more: &str| {
         format!(
@@ -60,7 +60,7 @@ pub(super) fn contrast(
     );
     let example = "[\"customer.id\", \"c-4711\", 400, 3, 0]";
     let statement = SqlQuery::new("attribute values correlated with slow requests", sql, example);
-    let part = slow(limits) as f64 / survey.requests().max(1) as f64;
+    let part = slow(thresholds) as f64 / survey.requests().max(1) as f64;
     let is_correlated = |row: &Row| is_mostly_slow(row.slow_with, row.others_with, part);
     let found: Vec<Row> = rows(source.database, &statement)?;
     let counted = |row: Row| {

@@ -5,10 +5,10 @@ use std::ops::Range;
 use serde::Deserialize;
 
 use super::conditions::{is_slow, meets};
-use crate::database::limits::{SlowThreshold, recount};
-use crate::database::marks::{LabelledPredicate, Predicate};
-use crate::database::since::since;
-use crate::database::tell::MatchCounts;
+use crate::database::findings::MatchCounts;
+use crate::database::onset::onset;
+use crate::database::predicates::{LabelledPredicate, Predicate};
+use crate::database::thresholds::{SlowThreshold, recount};
 use crate::live::clickhouse::ClickHouseError;
 use crate::live::clickhouse::source::Source;
 use crate::live::clickhouse::sql;
@@ -24,12 +24,12 @@ const AFTER_NS: u64 = 60_000_000_000;
 /// Number of time buckets used to find the onset of a finding.
 const SLOTS: u64 = 256;
 
-/// A group of requests, with one bit in `marks` per matching predicate.
+/// A group of requests, with one bit in `predicates` per matching predicate.
 #[derive(Deserialize)]
 struct Row {
     is_slow: u8,
     has_failed: u8,
-    marks: u32,
+    predicates: u32,
     slot: u16,
     requests: f64,
 }
@@ -37,7 +37,7 @@ struct Row {
 /// Counts slow requests per operation exactly, for thresholds inside a histogram bucket.
 pub(super) fn count_slow(
     source: &Source<'_>,
-    limits: &mut [SlowThreshold],
+    thresholds: &mut [SlowThreshold],
 ) -> Result<(), ClickHouseError> {
     let sql = format!(
         "SELECT ServiceName, SpanName, sum({}) AS slow\nFROM {}\nWHERE {} AND {}\n\
@@ -45,14 +45,14 @@ pub(super) fn count_slow(
         source.table.weight(),
         source.table.name,
         source.requests(),
-        is_slow(limits)
+        is_slow(thresholds)
     );
     let statement =
         SqlQuery::new("slow requests per operation", sql, r#"["SERVICE", "OPERATION", 10000]"#);
     let found: Vec<(String, String, f64)> = rows(source.database, &statement)?;
     let mut rounding = Rounding::default();
     recount(
-        limits,
+        thresholds,
         found.into_iter().map(|(service, name, slow)| (service, name, rounding.round(slow))),
     );
     Ok(())
@@ -61,13 +61,13 @@ pub(super) fn count_slow(
 /// Counts all predicates, at most 32, in one query.
 pub(super) fn count(
     source: &Source<'_>,
-    limits: &[SlowThreshold],
-    marks: &[&LabelledPredicate],
+    thresholds: &[SlowThreshold],
+    predicates: &[&LabelledPredicate],
 ) -> Result<Vec<MatchCounts>, ClickHouseError> {
     let mut period = source.period_ns.clone();
     period.end = period.end.saturating_add(AFTER_NS);
     let bit = |(place, counted): (usize, &&LabelledPredicate)| {
-        let condition = match &counted.mark {
+        let condition = match &counted.predicate {
             Predicate::OnRoot(condition) => meets(&source.table, condition),
             // Hashing the trace ID cuts memory use to a third.
             Predicate::OnAnySpan(all) => format!(
@@ -84,13 +84,13 @@ pub(super) fn count(
     };
     let Range { start, end } = source.period_ns;
     let slot_ns = ((end - start) / SLOTS).max(1);
-    let bits: Vec<String> = marks.iter().enumerate().map(bit).collect();
+    let bits: Vec<String> = predicates.iter().enumerate().map(bit).collect();
     let bits = if bits.is_empty() { "0".to_owned() } else { bits.join("\n + ") };
     let sql = format!(
-        "SELECT {} AS is_slow, {FAILED} AS has_failed,\n{bits} AS marks,\n\
+        "SELECT {} AS is_slow, {FAILED} AS has_failed,\n{bits} AS predicates,\n\
          toUInt16(intDiv({START} - {start}, {slot_ns})) AS slot, sum({})\nFROM {}\nWHERE {}\n\
-         GROUP BY is_slow, has_failed, marks, slot ORDER BY is_slow, has_failed, marks, slot",
-        is_slow(limits),
+         GROUP BY is_slow, has_failed, predicates, slot ORDER BY is_slow, has_failed, predicates, slot",
+        is_slow(thresholds),
         source.table.weight(),
         source.table.name,
         source.requests()
@@ -99,29 +99,29 @@ pub(super) fn count(
     let mut all: Vec<Row> = rows(source.database, &statement)?;
     let mut rounding = Rounding::default();
     all.iter_mut().for_each(|row| row.requests = rounding.round(row.requests) as f64);
-    let which = marks.iter().enumerate().filter(|(_, it)| !it.is_place);
-    let which: u32 = which.map(|(place, _)| 1 << place).sum();
-    let mut of_all = vec![0; SLOTS as usize + 1];
+    let selected = predicates.iter().enumerate().filter(|(_, it)| !it.is_location);
+    let selected: u32 = selected.map(|(place, _)| 1 << place).sum();
+    let mut all_by_slot = vec![0; SLOTS as usize + 1];
     for row in &all {
-        of_all[usize::from(row.slot).min(SLOTS as usize)] += row.requests as u64;
+        all_by_slot[usize::from(row.slot).min(SLOTS as usize)] += row.requests as u64;
     }
-    let of_mark = |place: usize| {
+    let count_one = |place: usize| {
         let none = Counts { slow_with: 0, slow: 0, others_with: 0, others: 0 };
         let mut found =
-            MatchCounts { of_slow: none, of_failed: none, slow_alone: 0, began_ns: None };
+            MatchCounts { by_latency: none, by_failure: none, slow_alone: 0, window_ns: None };
         let mut slots = vec![0; SLOTS as usize + 1];
-        let before = which & ((1 << place) - 1);
+        let before = selected & ((1 << place) - 1);
         for row in &all {
             let requests = row.requests as u64;
-            let has = row.marks >> place & 1 == 1;
+            let has = row.predicates >> place & 1 == 1;
             if row.is_slow == 1 && has {
-                found.slow_alone += if row.marks & before == 0 { requests } else { 0 };
+                found.slow_alone += if row.predicates & before == 0 { requests } else { 0 };
                 slots[usize::from(row.slot).min(SLOTS as usize)] += requests;
             }
-            for (counts, is_it) in
-                [(&mut found.of_slow, row.is_slow), (&mut found.of_failed, row.has_failed)]
+            for (counts, matches) in
+                [(&mut found.by_latency, row.is_slow), (&mut found.by_failure, row.has_failed)]
             {
-                let (with, of) = match is_it {
+                let (with, of) = match matches {
                     0 => (&mut counts.others_with, &mut counts.others),
                     _ => (&mut counts.slow_with, &mut counts.slow),
                 };
@@ -129,10 +129,10 @@ pub(super) fn count(
                 *with += if has { requests } else { 0 };
             }
         }
-        found.began_ns = since(&slots, &of_all).map(|slots| {
+        found.window_ns = onset(&slots, &all_by_slot).map(|slots| {
             start + slots.start as u64 * slot_ns..(start + slots.end as u64 * slot_ns).min(end)
         });
         found
     };
-    Ok((0..marks.len()).map(of_mark).collect())
+    Ok((0..predicates.len()).map(count_one).collect())
 }

@@ -7,10 +7,10 @@ mod count;
 use std::collections::HashSet;
 use std::ops::Range;
 
-use super::answer::{Counter, answer, explain_traces, promote_orphans};
-use super::limits::{SlowThreshold, limits, slow};
-use super::marks::LabelledPredicate;
-use super::tell::MatchCounts;
+use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
+use super::findings::MatchCounts;
+use super::predicates::LabelledPredicate;
+use super::thresholds::{SlowThreshold, slow, thresholds};
 use super::{Asked, Cell, FirstLook};
 use crate::live::clickhouse::durations::Durations;
 use crate::live::clickhouse::now_ns;
@@ -30,18 +30,18 @@ const SLOW_FETCHED: usize = 300;
 const SLOW_PARTS: u64 = 12;
 const SLOW_SPARE: usize = 2;
 
-pub(super) fn ask(
+pub(super) fn run(
     database: &dyn Database,
     query: &ClickHouseQuery,
     settings: &Settings,
-    tell: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Asked, ClickHouseError> {
     let mut source = Source::open(database, query, now_ns())?;
     let Fetched { mut traces, of } = source.fetch()?;
     if of.is_some() {
         promote_orphans(&mut traces);
     }
-    let mut explained = explain_traces(settings, traces, &[]);
+    let mut explained = explain_traces(settings, traces);
     // Raft reads have their own analysis, which the backend cannot count.
     let sampled_from = of.as_ref().map(Survey::requests);
     let Some(survey) = of.filter(|_| explained.reads.count() == 0) else {
@@ -54,30 +54,30 @@ pub(super) fn ask(
             ..result
         });
     };
-    let mut limits = limits(&survey.operations, OPERATIONS_MAX, settings.threshold_ns);
+    let mut thresholds = thresholds(&survey.operations, OPERATIONS_MAX, settings.threshold_ns);
     if settings.threshold_ns.is_some() {
-        count::count_slow(&source, &mut limits)?;
+        count::count_slow(&source, &mut thresholds)?;
     }
     let cells = cells(&survey);
-    let counter = ClickHouse { source, survey, limits };
-    let asked = answer(&counter, explained, settings, tell)?;
-    Ok(Asked { cells, caveats: counter.source.caveats.take(), ..asked })
+    let counter = ClickHouse { source, survey, thresholds };
+    let result = analyse(&counter, explained, settings, on_preliminary)?;
+    Ok(Asked { cells, caveats: counter.source.caveats.take(), ..result })
 }
 
 fn cells(survey: &Survey) -> Vec<Cell> {
     let slot_ns = Survey::slot_ns(&survey.period_ns);
-    let of_slot = |(slot, durations): (u64, &Durations)| {
+    let slot_cells = |(slot, durations): (u64, &Durations)| {
         let start_ns = survey.period_ns.start + slot * slot_ns;
         let cell = |(took_ns, requests)| Cell { start_ns, took_ns, requests };
         durations.each().map(cell).collect::<Vec<_>>()
     };
-    (0..).zip(&survey.slots).flat_map(of_slot).collect()
+    (0..).zip(&survey.slots).flat_map(slot_cells).collect()
 }
 
 struct ClickHouse<'a> {
     source: Source<'a>,
     survey: Survey,
-    limits: Vec<SlowThreshold>,
+    thresholds: Vec<SlowThreshold>,
 }
 
 impl Counter for ClickHouse<'_> {
@@ -87,17 +87,21 @@ impl Counter for ClickHouse<'_> {
         self.survey.requests()
     }
 
+    fn failed(&self) -> Result<u64, ClickHouseError> {
+        Ok(self.survey.operations.iter().map(|operation| operation.failed).sum())
+    }
+
     fn period_ns(&self) -> Range<u64> {
         self.survey.period_ns.clone()
     }
 
-    fn limits(&self) -> &[SlowThreshold] {
-        &self.limits
+    fn thresholds(&self) -> &[SlowThreshold] {
+        &self.thresholds
     }
 
     fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, ClickHouseError> {
-        let ClickHouse { source, survey, limits } = self;
-        let (is_slow, all_slow) = (conditions::is_slow(limits), slow(limits));
+        let ClickHouse { source, survey, thresholds } = self;
+        let (is_slow, all_slow) = (conditions::is_slow(thresholds), slow(thresholds));
         // A few windows contain enough slow requests, unless they all arrived in one burst.
         let wanted =
             survey.requests() as f64 / all_slow as f64 * (SLOW_FETCHED * SLOW_SPARE) as f64;
@@ -112,10 +116,13 @@ impl Counter for ClickHouse<'_> {
     }
 
     fn contrast(&self) -> Result<Vec<LabelledPredicate>, ClickHouseError> {
-        contrast::contrast(&self.source, &self.survey, &self.limits)
+        contrast::contrast(&self.source, &self.survey, &self.thresholds)
     }
 
-    fn count(&self, marks: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, ClickHouseError> {
-        count::count(&self.source, &self.limits, marks)
+    fn count(
+        &self,
+        predicates: &[&LabelledPredicate],
+    ) -> Result<Vec<MatchCounts>, ClickHouseError> {
+        count::count(&self.source, &self.thresholds, predicates)
     }
 }

@@ -1,8 +1,8 @@
 //! Finds attribute values correlated with slow requests, using Tempo's `compare()`.
 
 use super::trace_ql::key;
-use crate::database::marks::{Key, LabelledPredicate};
-use crate::database::tell::{SLOW_MIN, SLOW_TIMES_MIN};
+use crate::database::findings::{SLOW_MIN, SLOW_RATIO_MIN};
+use crate::database::predicates::{Key, LabelledPredicate};
 use crate::live::tempo::metrics::Series;
 use raftlens_model::Value;
 use raftlens_model::sorting::Order as _;
@@ -23,7 +23,7 @@ pub(super) fn values(compared: &[Series], part: f64) -> Vec<LabelledPredicate> {
         let others_with =
             named.iter().find(|entry| entry.1 == *value).or(last).map_or(0, |entry| entry.2);
         let expected = (slow_with + others_with) as f64 * part;
-        *slow_with as f64 >= f64::from(SLOW_MIN).max(expected * SLOW_TIMES_MIN)
+        *slow_with as f64 >= f64::from(SLOW_MIN).max(expected * SLOW_RATIO_MIN)
     });
     found.order_by_key(|entry| std::cmp::Reverse(entry.2));
     let counted =

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 
 use super::trace_ql::{INNER_SPANS, IS_DETACHED, Requests};
-use crate::database::answer::root_spans;
+use crate::database::analysis::root_spans;
 use crate::live::TempoMetricsError;
 use crate::live::tempo::metrics::Metrics;
 use raftlens_model::{SpanKind, TraceId, TraceSet};
@@ -18,7 +18,7 @@ const DETACHED_SHARE_MAX: f64 = 0.01;
 /// Fails unless the request counts `by_step` cover the whole time range and nearly all traces.
 pub(super) fn check(
     metrics: &Metrics<'_>,
-    which: &Requests<'_>,
+    selected: &Requests<'_>,
     by_step: &[u64],
     caveats: &mut Vec<String>,
 ) -> Result<(), TempoMetricsError> {
@@ -30,20 +30,20 @@ pub(super) fn check(
         None => period_s.clone(),
     };
     let uncounted_s = uncounted_s.start..uncounted_s.end.saturating_sub(1);
-    if !connection.search(&which.all(), uncounted_s.clone(), 1)?.is_empty() {
+    if !connection.search(&selected.all(), uncounted_s.clone(), 1)?.is_empty() {
         return Err(match first_step {
             Some(_) => TempoMetricsError::RecentOnly((period_s.end - uncounted_s.end).div_ceil(60)),
             None => TempoMetricsError::Mismatch,
         });
     }
-    let detached = which.spans(Some(IS_DETACHED));
+    let detached = selected.spans(Some(IS_DETACHED));
     let ids = connection.search(&detached, period_s.clone(), PROBED_TRACES)?;
     let Some(report) = connection.traces(&ids, Some(period_s))?.0 else { return Ok(()) };
     let rooted: HashSet<TraceId> = root_spans(&report.traces).map(|(_, it)| it.trace_id).collect();
     if report.traces.spans.iter().all(|span| rooted.contains(&span.trace_id)) {
         return Ok(());
     }
-    let share = metrics.count(&detached)? as f64 / metrics.count(&which.spans(None))? as f64;
+    let share = metrics.count(&detached)? as f64 / metrics.count(&selected.spans(None))? as f64;
     if share > 0.0 && share < DETACHED_SHARE_MAX {
         caveats.push("traces without a root span (under 1% of spans) are not counted".to_owned());
         return Ok(());

@@ -8,11 +8,11 @@ mod trace_ql;
 use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::ops::Range;
 
-use super::answer::{Counter, answer, explain_traces, promote_orphans};
-use super::limits::{SlowThreshold, limits, recount, slow};
-use super::marks::{LabelledPredicate, Predicate};
-use super::since::since;
-use super::tell::MatchCounts;
+use super::analysis::{Counter, analyse, explain_traces, promote_orphans};
+use super::findings::MatchCounts;
+use super::onset::onset;
+use super::predicates::{LabelledPredicate, Predicate};
+use super::thresholds::{SlowThreshold, recount, slow, thresholds};
 use super::{Asked, FirstLook};
 use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::{Metrics, Series};
@@ -31,7 +31,7 @@ const QUERY_BYTES_MAX: usize = 7_500;
 const PARTS: u64 = 12;
 const SECOND_NS: u64 = 1_000_000_000;
 
-/// Explains slow requests using Tempo's counts, and passes a preliminary result to `tell` as soon
+/// Explains slow requests using Tempo's counts, and passes a preliminary result to `on_preliminary` as soon
 /// as there is one. `minDuration` is the threshold unless the settings have one.
 ///
 /// Returns `None` if [`TempoQuery::fetch`] is just as informative: the URL has `q`, `traceID` or
@@ -43,25 +43,25 @@ const SECOND_NS: u64 = 1_000_000_000;
 pub fn explain_tempo(
     query: &TempoQuery,
     settings: &Settings,
-    tell: &mut dyn FnMut(FirstLook<'_>),
+    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
 ) -> Result<Option<Asked>, TempoMetricsError> {
     let Some(metrics) = Metrics::open(query)? else { return Ok(None) };
     let min_ns =
         query.min_duration.map(|duration| u64::try_from(duration.as_nanos()).unwrap_or(u64::MAX));
     let settings = &Settings { threshold_ns: settings.threshold_ns.or(min_ns), ..settings.clone() };
-    let which = Requests { service: query.service.as_deref() };
-    let (all, limit) = (which.all(), query.limit());
+    let selected = Requests { service: query.service.as_deref() };
+    let (all, limit) = (selected.all(), query.limit());
     let buckets =
         metrics.series(&format!("{all} | histogram_over_time(duration) by ({SERVICE}, name)"))?;
     let requests: u64 = buckets.iter().map(Series::count).sum();
     let by_step = if requests > 0 { metrics.by_step(&all)? } else { Vec::new() };
     let mut caveats = Vec::new();
-    match coverage::check(&metrics, &which, &by_step, &mut caveats) {
+    match coverage::check(&metrics, &selected, &by_step, &mut caveats) {
         // With `minDuration`, a search finds the slow requests, which a sample may miss.
         Err(gap @ (TempoMetricsError::RecentOnly(_) | TempoMetricsError::RemoteParents))
             if query.min_duration.is_none() =>
         {
-            return explain_sample(&metrics, &which, limit, settings, &gap).map(Some);
+            return explain_sample(&metrics, &selected, limit, settings, &gap).map(Some);
         }
         result => result?,
     }
@@ -74,35 +74,35 @@ pub fn explain_tempo(
     if sample.spans.is_empty() || operations.is_empty() {
         return Err(TempoMetricsError::Mismatch);
     }
-    let explained = explain_traces(settings, sample, &[]);
+    let explained = explain_traces(settings, sample);
     if explained.reads.count() > 0 {
         return Ok(None);
     }
-    let mut limits = thresholds_for_url(operations, settings.threshold_ns);
-    let is_slow = is_slow(&limits);
+    let mut thresholds = thresholds_for_url(operations, settings.threshold_ns);
+    let is_slow = is_slow(&thresholds);
     let slow = only(&all, &is_slow);
     let slow = metrics.series(&format!("{slow} | count_over_time() by ({SERVICE}, name)"))?;
     recount(
-        &mut limits,
+        &mut thresholds,
         slow.iter().map(|series| (series.text(SERVICE), series.text("name"), series.count())),
     );
-    let tempo = Tempo { metrics, which, requests, by_step, limits, is_slow, limit };
-    let asked = answer(&tempo, explained, settings, tell)?;
-    Ok(Some(finish(&tempo.metrics, Asked { caveats, ..asked })))
+    let tempo = Tempo { metrics, selected, requests, by_step, thresholds, is_slow, limit };
+    let result = analyse(&tempo, explained, settings, on_preliminary)?;
+    Ok(Some(finish(&tempo.metrics, Asked { caveats, ..result })))
 }
 
 /// Analyses a sample of the whole time range, without counts, when the metrics have a gap.
 fn explain_sample(
     metrics: &Metrics<'_>,
-    which: &Requests<'_>,
+    selected: &Requests<'_>,
     limit: usize,
     settings: &Settings,
     gap: &TempoMetricsError,
 ) -> Result<Asked, TempoMetricsError> {
     let uniform = vec![1; metrics.step_count()];
-    let mut sample = fetch(metrics, &which.spans(None), &uniform, limit, &HashSet::new())?;
+    let mut sample = fetch(metrics, &selected.spans(None), &uniform, limit, &HashSet::new())?;
     promote_orphans(&mut sample);
-    let mut explained = explain_traces(settings, sample, &[]);
+    let mut explained = explain_traces(settings, sample);
     explained.explain_few();
     let caveats = vec![gap.to_string()];
     Ok(finish(metrics, Asked { is_counted: false, caveats, ..Asked::from_fetched(explained) }))
@@ -139,7 +139,7 @@ fn thresholds_for_url(
     });
     let mut own_max = OPERATIONS_MAX;
     loop {
-        let found = limits(&operations, own_max, threshold_ns);
+        let found = thresholds(&operations, own_max, threshold_ns);
         if own_max == 0 || encoded_len(&is_slow(&found)) <= QUERY_BYTES_MAX * 2 / 3 {
             return found;
         }
@@ -188,11 +188,11 @@ fn parts(by_step: &[u64], wanted: u64) -> impl Iterator<Item = (Range<usize>, us
 
 struct Tempo<'a> {
     metrics: Metrics<'a>,
-    which: Requests<'a>,
+    selected: Requests<'a>,
     requests: u64,
     /// Request counts per time step.
     by_step: Vec<u64>,
-    limits: Vec<SlowThreshold>,
+    thresholds: Vec<SlowThreshold>,
     is_slow: String,
     /// Number of traces per fetch.
     limit: usize,
@@ -200,10 +200,10 @@ struct Tempo<'a> {
 
 impl Tempo<'_> {
     /// Number of slow requests that match any of the predicates.
-    fn slow_with(&self, marks: &[&Predicate]) -> Result<u64, TempoMetricsError> {
-        match marks {
+    fn slow_with(&self, predicates: &[&Predicate]) -> Result<u64, TempoMetricsError> {
+        match predicates {
             [] => Ok(0),
-            _ => self.metrics.count(&only(&self.which.with(marks), &self.is_slow)),
+            _ => self.metrics.count(&only(&self.selected.with(predicates), &self.is_slow)),
         }
     }
 
@@ -211,12 +211,12 @@ impl Tempo<'_> {
     /// slow.
     fn found(
         &self,
-        mark: &Predicate,
+        predicate: &Predicate,
         before: &[&Predicate],
     ) -> Result<MatchCounts, TempoMetricsError> {
-        let Tempo { metrics, which, .. } = self;
-        let marked = which.with(&[mark]);
-        let with = metrics.count(&marked)?;
+        let Tempo { metrics, selected, .. } = self;
+        let matching = selected.with(&[predicate]);
+        let with = metrics.count(&matching)?;
         if with == 0 {
             // It matched in the sample, so a zero count must not be taken as a refutation.
             return Err(TempoMetricsError::Mismatch);
@@ -227,21 +227,21 @@ impl Tempo<'_> {
             let others_with = with.saturating_sub(slow_with).min(others);
             Counts { slow_with: slow_with.min(slow), slow, others_with, others }
         };
-        let failed = metrics.count(&only(&which.all(), FAILED))?;
-        let failed_with = if failed > 0 { metrics.count(&only(&marked, FAILED))? } else { 0 };
+        let failed = self.failed()?;
+        let failed_with = if failed > 0 { metrics.count(&only(&matching, FAILED))? } else { 0 };
         // If not all earlier predicates fit in the URL, the strongest ones do.
         let fits = |count: &usize| {
-            let union = which.with(&[&before[..*count], &[mark]].concat());
+            let union = selected.with(&[&before[..*count], &[predicate]].concat());
             encoded_len(&only(&union, &self.is_slow)) <= QUERY_BYTES_MAX
         };
         let before = &before[..(0..=before.len()).rev().find(fits).unwrap_or(0)];
-        let with_any = self.slow_with(&[before, &[mark]].concat())?;
-        let by_step = metrics.by_step(&only(&marked, &self.is_slow))?;
+        let with_any = self.slow_with(&[before, &[predicate]].concat())?;
+        let by_step = metrics.by_step(&only(&matching, &self.is_slow))?;
         Ok(MatchCounts {
-            of_slow: counts(self.slow_with(&[mark])?, slow(&self.limits)),
-            of_failed: counts(failed_with, failed),
+            by_latency: counts(self.slow_with(&[predicate])?, slow(&self.thresholds)),
+            by_failure: counts(failed_with, failed),
             slow_alone: with_any.saturating_sub(self.slow_with(before)?),
-            began_ns: since(&by_step, &self.by_step).map(|steps| in_ns(&metrics.time_s(steps))),
+            window_ns: onset(&by_step, &self.by_step).map(|steps| in_ns(&metrics.time_s(steps))),
         })
     }
 }
@@ -257,31 +257,38 @@ impl Counter for Tempo<'_> {
         self.requests
     }
 
+    fn failed(&self) -> Result<u64, TempoMetricsError> {
+        self.metrics.count(&only(&self.selected.all(), FAILED))
+    }
+
     fn period_ns(&self) -> Range<u64> {
         in_ns(&self.metrics.period_s)
     }
 
-    fn limits(&self) -> &[SlowThreshold] {
-        &self.limits
+    fn thresholds(&self) -> &[SlowThreshold] {
+        &self.thresholds
     }
 
     fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, TempoMetricsError> {
-        let slow = only(&self.which.all(), &self.is_slow);
+        let slow = only(&self.selected.all(), &self.is_slow);
         fetch(&self.metrics, &slow, &self.metrics.by_step(&slow)?, self.limit.div_ceil(2), known)
     }
 
     fn contrast(&self) -> Result<Vec<LabelledPredicate>, TempoMetricsError> {
-        let (all, is_slow) = (self.which.all(), &self.is_slow);
+        let (all, is_slow) = (self.selected.all(), &self.is_slow);
         let query = format!("{all} | compare({{ {is_slow} }}, {})", contrast::VALUES);
-        let part = slow(&self.limits) as f64 / self.requests as f64;
+        let part = slow(&self.thresholds) as f64 / self.requests as f64;
         Ok(contrast::values(&self.metrics.some_series(&query)?, part))
     }
 
-    fn count(&self, marks: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, TempoMetricsError> {
+    fn count(
+        &self,
+        predicates: &[&LabelledPredicate],
+    ) -> Result<Vec<MatchCounts>, TempoMetricsError> {
         let (mut all, mut before) = (Vec::new(), Vec::new());
-        for counted in marks {
-            all.push(self.found(&counted.mark, &before)?);
-            before.extend((!counted.is_place).then_some(&counted.mark));
+        for counted in predicates {
+            all.push(self.found(&counted.predicate, &before)?);
+            before.extend((!counted.is_location).then_some(&counted.predicate));
         }
         Ok(all)
     }

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 
 use super::trace_ql::SERVICE;
-use crate::database::answer::root_spans;
+use crate::database::analysis::root_spans;
 use crate::live::clickhouse::durations::step_of;
 use crate::live::clickhouse::survey::Operation;
 use crate::live::tempo::metrics::Series;

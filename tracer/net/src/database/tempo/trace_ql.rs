@@ -1,7 +1,7 @@
 //! Translates request predicates to TraceQL. A request is the root span of a trace.
 
-use crate::database::limits::{OTHERS, SlowThreshold};
-use crate::database::marks::{Condition, Key, Predicate, as_text};
+use crate::database::predicates::{Condition, Key, Predicate, as_text};
+use crate::database::thresholds::{OTHERS, SlowThreshold};
 use raftlens_model::Value;
 
 pub(super) const SERVICE: &str = "resource.service.name";
@@ -38,8 +38,8 @@ impl Requests<'_> {
     }
 
     /// Selects the requests that match any of the predicates.
-    pub(super) fn with(&self, marks: &[&Predicate]) -> String {
-        let with = |mark: &&Predicate| match mark {
+    pub(super) fn with(&self, predicates: &[&Predicate]) -> String {
+        let with = |predicate: &&Predicate| match predicate {
             Predicate::OnRoot(condition) => self.root_spans(&format!(" && {}", meets(condition))),
             Predicate::OnAnySpan(all) => {
                 let all = all.iter().map(meets).collect::<Vec<_>>().join(" && ");
@@ -48,7 +48,7 @@ impl Requests<'_> {
                 format!("({own} || ({{ {all} }} << {}))", self.all())
             }
         };
-        marks.iter().map(with).collect::<Vec<_>>().join(" || ")
+        predicates.iter().map(with).collect::<Vec<_>>().join(" || ")
     }
 
     fn root_spans(&self, more: &str) -> String {
@@ -68,11 +68,11 @@ pub(super) fn only(spans: &str, condition: &str) -> String {
 }
 
 /// TraceQL condition that is true for slow requests.
-pub(super) fn is_slow(limits: &[SlowThreshold]) -> String {
+pub(super) fn is_slow(thresholds: &[SlowThreshold]) -> String {
     let from = |limit: &SlowThreshold| {
         let mut all = vec![format!("{SERVICE} = {}", text(&limit.service))];
         if limit.operation == OTHERS {
-            let own = limits
+            let own = thresholds
                 .iter()
                 .filter(|other| other.service == limit.service && other.operation != OTHERS);
             all.extend(own.map(|other| format!("name != {}", text(&other.operation))));
@@ -81,16 +81,16 @@ pub(super) fn is_slow(limits: &[SlowThreshold]) -> String {
         }
         format!("({} && duration >= {}ns)", all.join(" && "), limit.limit_ns)
     };
-    match limits {
+    match thresholds {
         [] => "false".to_owned(),
-        _ => limits.iter().map(from).collect::<Vec<_>>().join(" || "),
+        _ => thresholds.iter().map(from).collect::<Vec<_>>().join(" || "),
     }
 }
 
 fn meets(condition: &Condition) -> String {
     match condition {
         Condition::Is(key, value) => format!("{} = {}", attribute(key), literal(value)),
-        Condition::From(key, least) => format!("{} >= {least}", attribute(key)),
+        Condition::AtLeast(key, min) => format!("{} >= {min}", attribute(key)),
         Condition::Below(key, limit) => format!("{} < {limit}", attribute(key)),
         Condition::Contains(key, part) => {
             format!("{} =~ {}", attribute(key), text(&format!(r".*\Q{part}\E.*")))

@@ -12,9 +12,7 @@ use tokio::sync::watch;
 use super::reads::{self, Partitioned};
 use super::window::Window;
 use crate::forward::Ongoing;
-use raftlens_analysis::explain::{
-    Changed, Explainer, Pattern, Reason, ReasonKind, Settings, time_reasons,
-};
+use raftlens_analysis::explain::{Explainer, Pattern, Reason, ReasonKind, Settings, time_reasons};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::{ArcStr, Span, SpanId, Status, TraceId, TraceSet};
 
@@ -251,13 +249,10 @@ fn ongoing(
             return None;
         }
         covered.extend(requests);
-        // The consumer formats the onset time itself.
-        let when = reason.changed.as_ref().and_then(Changed::when);
-        let rest = when.and_then(|it| reason.sentence.strip_prefix(&format!("{it}, ")));
         let since_ns = reason.changed.as_ref().and_then(|change| change.since_ns);
         Some(Ongoing {
             cause: reason.what.clone(),
-            sentence: rest.unwrap_or(&reason.sentence).to_owned(),
+            sentence: reason.sentence.clone(),
             since_ns: since_ns.unwrap_or(*first),
         })
     };

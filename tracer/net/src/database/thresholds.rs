@@ -32,7 +32,7 @@ pub(super) struct SlowThreshold {
 
 /// Computes all thresholds, sorted by descending number of slow requests. At most `own_max`
 /// operations get their own.
-pub(super) fn limits(
+pub(super) fn thresholds(
     all: &[Operation],
     own_max: usize,
     threshold_ns: Option<u64>,
@@ -56,9 +56,10 @@ pub(super) fn limits(
             median_ns: durations.quantile_ns(0.5),
         })
     };
-    let mut limits: Vec<SlowThreshold> = operations.iter().zip(found).filter_map(limit).collect();
-    limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
-    limits
+    let mut thresholds: Vec<SlowThreshold> =
+        operations.iter().zip(found).filter_map(limit).collect();
+    thresholds.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+    thresholds
 }
 
 /// The high-volume operations, followed by one pooled operation per service.
@@ -66,15 +67,15 @@ fn pool_rare_operations(all: &[Operation], own_max: usize) -> Vec<Operation> {
     let mut own = Vec::new();
     let mut others: BTreeMap<&str, Operation> = BTreeMap::new();
     for operation in all {
-        let least = if shape(&operation.name).is_some() { WITH_ID_MIN } else { REQUESTS_MIN };
-        if own.len() < own_max && operation.durations.count() >= least {
+        let min = if shape(&operation.name).is_some() { WITH_ID_MIN } else { REQUESTS_MIN };
+        if own.len() < own_max && operation.durations.count() >= min {
             own.push(operation.clone());
             continue;
         }
-        let of_service = others.entry(&operation.service).or_default();
-        of_service.service.clone_from(&operation.service);
-        of_service.durations.add_all(&operation.durations);
-        of_service.failed += operation.failed;
+        let in_service = others.entry(&operation.service).or_default();
+        in_service.service.clone_from(&operation.service);
+        in_service.durations.add_all(&operation.durations);
+        in_service.failed += operation.failed;
     }
     own.into_iter().chain(others.into_values()).collect()
 }
@@ -90,28 +91,33 @@ fn counted(operation: &Operation) -> CountedOperation {
 }
 
 /// Total number of slow requests.
-pub(super) fn slow(limits: &[SlowThreshold]) -> u64 {
-    limits.iter().map(|limit| limit.slow).sum()
+pub(super) fn slow(thresholds: &[SlowThreshold]) -> u64 {
+    thresholds.iter().map(|limit| limit.slow).sum()
 }
 
 /// Index of an operation's threshold: its own if it has one, otherwise its service's pooled one.
-pub(super) fn position(limits: &[SlowThreshold], service: &str, operation: &str) -> Option<usize> {
-    let all = limits.iter().enumerate().filter(|(_, it)| it.is_of(service, operation));
+pub(super) fn position(
+    thresholds: &[SlowThreshold],
+    service: &str,
+    operation: &str,
+) -> Option<usize> {
+    let all = thresholds.iter().enumerate().filter(|(_, it)| it.is_of(service, operation));
     all.max_by_key(|(_, it)| it.operation.len()).map(|(at, _)| at)
 }
 
 /// Replaces histogram estimates with exact counts of slow requests by service and operation.
 pub(super) fn recount(
-    limits: &mut [SlowThreshold],
+    thresholds: &mut [SlowThreshold],
     slow: impl Iterator<Item = (String, String, u64)>,
 ) {
-    limits.iter_mut().for_each(|limit| limit.slow = 0);
+    thresholds.iter_mut().for_each(|limit| limit.slow = 0);
     for (service, operation, count) in slow {
-        if let Some(at) = position(limits, &service, &operation) {
-            limits[at].slow = limits[at].slow.saturating_add(count).min(limits[at].requests);
+        if let Some(at) = position(thresholds, &service, &operation) {
+            thresholds[at].slow =
+                thresholds[at].slow.saturating_add(count).min(thresholds[at].requests);
         }
     }
-    limits.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
+    thresholds.order_by_key(|limit| std::cmp::Reverse((limit.slow, limit.requests)));
 }
 
 impl SlowThreshold {
@@ -121,7 +127,7 @@ impl SlowThreshold {
     }
 
     /// Converts the threshold to its report form.
-    pub(super) fn told(&self) -> RequestLimit {
+    pub(super) fn to_limit(&self) -> RequestLimit {
         let SlowThreshold { service, operation, limit_ns, requests, slow, median_ns } = self;
         let operation = if operation == OTHERS { "(other operations)" } else { operation };
         let operation = match service.is_empty() {
@@ -147,11 +153,11 @@ mod tests {
             Operation { service: "shop".to_owned(), name, durations, failed: 0 }
         };
         let operations: Vec<_> = (0..10_000).map(operation).collect();
-        let found = limits(&operations, 500, None);
+        let found = thresholds(&operations, 500, None);
         let [others] = &found[..] else { panic!("{found:?}") };
         assert_eq!((others.requests, others.slow), (900_000, 9_000));
         assert!(others.is_of("shop", "GET /cart/17") && !others.is_of("bank", "GET /cart/17"));
-        assert_eq!(others.told().operation, "shop (other operations)");
+        assert_eq!(others.to_limit().operation, "shop (other operations)");
         assert!(is_slow(&found).contains(&format!("ServiceName = 'shop', {}", others.limit_ns)));
     }
 
@@ -162,7 +168,7 @@ mod tests {
             operation.durations.add(step, count);
             operation
         });
-        assert_eq!(slow(&limits(&all, 500, None)), 0);
+        assert_eq!(slow(&thresholds(&all, 500, None)), 0);
     }
 
     #[test]
@@ -174,13 +180,13 @@ mod tests {
         let operation =
             Operation { service: "shop".to_owned(), name: "it's".to_owned(), durations, failed: 0 };
         let all = [operation];
-        let found = limits(&all, 500, None);
+        let found = thresholds(&all, 500, None);
         assert_eq!((found[0].requests, slow(&found)), (100_000, 1_000));
         assert!((100_000..4_000_000).contains(&found[0].limit_ns), "{found:?}");
         let condition = is_slow(&found);
         assert!(
             condition.contains(r"ServiceName = 'shop', transform(toString(SpanName), ['it\'s'], [")
         );
-        assert_eq!(limits(&all, 500, Some(70_000))[0].slow, 1_000);
+        assert_eq!(thresholds(&all, 500, Some(70_000))[0].slow, 1_000);
     }
 }

@@ -1,0 +1,38 @@
+//! The finding for an attribute value that only a backend's counts reveal.
+
+use super::finding::{Component, Finding, Part, Predicate, ReasonKind};
+use super::statistics::Counts;
+use crate::explain::confidence::Confidence;
+
+impl Finding {
+    /// Builds a finding from request counts alone. Its share is that of the slow requests.
+    #[doc(hidden)]
+    pub fn from_counts(predicate: Predicate, counts: Counts) -> Finding {
+        let (slow, all) = (counts.slow_with, counts.slow_with + counts.others_with);
+        Finding {
+            kind: ReasonKind::Attribute,
+            label: "slow subset",
+            headline: format!("{slow} of the {all} requests with {predicate} are slow"),
+            confidence: Confidence::Likely,
+            novelty: None,
+            component: Component { part: Part::Request, ..Component::default() },
+            suspects: Vec::new(),
+            pattern: None,
+            predicate: Some(predicate),
+            also: Vec::new(),
+            window: None,
+            excess_ns: 0,
+            share: slow as f64 / counts.slow.max(1) as f64,
+            affected: slow,
+            counts,
+            error_rates: None,
+            table: None,
+            parts: Vec::new(),
+            evidence: Vec::new(),
+            help: Vec::new(),
+            examples: Vec::new(),
+            culprits: Vec::new(),
+            requests: Vec::new(),
+        }
+    }
+}

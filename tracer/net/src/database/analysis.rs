@@ -1,0 +1,213 @@
+//! Backend-independent analysis: explains a sample, then counts each finding over all requests.
+//!
+//! The sample consists of whole time windows, which show concurrency, and of additional slow
+//! requests if those are rare. It is analysed with post-stratification weights (Holt and Smith
+//! 1979): the sampled requests of each operation, slow or not, stand for as many as the backend
+//! counted.
+
+use std::collections::{HashMap, HashSet};
+use std::ops::Range;
+
+use super::findings::{MatchCounts, apply_counts};
+use super::predicates::{LabelledPredicate, Sample};
+use super::thresholds::{SlowThreshold, position, slow};
+use super::{Asked, FirstLook};
+use raftlens_analysis::explain::{Explained, Explainer, Reasons, Settings, adjusted_count};
+use raftlens_model::{Span, TraceId, TraceSet};
+
+/// Additional slow requests are fetched if the sample is expected to contain fewer than this.
+const SLOW_WANTED: usize = 150;
+/// Maximum number of findings counted, in addition to up to eight attribute values.
+const COUNTED_MAX: usize = 24;
+/// An incident must include one in this many requests of the windows: one of the twelve in full.
+const INCIDENT_SHARE_DIVISOR: usize = 12;
+
+/// A backend that can count requests, given per-operation latency thresholds.
+pub(super) trait Counter {
+    type Error;
+
+    /// Total number of requests.
+    fn requests(&self) -> u64;
+    /// Number of requests whose root span failed.
+    fn failed(&self) -> Result<u64, Self::Error>;
+    /// Range of request start times, in nanoseconds since the Unix epoch.
+    fn period_ns(&self) -> Range<u64>;
+    fn thresholds(&self) -> &[SlowThreshold];
+    /// Fetches the traces of additional slow requests that are not in `known`.
+    fn fetch_slow(&self, known: &HashSet<TraceId>) -> Result<TraceSet, Self::Error>;
+    /// Finds candidate attribute values whose requests are mostly slow.
+    fn contrast(&self) -> Result<Vec<LabelledPredicate>, Self::Error>;
+    /// Counts the requests that match each predicate.
+    fn count(&self, predicates: &[&LabelledPredicate]) -> Result<Vec<MatchCounts>, Self::Error>;
+}
+
+impl Asked {
+    /// Builds the result from the fetched traces alone, without backend counts.
+    pub(super) fn from_fetched(explained: Explained) -> Asked {
+        let report = explained.paths.reasons();
+        Asked {
+            requests: report.requests,
+            fetched: unweighted(report),
+            explained,
+            cells: Vec::new(),
+            received_bytes: 0,
+            is_bounded: true,
+            is_counted: true,
+            caveats: Vec::new(),
+        }
+    }
+}
+
+fn unweighted(report: &Reasons) -> u64 {
+    report.sampled.unwrap_or(report.requests)
+}
+
+/// Has the backend count the findings of a sample over all requests. `explained` has the time windows.
+pub(super) fn analyse<C: Counter>(
+    counter: &C,
+    mut explained: Explained,
+    settings: &Settings,
+    on_preliminary: &mut dyn FnMut(FirstLook<'_>),
+) -> Result<Asked, C::Error> {
+    let (requests, thresholds) = (counter.requests(), counter.thresholds());
+    let mut is_reported = false;
+    let mut preview = |report: &Reasons| {
+        if let Some(reason) = report.reasons.first().filter(|_| !is_reported) {
+            on_preliminary(FirstLook { reason, fetched: unweighted(report), requests });
+            is_reported = true;
+        }
+    };
+    let windows = explained.paths.reasons();
+    preview(windows);
+    let scale = requests as f64 / windows.requests.max(1) as f64;
+    let traces = explained.whole.get_or_insert_default();
+    let unbiased_starts: Vec<u64> = root_spans(traces).map(|(_, span)| span.start_ns).collect();
+    let all_slow = slow(thresholds);
+    if all_slow > 0 && slow_traces(traces, thresholds).len() < SLOW_WANTED {
+        let known = traces.spans.iter().map(|span| span.trace_id).collect();
+        let mut more = counter.fetch_slow(&known)?;
+        promote_orphans(&mut more);
+        traces.append(more);
+    }
+    let explain = |is_stationary| {
+        let mut explainer = explainer(settings);
+        explainer.slow_from(thresholds.iter().map(|threshold| {
+            ([threshold.service.clone(), threshold.operation.clone()], threshold.limit_ns)
+        }));
+        if is_stationary {
+            explainer.be_baseline();
+        }
+        explainer.add(weighted(traces, thresholds, scale));
+        explainer.finish()
+    };
+    let mut sample = explain(false);
+    if has_artificial_incident(sample.paths.reasons(), &unbiased_starts) {
+        sample = explain(true);
+    }
+    preview(sample.paths.reasons());
+    let fetched = unweighted(sample.paths.reasons());
+    let findings = std::mem::take(&mut sample.paths.reasons_mut().findings);
+    drop(sample);
+    let slow_ids = slow_traces(traces, thresholds);
+    let sample = Sample { traces, slow: &slow_ids };
+    let mut predicates: Vec<_> =
+        findings.iter().take(COUNTED_MAX).map(|finding| sample.predicate(finding)).collect();
+    predicates.resize(findings.len(), None);
+    let values = if all_slow > 0 { counter.contrast()? } else { Vec::new() };
+    let all: Vec<&LabelledPredicate> = predicates.iter().flatten().chain(&values).collect();
+    let counts = if all.is_empty() { Vec::new() } else { counter.count(&all)? };
+    let report = explained.paths.reasons_mut();
+    (report.requests, report.slow, report.failed) = (requests, all_slow, counter.failed()?);
+    (report.period_ns, report.sampled) = (Some(counter.period_ns()), None);
+    report.limits = thresholds.iter().map(SlowThreshold::to_limit).collect();
+    report.set_findings(apply_counts(
+        findings,
+        &predicates,
+        &values,
+        &counts,
+        &counter.period_ns(),
+    ));
+    report.slow_requests = slow_ids.into_iter().collect();
+    Ok(Asked { fetched, ..Asked::from_fetched(explained) })
+}
+
+/// Analyses traces like a file.
+pub(super) fn explain_traces(settings: &Settings, traces: TraceSet) -> Explained {
+    let mut explainer = explainer(settings);
+    explainer.add(traces);
+    explainer.finish()
+}
+
+fn explainer(settings: &Settings) -> Explainer {
+    // The fetched traces fit in memory and are needed again later.
+    let mut explainer =
+        Explainer::new(Settings { window_bytes: usize::MAX / 2, ..settings.clone() });
+    explainer.keep_requests();
+    explainer
+}
+
+/// Between the time windows the sample has only slow requests, which looks like an incident. A real
+/// one includes requests of the windows, whose start times are `unbiased_starts`.
+fn has_artificial_incident(report: &Reasons, unbiased_starts: &[u64]) -> bool {
+    report.findings.iter().filter_map(|finding| finding.window).any(|window| {
+        let incident = window.since_ns..=window.until_ns.unwrap_or(u64::MAX);
+        let inside = unbiased_starts.iter().filter(|start| incident.contains(start)).count();
+        inside * INCIDENT_SHARE_DIVISOR < unbiased_starts.len()
+    })
+}
+
+/// Copies the traces, with each request's weight as its sampling threshold. Requests without a
+/// latency threshold occur only in the windows, and are weighted by `scale`.
+fn weighted(traces: &TraceSet, thresholds: &[SlowThreshold], scale: f64) -> TraceSet {
+    let stratum = |service: &str, span: &Span| {
+        let at = position(thresholds, service, &span.name)?;
+        Some((at, span.duration_ns() >= thresholds[at].limit_ns))
+    };
+    let weight = |span: &Span| adjusted_count(&span.trace_state).unwrap_or(1.0);
+    let mut sampled: HashMap<(usize, bool), f64> = HashMap::new();
+    for (service, span) in root_spans(traces) {
+        if let Some(stratum) = stratum(service, span) {
+            *sampled.entry(stratum).or_default() += weight(span);
+        }
+    }
+    let mut copy = traces.clone();
+    let roots = copy.spans.iter_mut().filter(|span| span.parent_span_id.is_none());
+    for (root, (service, span)) in roots.zip(root_spans(traces)) {
+        let factor = stratum(service, span).map_or(scale, |(at, is_slow)| {
+            let SlowThreshold { requests, slow, .. } = thresholds[at];
+            let all = if is_slow { slow } else { requests.saturating_sub(slow) };
+            all as f64 / sampled[&(at, is_slow)]
+        });
+        let rejected = 1.0 - 1.0 / (weight(span) * factor).clamp(1.0, 1e12);
+        root.trace_state = format!("ot=th:{:014x}", (rejected * 2_f64.powi(56)) as u64).into();
+    }
+    copy
+}
+
+/// Makes the orphan spans of traces without a root span into root spans: they start requests whose
+/// caller exports elsewhere.
+pub(super) fn promote_orphans(traces: &mut TraceSet) {
+    let rooted: HashSet<TraceId> = root_spans(traces).map(|(_, span)| span.trace_id).collect();
+    let rootless = traces.spans.iter().filter(|span| !rooted.contains(&span.trace_id));
+    let ids: HashSet<_> = rootless.map(|span| (span.trace_id, span.span_id)).collect();
+    for span in traces.spans.iter_mut().filter(|span| !rooted.contains(&span.trace_id)) {
+        span.parent_span_id.take_if(|parent| !ids.contains(&(span.trace_id, *parent)));
+    }
+}
+
+/// Root spans, each with its service name.
+pub(super) fn root_spans(traces: &TraceSet) -> impl Iterator<Item = (&str, &Span)> {
+    traces.spans.iter().filter(|span| span.parent_span_id.is_none()).map(|span| {
+        let resource = traces.resources.get(span.resource as usize);
+        (resource.and_then(|resource| resource.service_name()).unwrap_or(""), span)
+    })
+}
+
+/// IDs of the traces whose root span is slow.
+fn slow_traces(traces: &TraceSet, thresholds: &[SlowThreshold]) -> HashSet<TraceId> {
+    let is_slow = |(service, span): &(&str, &Span)| {
+        position(thresholds, service, &span.name)
+            .is_some_and(|at| span.duration_ns() >= thresholds[at].limit_ns)
+    };
+    root_spans(traces).filter(is_slow).map(|(_, span)| span.trace_id).collect()
+}
