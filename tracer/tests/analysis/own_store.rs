@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Cause, Coverage, Explainer, Settings, SpanMapping};
+use raftlens_tracer::format;
 use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
@@ -275,4 +276,23 @@ fn a_snapshot_of_an_open_read_gives_way_to_its_final_version() {
     assert_eq!(verdicts(traces.clone()), [(Cause::QuorumNetwork, SLOW_LINK.to_owned())]);
     raftlens_tracer::assemble::remove_superseded(&mut traces);
     assert_eq!(traces, expected);
+}
+
+#[test]
+fn the_verdict_that_one_recorder_stored_gives_way_to_that_on_all_processes() {
+    let mut cluster = Cluster { spans: Vec::new(), trace: 0 }.with_slow_quorum();
+    let reason = Value::Str("slow".into());
+    cluster.spans[0].attributes.push(Attribute { key: "raftlens.kept".into(), value: reason });
+    let (mut leader, mut voters) = (cluster.traces(), cluster.traces());
+    leader.spans.retain(|span| span.resource == 1);
+    voters.spans.retain(|span| span.resource != 1);
+    let view = raftlens_tracer::reader_view::reader_view(&leader).traces;
+    let mut exported = Vec::new();
+    format::write(&view, &mut exported, format::Format::OtlpJsonLines).unwrap();
+    let mut explainer = Explainer::new(Settings::default());
+    format::stream(&exported[..]).unwrap().for_each(|batch| explainer.add(batch.unwrap()));
+    explainer.add(voters);
+    let reads = explainer.finish().reads;
+    let groups = reads.groups();
+    assert_eq!(groups.iter().map(|(name, _)| *name).collect::<Vec<_>>(), ["quorum_network"]);
 }

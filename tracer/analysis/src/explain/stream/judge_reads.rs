@@ -14,10 +14,10 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
-use crate::explain::read::SpanContext;
 use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::facts::Asked;
 use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
+use crate::explain::read::{Cause, SpanContext};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
 use raftlens_model::assemble::Assembly;
@@ -161,15 +161,18 @@ impl JudgeReads {
             // A store logs a request because it was slow.
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
             let told = stored.remove(&place);
+            // A flight recorder stored its verdict knowing only one process and a few kept reads.
+            let is_sampled = usual.around.spans.selection(&read).is_some();
             let is_slow = match &told {
-                Some(told) if self.threshold_ns.is_none() => told.is_slow,
+                Some(told) if self.threshold_ns.is_none() && !is_sampled => told.is_slow,
                 _ => is_logged || read.duration_ns >= limit_ns,
             };
             if is_slow || read.facts.error.is_some() {
                 let is_kept = |verdict: &_| self.totals.is_among_slowest(&read, verdict);
                 let judged = usual.around.logs.judge_and_count(&read, is_kept);
                 let judged = judged.unwrap_or_else(|| judge(&read, &usual));
-                let verdict = match told {
+                let is_coarse = matches!(judged.cause, Cause::QuorumSlow | Cause::Unknown);
+                let verdict = match told.filter(|_| !is_sampled || is_coarse) {
                     Some(told) => judged.replaced_by(told),
                     None => judged,
                 };
