@@ -175,11 +175,11 @@ fn the_service_that_changed_is_named_and_not_its_callers() {
     before.run(0, 200);
     before.write(folder, "before.csv");
     for (wrong, expected) in [
-        (Wrong::WayToCart, "calls to cart take "),
-        (Wrong::Stock, "stock itself takes "),
-        (Wrong::Web, "the calls that web makes take "),
-        (Wrong::CartStops, "cart stops early: "),
-        (Wrong::StockFails, "stock fails: "),
+        (Wrong::WayToCart, "regression: calls to cart: +"),
+        (Wrong::Stock, "regression: stock adds "),
+        (Wrong::Web, "regression: calls from web: +"),
+        (Wrong::CartStops, "early return: cart: "),
+        (Wrong::StockFails, "errors: stock SELECT stock: error rate 0% -> "),
     ] {
         let mut during = Shop::new(2);
         during.wrong = wrong;
@@ -189,7 +189,7 @@ fn the_service_that_changed_is_named_and_not_its_callers() {
         assert!(found.first().is_some_and(|it| it.starts_with(expected)), "{wrong:?}: {found:#?}");
         assert_eq!(found.len(), 1, "{wrong:?}: {found:#?}");
         let told = raftlens(&["diff", "before.csv", "during.csv"], folder);
-        assert!(told.starts_with(&found[0]), "{wrong:?}: {told}");
+        assert!(told.trim_start().starts_with(expected), "{wrong:?}: {told}");
     }
 }
 
@@ -208,7 +208,10 @@ fn three_calls_are_enough_if_each_takes_many_times_as_long() {
         changes(&["during.csv", "--baseline", "before.csv"], folder)
     };
     let found = found_while(Wrong::WayToCard);
-    assert!(found.first().is_some_and(|it| it.starts_with("calls to card take ")), "{found:#?}");
+    assert!(
+        found.first().is_some_and(|it| it.starts_with("regression: calls to card: +")),
+        "{found:#?}"
+    );
     assert_eq!(found_while(Wrong::Nothing), Vec::<String>::new());
 }
 
@@ -223,7 +226,7 @@ fn a_step_that_few_requests_take_is_enough_to_see_where_they_stop() {
         shop.write(folder, name);
     }
     let found = changes(&["during.csv", "--baseline", "before.csv"], folder);
-    assert!(found.len() == 1 && found[0].starts_with("web stops early: 7."), "{found:#?}");
+    assert!(found.len() == 1 && found[0].starts_with("early return: web: 0% -> 7."), "{found:#?}");
 }
 
 #[test]
@@ -237,14 +240,13 @@ fn the_moment_at_which_something_changed_is_found() {
     shop.write(folder, "run.csv");
     let found = changes(&["run.csv"], folder);
     let [said] = &found[..] else { panic!("{found:#?}") };
-    let (time, what) = said.split_once(" UTC, ").unwrap();
-    let second = time.strip_prefix("since 14:01:").unwrap().parse::<u64>().unwrap();
-    assert!((28..=31).contains(&second), "{said}");
-    assert!(what.starts_with("stock itself takes ") && what.contains("version 1.5 now"), "{said}");
+    let (what, time) = said.split_once(", since 14:01:").unwrap();
+    assert!((28..=31).contains(&time.trim_end_matches(" UTC").parse::<u64>().unwrap()), "{said}");
+    assert!(what.starts_with("regression: stock 1.5 adds "), "{said}");
 
     // The same, if somebody knows when.
     let found = changes(&["run.csv", "--since", "14:01:30"], folder);
-    assert!(found.len() == 1 && found[0].starts_with("stock itself takes "), "{found:#?}");
+    assert!(found.len() == 1 && found[0].starts_with("regression: stock 1.5 adds "), "{found:#?}");
     let found = changes(&["run.csv", "--since", "14:00:40", "--until", "14:01:30"], folder);
     assert_eq!(found, Vec::<String>::new());
 }

@@ -42,7 +42,7 @@ fn a_cause_in_one_place_is_counted_among_all_requests() {
     let first = &found.reasons[0];
     assert_eq!(found.findings[0].component.to_string(), "store SELECT crates");
     assert_eq!(first.slow + first.others, 60_000);
-    assert!((2_700..3_300).contains(&first.slow_with), "{}", first.sentence);
+    assert!((2_700..3_300).contains(&found.findings[0].affected), "{}", first.sentence);
 }
 
 #[test]

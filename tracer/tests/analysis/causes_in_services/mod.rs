@@ -2,6 +2,7 @@
 //! what is usual there too (durations that vary, ports and threads that come one after another).
 
 mod long_runs;
+mod selection;
 
 use raftlens_tracer::assemble::Assembly;
 use raftlens_tracer::explain::{Explainer, Pattern, ReasonKind, Reasons, Settings, time_reasons};

@@ -35,7 +35,7 @@ pub(crate) struct Extracted {
     /// 0 for the input, 1 for its baseline.
     side: usize,
     ticket: Ticket,
-    row: Option<Row>,
+    row: Option<Box<Row>>,
 }
 
 /// Collects the requests of a stream in bounded memory.
@@ -78,7 +78,7 @@ impl Collector {
             let mut row = Row::new(assembly, (request, path), resources);
             detect::label(&mut row, &detect::PER_REQUEST);
             row.truncate();
-            row
+            Box::new(row)
         });
         Some(Extracted { side, ticket, row })
     }

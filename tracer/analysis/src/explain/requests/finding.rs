@@ -5,6 +5,7 @@ use std::fmt;
 use serde::{Serialize, Serializer};
 
 use super::statistics::Counts;
+use super::tuning::TUNING;
 use crate::explain::confidence::Confidence;
 use raftlens_model::TraceId;
 
@@ -166,6 +167,11 @@ pub struct Window {
 }
 
 impl Window {
+    /// Whether it ended within seconds, as bursts of noise do.
+    pub(crate) fn is_burst(self) -> bool {
+        self.until_ns.is_some_and(|until_ns| until_ns - self.since_ns < TUNING.max_burst_ns)
+    }
+
     pub(crate) fn contains(self, ns: u64) -> bool {
         (self.since_ns..=self.until_ns.unwrap_or(u64::MAX)).contains(&ns)
     }

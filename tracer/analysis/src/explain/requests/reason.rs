@@ -4,7 +4,9 @@ use std::ops::Range;
 
 use serde::Serialize;
 
-use super::finding::{ChangedPart, Finding, Novelty, Part, Pattern, ReasonKind, Test, Window};
+use super::finding::{
+    ChangedPart, Component, Finding, Novelty, Part, Pattern, ReasonKind, Test, Window,
+};
 use super::statistics::Counts;
 use crate::explain::confidence::Confidence;
 use raftlens_model::TraceId;
@@ -85,7 +87,7 @@ impl Finding {
             }
             (ReasonKind::Pattern(Pattern::Standstill), _) => self.component.service.clone(),
             (ReasonKind::Changed, _) if !self.suspects.is_empty() => self.suspects.join(" -> "),
-            (ReasonKind::Changed, _) if self.component.part == Part::Request => {
+            _ if self.component == Component { part: Part::Request, ..Component::default() } => {
                 "all services".to_owned()
             }
             _ => self.component.to_string(),

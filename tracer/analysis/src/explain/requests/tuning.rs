@@ -35,7 +35,7 @@ pub(crate) struct Tuning {
     pub(crate) min_share: f64,
     /// Slowdown at which a few requests are a finding whatever their share.
     pub(crate) extreme_slowdown: f64,
-    /// Least slowdown for outliers and for transient incidents, which noise also produces.
+    /// Least slowdown for outliers and for bursts, which noise also produces.
     pub(crate) outlier_slowdown: f64,
     /// Most observations in the valley between two modes, relative to each mode.
     pub(crate) max_valley: f64,
@@ -43,6 +43,8 @@ pub(crate) struct Tuning {
     pub(crate) min_window_requests: usize,
     /// Shortest incident that has ended, in nanoseconds. Shorter ones are pauses or outliers.
     pub(crate) min_window_ns: u64,
+    /// An incident that ends sooner is a burst, not a regression, in nanoseconds.
+    pub(crate) max_burst_ns: u64,
     /// Least ratio of a rate to its baseline for something to be new.
     pub(crate) novelty_ratio: f64,
     /// Least ratio of call counts or request rates that is reported as a change in traffic.
@@ -90,7 +92,7 @@ pub(crate) const TUNING: Tuning = Tuning {
     min_excess_ns: MS,
     noise_floor_ns: 0.1 * MS,
     winsor_quantile: 0.95,
-    max_tail_ratio: 4.0,
+    max_tail_ratio: 8.0,
 
     regression_ratio: 1.5,
     min_slowdown: 0.1,
@@ -102,6 +104,7 @@ pub(crate) const TUNING: Tuning = Tuning {
     max_valley: 1.0 / 3.0,
     min_window_requests: 12,
     min_window_ns: 10_000_000_000,
+    max_burst_ns: 30_000_000_000,
     novelty_ratio: 3.0,
     volume_ratio: 1.5,
     likely_auc: 0.75,

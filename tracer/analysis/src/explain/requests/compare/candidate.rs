@@ -140,6 +140,13 @@ impl Candidate {
         candidate
     }
 
+    /// Whether it ended within seconds, or ended without any service standing out. Noisy neighbours
+    /// cause both, so neither is called a regression.
+    pub(crate) fn is_burst(&self) -> bool {
+        self.window
+            .is_some_and(|it| it.is_burst() || it.until_ns.is_some() && self.basis == Basis::Global)
+    }
+
     /// Whether it is about failures or missing calls.
     pub(crate) fn is_outcome(&self) -> bool {
         self.rates.is_some()

@@ -19,16 +19,19 @@ pub(super) mod regression;
 mod traffic;
 mod within;
 
-use super::extract::series::Series;
+use super::extract::series::{Observation, Series};
 use super::finding::Window;
 use super::select::change_point::find_window;
 use super::tuning::TUNING;
 use candidate::{Candidate, Context, Periods};
+use effect::Effect;
 use raftlens_model::threads::Threads;
 
 /// Most series that are searched for attributes, outliers and change points: those with the most
 /// time above normal, or the most failures.
 const SEARCHED_MAX: usize = 32;
+/// Most windows that are compared with the rest of the input.
+const WINDOWS_MAX: usize = 4;
 
 /// Returns the merged candidates in the order of the report.
 pub(super) fn candidates(
@@ -42,8 +45,18 @@ pub(super) fn candidates(
         sizes.into_iter().take_while(|it| it.1 > 0.0).take(SEARCHED_MAX).map(|it| it.0)
     };
     let failed = |series: &Series| series.current().iter().map(|it| it.weight * it.score).sum();
+    // A series without enough time above normal, or any extreme call, cannot hold a finding.
+    let potential_ns = |series: &Series| {
+        let is_extreme = |it: &Observation| {
+            it.path_ns >= cx.total_ns / cx.requests * TUNING.outlier_slowdown
+                && it.score >= TUNING.extreme_slowdown.ln()
+        };
+        let can_matter = series.potential_ns >= cx.total_ns * TUNING.min_share / 2.0
+            || series.current().iter().any(is_extreme);
+        if can_matter { series.potential_ns } else { 0.0 }
+    };
     let (components, failures) = (&cx.series.components, &cx.series.failures);
-    let times = largest(components, &|series| series.potential_ns).map(|at| &components[at]);
+    let times = largest(components, &potential_ns).map(|at| &components[at]);
     let times: Vec<&Series> = times.chain([&cx.series.requests]).collect();
     let failures: Vec<&Series> = largest(failures, &failed).map(|at| &failures[at]).collect();
 
@@ -52,24 +65,31 @@ pub(super) fn candidates(
     if cx.data.has_baseline() {
         all.extend(changes(cx, Periods::Baseline));
     }
-    let windows =
-        finds_changes.then(|| windows(cx, &times, &failures, threads)).unwrap_or_default();
-    let incident = windows.into_iter().map(|window| changes(cx, Periods::Window(window)));
-    let incident = incident.into_iter().find(|found| !found.is_empty()).unwrap_or_default();
+    let windows = if finds_changes { windows(cx, &times, &failures, threads) } else { Vec::new() };
+    let incidents = threads.map(&windows, |window| changes(cx, Periods::Window(*window)));
+    // A later window must be clearly better: the earlier ones come from more specific series.
+    let size = |found: &[Candidate]| {
+        let consistency = |it: &Candidate| it.effects.first().map_or(1.0, Effect::consistency);
+        found.iter().map(|it| cx.impact_ns(it) * consistency(it)).fold(0.0, f64::max)
+    };
+    let incident = incidents.into_iter().fold(Vec::new(), |best, next| {
+        if size(&next) > size(&best) * TUNING.split_ratio { next } else { best }
+    });
     let window = incident.first().and_then(|candidate| candidate.window);
     all.extend(incident);
     all.extend(within::failures(cx, &failures, window));
     merge::merge(cx, all)
 }
 
-/// Returns the most promising windows, at most one each for times, failures and the request mix.
+/// Returns the most promising distinct windows: of components, of whole requests, of failures and
+/// of the request mix.
 fn windows(
     cx: &Context<'_>,
     times: &[&Series],
     failures: &[&Series],
     threads: &Threads,
 ) -> Vec<Window> {
-    let best = |all: &[&Series], least_difference: f64, is_failure: bool| {
+    let ranked = |all: &[&Series], least_difference: f64, is_failure: bool| {
         let found = threads.map(all, |series| {
             let window = find_window(cx.data, series.current(), least_difference)?;
             let [inside, outside] = Periods::Window(window).split(cx.data, series);
@@ -77,17 +97,33 @@ fn windows(
                 true => inside.iter().map(|it| it.weight * it.score).sum(),
                 false => effect::compare(series.key, &inside, &outside)?.consistent_ns(),
             };
-            let is_brief = |until_ns: u64| until_ns - window.since_ns < TUNING.min_window_ns;
-            (!window.until_ns.is_some_and(is_brief)).then_some((size, window))
+            Some((size, window))
         });
-        found.into_iter().flatten().max_by(|a, b| a.0.total_cmp(&b.0)).map(|(_, window)| window)
+        let mut found: Vec<(f64, Window)> = found.into_iter().flatten().collect();
+        found.sort_by(|a, b| b.0.total_cmp(&a.0));
+        found.into_iter().map(|(_, window)| window)
     };
-    // A component dates an incident more precisely than whole requests, which come last.
     let (components, requests) = times.split_at(times.len().saturating_sub(1));
-    let of_times = best(components, TUNING.regression_ratio.ln(), false)
-        .or_else(|| best(requests, TUNING.diffuse_slowdown.ln_1p(), false));
-    let of_mix = find_window(cx.data, &traffic::costs(cx), TUNING.min_slowdown.ln_1p());
-    of_times.into_iter().chain(best(failures, TUNING.min_share, true)).chain(of_mix).collect()
+    let all = ranked(components, TUNING.regression_ratio.ln(), false)
+        .chain(ranked(requests, TUNING.diffuse_slowdown.ln_1p(), false))
+        .chain(ranked(failures, TUNING.min_share, true).take(1))
+        .chain(find_window(cx.data, &traffic::costs(cx), TUNING.min_slowdown.ln_1p()));
+    let last_ns = cx.data.current().last().map_or(0, |row| row.start_ns);
+    let range = |window: &Window| window.since_ns..window.until_ns.unwrap_or(last_ns);
+    let mut distinct: Vec<Window> = Vec::new();
+    for window in all {
+        let is_brief =
+            window.until_ns.is_some_and(|ns| ns - window.since_ns < TUNING.min_window_ns);
+        let is_similar = |other: &Window| {
+            let [a, b] = [&window, other].map(range);
+            let shared_ns = a.end.min(b.end).saturating_sub(a.start.max(b.start));
+            shared_ns as f64 >= (a.end.max(b.end) - a.start.min(b.start)) as f64 * TUNING.agreement
+        };
+        if !is_brief && !distinct.iter().any(is_similar) && distinct.len() < WINDOWS_MAX {
+            distinct.push(window);
+        }
+    }
+    distinct
 }
 
 /// Compares two periods in every way.

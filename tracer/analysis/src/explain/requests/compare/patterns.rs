@@ -11,10 +11,11 @@ use super::effect::{Claim, Rate};
 use crate::explain::confidence::Confidence;
 use crate::explain::requests::extract::attributes::NONE;
 use crate::explain::requests::extract::row::{Call, Detail, Label, Row};
-use crate::explain::requests::extract::series::ComponentKey;
+use crate::explain::requests::extract::series::{ComponentKey, Series};
 use crate::explain::requests::finding::Pattern;
 use crate::explain::requests::statistics::Distribution;
 use crate::explain::requests::tuning::TUNING;
+use raftlens_model::SpanKind;
 
 /// A pattern, its operation, and the name of a stalled process, which has many operations.
 type Identity<'a> = (Pattern, u32, &'a str);
@@ -69,6 +70,7 @@ fn candidate(
         && excess_ns >= requests * 2.0 * TUNING.min_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
         || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
+        || pattern == Pattern::Standstill && is_shared_wait(cx, &labels)
     {
         return None;
     }
@@ -94,8 +96,9 @@ fn candidate(
     let [now, before] = rates(cx, pattern, &labels, all);
     candidate.is_chronic =
         pattern == Pattern::RepeatedCalls && now.fraction() > TUNING.dominant_share;
-    candidate.is_new =
-        !data.has_baseline() || now.exceeds(before, TUNING.alpha) && cx.is_large(&candidate);
+    let is_absent = before.all == 0.0 || now.exceeds(before, TUNING.alpha);
+    candidate.is_new = !data.has_baseline()
+        || is_absent && (candidate.confidence == Confidence::Confirmed || cx.is_large(&candidate));
     candidate.is_chronic &= !(data.has_baseline() && candidate.is_new);
     Some(candidate)
 }
@@ -188,4 +191,26 @@ fn runs_in_parallel_elsewhere(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool
     });
     parallel.count() as f64
         >= (labels.len() as f64 * TUNING.label_share).max(TUNING.min_requests as f64)
+}
+
+/// Whether a process was only idle because all its requests waited in one normally brief span. A
+/// pause stops requests wherever they are, so mostly in the spans that take most of their time.
+fn is_shared_wait(cx: &Context<'_>, labels: &[Labelled<'_>]) -> bool {
+    let mut lost_ns: BTreeMap<ComponentKey, f64> = BTreeMap::new();
+    for (row, label) in labels.iter().map(|(at, label)| (cx.data.row(*at), label)) {
+        if let Some(call) = row.call(label.call).filter(|call| call.kind != SpanKind::Client) {
+            *lost_ns.entry(ComponentKey::of(row, call)).or_default() += label.ns as f64;
+        }
+    }
+    let total_ns: f64 = lost_ns.values().sum();
+    let Some((key, _)) = lost_ns.iter().find(|(_, ns)| **ns >= total_ns * TUNING.agreement) else {
+        return false;
+    };
+    let normal_ns = |series: &Series| {
+        let times: Distribution = series.current().iter().map(|it| (it.ns, it.weight)).collect();
+        times.median() * times.weight()
+    };
+    let service = cx.data.service(key.operation);
+    let own = cx.series.components.iter().filter(|it| cx.data.service(it.key.operation) == service);
+    cx.series.get(*key).map_or(0.0, normal_ns) < own.map(normal_ns).sum::<f64>() * TUNING.min_share
 }

@@ -67,7 +67,11 @@ pub(super) fn candidates(cx: &Context<'_>, periods: Periods) -> Vec<Candidate> {
     effects.sort_by(|a, b| b.excess_ns.total_cmp(&a.excess_ns));
     let mut global = Candidate::of_effects(Basis::Global, effects);
     global.effects.insert(0, whole);
-    global.confidence = if is_global { Confidence::Confirmed } else { Confidence::Possible };
+    global.confidence = match periods {
+        _ if !is_global => Confidence::Possible,
+        Periods::Window(_) => Confidence::Likely,
+        Periods::Baseline => Confidence::Confirmed,
+    };
     vec![Candidate {
         key: ComponentKey::REQUEST,
         blame: Some(Blame { load, ..Blame::default() }),
@@ -144,7 +148,7 @@ fn is_regression(
             (TUNING.alpha, TUNING.diffuse_slowdown)
         }
         Periods::Baseline => (TUNING.alpha, TUNING.min_slowdown),
-        Periods::Window(window) if window.until_ns.is_some() => {
+        Periods::Window(window) if window.is_burst() => {
             (TUNING.strict_alpha, TUNING.outlier_slowdown)
         }
         Periods::Window(_) => (TUNING.strict_alpha, TUNING.diffuse_slowdown),
@@ -204,8 +208,8 @@ fn overall_effect(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> Opt
     let whole = compare(ComponentKey::REQUEST, &target, &reference)?;
     let added_ns: f64 = effects.iter().map(|effect| effect.excess_ns).sum();
     let normal_ns = whole.expected_ns * whole.latency[1].count as f64;
-    let is_transient = matches!(periods, Periods::Window(window) if window.until_ns.is_some());
-    let least = if is_transient { TUNING.outlier_slowdown } else { TUNING.diffuse_slowdown };
+    let is_burst = matches!(periods, Periods::Window(window) if window.is_burst());
+    let least = if is_burst { TUNING.outlier_slowdown } else { TUNING.diffuse_slowdown };
     let is_slower = whole.ln_p_value < TUNING.strict_alpha.ln()
         && whole.consistency() >= TUNING.diffuse_slowdown
         && whole.shift_ns >= TUNING.min_excess_ns
@@ -216,7 +220,8 @@ fn overall_effect(cx: &Context<'_>, periods: Periods, effects: &[Effect]) -> Opt
 /// Whether the median component is slower too, and no regression is out of proportion to it.
 fn is_global(effects: &[Effect], found: &[Candidate]) -> bool {
     let measurable = effects.iter().filter(|effect| effect.expected_ns >= TUNING.min_excess_ns);
-    let median = measurable.map(|effect| (effect.ratio(), 1.0)).collect::<Distribution>().median();
+    let all: Distribution = measurable.map(|effect| (effect.ratio(), 1.0)).collect();
+    let median = if all.len() >= TUNING.min_requests { all.median() } else { 0.0 };
     let ratios = found.iter().filter_map(|candidate| candidate.effects.first()).map(Effect::ratio);
     median >= 1.0 + 2.0 * TUNING.min_slowdown
         && ratios.into_iter().all(|it| it < median * TUNING.split_ratio)

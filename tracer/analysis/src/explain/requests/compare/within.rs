@@ -4,6 +4,7 @@
 //! again, so that one large cause does not hide a second. An attribute is preferred to a bare second
 //! mode if it accounts for that mode.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use super::candidate::{Basis, Candidate, Context};
@@ -51,11 +52,11 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
             rest.retain(|it| {
                 target.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err()
             });
-            // A value that the baseline lacks, such as a new pod's name, is compared with all calls.
-            let [same, _] = cx.splitter.partition(split.condition, series.baseline());
-            let before =
-                if same.len() >= TUNING.min_median_requests { &same } else { series.baseline() };
-            let is_new = cx.is_new([&target, before], |it| it.ns >= effect.cutoff_ns());
+            let is_slow = |it: &Observation| it.ns >= effect.cutoff_ns();
+            let is_new = cx.is_new(
+                [&target, &before(cx, (series, &target), split.condition, is_slow)],
+                is_slow,
+            );
             found.push(Candidate {
                 split: Some(split),
                 is_new,
@@ -82,6 +83,23 @@ fn peel(cx: &Context<'_>, series: &Series, alpha: f64) -> Vec<Candidate> {
         rest = reference;
     }
     found
+}
+
+/// Returns the baseline's calls with a condition, if they were about as often affected as `target`.
+/// Otherwise returns all of its calls, which make a stronger test and cover a new pod's name.
+fn before<'a>(
+    cx: &Context<'_>,
+    (series, target): (&'a Series, &[Observation]),
+    condition: Condition,
+    is_affected: impl Fn(&Observation) -> bool,
+) -> Cow<'a, [Observation]> {
+    let [same, _] = cx.splitter.partition(condition, series.baseline());
+    let [now, before] = [target, &same].map(|group| Rate::of(group, &is_affected).fraction());
+    if before * TUNING.novelty_ratio >= now {
+        Cow::Owned(same)
+    } else {
+        Cow::Borrowed(series.baseline())
+    }
 }
 
 /// Returns the interval of the outliers, if few other calls fall into it.
@@ -292,10 +310,8 @@ pub(super) fn failures(
             }) else {
                 break;
             };
-            let [same, _] = cx.splitter.partition(split.condition, series.baseline());
-            let before =
-                if same.len() >= TUNING.min_median_requests { &same } else { series.baseline() };
-            let new = candidate(Basis::Attribute, [&target, &reference, before]);
+            let before = before(cx, (series, &target), split.condition, has_failed);
+            let new = candidate(Basis::Attribute, [&target, &reference, &before]);
             of_attributes.push(Candidate { split: Some(split), ..new });
             rest.retain(|it| {
                 target.binary_search_by_key(&(it.row, it.call), |it| (it.row, it.call)).is_err()

@@ -36,6 +36,7 @@ pub(crate) struct Feature {
 /// The features of a dataset, by a dense index.
 #[derive(Debug)]
 pub(crate) struct Features {
+    /// Sorted by key, and buckets in descending order.
     pub(crate) all: Vec<Feature>,
     pub(crate) key_count: usize,
     /// Maps attribute ids to indices of `all`, or to [`NONE`].
@@ -72,12 +73,13 @@ impl Features {
                 _ => (None, rows >= TUNING.min_requests),
             };
             if class.is_input && is_useful {
-                index[id as usize] = all.len() as u32;
                 let key = key * 2 + u32::from(bucket.is_some());
                 let KeyClass { describes_call, names_callee, .. } = class;
                 all.push(Feature { id, key, bucket, is_on_root, describes_call, names_callee });
             }
         }
+        all.sort_unstable_by_key(|it| (it.key, std::cmp::Reverse(it.bucket), it.id));
+        (0..).zip(&all).for_each(|(at, feature)| index[feature.id as usize] = at);
         let key_count = attributes.key_count() * 2;
         let mut counts = vec![0_u32; data.operations().len()];
         let is_repeated = data.rows.iter().map(|row| repeated_calls(row, &mut counts)).collect();
@@ -134,12 +136,10 @@ impl Features {
             if !inherits_all && !is_same_instance {
                 break;
             }
-            let known = scope.len();
-            self.extend(scope, row.span_ids(ancestor));
-            if !inherits_all {
-                scope
-                    .extract_if(known.., |index| !self.all[*index as usize].names_callee)
-                    .for_each(drop);
+            match inherits_all {
+                true => self.extend(scope, row.span_ids(ancestor)),
+                false if is_client => self.extend_with_addresses(scope, row.span_ids(ancestor)),
+                false => {}
             }
             below = index;
         }
@@ -151,13 +151,17 @@ impl Features {
         scope.extend(indices.filter(|index| **index != NONE));
     }
 
-    /// Sorts a scope, and keeps only the highest bucket of each key.
+    fn extend_with_addresses(&self, scope: &mut Vec<u32>, ids: &[u32]) {
+        let indices = ids.iter().filter_map(|id| self.index.get(*id as usize));
+        scope.extend(
+            indices
+                .filter(|index| self.all.get(**index as usize).is_some_and(|it| it.names_callee)),
+        );
+    }
+
+    /// Sorts a scope, which groups it by key, and keeps only the highest bucket of each key.
     fn normalize(&self, scope: &mut Vec<u32>) {
-        let order = |index: &u32| {
-            let feature = &self.all[*index as usize];
-            (feature.key, std::cmp::Reverse(feature.bucket), *index)
-        };
-        scope.sort_unstable_by_key(order);
+        scope.sort_unstable();
         scope.dedup_by(|next, kept| {
             let [a, b] = [*next, *kept].map(|index| &self.all[index as usize]);
             next == kept || a.key == b.key && a.bucket.is_some()

@@ -13,7 +13,7 @@ use super::row::{CALLS_MAX, Row};
 use raftlens_model::{SpanId, TraceId};
 
 /// The sample's budget in calls, of about 130 bytes each.
-const BUDGET: usize = 1 << 18;
+const BUDGET: usize = 1 << 17;
 /// The size of a row without calls, in calls.
 const ROW_OVERHEAD: usize = 4;
 
@@ -62,7 +62,7 @@ pub(crate) fn request_hash(trace_id: TraceId, span_id: SpanId) -> u64 {
 #[derive(Debug, Default)]
 struct Stratum {
     /// By hash, and by arrival for equal hashes.
-    rows: BTreeMap<(u64, u64), Row>,
+    rows: BTreeMap<(u64, u64), Box<Row>>,
     weight: f64,
 }
 
@@ -99,12 +99,13 @@ impl Sample {
     }
 
     /// Counts a request, with its row if it was [admitted](Self::admits).
-    pub(crate) fn add(&mut self, ticket: &Ticket, row: Option<Row>) {
+    pub(crate) fn add(&mut self, ticket: &Ticket, row: Option<Box<Row>>) {
         self.offered += 1;
         let stratum = self.strata.entry(ticket.stratum).or_default();
         stratum.weight += ticket.weight;
-        let Some(row) = row else { return };
-        stratum.rows.insert((ticket.hash, self.offered), Row { weight: ticket.weight, ..row });
+        let Some(mut row) = row else { return };
+        row.weight = ticket.weight;
+        stratum.rows.insert((ticket.hash, self.offered), row);
         self.used += ticket.stratum.size;
         self.used -= stratum.evict(self.quota, ticket.stratum.size);
         while self.used > self.budget && self.quota > 1 {
@@ -120,7 +121,7 @@ impl Sample {
         let mut rows = Vec::new();
         for stratum in self.strata.into_values() {
             let scale = stratum.weight / stratum.rows.values().map(|row| row.weight).sum::<f64>();
-            let weighted = |row: Row| Row { weight: row.weight * scale, ..row };
+            let weighted = |row: Box<Row>| Row { weight: row.weight * scale, ..*row };
             rows.extend(stratum.rows.into_values().map(weighted));
         }
         rows.sort_by_cached_key(|row| (row.start_ns, row.trace_id, row.duration_ns));
@@ -160,7 +161,7 @@ mod tests {
                 processes: Vec::new(),
                 ids: Vec::new(),
             };
-            sample.add(&ticket, sample.admits(&ticket).then_some(row));
+            sample.add(&ticket, sample.admits(&ticket).then_some(Box::new(row)));
         }
         sample.into_rows()
     }

@@ -68,11 +68,11 @@ impl Details {
     /// Returns the category: what says the most about the cause.
     pub(super) fn kind(&self, candidate: &Candidate) -> ReasonKind {
         let has_load = candidate.blame.as_ref().is_some_and(|blame| blame.load.is_some());
-        let is_change = candidate.blame.is_some();
+        let is_change = candidate.blame.is_some() && !candidate.is_burst();
         match (&candidate.basis, self.pattern) {
             (Basis::Mix(_), _) => ReasonKind::Traffic,
             (Basis::Global, _) if has_load => ReasonKind::Traffic,
-            (Basis::Global, _) => ReasonKind::Changed,
+            (Basis::Global, _) if is_change => ReasonKind::Changed,
             _ if candidate.is_outcome() && is_change && candidate.split.is_none() => {
                 ReasonKind::Changed
             }

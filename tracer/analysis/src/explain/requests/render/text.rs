@@ -192,6 +192,7 @@ impl Text<'_> {
         let predicate = finding.predicate.as_ref();
         let condition = predicate.map(|it| format!(" for {it}")).unwrap_or_default();
         let effect = candidate.effects.first();
+        let change = if candidate.is_burst() { "burst" } else { "regression" };
         match (&candidate.basis, candidate.rates, &details.label, effect) {
             (Basis::Mix(counts), ..) if counts[1] <= 1.0 => {
                 let [before, after] = counts.map(percent);
@@ -212,7 +213,10 @@ impl Text<'_> {
                 )
             }
             (_, Some(rates), ..) => ("errors", self.errors(finding, rates)),
-            (Basis::Global, .., Some(effect)) => self.global(effect),
+            (Basis::Global, .., Some(effect)) => self.global(change, effect),
+            (Basis::Regression, .., Some(effect)) if candidate.pattern.is_none() => {
+                (change, self.regression(finding, effect))
+            }
             (_, _, Some(label), _) if matches!(finding.kind, ReasonKind::Pattern(_)) => {
                 let other = match label.detail {
                     Detail::Lock(_, holder) => cx.data.label(holder),
@@ -231,7 +235,7 @@ impl Text<'_> {
                 format!("{subject} {before:.1} -> {after:.1} calls per request{condition}"),
             ),
             (.., Some(effect)) if finding.kind == ReasonKind::Changed => {
-                ("regression", self.regression(finding, effect))
+                (change, self.regression(finding, effect))
             }
             (.., Some(effect)) => {
                 let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
@@ -301,7 +305,7 @@ impl Text<'_> {
         )
     }
 
-    fn global(&self, effect: &Effect) -> (&'static str, String) {
+    fn global(&self, label: &'static str, effect: &Effect) -> (&'static str, String) {
         let [before, after] = effect.latency.map(|it| write_duration(it.p50_ns));
         match self.candidate.blame.as_ref().and_then(|blame| blame.load) {
             Some([from, to]) => (
@@ -311,7 +315,7 @@ impl Text<'_> {
                 ),
             ),
             None => (
-                "regression",
+                label,
                 format!("everything is slower, and no service stands out: p50 {before} -> {after}"),
             ),
         }

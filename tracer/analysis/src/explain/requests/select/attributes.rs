@@ -139,7 +139,7 @@ impl Splitter<'_> {
                     None => consider(index, Relation::Equals, *sums),
                 }
             }
-            buckets.sort_unstable_by_key(|it| (all[*it as usize].key, all[*it as usize].bucket));
+            buckets.reverse();
             for buckets in buckets.chunk_by(|a, b| all[*a as usize].key == all[*b as usize].key) {
                 let of_key = tally.keys[all[buckets[0] as usize].key as usize];
                 let mut below = Sums::default();

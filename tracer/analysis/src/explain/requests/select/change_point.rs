@@ -15,7 +15,7 @@ use crate::explain::requests::tuning::TUNING;
 const GRID: usize = 128;
 
 /// Returns the interval in which the mean score is significantly higher, by at least
-/// `least_difference`. An interval at the very start of the input is warm-up, not a change.
+/// `least_difference`. A burst at the very start of the input is warm-up, not a change.
 pub(crate) fn find_window(
     data: &Dataset,
     observations: &[Observation],
@@ -57,9 +57,9 @@ pub(crate) fn find_window(
     let within = (squares - score * score / weight - between).max(weight * 1e-9);
     let z_score = (between / within * count as f64).sqrt();
     let ln_p_value = ln_normal_tail(z_score) + ((GRID * GRID / 2) as f64).ln();
-    let is_change = difference >= least_difference
-        && ln_p_value < TUNING.strict_alpha.ln()
-        && from >= TUNING.min_requests;
     let until_ns = (to + least <= count).then(|| starts_ns[to - 1]);
-    is_change.then(|| Window { since_ns: starts_ns[from], until_ns })
+    let window = Window { since_ns: starts_ns[from], until_ns };
+    let is_warm_up = from < TUNING.min_requests && (window.is_burst() || until_ns.is_none());
+    (difference >= least_difference && ln_p_value < TUNING.strict_alpha.ln() && !is_warm_up)
+        .then_some(window)
 }
