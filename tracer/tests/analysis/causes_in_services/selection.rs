@@ -108,6 +108,23 @@ fn a_short_incident_has_its_start_end_and_size() {
 }
 
 #[test]
+fn a_stall_is_found_from_the_callers_that_wait_to_be_accepted() {
+    let mut run = Run::new();
+    for number in 0..600 {
+        let at_us = number * 60_000;
+        // The store is stopped for 700 ms in every nine seconds.
+        let stopped_us = 700_000_u64.saturating_sub((at_us + 4_000_000) % 9_000_000);
+        run.request(number, at_us, (500, 100 + stopped_us));
+    }
+    let first = &run.reasons().findings[0];
+    assert_eq!(
+        (first.pattern, &*first.subject()),
+        (Some(Pattern::Standstill), "store"),
+        "{first:?}"
+    );
+}
+
+#[test]
 fn a_straggler_is_named_by_the_attribute_that_only_it_has() {
     let mut run = Run::new();
     for number in 0..100 {

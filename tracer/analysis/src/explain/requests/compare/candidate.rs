@@ -277,7 +277,14 @@ impl Context<'_> {
                     Some(window) => Periods::Window(window).split(self.data, series)[0].to_vec(),
                     None => series.current().to_vec(),
                 };
-                self.is_new([&target, series.baseline()], |it| it.ns >= effect.cutoff_ns())
+                // A few calls are enough if they are far beyond anything in the baseline.
+                let is_unprecedented = series.baseline().len() >= series.current().len() / 2
+                    && series
+                        .baseline()
+                        .iter()
+                        .all(|it| it.ns * TUNING.slow_ratio <= effect.cutoff_ns());
+                is_unprecedented
+                    || self.is_new([&target, series.baseline()], |it| it.ns >= effect.cutoff_ns())
             })
     }
 

@@ -20,9 +20,10 @@ const FINDINGS_MAX: usize = 8;
 pub(super) fn merge(cx: &Context<'_>, mut all: Vec<Candidate>) -> Vec<Candidate> {
     all.retain_mut(|candidate| restrict_to_slow_requests(cx, candidate));
     let stage = |it: &Candidate| match it.basis {
-        Basis::Global | Basis::Attribute | Basis::Outliers if is_of_whole_requests(it) => 2,
-        Basis::Outliers | Basis::DominantWait | Basis::Failures => 1,
-        Basis::Threshold => 3,
+        Basis::Global | Basis::Attribute | Basis::Outliers if is_of_whole_requests(it) => 3,
+        Basis::Outliers | Basis::Failures => 1,
+        Basis::DominantWait => 2,
+        Basis::Threshold => 4,
         _ => 0,
     };
     let by_impact = |a: &Candidate, b: &Candidate| cx.impact_ns(b).total_cmp(&cx.impact_ns(a));

@@ -64,10 +64,12 @@ fn candidate(
     let key = ComponentKey::of(row, row.call(longest.call)?);
     let excess_ns = labels.iter().map(|(at, label)| data.row(*at).weight * label.ns as f64).sum();
     let requests: f64 = labels.chunk_by(|a, b| a.0 == b.0).map(|it| data.row(it[0].0).weight).sum();
+    let median_ns =
+        labels.iter().map(|(_, it)| (it.ns as f64, 1.0)).collect::<Distribution>().median();
     let is_prevalent = requests >= callers * TUNING.dominant_share;
     let is_dominant = is_prevalent
         && excess_ns >= (callers_ns - excess_ns) * TUNING.dominant_share
-        && excess_ns >= requests * 2.0 * TUNING.min_wait_ns as f64;
+        && median_ns >= 2.0 * TUNING.min_wait_ns as f64;
     if !pattern.is_structural() && !is_dominant
         || pattern == Pattern::CallsInSequence && !runs_in_parallel_elsewhere(cx, &labels)
         || pattern == Pattern::Standstill && is_shared_wait(cx, &labels)

@@ -132,7 +132,9 @@ fn best_attribute(
         let explains_mode = outliers(&target) >= outliers(observations) * TUNING.agreement
             || outliers(&target) >= target.len() as f64 * TUNING.dominant_share;
         let effect = compare(key, &target, &reference).filter(|_| explains_mode)?;
-        let is_cause = effect.ratio() >= TUNING.split_ratio
+        let is_clean = effect.auc >= TUNING.confirmed_auc;
+        let is_cause = effect.ratio()
+            >= if is_clean { TUNING.regression_ratio } else { TUNING.split_ratio }
             && effect.ln_p_value < (alpha / considered as f64).ln()
             && !is_counter(cx, split.condition, [&target, &reference]);
         is_cause.then_some((split, effect))

@@ -91,14 +91,16 @@ impl Timeline {
             let (Some(span), Some(at)) = (spans.view(step.span), request.place(step.span)) else {
                 continue;
             };
-            // A client span waits for its server, unless that has already responded.
+            // A client span waits for its own process once the server has responded, and for the
+            // server's until that accepts the request.
             let mut children = request.children(at).iter().filter_map(|it| spans.view(it.span));
-            if span.kind() == SpanKind::Client
-                && !children.any(|it| it.kind() == SpanKind::Server && it.end_ns() <= step.from_ns)
-            {
-                continue;
-            }
-            if let Some(activity) = self.subjects.get_mut(&process(span.resource())) {
+            let waited_for = match children.find(|it| it.kind() == SpanKind::Server) {
+                _ if span.kind() != SpanKind::Client => span,
+                Some(server) if server.end_ns() <= step.from_ns => span,
+                Some(server) if server.start_ns() == step.to_ns => server,
+                _ => continue,
+            };
+            if let Some(activity) = self.subjects.get_mut(&process(waited_for.resource())) {
                 let (from_ns, to_ns, trace_id) = (step.from_ns, step.to_ns, span.trace_id());
                 activity.waits.push(Wait { from_ns, to_ns, trace_id });
                 self.waits += 1;

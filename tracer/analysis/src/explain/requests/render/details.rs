@@ -132,7 +132,7 @@ fn pattern_labels<'a>(cx: &Context<'a>, candidate: &Candidate) -> Vec<(&'a Row, 
         });
         return labels.collect();
     }
-    let mut groups: BTreeMap<(Pattern, u32), (f64, Vec<(&Row, &Label)>)> = BTreeMap::new();
+    let mut groups: BTreeMap<(Pattern, u32), (f64, Vec<_>)> = BTreeMap::new();
     for claim in candidate.claims.iter().filter(|claim| claim.ns > 0.0 && !candidate.is_outcome()) {
         let row = data.row(claim.row);
         let mut ancestors =

@@ -1,5 +1,7 @@
 //! The wording of findings: label, headline, evidence and help.
 
+use std::collections::BTreeSet;
+
 use super::details::Details;
 use crate::explain::requests::compare::candidate::{Basis, Blame, Candidate, Context, Periods};
 use crate::explain::requests::compare::effect::Effect;
@@ -354,11 +356,21 @@ impl Text<'_> {
         format!("{}{condition}", sentence.trim_start())
     }
 
-    /// Returns the reference's and the target's calls of the main component of a regression.
+    /// Returns the reference's and the target's calls of the main component.
     fn groups(&self) -> Option<[Vec<Observation>; 2]> {
         let Text { cx, candidate, .. } = self;
         let series = cx.series.get(candidate.effects.first()?.key)?;
-        candidate.blame.as_ref()?;
+        if candidate.blame.is_none() {
+            let claimed: BTreeSet<(u32, u32)> =
+                candidate.claims.iter().map(|it| (it.row, it.call)).collect();
+            return Some(
+                series
+                    .current()
+                    .iter()
+                    .partition::<Vec<_>, _>(|it| !claimed.contains(&(it.row, it.call)))
+                    .into(),
+            );
+        }
         let periods = match candidate.window {
             Some(window) if !cx.data.has_baseline() => Periods::Window(window),
             _ => Periods::Baseline,
