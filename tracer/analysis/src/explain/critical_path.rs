@@ -1,29 +1,30 @@
-//! The critical path of a trace: what a request waited for at each moment of its time.
+//! The critical path of a trace: the span that a request was waiting for at each moment.
 //!
-//! The walk goes backwards from the end of the root. Inside a span it goes to what ended last before
-//! the moment that it has reached; at the start of a span, to what the span followed from, else to
-//! its caller. (Yang and Miller, "Critical path analysis for the execution of parallel and
-//! distributed programs", 1988, on spans.) It holds one entry for each span that it meets and never
-//! recurses, so a trace may have a million spans in a row.
+//! The walk runs backwards from the end of the root span. Within a span, it descends into the child
+//! or awaited span that ended last before the current time. At the start of a span, it moves to the
+//! span that this one follows from, or else to the parent. This applies Yang and Miller, "Critical
+//! path analysis for the execution of parallel and distributed programs" (1988), to spans. The walk
+//! is iterative and stores one entry per visited span, so it handles a chain of a million spans.
 //!
-//! What spans leave open is settled so:
+//! Ambiguous cases are resolved as follows:
 //!
-//! - A child that ends just when its sibling starts comes before it. (Jaeger's user interface drops
-//!   such stages.) So does one that ends up to one clock tick later, where start times are whole
+//! - A child that ends exactly when its sibling starts precedes that sibling. (The Jaeger UI drops
+//!   such stages.) So does a child that ends up to one clock tick later, if start times are whole
 //!   microseconds or milliseconds: rounding makes sequential calls overlap by that much.
-//! - A link to a span that started earlier is why the span started; the time between both belongs to
-//!   the hand-over. A link to a span that started later is something that the span waited for. Links
-//!   within the trace go before those to other traces.
-//! - A child that outlasts its caller counts as far as the caller lasted, and one that started
-//!   before the caller from where the caller started.
-//! - A span whose caller is missing hands back to the span that led to it.
+//! - A link to a span that started earlier identifies the cause of the linking span, and the gap
+//!   between them is handoff time. A link to a span that started later identifies work that the
+//!   linking span waited for. Links within the trace take precedence over links to other traces.
+//! - A child is clipped to the start and end of its parent.
+//! - From a span whose parent is missing, the walk returns to the span that it came from.
 //!
-//! Steps never leave the root's time and never overlap, so their sum is the root's duration.
+//! Steps stay within the root span and never overlap, so they sum to its duration.
 //!
-//! Work may go on when its root has ended. A caller waits for the span of a server or a client and for
-//! no longer; another span that took a hundredth of what it caused, or less, only began the work, which
-//! is then followed to its end ([`request_path`]).
-//! Clocks are taken as they are: between processes whose clocks differ, steps are cut, not moved.
+//! Async work may outlive the root span. The path of a server or client span ends with that span,
+//! because its caller waits no longer. Any other root that lasted at most 1% of the work it caused
+//! only triggered that work, and the path extends to the end of the work ([`request_path`]).
+//!
+//! Clock skew is not corrected here: steps in processes with skewed clocks are clipped, not
+//! shifted.
 
 use std::collections::{HashMap, HashSet};
 use std::ops::Range;
@@ -35,58 +36,58 @@ use raftlens_model::assemble::{Assembly, HandOver};
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::{SpanSet, SpanView};
 
-/// A root that took no more than one of so many parts of what it caused only began the work.
+/// A root span that lasted at most 1/N of the work it caused only triggered that work.
 const BEGAN_PARTS: u64 = 100;
 
-/// What went on during a step.
+/// The activity during a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Doing {
-    /// The span ran, and waited for none of its children.
+    /// Self time: the span was running and not waiting for a child.
     Running,
-    /// The span had been handed over and had not begun yet.
+    /// Handoff time: the work had been handed off, but the span had not started.
     HandedOver {
-        /// Who handed it over, as an index into the set's spans.
+        /// The span that handed off the work, as an index into the span set.
         from: usize,
     },
 }
 
-/// One stretch of the path, in nanoseconds since the Unix epoch.
+/// One segment of a critical path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Step {
-    /// The span, as an index into the set's spans.
+    /// The span, as an index into the span set.
     pub span: usize,
-    /// When the stretch begins.
+    /// The start time, in nanoseconds since the Unix epoch.
     pub from_ns: u64,
-    /// When it ends.
+    /// The end time, in nanoseconds since the Unix epoch.
     pub to_ns: u64,
-    /// What went on.
+    /// The activity during the step.
     pub doing: Doing,
 }
 
 impl Step {
-    /// How long the step took, in nanoseconds.
+    /// Returns the duration of the step, in nanoseconds.
     pub fn duration_ns(&self) -> u64 {
         self.to_ns.saturating_sub(self.from_ns)
     }
 }
 
-/// The critical path below one root.
+/// The critical path of one root span.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CriticalPath {
-    /// The span whose time is explained.
+    /// The root span, as an index into the span set.
     pub root: usize,
-    /// The steps, earliest first, without gaps: they add up to the root's duration.
+    /// The contiguous steps in time order. They sum to the duration of the request.
     pub steps: Vec<Step>,
 }
 
 impl CriticalPath {
-    /// How long all steps took together, in nanoseconds.
+    /// Returns the total duration of the steps, in nanoseconds.
     pub fn duration_ns(&self) -> u64 {
         let ends = self.steps.first().zip(self.steps.last());
         ends.map_or(0, |(first, last)| last.to_ns.saturating_sub(first.from_ns))
     }
 
-    /// Nanoseconds on the path per span that was on it, the most first.
+    /// Returns each span on the path with its critical-path time in nanoseconds, largest first.
     pub fn by_span(&self) -> Vec<(usize, u64)> {
         let mut sums: HashMap<usize, u64, RandomState> = HashMap::default();
         for step in &self.steps {
@@ -98,16 +99,16 @@ impl CriticalPath {
     }
 }
 
-/// A span that the walk has met.
+/// The state of a visited span.
 #[derive(Debug)]
 struct Met {
-    /// What it may have waited for, the last to end at the end.
+    /// The children and linked spans that it may have waited for, by ascending end time.
     inside: Vec<usize>,
-    /// Where to go when nothing says why it started.
+    /// The span to return to if this one has neither a cause nor a parent.
     back: usize,
-    /// The walk has just come to it, so what still ran at that moment counts.
+    /// Whether the walk has just entered it, so spans still running at that time qualify.
     is_fresh: bool,
-    /// The walk has reached its start.
+    /// Whether the walk has reached its start.
     is_done: bool,
 }
 
@@ -120,26 +121,27 @@ struct Walk<'a, 'b, S> {
     now: u64,
 }
 
-/// The critical path of the time of span `root`, an index into the set's spans. Takes time
-/// proportional to the spans that it meets, but for sorting those below one span.
+/// Computes the critical path over the duration of `root`, an index into the span set. The cost is
+/// linear in the visited spans, plus sorting the children of each.
 pub fn critical_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
     let now = assembly.traces().view(root).map_or(0, |span| span.end_ns().max(span.start_ns()));
     path_until(assembly, root, now)
 }
 
-/// The same to the end of the last span that `root` caused: work that was handed over often goes on
-/// when the request has its answer. What lies between is the hand-over.
+/// Computes the critical path up to the end of the last span that `root` caused, since async work
+/// often continues after the response. The gap before such work is handoff time.
 pub fn whole_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> CriticalPath {
     path_until(assembly, root, last_end_ns(assembly, root))
 }
 
-/// When the last span ended that `root` caused, itself among them, in nanoseconds since the Unix epoch.
+/// Returns the latest end time of `root` and the spans it caused, in nanoseconds since the Unix
+/// epoch.
 pub fn last_end_ns<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> u64 {
     assembly.traces().view(last_caused(assembly, root)).map_or(0, SpanView::end_ns)
 }
 
-/// The span that ended last of all that `root` caused: what was called, and what links say was handed
-/// over within the trace.
+/// Returns the last span to end among `root`, its descendants, and the work handed off through
+/// links within the trace.
 fn last_caused<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> usize {
     let spans = assembly.traces();
     let end_ns = |span: usize| spans.view(span).map_or(0, SpanView::end_ns);
@@ -158,9 +160,9 @@ fn last_caused<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> usize {
     last
 }
 
-/// The critical path of the request that begins at `root`: that of its time, or, if `root` only began
-/// the work, to the end of all that it caused. With it, for how many nanoseconds work went on behind
-/// the path.
+/// Computes the critical path of the request with root span `root`. It covers the root's duration
+/// or, if the root only triggered the work, everything it caused. Also returns how long async work
+/// continued after the path, in nanoseconds.
 pub fn request_path<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize) -> (CriticalPath, u64) {
     let Some(span) = assembly.traces().view(root) else {
         return (CriticalPath { root, steps: Vec::new() }, 0);
@@ -185,11 +187,13 @@ fn path_until<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, now: u64) -> 
     CriticalPath { root, steps: walk.steps }
 }
 
-/// Whether a call that ran during `call_ns` had ended when the next one started, but for rounding.
+/// Whether a call that ran during `call_ns` ended before the next one started, allowing for
+/// rounding.
 ///
-/// Jaeger and Zipkin round all times to microseconds. Node.js and older Java agents take the start from a
-/// millisecond wall clock and the duration from a precise monotonic one. That resolution shows in the
-/// next start itself or, after a clock correction, in the distance between both starts.
+/// Jaeger and Zipkin round all times to microseconds. Node.js and older Java agents take the start
+/// from a millisecond wall clock and the duration from a precise monotonic one. That resolution
+/// shows in the next start time itself or, after skew correction, in the difference between the two
+/// start times.
 pub(crate) fn ends_before(call_ns: Range<u64>, next_start_ns: u64) -> bool {
     const MICROSECOND: u64 = 1_000;
     const MILLISECOND: u64 = 1_000_000;
@@ -207,7 +211,8 @@ impl<S: SpanSet> Walk<'_, '_, S> {
     fn run(&mut self) {
         let mut at = self.root;
         self.meet(at, at);
-        // Work behind the root's end hangs below whoever handed it over, which may have ended long ago.
+        // Work that outlives the root descends from the span that handed it off, which may have
+        // ended much earlier.
         let last = if self.now > self.end(at) { last_caused(self.assembly, at) } else { at };
         if last != at && self.end(last) >= self.now {
             self.meet(last, at);
@@ -233,14 +238,14 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         self.assembly.traces().view(span).map_or(0, |it| it.end_ns().max(it.start_ns()))
     }
 
-    /// Gives `at` the time back to `until`, within the root's time.
+    /// Attributes the time back to `until` to span `at`, clipped to the start of the root.
     fn step_to(&mut self, at: usize, until: u64, doing: Doing) {
         let until = until.clamp(self.start(self.root), self.now);
         let ended = self.end(at).max(until);
         if ended < self.now
             && let Some(next) = self.steps.last().map(|step| step.span)
         {
-            // It had ended, and what it had handed over had not begun.
+            // The span had ended, and the work that it handed off had not started.
             let doing = Doing::HandedOver { from: at };
             self.steps.push(Step { span: next, from_ns: ended, to_ns: self.now, doing });
             self.now = ended;
@@ -262,7 +267,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         self.met.insert(span, Met { inside, back, is_fresh: true, is_done: false });
     }
 
-    /// What `at` waited for last before now, and was not met yet.
+    /// Returns the last unvisited span that `at` waited for before the current time.
     fn last_inside(&mut self, at: usize) -> Option<usize> {
         let mut inside = std::mem::take(&mut self.met.get_mut(&at)?.inside);
         let is_fresh = self.met.get(&at).is_some_and(|met| met.is_fresh);
@@ -281,7 +286,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         found
     }
 
-    /// Where the walk goes from the start of `at`.
+    /// Returns the span that the walk moves to from the start of `at`.
     fn before(&mut self, at: usize) -> usize {
         let Some(met) = self.met.get_mut(&at) else { return self.root };
         let back = met.back;
@@ -306,7 +311,7 @@ impl<S: SpanSet> Walk<'_, '_, S> {
         }
     }
 
-    /// The span that handed `at` over last, of its own trace if there is one.
+    /// Returns the last span to end of those that handed off to `at`, preferring its own trace.
     fn cause(&self, at: usize) -> Option<usize> {
         let spans = self.assembly.traces();
         let trace_of = |span: usize| spans.view(span).map(SpanView::trace_id);

@@ -1,24 +1,25 @@
-//! Says where the time of a read, or of any request, went: the critical path of a trace, the wait
-//! states of a read, and the verdict on both.
+//! Latency analysis: explains where the time of a Raft read, or of any request, went.
 //!
-//! | module | what it gives |
+//! | module | purpose |
 //! |---|---|
-//! | [`critical_path`](mod@critical_path) | what a request waited for at each moment, for the trace of any service |
-//! | [`wait_states`] | the table of what a read can wait for |
-//! | [`facts`] | what the spans of a read say |
-//! | [`attribution`] | each nanosecond of a read, given to exactly one wait state |
-//! | [`verdict`] | the cause in a sentence, with evidence and a next step |
-//! | [`contrast`](mod@contrast) | what sets slow reads apart from the others |
-//! | [`clocks`] | how far the clocks of the nodes are apart, and spans moved accordingly |
-//! | [`explainer`] | all of it for a stream of any length, in one pass and bounded memory |
-//! | [`read_totals`], [`path_totals`] | what is kept of many reads, and of many critical paths |
-//! | [`what_if`] | how durations would change if one thing took less |
-//! | [`sketch`] | how long many things took, in little memory |
+//! | [`critical_path`](mod@critical_path) | the span that a request waited for at each moment |
+//! | `requests` | findings on the slow and failed requests of any service (`docs/method.md`) |
+//! | [`wait_states`] | the states in which a read can wait |
+//! | [`facts`] | the facts extracted from the spans of a read |
+//! | [`attribution`] | assigns each nanosecond of a read to exactly one wait state |
+//! | [`verdict`] | the cause of a slow read, with evidence and a next step |
+//! | [`contrast`](mod@contrast) | attributes and wait states that correlate with slow reads |
+//! | `logged` | diagnoses from the logs and metrics of stores |
+//! | [`clocks`] | clock skew estimation and correction |
+//! | [`explainer`] | runs the analysis on a stream, in one pass and bounded memory |
+//! | [`read_totals`], [`path_totals`] | aggregates over reads and over critical paths |
+//! | [`what_if`] | predicted latency if one wait state or operation changed |
+//! | [`sketch`] | a compact, mergeable latency histogram |
 //!
-//! The files are in folders by what they look at: `read` at one read, `requests` at those of any
-//! service, `stream` at spans as they come, `totals` at many of them, `clocks` at the clocks of the
-//! nodes.
-//! All of it reads the plain model, so it knows nothing of how spans were collected.
+//! Directories follow their subject: `read` analyzes one Raft read, `requests` the requests of any
+//! service, `logged` store logs and `clocks` node clocks; `stream` buffers incoming spans and
+//! `totals` aggregates the results. All of them work on the span model, independently of how the
+//! spans were collected.
 
 pub mod clocks;
 mod confidence;

@@ -1,29 +1,29 @@
-//! What messages say about the difference of two clocks: an interval that it must lie in.
+//! Bounds on the offset between two clocks, derived from message timestamps.
 //!
-//! A message is not received before it is sent, so from a to b the clock of b is ahead by at most
-//! what the receipt (on b's clock) seems to come after the sending (on a's); messages the other way
-//! bound it from below. This is Cristian's argument ("Probabilistic clock synchronization", 1989),
-//! as NTP uses it, over all messages at once: the least of each side counts. Bounds through third
-//! nodes count too, by shortest paths; a cycle of negative length would be a contradiction.
+//! A message cannot be received before it is sent. So for a message from a to b, the clock of b is
+//! ahead by at most the receive time (on b's clock) minus the send time (on a's). Messages in the
+//! other direction give a lower bound. This is Cristian's argument ("Probabilistic clock
+//! synchronization", 1989), as used by NTP, applied to all messages at once: the tightest bound in
+//! each direction wins. Bounds propagate through other nodes by shortest paths, and a negative
+//! cycle is a contradiction.
 
 use std::collections::BTreeMap;
 
 use raftlens_model::sorting::Order as _;
 
-/// No bound. Far from the ends of the type, so that sums do not overflow.
+/// Sentinel for "unbounded", small enough that sums do not overflow.
 const NONE: i64 = i64::MAX / 4;
-/// Times may have been cut to microseconds, each on its own.
+/// Tolerance in nanoseconds: each timestamp may have been truncated to microseconds.
 const RESOLUTION_NS: i64 = 1_000;
 
-/// By how much the clock of one node may be ahead of another one's, in nanoseconds; negative if it is
-/// behind.
+/// The possible offsets of one node's clock from another's, in nanoseconds. Positive means ahead.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Interval {
-    /// At least so much, if messages say so.
+    /// The lower bound, if any message provides one.
     pub at_least_ns: Option<i64>,
-    /// At most so much, if messages say so.
+    /// The upper bound, if any message provides one.
     pub at_most_ns: Option<i64>,
-    /// How many messages bound it.
+    /// The number of messages between the two nodes.
     pub messages: u64,
 }
 
@@ -34,7 +34,7 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
-    /// A message from `from` to `to`, which seems to have taken `ns`.
+    /// Records a message from `from` to `to` with an apparent latency of `ns` nanoseconds.
     pub(crate) fn message(&mut self, from: usize, to: usize, ns: i64) {
         let (most, messages) = self.most.entry((from, to)).or_insert((NONE, 0));
         *most = (*most).min(ns.saturating_add(RESOLUTION_NS).clamp(-NONE, NONE));
@@ -45,7 +45,7 @@ impl Bounds {
         self.most.is_empty()
     }
 
-    /// Every pair that messages bound, the lower node first.
+    /// Returns every pair of nodes that has a bound, with the lower index first.
     pub(crate) fn pairs(&self) -> Vec<(usize, usize)> {
         let ordered = self.most.keys().map(|(from, to)| (*from.min(to), *from.max(to)));
         let mut pairs: Vec<_> = ordered.collect();
@@ -54,7 +54,7 @@ impl Bounds {
         pairs
     }
 
-    /// By how much `node` may be ahead of `against`, from messages between the two alone.
+    /// Returns the offset of `node` from `against`, using only direct messages between them.
     pub(crate) fn between(&self, node: usize, against: usize) -> Interval {
         let most = self.most.get(&(against, node));
         let least = self.most.get(&(node, against));
@@ -65,8 +65,8 @@ impl Bounds {
         }
     }
 
-    /// Adds the bounds of `newer`. A pair whose bounds would then contradict each other keeps only the
-    /// newer ones, since its clocks have moved against each other; those pairs are returned.
+    /// Merges in the bounds of `newer`. If that makes a pair inconsistent while `newer` alone is
+    /// consistent, its offset has changed and it keeps only the newer bounds. Returns those pairs.
     pub(crate) fn merge(&mut self, newer: &Bounds) -> Vec<(usize, usize)> {
         for (pair, (most, messages)) in &newer.most {
             let mine = self.most.entry(*pair).or_insert((NONE, 0));
@@ -87,8 +87,8 @@ impl Bounds {
         moved
     }
 
-    /// These bounds, but for pairs whose clocks may agree as `lenient` has it, or contradict each other here
-    /// alone: there the lenient ones.
+    /// Returns these bounds, substituting those of `lenient` for each pair where `lenient` allows a
+    /// zero offset, or where only `lenient` is consistent.
     pub(crate) fn or_lenient(&self, lenient: &Bounds) -> Bounds {
         let mut used = self.clone();
         for (a, b) in self.pairs() {
@@ -107,8 +107,9 @@ impl Bounds {
         used
     }
 
-    /// How much each of `nodes` nodes is ahead, so that no message comes before it was sent; pairs in
-    /// `without` are left aside. Clocks that may agree do; `None` if the bounds contradict each other.
+    /// Returns a clock offset in nanoseconds for each of `nodes` nodes, such that no message
+    /// arrives before it was sent. Ignores the pairs in `without` and prefers an offset of zero.
+    /// Returns `None` if the bounds are inconsistent.
     pub(crate) fn offsets(&self, nodes: usize, without: &[(usize, usize)]) -> Option<Vec<i64>> {
         let mut most = vec![vec![NONE; nodes]; nodes];
         for ((from, to), (ns, _)) in &self.most {
@@ -119,7 +120,7 @@ impl Bounds {
                 *cell = *ns;
             }
         }
-        // Floyd and Warshall.
+        // All-pairs shortest paths (Floyd-Warshall).
         for through in 0..nodes {
             let onward = most[through].clone();
             for row in &mut most {
@@ -137,7 +138,7 @@ impl Bounds {
         if (0..nodes).any(|node| most[node][node] < 0) {
             return None;
         }
-        // With the shortest ways known, any choice within the bounds can be completed.
+        // Given the shortest paths, any choice within the bounds extends to a full solution.
         let mut offsets: Vec<i64> = Vec::with_capacity(nodes);
         for (node, onward) in most.iter().enumerate() {
             let (mut least, mut at_most) = (-NONE, NONE);
@@ -152,8 +153,8 @@ impl Bounds {
     }
 }
 
-/// Agreement if it is possible; the middle if both sides are known; else as little as needed, without
-/// what times may have been cut by.
+/// Chooses an offset in nanoseconds: zero if the bounds allow it, the midpoint if both exist, and
+/// otherwise the smallest sufficient correction, excluding the truncation tolerance.
 fn choose(least: i64, most: i64) -> i64 {
     if least <= 0 && most >= 0 {
         return 0;
@@ -166,7 +167,7 @@ fn choose(least: i64, most: i64) -> i64 {
 }
 
 impl Interval {
-    /// Whether any difference fits.
+    /// Whether the interval is non-empty.
     pub fn is_possible(&self) -> bool {
         match (self.at_least_ns, self.at_most_ns) {
             (Some(least), Some(most)) => least <= most,
@@ -186,8 +187,8 @@ mod tests {
     }
 
     #[test]
-    fn messages_both_ways_leave_an_interval() {
-        // One is 5 ms ahead; messages take 0.1 to 1 ms.
+    fn messages_in_both_directions_bound_the_offset() {
+        // Node 1 is 5 ms ahead; messages take 0.1 to 1 ms.
         let found =
             bounds(&[(0, 1, 5_100_000), (0, 1, 6_000_000), (1, 0, -4_200_000), (1, 0, -4_800_000)]);
         let interval = found.between(1, 0);
@@ -197,19 +198,19 @@ mod tests {
     }
 
     #[test]
-    fn clocks_that_may_agree_do() {
+    fn zero_offset_is_preferred() {
         let found = bounds(&[(0, 1, 300_000), (1, 0, 20_000)]);
         assert_eq!(found.offsets(2, &[]), Some(vec![0, 0]));
     }
 
     #[test]
-    fn one_way_alone_moves_as_little_as_needed() {
+    fn one_sided_bound_gives_the_smallest_correction() {
         assert_eq!(bounds(&[(0, 1, -50_000)]).offsets(2, &[]), Some(vec![0, -50_000]));
         assert_eq!(bounds(&[(1, 0, -50_000)]).offsets(2, &[]), Some(vec![0, 50_000]));
     }
 
     #[test]
-    fn bounds_through_a_third_node_count() {
+    fn bounds_propagate_through_a_third_node() {
         let found =
             bounds(&[(0, 1, 9_000_000), (1, 0, -7_000_000), (1, 2, -7_000_000), (2, 1, 8_000_000)]);
         let offsets = found.offsets(3, &[]).unwrap();
@@ -218,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn contradictions_are_noticed_between_two_and_around_three() {
+    fn contradictions_are_detected_in_pairs_and_cycles() {
         let two = bounds(&[(0, 1, -5_000_000), (1, 0, -5_000_000)]);
         assert!(!two.between(0, 1).is_possible());
         assert_eq!(two.offsets(2, &[]), None);
@@ -228,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn clocks_that_moved_keep_the_newer_bounds() {
+    fn changed_offset_keeps_the_newer_bounds() {
         let mut all = bounds(&[(0, 1, 5_100_000), (1, 0, -4_800_000), (0, 2, 7)]);
         let newer = bounds(&[(0, 1, 100_000), (1, 0, 100_000)]);
         assert_eq!(all.merge(&newer), [(0, 1)]);
@@ -238,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn absurd_times_do_not_overflow() {
+    fn extreme_times_do_not_overflow() {
         let found = bounds(&[(0, 1, i64::MAX), (1, 0, i64::MIN), (1, 2, i64::MIN), (2, 0, 0)]);
         let _ = (found.offsets(3, &[]), found.between(0, 1).is_possible());
     }

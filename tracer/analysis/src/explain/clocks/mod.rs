@@ -1,21 +1,25 @@
-//! The clocks of the nodes that spans come from: how far they are apart, and spans moved so that no
-//! message is received before it was sent.
+//! Estimates clock skew between nodes, and shifts spans so that no message is received before it
+//! was sent.
 //!
-//! A node is a store (`raft.store_id`), else the host, instance or service of a span's resource; a
-//! span without a store is on its caller's node if it is of the same process. What counts as a
-//! message, and what it says:
+//! A node is a store (`raft.store_id`), or else the host, instance or service of a span's resource.
+//! A span without a store id inherits the node of its parent if both are in the same process. These
+//! relations between spans on different nodes count as messages:
 //!
-//! | spans on different nodes | bound |
+//! | relation | constraint |
 //! |---|---|
-//! | a link of kind `message`, or from a producer to a consumer | the follower did not start before what it follows |
-//! | a call | the callee did not start before its caller |
-//! | a call of a client that did not fail, to a server | the callee did not begin after its caller ended, nor end after it if clocks differ anyway: some servers go on when they have answered |
+//! | `message` link, or producer-consumer link | the receiver did not start before the sender |
+//! | parent and child | the child did not start before the parent |
+//! | successful client span and server child | the server did not start after the client ended |
 //!
-//! Over all traces this leaves an interval for each pair of clocks. Clocks that may agree are taken to
-//! agree; else the middle of the interval counts. Drift within an input is ignored, but where the
-//! interval would become empty and newer messages alone leave one, the newer ones count. Where none
-//! is left at all, nothing is known of the pair: its spans are then moved trace by trace, each node's
-//! as far as needed to start no earlier than what led there, as Jaeger does.
+//! If the clocks are skewed in any case, the server is also assumed not to end after the client.
+//! That alone is no evidence of skew, because some servers keep working after they respond.
+//!
+//! Across all traces, the constraints give an interval for the offset of each pair of clocks. The
+//! estimate is zero if the interval contains zero, and otherwise its midpoint, or its only bound if
+//! it is one-sided. Drift within an input is ignored, but if the interval would become empty and
+//! the newer messages alone are consistent, they replace the older ones. If no interval remains,
+//! the offset is unknown and spans are adjusted per trace, as in Jaeger: each node's spans shift
+//! just enough not to start before their cause.
 
 mod bounds;
 
@@ -30,41 +34,41 @@ use raftlens_model::{Resource, SpanKind, TraceId, TraceSet, find};
 
 pub use bounds::Interval;
 
-/// More nodes than this are not compared.
+/// Maximum number of nodes whose clocks are compared.
 const MAX_NODES: usize = 128;
-/// Not a node that is compared.
+/// Sentinel for a span whose node is not compared.
 const NO_NODE: usize = usize::MAX;
-/// Who asked whom is followed over so many nodes of a trace when its spans are moved on their own.
+/// Maximum number of node-to-node hops followed in per-trace adjustment.
 const MAX_HOPS: usize = 8;
-/// What names a node, the best first.
+/// Resource attributes that identify a node, with their labels, in order of preference.
 const NODE_KEYS: [(&str, &str); 3] =
     [("host.name", "host"), ("service.instance.id", "instance"), ("service.name", "service")];
 
-/// How two clocks stand to each other.
+/// The estimated skew between two clocks.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ClockPair {
-    /// The node that the numbers are of.
+    /// The node whose offset is given.
     pub node: String,
-    /// The node that it is compared with.
+    /// The reference node.
     pub against: String,
-    /// By how much its clock may be ahead, as the messages between the two say.
+    /// The bounds on the offset, from direct messages between the two nodes.
     pub interval: Interval,
-    /// By how much it was taken to be ahead, in nanoseconds; `None` where messages contradict each
-    /// other.
+    /// The estimated offset in nanoseconds, positive if `node` is ahead. `None` if the messages are
+    /// inconsistent.
     pub ahead_ns: Option<i64>,
-    /// The difference changed during the input.
+    /// Whether the offset changed during the input.
     pub has_moved: bool,
 }
 
-/// What is known of all clocks so far.
+/// The skew estimates for all nodes seen so far.
 #[derive(Debug, Default)]
 pub struct Clocks {
     names: Vec<String>,
     ids: HashMap<String, usize>,
     bounds: Bounds,
-    /// The same without when servers ended: some go on when they have answered.
+    /// Bounds that ignore server end times, since some servers keep working after they respond.
     lenient: Bounds,
-    /// Of both, what counts for each pair.
+    /// The bounds in effect for each pair, chosen from `bounds` and `lenient`.
     used: Bounds,
     moved: BTreeSet<(usize, usize)>,
     contradictory: Vec<(usize, usize)>,
@@ -72,27 +76,27 @@ pub struct Clocks {
     has_left_out: bool,
 }
 
-/// The messages of a set whose parts are heard one after the other.
+/// The messages of a span set, accumulated part by part.
 #[derive(Debug, Default)]
 pub(crate) struct Messages {
     newer: Bounds,
     lenient: Bounds,
-    /// Nodes by store.
+    /// The node index of each store id.
     stores: HashMap<i64, usize, RandomState>,
-    /// The nodes of the set's resources.
+    /// The node index of each resource of the set.
     resources: Option<Vec<usize>>,
 }
 
-/// The node of each span of a part.
+/// The node index of each span of a part.
 pub(crate) struct Nodes(Vec<usize>);
 
-/// By how much each span of a set is to be moved, in nanoseconds.
+/// The skew correction of each span of a set, in nanoseconds.
 #[derive(Debug)]
 pub struct Shifts(Vec<i64>);
 
 impl Clocks {
-    /// Takes in the messages to those spans of a set that `is_new`, and says how the set's spans are
-    /// to be moved, if they are. Takes time proportional to the spans.
+    /// Records the messages received by the spans for which `is_new` holds, and returns the
+    /// corrections for the set, if it needs any. The cost is linear in the number of spans.
     pub fn observe<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
@@ -103,8 +107,8 @@ impl Clocks {
         self.settle(&messages).then(|| self.shifts(assembly, &nodes))
     }
 
-    /// Takes down the messages to those spans of a part of a set that `is_new`. Returns the node of
-    /// each span.
+    /// Collects the messages received by the spans of one part for which `is_new` holds. Returns
+    /// the node of each span.
     pub(crate) fn collect_messages<S: SpanSet>(
         &mut self,
         messages: &mut Messages,
@@ -112,7 +116,7 @@ impl Clocks {
         is_new: impl Fn(usize) -> bool,
     ) -> Nodes {
         let nodes = self.nodes_of(assembly, messages);
-        // Between fewer than two nodes no messages go.
+        // Messages need at least two nodes.
         let receivers = if self.names.len() < 2 { 0..0 } else { 0..nodes.len() };
         for to in receivers.filter(|it| is_new(*it)) {
             each_message(assembly, &nodes, to, |from, start_ns, answer| {
@@ -128,7 +132,7 @@ impl Clocks {
         Nodes(nodes)
     }
 
-    /// Takes in the messages of all parts; whether spans are to be moved.
+    /// Updates the estimates with the messages of all parts. Returns whether spans need shifting.
     pub(crate) fn settle(&mut self, messages: &Messages) -> bool {
         if !messages.newer.is_empty() {
             self.bounds.merge(&messages.newer);
@@ -145,13 +149,14 @@ impl Clocks {
         self.contradictory = pairs.iter().copied().filter(|pair| !is_possible(pair)).collect();
         let offsets = self.used.offsets(self.names.len(), &self.contradictory);
         self.offsets = offsets.unwrap_or_else(|| {
-            // Around three nodes, so it cannot be said between which two.
+            // The contradiction is in a cycle of three or more nodes, so no single pair is at
+            // fault.
             self.contradictory = pairs;
             vec![0; self.names.len()]
         });
     }
 
-    /// What is known of each pair of nodes between which messages went.
+    /// Returns the estimate for each pair of nodes that exchanged messages.
     pub fn pairs(&self) -> Vec<ClockPair> {
         let offset = |node: usize| self.offsets.get(node).copied().unwrap_or(0);
         let name = |node: usize| self.names.get(node).cloned().unwrap_or_default();
@@ -166,7 +171,7 @@ impl Clocks {
         self.used.pairs().into_iter().map(pair).collect()
     }
 
-    /// Whether there were so many nodes that some were not compared.
+    /// Whether some nodes were skipped because the node limit was reached.
     pub fn has_left_out(&self) -> bool {
         self.has_left_out
     }
@@ -185,7 +190,7 @@ impl Clocks {
         id
     }
 
-    /// The node of each span.
+    /// Returns the node index of each span.
     fn nodes_of<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
@@ -207,7 +212,7 @@ impl Clocks {
         let mut walked = Vec::new();
         for start in 0..spans.count() {
             let mut at = start;
-            // Up to a span whose node is known, or to where the process changes.
+            // Ascend to a span with a known node, or to the process boundary.
             let node = loop {
                 if let Some(node) = own[at] {
                     break node;
@@ -228,7 +233,7 @@ impl Clocks {
         own.into_iter().map(|node| node.unwrap_or(NO_NODE)).collect()
     }
 
-    /// How the spans of a part that was heard are to be moved.
+    /// Returns the corrections for a part whose messages have been collected.
     pub(crate) fn shifts<S: SpanSet>(&self, assembly: &Assembly<'_, S>, nodes: &Nodes) -> Shifts {
         let Nodes(nodes) = nodes;
         let offset = |node: &usize| self.offsets.get(*node).map_or(0, |it| -it);
@@ -243,8 +248,8 @@ impl Clocks {
         Shifts(shifts)
     }
 
-    /// By how much each node's spans of a trace are to be moved on their own, since nothing is known
-    /// of the clocks: from the root's node outwards, as little as needed.
+    /// Computes a shift in nanoseconds per trace and node, for clocks with unknown offsets. Works
+    /// outwards from the node of the root span and shifts as little as possible.
     fn alone<S: SpanSet>(
         &self,
         assembly: &Assembly<'_, S>,
@@ -284,7 +289,7 @@ impl Clocks {
 }
 
 impl Shifts {
-    /// Moves the spans of the set that was observed, with their events.
+    /// Shifts the spans of the observed set and their events.
     pub fn apply(&self, traces: &mut TraceSet) {
         for (span, shift) in traces.spans.iter_mut().zip(&self.0) {
             span.start_ns = span.start_ns.saturating_add_signed(*shift);
@@ -295,12 +300,12 @@ impl Shifts {
         }
     }
 
-    /// None of so many spans moves.
+    /// Returns a zero shift for each of `spans` spans.
     pub(crate) fn none(spans: usize) -> Shifts {
         Shifts(vec![0; spans])
     }
 
-    /// Moves the spans of a part, which have these indices in the whole, as `of_part` says.
+    /// Copies in the shifts of one part; `spans` holds the indices of its spans in the whole set.
     pub(crate) fn set(&mut self, spans: &[u32], of_part: &Shifts) {
         for (span, shift) in spans.iter().zip(&of_part.0) {
             if let Some(at) = self.0.get_mut(*span as usize) {
@@ -309,21 +314,22 @@ impl Shifts {
         }
     }
 
-    /// The shift of each span.
+    /// Returns the shift of each span, in nanoseconds.
     pub(crate) fn each(&self) -> &[i64] {
         &self.0
     }
 }
 
-/// How long before its caller's end a server ended, and began, as the clocks say.
+/// The apparent time from a server span's end, and from its start, to the end of its client span,
+/// in nanoseconds.
 #[derive(Clone, Copy)]
 struct Answer {
     since_end_ns: i64,
     since_start_ns: i64,
 }
 
-/// Calls `take` with each span on another node from which a message to `to` came, how long the
-/// message seems to have taken, and the same of the answer.
+/// Calls `take` for each message that span `to` received from another node, with the sending span,
+/// the apparent latency in nanoseconds, and the timing of the response, if any.
 fn each_message<S: SpanSet>(
     assembly: &Assembly<'_, S>,
     nodes: &[usize],
@@ -357,7 +363,7 @@ fn each_message<S: SpanSet>(
     }
 }
 
-/// `later - earlier` in nanoseconds, within a range that sums stay in.
+/// Returns `later - earlier` in nanoseconds, clamped so that sums do not overflow.
 fn difference(later: u64, earlier: u64) -> i64 {
     const MAX: i128 = i64::MAX as i128 / 8;
     (i128::from(later) - i128::from(earlier)).clamp(-MAX, MAX) as i64
@@ -371,8 +377,8 @@ fn node_name(resource: &Resource) -> String {
     named.unwrap_or_else(|| "an unnamed process".to_owned())
 }
 
-/// Moves the spans of a whole set so that no message comes before it was sent, and says what is known
-/// of the clocks.
+/// Corrects clock skew in a whole set, so that no message arrives before it was sent. Returns the
+/// skew estimates.
 pub fn correct(traces: &mut TraceSet) -> Clocks {
     let mut clocks = Clocks::default();
     let shifts = clocks.observe(&Assembly::new(traces), |_| true);

@@ -1,30 +1,30 @@
-//! Which traces are gone: a cache of hashes that never grows. A trace is forgotten when enough others
-//! have come into its row, so the last hundred thousand are mostly remembered, and the last ten
-//! thousand practically always.
+//! A fixed-size, set-associative cache of the hashed ids of evicted traces. Each row is replaced in
+//! FIFO order, so the cache holds most of the last 100,000 traces and nearly all of the last
+//! 10,000.
 
 use std::hash::BuildHasher as _;
 
-// The fast one puts ids that follow one another into few places, with some of its keys.
+// With some seeds, the fast hasher maps consecutive ids to only a few rows.
 use foldhash::quality::RandomState;
 
 use raftlens_model::TraceId;
 
-/// Rows of hashes, as a power of two.
+/// The base-2 logarithm of the number of rows.
 const ROWS_LOG2: u32 = 16;
-/// Hashes in a row, which is half a line of the processor's cache.
+/// The number of hashes per row, which fills half a CPU cache line.
 const ROW: usize = 4;
 
-/// Traces that are gone.
+/// The set of recently evicted traces.
 #[derive(Default)]
 pub(crate) struct Gone {
-    /// In the row that the highest bits of a hash choose, that hash, the newest first; no rows before
-    /// the first trace.
+    /// Rows of hashes, newest first, indexed by the top bits of the hash. Allocated on first
+    /// insert.
     rows: Vec<[u64; ROW]>,
     hasher: RandomState,
 }
 
 impl Gone {
-    /// A hash that no empty place has, and its row.
+    /// Returns the hash of a trace id and its row. The hash is never zero, which marks a free slot.
     fn hash(&self, id: TraceId) -> (u64, usize) {
         let hash = self.hasher.hash_one(id) | 1;
         (hash, (hash >> (u64::BITS - ROWS_LOG2)) as usize)
@@ -41,7 +41,7 @@ impl Gone {
         }
     }
 
-    /// Whether a trace is remembered; wrongly so once in some trillion times.
+    /// Whether a trace is in the cache. The false-positive rate is below one in a trillion.
     pub(crate) fn contains(&self, id: TraceId) -> bool {
         let (hash, at) = self.hash(id);
         self.rows.get(at).is_some_and(|row| row.contains(&hash))
@@ -53,7 +53,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_last_traces_that_went_are_remembered() {
+    fn recently_evicted_traces_are_retained() {
         let mut gone = Gone::default();
         assert!(!gone.contains(TraceId(1)));
         for id in 0..1_000_000 {

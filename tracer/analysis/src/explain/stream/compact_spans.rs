@@ -1,8 +1,8 @@
-//! Briefs of spans: what explaining looks at of each, one behind the other in a few pieces of memory.
+//! Compact span records: the fields that the analysis needs, stored in a few contiguous arrays.
 //!
-//! A span of the model stands in five or more places of memory and takes about 500 bytes; its brief
-//! takes about 200, is made while the span is at hand, and is all that a stream keeps of it. Going
-//! through briefs in their order means going through memory in its order.
+//! A model span takes about 500 bytes in five or more allocations. Its record (`Brief`) takes about
+//! 200 bytes, is built on arrival, and is all that a stream retains of the span. Iterating over the
+//! records in order reads memory sequentially.
 
 use std::mem;
 
@@ -16,15 +16,15 @@ use raftlens_model::view::recorded::{self, Sampling};
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
 
-/// Kinds of links that explaining tells apart.
+/// The link kinds that the analysis distinguishes.
 const LINK_KINDS: [&str; 4] = ["batch", "message", "head_of_line", "apply"];
-/// Only spans of this name are asked for their function.
+/// The only span name for which the function attribute is retained.
 const WITH_FUNCTION: &str = "read_index";
 
-/// Of a span without messages.
+/// The gap index of a span without events.
 const NO_GAP: u32 = u32::MAX;
 
-/// What is kept of a span.
+/// The compact record of a span.
 #[derive(Clone, Debug)]
 struct Brief {
     trace_id: TraceId,
@@ -34,32 +34,32 @@ struct Brief {
     end_ns: u64,
     name: ArcStr,
     resource: u32,
-    /// Where its attributes begin, and how many it has; the same of its links.
+    /// The offset of its attributes in `Briefs::noted`. Its links are located the same way.
     first_noted: u32,
     first_link: u32,
     links: u32,
-    /// The same of the ids of all its attributes.
+    /// The offset of its attribute ids in `Briefs::ids`.
     first_id: u32,
     ids: u32,
-    /// Its place among the gaps; [`NO_GAP`] without one.
+    /// Its index in `Briefs::gaps`, or [`NO_GAP`].
     gap: u32,
     noted: u8,
     kind: SpanKind,
     has_failed: bool,
     sampling: Option<Sampling>,
     busy_percent: Option<u8>,
-    /// The conditions of the filter that it meets.
+    /// A bit for each filter condition that it meets.
     matches: u16,
     /// The inverse of its sampling probability.
     weight: f32,
 }
 
-/// An attribute that is looked at.
+/// An attribute whose key the analysis uses.
 #[derive(Clone, Debug)]
 enum Noted {
     Number(Key, i64),
     Text(Key, ArcStr),
-    /// Of a type that nobody looks into.
+    /// A value of any other type; only its presence is recorded.
     Other(Key),
 }
 
@@ -83,38 +83,38 @@ impl Noted {
 struct NotedLink {
     trace_id: TraceId,
     span_id: SpanId,
-    /// The open trace of its own span.
+    /// The slot of the open trace that contains the linking span.
     trace: u32,
-    /// One of [`LINK_KINDS`], or the number of a kind that there is not.
+    /// An index into [`LINK_KINDS`], or its length for any other kind.
     kind: u8,
 }
 
-/// Briefs of spans, in the order in which they came.
+/// Compact span records, in arrival order.
 #[derive(Debug, Default)]
 pub(crate) struct Briefs {
     briefs: Vec<Brief>,
-    /// Of each of them the trace, by its place with the stream's open traces.
+    /// The slot of each span's trace among the open traces.
     traces: Vec<u32>,
-    /// Of all spans, in their order.
+    /// The retained attributes of all spans, in span order.
     noted: Vec<Noted>,
     links: Vec<NotedLink>,
-    /// Of all attributes, unless the spans are of reads.
+    /// The attribute ids of all spans. No longer recorded once `has_reads` is set.
     ids: Vec<u32>,
-    /// Of spans with messages the longest time between two, counted from their start.
+    /// The longest gap between events of each span that has events, relative to its start.
     gaps: Vec<Gap>,
-    /// Spans of reads came, or of requests that a log tells, which are explained by other means than their attributes.
+    /// Whether Raft reads or logged requests have arrived. Their analysis needs no attribute ids.
     has_reads: bool,
     keys: KnownKeys,
     names: CalledNames,
-    /// What the spans came from.
+    /// The resources that the spans refer to.
     pub(crate) resources: Vec<Resource>,
     pub(crate) filter: Filter,
 }
 
-/// Room grows by this part of what there is: not by as much again, which no bound would count.
+/// A full vector grows by 1/N of its length. Doubling would exceed the memory bounds.
 const GROWTH: usize = 4;
 
-/// Adds to a list that may become long.
+/// Appends to a potentially large vector, limiting its spare capacity.
 #[inline]
 pub(crate) fn push<T>(list: &mut Vec<T>, item: T) {
     if list.len() == list.capacity() {
@@ -124,8 +124,8 @@ pub(crate) fn push<T>(list: &mut Vec<T>, item: T) {
 }
 
 impl Briefs {
-    /// Takes down what is looked at of `span`, which is of the open trace `trace`. Returns how many
-    /// bytes that takes, with texts as if nobody shared them.
+    /// Adds a record for `span`, which belongs to the open trace in slot `trace`. Returns its size
+    /// in bytes, counting shared strings in full.
     pub(crate) fn add(&mut self, span: &Span, trace: u32, all: &mut AttributeNumbering) -> usize {
         let (first_noted, first_link) = (self.noted.len(), self.links.len());
         let first_id = self.ids.len();
@@ -142,7 +142,7 @@ impl Briefs {
                 continue;
             };
             let is_asked = key != Key::Function || *span.name == *WITH_FUNCTION;
-            // Of a key that occurs twice the first counts.
+            // If a key is repeated, its first value wins.
             if is_asked && seen & 1 << key as u8 == 0 {
                 seen |= 1 << key as u8;
                 text_bytes += value.as_str().map_or(0, str::len);
@@ -214,12 +214,12 @@ impl Briefs {
             + gap_bytes
     }
 
-    /// The open trace of each span.
+    /// Returns the trace slot of each span.
     pub(crate) fn traces(&self) -> &[u32] {
         &self.traces
     }
 
-    /// All links, with the open trace of their span and the trace that they lead to.
+    /// Returns the source trace slot and the target trace id of every link.
     pub(crate) fn linked_traces(&self) -> impl Iterator<Item = (u32, TraceId)> {
         self.links.iter().map(|it| (it.trace, it.trace_id))
     }
@@ -229,10 +229,10 @@ impl Briefs {
         self.links.get(first..first + brief.links as usize).unwrap_or_default()
     }
 
-    /// Gives all spans away, and keeps a copy of those of the open traces that stay, in their order: in the
-    /// room of `spare`, since memory that is new costs more than filling it.
+    /// Returns all records, and keeps an ordered copy of those whose trace `stays`. The copy reuses
+    /// the allocations of `spare`, because fresh memory costs more to obtain than to fill.
     pub(crate) fn take(&mut self, spare: Briefs, stays: impl Fn(u32) -> bool) -> Briefs {
-        /// An empty list with room for as much as `full` has: the next window will be as large.
+        /// Clears `spare` and sizes it to hold `full`, since the next window will be as large.
         fn emptied<T>(mut spare: Vec<T>, full: &[T]) -> Vec<T> {
             spare.clear();
             spare.shrink_to(2 * full.len());
@@ -276,12 +276,12 @@ impl Briefs {
         self.noted.get(first..first + usize::from(brief.noted)).unwrap_or_default()
     }
 
-    /// The resource of each span, to be changed.
+    /// Returns a mutable reference to the resource index of each span.
     pub(crate) fn resources_of_spans(&mut self) -> impl Iterator<Item = &mut u32> {
         self.briefs.iter_mut().map(|it| &mut it.resource)
     }
 
-    /// Moves the spans as the clocks say.
+    /// Applies clock skew corrections to the spans.
     pub(crate) fn shift(&mut self, shifts: &Shifts) {
         for (brief, shift) in self.briefs.iter_mut().zip(shifts.each()) {
             brief.start_ns = brief.start_ns.saturating_add_signed(*shift);
@@ -290,7 +290,7 @@ impl Briefs {
     }
 }
 
-/// One brief, with where its attributes and links are.
+/// A span record with access to its attributes and links.
 #[derive(Clone, Copy)]
 pub(crate) struct BriefView<'a> {
     all: &'a Briefs,
@@ -303,7 +303,7 @@ impl<'a> BriefView<'a> {
         self.brief.matches
     }
 
-    /// Returns the number of spans that this one stands for.
+    /// Returns the adjusted count: the number of spans that this sampled span represents.
     pub(crate) fn weight(self) -> f64 {
         self.brief.weight.into()
     }
@@ -412,6 +412,6 @@ impl<'a> SpanView<'a> for BriefView<'a> {
 }
 
 #[cfg(test)]
-// Helpers of tests may fail as tests do.
+// Test helpers may panic, like the tests themselves.
 #[allow(clippy::unwrap_used)]
 mod tests;

@@ -1,23 +1,35 @@
-//! Explains a stream of spans in one pass: spans come in batches, in any order that keeps what belongs
-//! together near each other, and what is found out is there at the end.
+//! Analyzes a stream of spans in one pass. Spans arrive in batches, in any order that keeps related
+//! spans close together, and the results are available at the end.
 //!
-//! The way of a span: into the window of open traces (`open_traces.rs`); when the window is full, the
-//! traces that seem complete are put together with those that links connect with them
-//! (`linked_traces.rs`), the clocks are corrected (`clocks/`), their reads are attributed
-//! (`read/attribution.rs`) and judged (`judge_reads.rs`), and the
-//! critical paths of their other requests are counted (`totals/path_totals.rs`). That is a round (`findings.rs`);
-//! with several threads, the window fills again meanwhile (`intake.rs`), and more is read.
+//! Spans first enter the window of open traces (`open_traces.rs`). Each time it fills, a *round*
+//! runs (`findings.rs`):
+//!
+//! - Traces that appear complete are assembled with their linked traces (`linked_traces.rs`).
+//! - Clock skew is corrected (`clocks/`).
+//! - Raft reads are attributed (`read/attribution.rs`) and judged (`judge_reads.rs`).
+//! - The critical paths of other requests are aggregated (`totals/path_totals.rs`), and the
+//!   requests are sampled for the request analysis (`requests/`), which runs after the stream ends.
+//!
+//! With several threads, input is read and the window refills (`intake.rs`) during a round.
 //!
 //! # Bounds
 //!
-//! The window holds briefs (`compact_spans.rs`) of so many bytes of spans
-//! ([`Settings::window_bytes`]), which
-//! take about two fifths of that; a round takes about twice as much again, and all that is kept
-//! beside it some 100 MB at most: a block of reads, up to 2,000 operations, 1,000 groups, 20,000
-//! attribute values, 262,144 ids of traces. As long as the whole input fits into the window, its spans
-//! are kept as well. So memory does not depend on the length of the input. A trace whose spans lie
-//! further apart than an eighth of the window, or a read further from its carrier, is explained from
-//! what is there, which is counted in [`Explained::unfit`] and [`Explained::missing_carriers`].
+//! The window covers [`Settings::window_bytes`] bytes of spans and stores them as compact records
+//! (`compact_spans.rs`) of about two fifths of that size. A round needs about twice as much again.
+//! While the entire input fits in the window, the original spans are retained too.
+//!
+//! The remaining state takes roughly 100 MB. It includes:
+//!
+//! - one block of reads (32 MiB), 1,000 groups, 2,000 operations and 262,144 trace ids;
+//! - up to 2^18 interned attribute values, 20,000 per key, with at most 32 MiB of text;
+//! - the request sample, with up to 2^17 calls of about 130 bytes each per input.
+//!
+//! Memory use is therefore independent of the input length, unless `Explainer::keep_requests` lifts
+//! the bound on the sample.
+//!
+//! If the spans of a trace, or a read and its batch leader, are more than an eighth of the window
+//! apart, the analysis may have to use only the spans at hand. Such cases are counted in
+//! [`Explained::unfit`] and [`Explained::missing_carriers`].
 
 use std::mem;
 use std::ops::Range;
@@ -36,24 +48,25 @@ use raftlens_model::TraceSet;
 use raftlens_model::redact::Redaction;
 use raftlens_model::threads::{Background, Threads};
 
-/// So many spans, or batches, make handing them to another thread worth it.
+/// The number of pending spans, or batches, that justifies a handoff to another thread.
 const WAITING_SPANS: usize = 4_096;
 const WAITING_BATCHES: usize = 16;
 
-/// How to explain.
+/// The settings of the analysis.
 #[derive(Clone, Debug)]
 pub struct Settings {
-    /// How many bytes of spans the window covers, which waits for traces to be complete; 80 MB. An
-    /// input that is no larger is kept whole.
+    /// The size of the window in which traces wait to complete, in bytes of spans; 80 MiB by
+    /// default. An input that fits is retained in full.
     pub window_bytes: usize,
-    /// From which duration on a read is slow, or a request counts, in nanoseconds. Without it a read
-    /// is slow from three times the median of its kind on, and from 1 ms on; all requests count.
+    /// The latency in nanoseconds at or above which a read is slow or a request is counted. If
+    /// unset, the threshold for a read is three times the median of its kind, but at least 1 ms,
+    /// and all requests are counted.
     pub threshold_ns: Option<u64>,
-    /// What slow reads are grouped by.
+    /// The grouping key for slow reads.
     pub group_by: GroupBy,
-    /// How many reads of each group are kept to be told; 10.
+    /// The number of slowest reads retained per group for the report; 10 by default.
     pub keep: usize,
-    /// What would be.
+    /// The what-if scenarios to evaluate.
     pub what_if: Vec<WhatIf>,
 }
 
@@ -70,7 +83,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Those of no span.
+    /// Creates the empty analysis state.
     fn findings(&self) -> Findings {
         let judge = |what_if| {
             JudgeReads::new(self.threshold_ns, ReadTotals::new(self.group_by, self.keep, what_if))
@@ -83,7 +96,7 @@ impl Settings {
     }
 }
 
-/// Explains a stream; see the [module](self).
+/// Analyzes a stream of spans; see the [module](self).
 ///
 /// ```
 /// # mod raftlens_tracer { pub use {raftlens_analysis::explain, raftlens_formats::format}; }
@@ -98,7 +111,7 @@ impl Settings {
 /// # Ok::<(), raftlens_tracer::format::FormatError>(())
 /// ```
 pub struct Explainer {
-    /// Batches that were not handed to the intake yet.
+    /// Batches not yet passed to the intake.
     waiting: Vec<TraceSet>,
     intake: Background<Intake>,
     findings: Background<Findings>,
@@ -106,46 +119,46 @@ pub struct Explainer {
     spans: u64,
 }
 
-/// What was found out.
+/// The results of the analysis.
 #[derive(Debug)]
 pub struct Explained {
-    /// Spans that came.
+    /// The number of spans received.
     pub spans: u64,
-    /// Those of them that had come before, as exporters send again what nobody has acknowledged. They
-    /// count once.
+    /// The number of duplicate spans among them, which exporters send when they retry an
+    /// unacknowledged batch. Each span is analyzed once.
     pub sent_again: u64,
-    /// All reads.
+    /// The aggregates over all reads.
     pub reads: ReadTotals,
-    /// Writes that the logs of a store tell, judged as reads are.
+    /// The aggregates over the writes in store logs, which are judged like reads.
     pub writes: ReadTotals,
-    /// The critical paths of all requests. If there were reads, the work of stores is not among them.
+    /// The critical paths of all requests. Excludes the work of stores if the input has reads.
     pub paths: PathTotals,
-    /// The clocks of the nodes.
+    /// The clock skew between nodes.
     pub clocks: Clocks,
-    /// What could not be used as it should.
+    /// The counts of late spans, truncated traces and dropped spans.
     pub unfit: Unfit,
-    /// Reads that joined a carrier whose spans were not there, or not near enough.
+    /// The number of reads whose batch leader was missing or too far away in the stream.
     pub missing_carriers: u64,
-    /// The whole input, if it fitted into the window.
+    /// The entire input, if it fit in the window.
     pub whole: Option<TraceSet>,
 }
 
 impl Explained {
-    /// Where there are too few requests to compare and nothing was found, takes as
-    /// [reasons](PathTotals::reasons) where the time of the slowest one went. That says nothing of whether it
-    /// was slow.
+    /// If there are no findings and too few requests to compare, reports the latency breakdown of
+    /// the slowest request as the [reasons](PathTotals::reasons). This does not imply that the
+    /// request was slow.
     pub fn explain_few(&mut self) {
         self.paths.explain_few(self.whole.as_ref());
     }
 
-    /// Compares the requests with those of ordinary time, and puts what changed first among the
+    /// Compares the requests with the baseline `ordinary`, and includes what changed in the
     /// [reasons](PathTotals::reasons).
     pub fn compare_with(&mut self, ordinary: &Explained) {
         self.paths.compare_with(&ordinary.paths);
     }
 
-    /// Whether requests take longer than those of ordinary time, or fail more often; `tolerance` is the part
-    /// of a duration that may come on top, such as 0.1.
+    /// Tests whether latency or error rate regressed from the baseline `ordinary`. `tolerance` is
+    /// the fraction by which latency may rise, such as 0.1.
     pub fn worse_than(&self, ordinary: &Explained, tolerance: f64) -> WorseThan {
         let mut found = WorseThan::default();
         self.reads.compare(&ordinary.reads, tolerance, &mut found);
@@ -153,22 +166,22 @@ impl Explained {
         found.sorted()
     }
 
-    /// Redacts the findings and the retained spans. Use it where the spans could not be redacted before
-    /// the analysis, because a database counted requests by their values.
+    /// Redacts the findings and the retained spans. Use it if the spans could not be redacted
+    /// before the analysis, because a database counted requests by their attribute values.
     pub fn redact(&mut self, redaction: Redaction) {
         self.paths.redact(redaction);
         self.whole.iter_mut().for_each(|traces| redaction.apply(traces));
     }
 
-    /// Which services call each other in the requests, the most frequent calls first; in an input with
-    /// one service, which of its operations do.
+    /// Returns the edges of the service graph, most frequent first. For an input with one service,
+    /// returns the calls between its operations.
     pub fn calls_between(&self) -> Vec<CallsBetween> {
         self.paths.calls_between()
     }
 }
 
 impl Explainer {
-    /// An explainer that has seen nothing.
+    /// Creates an empty explainer.
     pub fn new(settings: Settings) -> Self {
         Explainer {
             waiting: Vec::new(),
@@ -179,50 +192,51 @@ impl Explainer {
         }
     }
 
-    /// Explains on several threads, and while the caller reads on. What is found is the same.
+    /// Runs the analysis on several threads, concurrently with the caller. Results are identical.
     #[must_use]
     pub fn with_threads(mut self, threads: Threads) -> Self {
         self.threads = threads;
         self
     }
 
-    /// Keeps the critical paths as stacks, too: see [`PathTotals::stacks`].
+    /// Also retains the critical paths as folded stacks: see [`PathTotals::stacks`].
     pub fn keep_stacks(&mut self) {
         self.findings.get().paths.keep_stacks();
     }
 
-    /// Keeps which requests each reason is about, too: see [`Reason::requests`]. That takes memory for
-    /// every request, some hundred bytes each.
+    /// Also records the requests of each finding: see [`Reason::requests`]. This lifts the bound on
+    /// the request sample, so memory grows by about 130 bytes per call of every request.
     ///
     /// [`Reason::requests`]: crate::explain::Reason::requests
     pub fn keep_requests(&mut self) {
         self.findings.get().paths.keep_requests();
     }
 
-    /// Looks for no change within, since other requests are compared with these: see
+    /// Marks this input as a baseline, which skips the search for a change point within it: see
     /// [`Explained::compare_with`].
     pub fn be_baseline(&mut self) {
         self.findings.get().paths.be_baseline();
     }
 
-    /// Takes requests for slow from these durations on, by the service and the name of their first span.
+    /// Sets latency thresholds in nanoseconds, by the service and name of the root span.
     #[doc(hidden)]
     pub fn slow_from(&mut self, limits_ns: impl Iterator<Item = ([String; 2], u64)>) {
         self.findings.get().paths.slow_from(limits_ns);
     }
 
-    /// Explains only requests that begin in a period, in nanoseconds since the Unix epoch. Those that
-    /// came before it are ordinary time, with which they are compared.
+    /// Explains only requests that start in a period, in nanoseconds since the Unix epoch. Earlier
+    /// requests form the baseline.
     pub fn explain_only(&mut self, period_ns: Range<u64>) {
         self.findings.get().paths.explain_only(period_ns);
     }
 
-    /// Explains only the requests and Raft reads that pass a filter. Call it before [`add`](Self::add).
+    /// Explains only the requests and Raft reads that pass a filter. Call it before
+    /// [`add`](Self::add).
     pub fn restrict(&mut self, filter: Filter) {
         self.intake.get().open.briefs.filter = filter;
     }
 
-    /// Takes a batch of spans, with the resources that they are of.
+    /// Adds a batch of spans with their resources.
     pub fn add(&mut self, batch: TraceSet) {
         self.spans += batch.spans.len() as u64;
         self.waiting.push(batch);
@@ -238,7 +252,7 @@ impl Explainer {
         }
     }
 
-    /// Begins a round for each time that the batches which were handed over fill the window.
+    /// Starts a round each time the submitted batches fill the window.
     fn explain_full_windows(&mut self) {
         let mut intake = self.intake.get();
         while intake.fill() {
@@ -248,7 +262,7 @@ impl Explainer {
         }
     }
 
-    /// Explains what is left.
+    /// Analyzes the remaining spans and returns the results.
     pub fn finish(mut self) -> Explained {
         self.intake.get().batches.extend(self.waiting.drain(..));
         self.explain_full_windows();

@@ -1,7 +1,7 @@
-//! What is found in a stream, round by round: each time that its window is full, the complete traces are put
-//! together, their clocks corrected, and their reads or other requests counted.
+//! Runs the rounds of a stream and accumulates their results. A round assembles the complete traces
+//! of a full window, corrects clock skew, and aggregates their reads and other requests.
 //!
-//! Traces are put together and walked on any thread, and counted in their order.
+//! Traces are assembled and walked in parallel, and then aggregated in input order.
 
 use std::collections::HashMap;
 use std::mem;
@@ -25,18 +25,18 @@ use raftlens_model::remembered::Verdicts;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 
-/// Of what members of a store have applied, so much is kept to be told.
+/// Maximum number of partial requests from logs, such as applied writes, retained for the report.
 const PARTS_MAX: usize = 20_000;
-/// So many parts of a round make starting a thread worth it.
+/// The number of parts of a round that justifies starting a thread.
 const PARTS_A_THREAD: usize = 8;
-/// The requests of so many parts are counted at a time, on any number of threads.
+/// The number of parts whose requests are aggregated at once, regardless of the thread count.
 const PARTS_COUNTED: usize = 16;
 
-/// A full window, with all that explaining it needs.
+/// A full window, with everything needed to analyze it.
 pub(super) struct Round {
     pub(super) briefs: Briefs,
     pub(super) parts: Parts,
-    /// For each span, whether its trace is explained now, and whether the next round has it again.
+    /// Per span: whether its trace is analyzed in this round, and whether it stays for the next.
     pub(super) due: Vec<bool>,
     pub(super) staying: Vec<bool>,
     pub(super) attributes: News,
@@ -44,28 +44,29 @@ pub(super) struct Round {
     pub(super) resources: Vec<(Vec<u32>, u64)>,
     pub(super) remembered: Verdicts,
     pub(super) log_details: Details,
-    /// The spans themselves, if this is the only round: they are corrected as their briefs are.
+    /// The original spans, if this is the only round. They get the same skew correction.
     pub(super) whole: Option<TraceSet>,
     pub(super) threads: Threads,
 }
 
-/// What the rounds so far have found.
+/// The results of the rounds so far.
 pub(super) struct Findings {
     pub(super) clocks: Clocks,
     pub(super) reads: JudgeReads,
     pub(super) writes: JudgeReads,
-    /// Parts of requests, such as writes as members have applied them: told if no line tells the whole.
+    /// Partial requests, such as writes applied by a member. Reported only if no log line covers a
+    /// whole request.
     in_parts: Vec<Attribution>,
     pub(super) paths: PathTotals,
     pub(super) attributes: AttributeIds,
     pub(super) sent_again: u64,
     pub(super) missing_carriers: u64,
-    /// Verdicts that came with reads, for when they are explained.
+    /// Verdicts stored with reads, held until those reads are analyzed.
     remembered: Verdicts,
     log_details: Details,
-    /// For each span of the round, whether it was explained as the root of a request.
+    /// Per span of the round: whether it was already analyzed as a root, or counted as a duplicate.
     is_done: Vec<bool>,
-    /// Those of the last round, whose room serves again.
+    /// The span records of the previous round, whose allocations are reused.
     pub(super) spare: Briefs,
 }
 
@@ -87,7 +88,7 @@ impl Findings {
         }
     }
 
-    /// Explains the traces that are due.
+    /// Analyzes the traces that are due.
     pub(super) fn explain_round(&mut self, round: &mut Round) {
         self.remembered.extend(round.remembered.drain());
         self.log_details.append(&mut round.log_details);
@@ -112,7 +113,8 @@ impl Findings {
         self.spare = mem::take(&mut round.briefs);
     }
 
-    /// Where logs have told no whole request, judges the parts that they tell, or else their troubles.
+    /// If the logs contain no whole request, judges their partial requests, or else their
+    /// incidents.
     pub(super) fn judge_rest_of_logs(&mut self) {
         let (writes, reads) =
             mem::take(&mut self.in_parts).into_iter().partition::<Vec<_>, _>(is_write);
@@ -127,8 +129,8 @@ impl Findings {
         }
     }
 
-    /// Puts the parts together and explains them. Does nothing and returns the spans that came more than
-    /// once, if there are some: they are to be left out.
+    /// Assembles and analyzes the parts. If there are duplicate spans, does nothing and returns
+    /// their indices for the caller to remove.
     fn explain_parts(&mut self, round: &mut Round) -> Result<(), Vec<u32>> {
         let sets: Vec<Part<'_>> = round.parts.each(&round.briefs).collect();
         let assemblies = round.threads.map(&sets, Assembly::new);
@@ -162,7 +164,7 @@ impl Findings {
         }
     }
 
-    /// Takes in what the parts say of the clocks; how their spans are to be moved, if they are.
+    /// Updates the skew estimates from the parts, and returns the corrections, if any are needed.
     fn compare_clocks(
         &mut self,
         assemblies: &[Assembly<'_, Part<'_>>],
@@ -207,7 +209,7 @@ impl Findings {
             }
             self.missing_carriers += missing_carriers(assembly, due);
         }
-        // The report on reads covers the work of a store, which is then walked for stacks alone.
+        // The report on reads covers the work of stores, so that work is walked only for stacks.
         let has_reads = self.reads.count() > 0 || has_logs;
         let skips_stores = has_reads && !self.paths.has_stacks();
         for parts in assemblies.chunks(PARTS_COUNTED) {
@@ -250,14 +252,14 @@ impl Findings {
         }
     }
 
-    /// Whether a span was not explained before, as the root of a request.
+    /// Marks a root span as analyzed, and returns whether this is the first time.
     fn is_first_time(&mut self, set: &Part<'_>, root: usize) -> bool {
         let is_done = set.spans.get(root).and_then(|it| self.is_done.get_mut(*it as usize));
         is_done.is_some_and(|it| !mem::replace(it, true))
     }
 }
 
-/// The reads that are due, each with where its time went.
+/// Returns the root span and latency breakdown of each read that is due and passes the filter.
 fn attribute_due(
     assembly: &Assembly<'_, Part<'_>>,
     due: &[bool],
@@ -279,8 +281,8 @@ fn walk_due(assembly: &Assembly<'_, Part<'_>>, due: &[bool], skips_stores: bool)
     roots.map(|root| walk(assembly, root, weight(root))).collect()
 }
 
-/// Returns the sorted orphans that lie within the root span of their trace. They are parts of that
-/// request whose parent span was lost, not requests.
+/// Returns the sorted orphans that lie within the root span of their trace. They are fragments of
+/// that request whose parent span was lost, not separate requests.
 fn fragments(assembly: &Assembly<'_, Part<'_>>) -> Vec<usize> {
     let spans = assembly.traces();
     let mut orphans: Vec<usize> = assembly.orphans().collect();
@@ -313,12 +315,12 @@ fn is_selected(assembly: &Assembly<'_, Part<'_>>, root: impl FnOnce() -> usize) 
     }
 }
 
-/// Whether a log told this as a write.
+/// Whether the request is a write from a log.
 fn is_write(request: &Attribution) -> bool {
     request.facts.logged.as_ref().is_some_and(|logged| logged.is_write)
 }
 
-/// How many spans that are due joined one that is not there.
+/// Counts the spans that are due and link to a missing batch leader.
 fn missing_carriers(assembly: &Assembly<'_, Part<'_>>, due: &[bool]) -> u64 {
     let set = assembly.traces();
     let is_missing = |at: &usize| {

@@ -1,4 +1,4 @@
-//! Takes batches into the window of open traces, until that is full: on any thread, while more are read.
+//! Fills the window of open traces from batches. Can run on another thread while input is read.
 
 use std::collections::VecDeque;
 use std::mem;
@@ -11,14 +11,14 @@ use raftlens_model::TraceSet;
 use raftlens_model::remembered::{self, Verdicts};
 use raftlens_model::threads::{Background, Threads};
 
-/// The window, and what is still to go into it.
+/// The window and the batches queued for it.
 pub(super) struct Intake {
     pub(super) open: OpenTraces,
     pub(super) batches: VecDeque<TraceSet>,
-    /// Verdicts that came with reads since the last round.
+    /// Verdicts stored with the reads received since the last round.
     remembered: Verdicts,
     log_details: Details,
-    /// Whether the last batch filled the window, and no round has followed.
+    /// Whether the window is full and its round has not started.
     is_due: bool,
 }
 
@@ -34,7 +34,7 @@ impl Intake {
         }
     }
 
-    /// Takes in batches until there are no more, or the window is full; whether it is.
+    /// Adds queued batches until none remain or the window is full. Returns whether it is full.
     pub(super) fn fill(&mut self) -> bool {
         while !self.is_due
             && let Some(mut batch) = self.batches.pop_front()
@@ -47,7 +47,7 @@ impl Intake {
         self.is_due
     }
 
-    /// Takes the traces that seem complete out of the window; at the end, all.
+    /// Builds a round from the traces that appear complete, or from all traces if `is_end`.
     pub(super) fn next_round(
         &mut self,
         is_end: bool,

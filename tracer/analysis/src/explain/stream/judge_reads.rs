@@ -1,9 +1,9 @@
 //! Judges the reads of a stream: which were slow, and why.
 //!
 //! Reads are buffered in blocks of bounded size. Each block is judged against the medians of all
-//! reads so far, counted, and dropped except for the slowest reads of each group. An input of one
-//! block, some ten thousand reads, is judged against its exact medians. [`Limit`] reports how far the
-//! threshold moved in a longer one.
+//! reads so far, counted, and dropped except for the slowest reads of each group. An input that
+//! fits in one block (tens of thousands of reads) is judged against its exact medians. [`Limit`]
+//! reports how far the threshold moved in a longer input.
 //!
 //! A flight recorder keeps mostly slow reads. In its dumps only the baseline samples enter the
 //! medians, and a read that it kept for exceeding a latency threshold is slow.
@@ -26,7 +26,7 @@ use raftlens_model::view::SpanSet;
 
 /// The size of a block of buffered reads, in bytes.
 const BLOCK_BYTES: usize = 32 << 20;
-/// A read is slow from this multiple of the median of its kind.
+/// The automatic threshold, as a multiple of the median latency of a kind of read.
 const SLOW: u64 = 3;
 /// The minimum automatic threshold, in nanoseconds.
 const MIN_NS: u64 = 1_000_000;
@@ -51,7 +51,7 @@ pub(crate) struct JudgeReads {
 #[derive(Debug, Default)]
 struct KindLatencies {
     all: Sketch,
-    /// Those of the reads that were not selected by their latency or outcome.
+    /// The latencies of the reads that were not sampled for their latency or outcome.
     representative: Sketch,
     /// The lowest latency of a read that a flight recorder kept as slow, in nanoseconds.
     min_kept_slow_ns: Option<u64>,
@@ -221,7 +221,7 @@ pub fn slow_from_ns(reads: &[Attribution]) -> BTreeMap<Asked, u64> {
     exact_medians(reads.iter()).into_iter().map(|(asked, it)| (asked, usual_limit_ns(it))).collect()
 }
 
-/// The median duration of the reads of each kind.
+/// Returns the median latency of each kind of read, in nanoseconds.
 fn exact_medians<'a>(reads: impl Iterator<Item = &'a Attribution>) -> BTreeMap<Asked, u64> {
     let mut durations: BTreeMap<Asked, Vec<u64>> = BTreeMap::new();
     for read in reads {

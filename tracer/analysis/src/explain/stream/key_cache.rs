@@ -1,15 +1,15 @@
-//! Finds the [`Key`] of an attribute by where its name stands in memory: readers share the names of
-//! attributes, so a name that was met before need not be read again.
+//! Caches the [`Key`] of an attribute name by its address. Parsers intern attribute names, so a
+//! repeated name needs no string comparison.
 
 use raftlens_model::ArcStr;
 use raftlens_model::view::Key;
 
-/// Places for names, as a power of two; more names than traces have.
+/// The base-2 logarithm of the number of slots, which exceeds the names in typical traces.
 const PLACES_LOG2: u32 = 8;
-/// Longer names are not kept: what is kept stays in memory.
+/// Maximum length of a cached name in bytes, because the cache keeps its names alive.
 const MAX_BYTES: usize = 128;
 
-/// Names that were met, each with its key if it has one.
+/// A direct-mapped cache from attribute names to keys.
 #[derive(Debug)]
 pub(crate) struct KnownKeys {
     places: Box<[Option<Named>]>,
@@ -25,9 +25,9 @@ impl Default for KnownKeys {
 }
 
 impl KnownKeys {
-    /// The key of this name.
+    /// Returns the key of an attribute name, if it has one.
     pub(crate) fn key(&mut self, name: &ArcStr) -> Option<Key> {
-        // A name that is kept stays where it is, so no other one can have its address.
+        // A cached name stays allocated, so no other name can have its address.
         let address = name.as_ptr() as u64;
         let place = address.wrapping_mul(0x9E37_79B9_7F4A_7C15) >> (u64::BITS - PLACES_LOG2);
         let Some(place) = self.places.get_mut(place as usize) else { return Key::of(name) };
@@ -49,7 +49,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_has_its_key_wherever_it_stands() {
+    fn lookup_is_independent_of_the_address() {
         let mut known = KnownKeys::default();
         let long = "x".repeat(1_000);
         let others = (0..1_000).map(|number| format!("other.{number}"));

@@ -1,10 +1,9 @@
-//! The window in parts that no link leads out of, each so small that it stays near the processor
-//! while its spans are put together and explained.
+//! Partitions the window into parts that no link crosses, each small enough to stay in the CPU
+//! cache while its spans are assembled and analyzed.
 //!
-//! Putting a window of a few hundred thousand spans together as a whole goes ten times through all of
-//! them, and to places all over it for parents and links; most of the time would be spent waiting for
-//! memory. Traces that links connect are in one part, so an explanation finds what it would find in
-//! the whole window.
+//! Assembling a window of a few hundred thousand spans at once takes ten passes over them, with
+//! random access for parents and links, so cache misses would dominate. Linked traces are placed in
+//! the same part (by union-find), so the results are the same as for the whole window.
 
 use crate::explain::requests::Filter;
 use crate::explain::stream::compact_spans::{BriefView, Briefs};
@@ -13,22 +12,22 @@ use raftlens_model::Resource;
 use raftlens_model::joined_sets::JoinedSets;
 use raftlens_model::view::{LinkView, SpanSet, SpanView};
 
-/// A part has so many spans, or as many as hang together.
+/// The target number of spans per part. Linked traces are never split, so a part may be larger.
 const PART_SPANS: usize = 1_024;
-/// Of a trace that nothing is to be explained of.
+/// The part index of a trace that this round does not need.
 const NO_PART: u32 = u32::MAX;
 
-/// Which spans make up each part, as indices of the window's briefs.
+/// The spans of each part, as indices into the window's span records.
 #[derive(Debug)]
 pub(crate) struct Parts {
-    /// Of all parts, each in the order of arrival.
+    /// The spans of all parts, concatenated; in arrival order within each part.
     spans: Vec<u32>,
-    /// Where each part begins, and where the last one ends.
+    /// The start offset of each part in `spans`, followed by the end of the last.
     starts: Vec<usize>,
 }
 
 impl Parts {
-    /// The traces that are due, and all that links connect with them.
+    /// Partitions the traces that are due, and all traces transitively linked with them.
     pub(crate) fn of(open: &OpenTraces) -> Parts {
         let mut sets = JoinedSets::new(open.places());
         for (trace, linked) in open.links_between_traces() {
@@ -38,7 +37,7 @@ impl Parts {
         for trace in open.due_traces() {
             is_due[sets.find(trace) as usize] = true;
         }
-        // The sets in the order of their first spans, with their sizes.
+        // Order the sets by their first span, and count their spans.
         let set_of: Vec<u32> = open.briefs.traces().iter().map(|trace| sets.find(*trace)).collect();
         let mut sizes = vec![0; open.places()];
         let mut order = Vec::new();
@@ -73,7 +72,7 @@ impl Parts {
         Parts { spans, starts }
     }
 
-    /// Leaves out spans, given as indices of the window's briefs in their order.
+    /// Removes spans, given as sorted indices into the window's span records.
     pub(crate) fn leave_out(&mut self, spans: &[u32]) {
         let mut kept = Vec::with_capacity(self.spans.len());
         let mut starts = vec![0];
@@ -85,18 +84,18 @@ impl Parts {
         (self.spans, self.starts) = (kept, starts);
     }
 
-    /// The parts, as sets of spans.
+    /// Returns each part as a span set.
     pub(crate) fn each<'a>(&'a self, briefs: &'a Briefs) -> impl Iterator<Item = Part<'a>> {
         let ranges = self.starts.windows(2);
         ranges.map(|range| Part { briefs, spans: &self.spans[range[0]..range[1]] })
     }
 }
 
-/// One part: spans of the window.
+/// One part of the window.
 #[derive(Clone, Copy)]
 pub(crate) struct Part<'a> {
     briefs: &'a Briefs,
-    /// As indices of the briefs.
+    /// The spans of the part, as indices into `briefs`.
     pub(crate) spans: &'a [u32],
 }
 
@@ -106,13 +105,13 @@ impl Part<'_> {
         &self.briefs.filter
     }
 
-    /// Whether a span of the part is one of those that `chosen` says of all spans of the window.
+    /// Whether span `at` of the part is set in `chosen`, a mask over all spans of the window.
     pub(crate) fn is_among(&self, chosen: &[bool], at: usize) -> bool {
         let at = self.spans.get(at).map(|it| *it as usize);
         at.and_then(|it| chosen.get(it)).is_some_and(|it| *it)
     }
 
-    /// The spans whose read index a span joined.
+    /// Returns the links from a span to the leaders of the ReadIndex batches that it joined.
     pub(crate) fn carriers(&self, at: usize) -> impl Iterator<Item = LinkView<'_>> {
         let links = self.view(at).into_iter().flat_map(BriefView::links);
         links.filter(|link| link.kind == Some("batch"))

@@ -1,5 +1,5 @@
-//! Explains a stream of spans of any length in bounded memory: which traces are still open, and
-//! what of their spans is kept until they are whole.
+//! Streaming analysis in bounded memory: tracks open traces and buffers their spans in compact form
+//! until the traces are complete.
 
 mod closed_traces;
 pub(crate) mod compact_spans;

@@ -1,12 +1,11 @@
-//! The traces of a stream that are still open: briefs of their spans in the order of arrival, in a
-//! window of so many bytes of spans.
+//! The window of open traces: compact span records in arrival order, up to a size limit in bytes.
 //!
-//! As long as all spans of the input fit into the window, they are kept themselves, too.
+//! While the entire input fits in the window, the original spans are retained too.
 //!
-//! Nothing says that a trace is complete, so it counts as complete when an eighth of the window has
-//! arrived after its last span. It is then explained, and kept for another eighth, for reads that
-//! link to it. Distances are in bytes of spans and not in traces, so the bound holds whatever the
-//! spans are.
+//! Traces have no end marker, so a trace is considered complete once an eighth of the window has
+//! arrived after its last span. It is then analyzed, and retained for another eighth for reads that
+//! link to it. Distances are measured in bytes rather than traces, so the bound holds for any
+//! spans.
 
 use std::collections::{HashMap, HashSet};
 
@@ -18,34 +17,34 @@ use crate::explain::stream::compact_spans::{Briefs, push};
 use raftlens_model::resource_numbers::ResourceNumbers;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
-/// A brief takes about so many fifths of its span.
+/// The approximate size of a compact record, in fifths of the size of its span.
 const BRIEF_FIFTHS: usize = 2;
-/// The window's part that must have arrived after a trace's last span, and for which it is kept.
+/// The margin is 1/N of the window. A trace is complete after one margin and evicted after two.
 const MARGIN: usize = 8;
-/// So many resources are compared with a new one before it is looked up.
+/// The number of known resources searched linearly before a hash lookup.
 const RECENT: usize = 8;
-/// So many traces that were cut are remembered, for the rest of their spans.
+/// Maximum number of truncated traces tracked in order to drop their remaining spans.
 const REMEMBERED: usize = 1 << 18;
 
-/// What a stream brought that could not be used as it should.
+/// Counts of the spans and traces that could not be analyzed normally.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Unfit {
-    /// Spans that came after their trace was explained.
+    /// The number of spans that arrived after their trace was analyzed.
     pub late_spans: u64,
-    /// Traces that outgrew the window and were explained before they were complete.
+    /// The number of traces that outgrew the window and were analyzed while incomplete.
     pub cut_traces: u64,
-    /// Spans of such a trace that came afterwards and were left out.
+    /// The number of later spans of such traces that were dropped.
     pub left_out_spans: u64,
 }
 
 #[derive(Default)]
 struct OpenTrace {
     id: TraceId,
-    /// How many bytes had arrived with its last span.
+    /// The stream offset after its last span, in bytes.
     last: u64,
     bytes: usize,
     is_explained: bool,
-    /// As planned: it is explained now, it goes then, and it goes before it is complete.
+    /// The plan for this round: whether it is analyzed, evicted, and evicted while incomplete.
     is_due: bool,
     goes: bool,
     is_cut: bool,
@@ -53,34 +52,34 @@ struct OpenTrace {
 
 /// The spans of open traces.
 pub(crate) struct OpenTraces {
-    /// Of spans, and of briefs of that many.
+    /// The window size in bytes of original spans; `window_bytes` is in bytes of compact records.
     whole_window_bytes: usize,
     window_bytes: usize,
-    /// Of all spans that are held.
+    /// The records of all buffered spans.
     pub(crate) briefs: Briefs,
-    /// All that those spans and their resources are marked with.
+    /// The attribute ids of those spans and their resources.
     pub(crate) attributes: AttributeNumbering,
-    /// The spans themselves, as long as all that came fit.
+    /// The original spans, while the entire input fits in the window.
     pub(crate) whole: Option<TraceSet>,
     whole_bytes: usize,
-    /// A place is of no trace while no bytes are.
+    /// The trace slots. A slot with zero bytes is free.
     traces: Vec<OpenTrace>,
     places: HashMap<TraceId, u32, RandomState>,
     free_places: Vec<u32>,
-    /// The place of the trace whose span came last.
+    /// The slot of the trace of the most recent span.
     last: Option<u32>,
-    /// By their numbers.
+    /// The index of each resource, by fingerprint.
     resources: HashMap<u64, u32, RandomState>,
     numbers: ResourceNumbers,
     resource_bytes: usize,
     bytes: usize,
     arrived: u64,
-    /// Traces that are gone, for their late spans.
+    /// Evicted traces, for detecting late spans.
     gone: Gone,
-    /// Traces that were opened since the last turn. Whether they were gone is looked up for many at a
-    /// time: each look goes to another place of memory, and then one does not wait for the other.
+    /// Traces opened since the last round. They are looked up in `gone` as a batch, so that the
+    /// cache misses of the lookups overlap.
     opened: Vec<TraceId>,
-    /// Traces that were cut, whose further spans are left out.
+    /// Truncated traces, whose remaining spans are dropped.
     cut: HashSet<TraceId, RandomState>,
     pub(crate) unfit: Unfit,
 }
@@ -111,13 +110,13 @@ impl OpenTraces {
         }
     }
 
-    /// Whether what is held has outgrown the window. An input that is kept whole has not: nothing is let
-    /// go of before its spans are.
+    /// Whether the buffered data exceeds the window. Always false while the original spans are
+    /// retained, since those are dropped before any trace is evicted.
     pub(crate) fn is_full(&self) -> bool {
         self.whole.is_none() && self.bytes + self.resource_bytes > self.window_bytes
     }
 
-    /// Takes a batch of spans, with the resources that they are of.
+    /// Adds a batch of spans with their resources.
     pub(crate) fn add(&mut self, mut batch: TraceSet) {
         let resources: Vec<u32> = batch.resources.iter().map(|it| self.resource(it)).collect();
         for span in &mut batch.spans {
@@ -138,14 +137,14 @@ impl OpenTraces {
         self.bytes += bytes;
         if let Some(trace) = self.traces.get_mut(place as usize) {
             self.unfit.late_spans += u64::from(trace.is_explained);
-            // It may be the root of a request.
+            // The late span may be the root of a request.
             trace.is_explained = false;
             trace.last = self.arrived;
             trace.bytes += bytes;
         }
     }
 
-    /// Keeps the spans of a batch themselves, as long as all fit.
+    /// Retains the original spans of a batch, while the entire input fits.
     fn keep_whole(&mut self, spans: Vec<Span>) {
         let Some(whole) = &mut self.whole else { return };
         for span in spans {
@@ -157,9 +156,9 @@ impl OpenTraces {
         }
     }
 
-    /// The place of an open trace.
+    /// Returns the slot of a trace, allocating one if the trace is new.
     fn place(&mut self, id: TraceId) -> u32 {
-        // Spans of one trace mostly come together.
+        // Spans of one trace usually arrive together.
         let is_it = |place: &u32| self.traces.get(*place as usize).is_some_and(|it| it.id == id);
         if let Some(place) = self.last.filter(is_it) {
             return place;
@@ -180,7 +179,7 @@ impl OpenTraces {
         place
     }
 
-    /// The index here of a resource of a batch.
+    /// Interns a resource of a batch and returns its index in the window.
     fn resource(&mut self, resource: &Resource) -> u32 {
         let known = &self.briefs.resources;
         if let Some(at) = known.iter().take(RECENT).position(|it| it == resource) {
@@ -195,7 +194,7 @@ impl OpenTraces {
         index
     }
 
-    /// Decides which traces must be explained now, and which go then.
+    /// Decides which traces this round analyzes, and which it evicts.
     pub(crate) fn plan(&mut self, is_end: bool) {
         let late = self.opened.drain(..).filter(|id| self.gone.contains(*id));
         self.unfit.late_spans += late.count() as u64;
@@ -203,7 +202,7 @@ impl OpenTraces {
         let too_large = self.window_bytes / 2;
         let mut stay_bytes = 0;
         for trace in &mut self.traces {
-            // A single trace may fill the window, and never be complete before.
+            // A single trace may fill the window before it is complete.
             trace.is_cut = !is_end && trace.bytes > too_large && trace.last > complete;
             let is_ripe = is_end || trace.last <= complete || trace.bytes > too_large;
             trace.is_due = !trace.is_explained && is_ripe;
@@ -212,7 +211,7 @@ impl OpenTraces {
             stay_bytes += if trace.goes { 0 } else { trace.bytes };
         }
         if !is_end && stay_bytes > self.window_bytes / 4 * 3 {
-            // So many traces go on at the same time that the window would be full again at once.
+            // With this many concurrent traces, the window would be full again immediately.
             for trace in &mut self.traces {
                 trace.is_cut |= !trace.goes && !trace.is_explained && trace.last > complete;
                 trace.is_due |= !trace.is_explained;
@@ -221,7 +220,8 @@ impl OpenTraces {
         }
     }
 
-    /// For each resource its attributes, and its number, which stays the same for the whole stream.
+    /// Returns the attribute ids and the fingerprint of each resource. Fingerprints are stable for
+    /// the whole stream.
     pub(crate) fn marked_resources(&mut self) -> Vec<(Vec<u32>, u64)> {
         let (resources, attributes) = (&self.briefs.resources, &mut self.attributes);
         let numbers = &self.numbers;
@@ -229,43 +229,43 @@ impl OpenTraces {
         resources.iter().map(marked).collect()
     }
 
-    /// How many places for open traces there are.
+    /// Returns the number of trace slots.
     pub(crate) fn places(&self) -> usize {
         self.traces.len()
     }
 
-    /// The traces that must be explained now, as planned.
+    /// Returns the slots of the traces that this round analyzes.
     pub(crate) fn due_traces(&self) -> impl Iterator<Item = u32> {
         (0..).zip(&self.traces).filter(|(_, it)| it.is_due).map(|(place, _)| place)
     }
 
-    /// Open traces that a link connects.
+    /// Returns the slots of each pair of open traces that a link connects.
     pub(crate) fn links_between_traces(&self) -> impl Iterator<Item = (u32, u32)> {
-        // Links within a trace connect it with itself; there are many of them.
+        // Skip links within a trace, which are common and connect nothing new.
         let id = |place: u32| self.traces.get(place as usize).map(|it| it.id);
         let links = self.briefs.linked_traces().filter(move |(trace, to)| id(*trace) != Some(*to));
         links.filter_map(|(trace, to)| Some((trace, *self.places.get(&to)?)))
     }
 
-    /// For each span, whether its trace must be explained now, as planned.
+    /// Returns, for each span, whether this round analyzes its trace.
     pub(crate) fn due(&self) -> Vec<bool> {
         let is_due = |place: u32| self.traces.get(place as usize).is_some_and(|it| it.is_due);
         self.briefs.traces().iter().map(|place| is_due(*place)).collect()
     }
 
-    /// How many bytes had arrived so many margins ago.
+    /// Returns the stream offset in bytes that lies `margins` margins before the current one.
     fn horizon(&self, margins: u64) -> u64 {
         self.arrived.saturating_sub(margins * (self.window_bytes / MARGIN) as u64)
     }
 
-    /// For each span, whether it stays, as planned.
+    /// Returns, for each span, whether it stays in the window after this round.
     pub(crate) fn staying(&self) -> Vec<bool> {
         let stays = |place: u32| self.traces.get(place as usize).is_some_and(|it| !it.goes);
         self.briefs.traces().iter().map(|place| stays(*place)).collect()
     }
 
-    /// Lets go of what goes, as planned, and gives all spans that were held, to be explained. What stays
-    /// takes the room of `spare`.
+    /// Evicts traces as planned, and returns all previously buffered spans for analysis. The
+    /// retained spans reuse the allocations of `spare`.
     pub(crate) fn let_go(&mut self, spare: Briefs) -> Briefs {
         let stays = |place| self.traces.get(place as usize).is_some_and(|it| !it.goes);
         let all = self.briefs.take(spare, stays);
@@ -298,7 +298,7 @@ impl OpenTraces {
         self.gone.insert(id);
     }
 
-    /// Drops resources that nobody uses any more.
+    /// Drops the resources that no buffered span refers to.
     fn drop_resources(&mut self) {
         let old = std::mem::take(&mut self.briefs.resources);
         self.resources.clear();
@@ -315,7 +315,7 @@ impl OpenTraces {
     }
 }
 
-/// About how many bytes a span takes in memory. Texts that spans share are counted each time.
+/// Estimates the memory of a span in bytes, counting shared strings in full.
 fn bytes_of(span: &Span) -> usize {
     let events = span.events.iter().map(|it| size_of_val(it) + bytes_of_all(&it.attributes));
     let links = span.links.iter().map(|it| size_of_val(it) + bytes_of_all(&it.attributes));

@@ -5,8 +5,8 @@ const DIGITS: usize = 14;
 /// The largest adjusted count that is used, so that weighted counts cannot overflow.
 const COUNT_MAX: f64 = (1 << 24) as f64;
 
-/// Returns the number of spans that a span stands for, if it has the rejection threshold `ot=th:` of
-/// OpenTelemetry's probability sampling: 2^56 / (2^56 - threshold).
+/// Returns the number of spans that a sampled span represents, if it has the rejection threshold
+/// `ot=th:` of OpenTelemetry's probability sampling: 2^56 / (2^56 - threshold).
 pub fn adjusted_count(trace_state: &str) -> Option<f64> {
     if trace_state.is_empty() {
         return None;

@@ -1,11 +1,11 @@
-//! What sets slow reads apart from the others, in nanoseconds that add up.
+//! Finds the wait states and attribute values that correlate with slow reads.
 //!
-//! The mean slow read took so much longer than the mean normal one; the differences of the wait
-//! states sum to exactly that. An attribute's value accounts for the difference as far as slow reads
-//! have it more often than normal ones: `(slow with it / slow - normal with it / normal)` of the
-//! whole. Both can be checked by hand from the counts that come with them.
+//! The excess latency is the mean latency of slow reads minus that of normal reads. The differences
+//! of the wait states sum to exactly that. The share of an attribute value is how much more
+//! frequent it is among slow reads: `(slow with it / slow - normal with it / normal)`. Both can be
+//! checked by hand from the reported counts.
 //!
-//! Only [`Sums`] are needed of either side, so reads may be counted one by one and forgotten.
+//! Each side needs only its [`Sums`], so reads can be counted one at a time and dropped.
 
 use std::collections::HashMap;
 
@@ -16,52 +16,52 @@ use raftlens_model::ArcStr;
 use raftlens_model::WaitState;
 use raftlens_model::sorting::Order as _;
 
-/// Values that are counted one by one on each side; what comes after so many different ones is not.
+/// Maximum number of distinct attribute values per side. Further values are not counted.
 const MAX_VALUES: usize = 10_000;
-/// What is counted of each read beside its times, in the order of the facts that [`Sums::add`] takes.
+/// The labels of the counted attributes, in the order in which [`Sums::add`] reads the facts.
 const NUMBERS: [&str; 2] = ["region", "store"];
 const TEXTS: [&str; 4] = ["mode", "rejected for", "role", "lease"];
 const FLAGS: [&str; 3] = ["joined a carrier", "fetched blocks", "passed deleted keys"];
-/// Batches are counted by the power of two that their size begins with.
+/// The number of power-of-two buckets for batch sizes.
 const BATCHES: usize = 32;
 
-/// One thing in which slow reads differ.
+/// A wait state or attribute value that correlates with slow reads.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Difference {
-    /// What: `wait quorum`, or `region 4`.
+    /// The label, such as `wait quorum` or `region 4`.
     pub what: String,
-    /// How much of the extra time of a mean slow read it accounts for; 1 is all of it.
+    /// The fraction of the mean excess latency that it accounts for; 1 is all of it.
     pub share: f64,
-    /// Slow reads that have it.
+    /// The number of slow reads that have it.
     pub slow_with: usize,
-    /// All slow reads.
+    /// The total number of slow reads.
     pub slow: usize,
-    /// Normal reads that have it.
+    /// The number of normal reads that have it.
     pub normal_with: usize,
-    /// All normal reads.
+    /// The total number of normal reads.
     pub normal: usize,
 }
 
-/// Nanoseconds of many reads in one state, and how many of them were in it.
+/// The total time in one wait state in nanoseconds, and the number of reads that entered it.
 #[derive(Clone, Copy, Debug, Default)]
 struct InState {
     ns: u128,
     reads: usize,
 }
 
-/// What is known of many reads together.
+/// The wait times and attribute counts of a set of reads.
 #[derive(Clone, Debug, Default)]
 pub struct Sums {
     count: usize,
     duration_ns: u128,
-    /// In the order of the states.
+    /// The totals per wait state, in the order of `WaitState::ALL`.
     states: Vec<InState>,
     numbers: [HashMap<i64, usize, RandomState>; NUMBERS.len()],
     texts: [HashMap<ArcStr, usize, RandomState>; TEXTS.len()],
     flags: [usize; FLAGS.len()],
-    /// Reads that shared a round, by how many shared it.
+    /// The number of reads per power-of-two bucket of ReadIndex batch size.
     batches: [usize; BATCHES],
-    /// How many different values are counted.
+    /// The number of distinct attribute values counted.
     values: usize,
 }
 
@@ -106,7 +106,7 @@ impl Sums {
         }
     }
 
-    /// Each value that was counted, in words, with how many have it and how many `others` have.
+    /// Returns the label of each counted value, with its read counts here and in `others`.
     fn values(&self, others: &Sums) -> Vec<(String, usize, usize)> {
         let mut found = Vec::with_capacity(self.values + 1);
         for ((name, mine), theirs) in NUMBERS.iter().zip(&self.numbers).zip(&others.numbers) {
@@ -127,7 +127,7 @@ impl Sums {
         found
     }
 
-    /// How many reads were counted.
+    /// Returns the number of reads.
     pub fn count(&self) -> usize {
         self.count
     }
@@ -137,7 +137,7 @@ impl Sums {
     }
 }
 
-/// What batches whose size begins with a power of two are called.
+/// Returns the label of the batch size bucket that starts at 2^`power`.
 fn batch_of(power: usize) -> String {
     match power {
         0 => "alone in its round".to_owned(),
@@ -149,8 +149,8 @@ fn of_other(count: Option<&usize>) -> usize {
     count.copied().unwrap_or(0)
 }
 
-/// The differences between `slow` and `normal` reads, the largest share first; none if either is
-/// empty or the slow ones are no slower.
+/// Returns the differences between `slow` and `normal` reads, largest share first. The result is
+/// empty if either set is empty or the slow reads are no slower on average.
 pub fn contrast(slow: &[&Attribution], normal: &[&Attribution]) -> Vec<Difference> {
     let sums = |reads: &[&Attribution]| {
         let mut sums = Sums::default();
@@ -160,7 +160,7 @@ pub fn contrast(slow: &[&Attribution], normal: &[&Attribution]) -> Vec<Differenc
     contrast_sums(&sums(slow), &sums(normal))
 }
 
-/// The same from what was counted of both.
+/// Returns the differences between slow and normal reads from their sums, largest share first.
 pub fn contrast_sums(slow: &Sums, normal: &Sums) -> Vec<Difference> {
     let extra = slow.mean(slow.duration_ns) - normal.mean(normal.duration_ns);
     if slow.count == 0 || normal.count == 0 || extra <= 0.0 {

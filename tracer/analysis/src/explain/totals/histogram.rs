@@ -1,9 +1,10 @@
-//! How long many things took, in little memory: exact while they are few, then counted in buckets
-//! that are at most 1/32 wide. Sketches add up, so parts of an input may be counted on their own.
+//! A compact latency histogram. It stores up to 64 values exactly, and then switches to log-linear
+//! buckets with a relative width of at most 1/32. Sketches are mergeable, so parts of an input can
+//! be counted separately.
 
 use raftlens_model::buckets;
 
-/// So many values are kept as they are.
+/// Maximum number of values stored exactly.
 const FEW: usize = 64;
 const STEPS_BITS: u32 = 5;
 
@@ -12,7 +13,7 @@ const STEPS_BITS: u32 = 5;
 pub struct Sketch {
     /// The values, while there are no more than [`FEW`]; empty afterwards.
     few: Vec<u64>,
-    /// How many values each bucket has, from bucket `first` on.
+    /// The count of each bucket, starting at bucket `first`.
     counts: Vec<u64>,
     first: usize,
     count: u64,
@@ -21,12 +22,12 @@ pub struct Sketch {
 }
 
 impl Sketch {
-    /// Counts a duration, in nanoseconds.
+    /// Records a duration in nanoseconds.
     pub fn add(&mut self, ns: u64) {
         self.add_many(ns, 1);
     }
 
-    /// Counts a duration in nanoseconds `count` times.
+    /// Records a duration in nanoseconds `count` times.
     pub(crate) fn add_many(&mut self, ns: u64, count: u64) {
         self.count += count;
         self.sum_ns += u128::from(ns) * u128::from(count);
@@ -42,7 +43,7 @@ impl Sketch {
         self.put(buckets::bucket::<STEPS_BITS>(ns), count);
     }
 
-    /// Counts all that `other` has counted.
+    /// Adds all durations recorded in `other`.
     pub fn merge(&mut self, other: &Sketch) {
         let before = self.count;
         self.count += other.count;
@@ -82,23 +83,23 @@ impl Sketch {
         }
     }
 
-    /// How many durations were counted.
+    /// Returns the number of recorded durations.
     pub fn count(&self) -> u64 {
         self.count
     }
 
-    /// Their sum in nanoseconds, exact.
+    /// Returns the exact sum of the durations, in nanoseconds.
     pub fn sum_ns(&self) -> u128 {
         self.sum_ns
     }
 
-    /// The longest one, in nanoseconds, exact; zero if there is none.
+    /// Returns the exact maximum in nanoseconds, or zero if the sketch is empty.
     pub fn most_ns(&self) -> u64 {
         self.most_ns
     }
 
-    /// How many of them are longer than a duration: exact while they are few, else without those that are
-    /// at most 1/32 longer.
+    /// Returns the number of durations above `ns` nanoseconds. Exact for up to 64 values; beyond
+    /// that, it may omit durations that exceed `ns` by at most 1/32.
     pub(crate) fn count_above(&self, ns: u64) -> u64 {
         let few = self.few.iter().filter(|it| **it > ns).count() as u64;
         let first = (buckets::bucket::<STEPS_BITS>(ns) + 1)
@@ -107,8 +108,8 @@ impl Sketch {
         few + self.counts.get(first..).unwrap_or_default().iter().sum::<u64>()
     }
 
-    /// The least duration that the share `share` of all does not exceed, in nanoseconds: exact while
-    /// they are few, else at most 1/32 too much. `None` if there is none.
+    /// Returns the nearest-rank quantile `share` (0 to 1) in nanoseconds, or `None` if the sketch
+    /// is empty. Exact for up to 64 values; beyond that, it overestimates by at most 1/32.
     pub fn quantile_ns(&self, share: f64) -> Option<u64> {
         let rank = (self.count as f64 * share.clamp(0.0, 1.0)).ceil().max(1.0) as u64;
         if self.count <= FEW as u64 {
@@ -131,7 +132,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn quantiles_are_exact_while_few_and_near_when_many() {
+    fn quantiles_are_exact_for_few_values_and_approximate_for_many() {
         let mut sketch = Sketch::default();
         assert_eq!(sketch.quantile_ns(0.5), None);
         for ns in (1..=9).rev() {
@@ -149,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn parts_add_up_to_the_whole() {
+    fn merged_sketches_equal_a_single_sketch() {
         for (first, second) in [(3, 5), (3, 100), (100, 3), (60, 60), (0, 70), (1_000, 1_000)] {
             let (mut whole, mut left, mut right) = Default::default();
             let mut count = |part: &mut Sketch, numbers: std::ops::Range<u64>| {

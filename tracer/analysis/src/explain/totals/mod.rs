@@ -1,4 +1,4 @@
-//! What is kept of many requests when their spans are gone: sums, distributions and differences.
+//! Aggregates that outlive the spans of requests: sums, distributions and differences.
 
 pub mod contrast;
 pub mod histogram;

@@ -1,5 +1,4 @@
-//! Counts critical paths: how long requests took, and for each operation its time on them and its room
-//! beside them.
+//! Aggregates critical paths: request latencies, and each operation's critical-path time and slack.
 
 use std::collections::HashMap;
 
@@ -14,24 +13,24 @@ use crate::explain::totals::what_if::{Outcome, WhatIf};
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
-/// What is known of many paths, besides their operations.
+/// The aggregates over critical paths, other than the per-operation totals.
 #[derive(Debug, Default)]
 pub(super) struct OnPaths {
-    /// Requests that took less are not counted here.
+    /// The latency in nanoseconds below which a request enters only `begun` and `all`.
     threshold_ns: Option<u64>,
-    /// By the operation that requests begin with, how they went.
+    /// The latencies and failures per root operation.
     pub(super) begun: HashMap<u32, Went, RandomState>,
-    /// The durations of all requests, and of those that reach the threshold.
+    /// The latencies of all requests; `durations` has those that reach the threshold.
     pub(super) all: Sketch,
     pub(super) durations: Sketch,
     pub(super) outcomes: Vec<Outcome>,
-    /// Requests that begin with a span whose caller was not there.
+    /// The number of requests whose root span has a missing parent.
     pub(super) without_root: usize,
-    /// Requests that caused work which went on behind their path, and for how long.
+    /// The number of requests with async work after their path, and its total in nanoseconds.
     pub(super) outlasted: (u64, u64),
 }
 
-/// One request's time in an operation.
+/// The critical-path time and span count of one operation in one request.
 #[derive(Clone, Copy, Default)]
 struct Part {
     ns: u64,
@@ -44,12 +43,12 @@ impl OnPaths {
         OnPaths { threshold_ns, outcomes, ..OnPaths::default() }
     }
 
-    /// Whether a request took long enough to count.
+    /// Whether a request reaches the latency threshold.
     pub(super) fn counts(&self, walked: &Walked) -> bool {
         walked.path.duration_ns() >= self.threshold_ns.unwrap_or(0)
     }
 
-    /// Counts a request whose operations are numbered as in `operations`.
+    /// Adds a request whose operation ids are indices into `operations`.
     pub(super) fn add<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
@@ -97,7 +96,7 @@ impl OnPaths {
         }
     }
 
-    /// What the request would have taken.
+    /// Evaluates the what-if scenarios for a request.
     fn ask<S: SpanSet>(&mut self, assembly: &Assembly<'_, S>, duration_ns: u64, times: &Times) {
         let spans = assembly.traces();
         for outcome in &mut self.outcomes {

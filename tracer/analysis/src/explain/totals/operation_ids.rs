@@ -1,5 +1,5 @@
-//! Numbers operations in the order in which they are met. An operation is a span's name within its service;
-//! names that differ in ids alone are one.
+//! Assigns ids to operations in order of appearance. An operation is a span name within a service;
+//! names that differ only in embedded ids are the same operation.
 
 use std::collections::HashMap;
 
@@ -12,26 +12,26 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::operation_names::{OperationName, shape};
 use raftlens_model::view::{SpanSet, SpanView};
 
-/// More operations than this are counted together.
+/// Maximum number of distinct operations. Further ones share one overflow entry.
 const MAX_OPERATIONS: usize = 2_000;
-/// What the others are called.
+/// The name of the overflow entry.
 const OTHERS: &str = "(other operations)";
 
-/// A service, and the index of an operation of it.
+/// A service and the id of one of its operations.
 type OfService = (ArcStr, usize);
 
-/// Where the operations stand in their list.
+/// Maps operations to their indices in the operation list.
 #[derive(Debug, Default)]
 pub(super) struct OperationIds {
-    /// By name: the services that have it, with their indices.
+    /// For each span name, the services that use it and their operation ids.
     ids: HashMap<ArcStr, Vec<OfService>, RandomState>,
-    /// The same by the shape of names that carry ids.
+    /// The same, keyed by the template of names that contain ids.
     shapes: HashMap<ArcStr, Vec<OfService>, RandomState>,
     pub(super) names: HashMap<usize, OperationName, RandomState>,
 }
 
 impl OperationIds {
-    /// The number of the operation of a span.
+    /// Returns the id of a span's operation, appending the operation to `operations` if it is new.
     pub(super) fn id<S: SpanSet>(
         &mut self,
         operations: &mut Vec<Operation>,
@@ -50,7 +50,7 @@ impl OperationIds {
         if let Some(id) = known(&self.ids, &name) {
             return id;
         }
-        // Names that differ in ids alone are one operation.
+        // Names that differ only in embedded ids are the same operation.
         let shape: Option<ArcStr> = shape(&name).map(Into::into);
         if let Some(id) = shape.as_ref().and_then(|shape| known(&self.shapes, shape)) {
             if let (Some(names), Some(operation)) =

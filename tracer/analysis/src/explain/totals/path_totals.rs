@@ -29,10 +29,10 @@ use raftlens_model::threads::Threads;
 use raftlens_model::view::{SpanSet, SpanView};
 use raftlens_model::{ArcStr, TraceSet};
 
-/// One operation on many critical paths.
+/// The aggregates of one operation over all critical paths.
 #[derive(Clone, Debug, Default)]
 pub struct Operation {
-    /// The service; empty if it is not stated.
+    /// The service name; empty if unknown.
     pub service: ArcStr,
     /// The name of its spans.
     pub name: ArcStr,
@@ -98,7 +98,8 @@ impl PathTotals {
         true
     }
 
-    /// Adds numbered requests. Rows are extracted in parallel; each total then takes them in order.
+    /// Adds requests whose operations have ids. Rows are extracted in parallel, and then aggregated
+    /// in input order.
     pub(crate) fn add<S: SpanSet + Sync>(
         &mut self,
         parts: &[OfPart<'_, '_, S>],
@@ -145,7 +146,7 @@ impl PathTotals {
         ]);
     }
 
-    /// Sets latency thresholds by the service and name of the root span.
+    /// Sets latency thresholds in nanoseconds, by the service and name of the root span.
     pub(crate) fn slow_from(&mut self, limits_ns: impl Iterator<Item = ([String; 2], u64)>) {
         self.thresholds.counted_ns = limits_ns.collect();
     }
@@ -176,7 +177,7 @@ impl PathTotals {
         self.stacks = Some(Stacks::default());
     }
 
-    /// Keeps every request, and lists those of each finding.
+    /// Disables request sampling, and lists the requests of each finding.
     pub(crate) fn keep_requests(&mut self) {
         self.keeps_requests = true;
         self.collector.keep_all();
@@ -198,14 +199,14 @@ impl PathTotals {
         }
     }
 
-    /// Returns the critical paths as folded stacks, if they were kept: on each line the operations
-    /// from the root on, separated by `;`, and then microseconds.
+    /// Returns the critical paths as folded stacks, if they were kept. Each line has the operations
+    /// from the root down, separated by `;`, followed by the self time in microseconds.
     pub fn stacks(&self) -> Vec<String> {
         let stacks = self.stacks.as_ref();
         stacks.map_or_else(Vec::new, |it| it.lines(&|id| self.label(id as usize)))
     }
 
-    /// Ends the stream.
+    /// Ends the stream and builds the request analyzer.
     pub(crate) fn finish(&mut self, attributes: AttributeIds, threads: &Threads) {
         let names: Vec<OperationName> = self.operations.iter().map(Operation::to_name).collect();
         let median_ns = self.on_paths.all.quantile_ns(0.5).unwrap_or(0);
@@ -228,7 +229,7 @@ impl PathTotals {
         }
     }
 
-    /// Notes that a filter has left out some requests of the input.
+    /// Records that a filter restricts the requests of the input.
     pub(crate) fn set_restricted(&mut self) {
         self.analyzer.is_restricted = true;
     }
@@ -278,7 +279,8 @@ impl PathTotals {
         self.reasons.get_or_init(|| self.analyzer.analyze())
     }
 
-    /// Returns the operations whose names contain ids, each with its number of names, the most first.
+    /// Returns the operations whose names contain ids, with their number of distinct names, in
+    /// descending order.
     pub fn renamed(&self) -> Vec<(&str, usize)> {
         let mut renamed: Vec<(&str, usize)> =
             self.ids.names.values().map(|it| (&**it.as_str(), it.names())).collect();
@@ -297,17 +299,19 @@ impl PathTotals {
         &self.on_paths.all
     }
 
-    /// Returns the number of requests whose first span is an orphan.
+    /// Returns the number of requests whose root span has a missing parent.
     pub fn without_root(&self) -> usize {
         self.on_paths.without_root
     }
 
-    /// Returns the number of requests with async work after their end, and its total in nanoseconds.
+    /// Returns the number of requests with async work after their end, and the total duration of
+    /// that work in nanoseconds.
     pub fn outlasted(&self) -> (u64, u64) {
         self.on_paths.outlasted
     }
 
-    /// Returns the operations by their critical-path time, which adds up to the request durations.
+    /// Returns the operations by descending critical-path time, which sums to the request
+    /// durations.
     pub fn operations(&self) -> Vec<&Operation> {
         let mut found: Vec<&Operation> = self.operations.iter().collect();
         found.order_by(|a, b| {

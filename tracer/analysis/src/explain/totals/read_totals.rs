@@ -22,7 +22,7 @@ const MAX_GROUPS: usize = 1_000;
 /// Maximum number of trace ids retained per group, for its slowest reads.
 const MAX_IDS: usize = 2_000;
 
-/// What slow reads are grouped by.
+/// The grouping key for slow reads.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum GroupBy {
     /// The cause.
@@ -52,7 +52,7 @@ impl Told {
     }
 }
 
-/// Slow or failed reads that have something in common.
+/// Slow or failed reads that share a grouping key.
 #[derive(Clone, Debug, Default)]
 pub struct Group {
     /// The number of reads.
@@ -68,8 +68,8 @@ pub struct Group {
     ids: BinaryHeap<Reverse<(u64, Reverse<usize>, TraceId)>>,
 }
 
-/// The latency threshold for one kind of read. The kind is what the caller requested, so a lease read
-/// that fell back to ReadIndex is compared with other lease reads.
+/// The latency threshold for one kind of read. The kind is what the caller requested, so a lease
+/// read that fell back to ReadIndex is compared with other lease reads.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limit {
     /// The kind.
@@ -78,7 +78,7 @@ pub struct Limit {
     pub reads: u64,
     /// The threshold for the first reads, in nanoseconds.
     pub first_ns: u64,
-    /// The threshold for the last ones, in nanoseconds.
+    /// The threshold for the last reads, in nanoseconds.
     pub last_ns: u64,
 }
 
@@ -87,7 +87,7 @@ pub struct Limit {
 pub struct StateTotal {
     /// The state.
     pub state: WaitState,
-    /// The times of the reads that were in it.
+    /// The time that each read spent in the state, for the reads that entered it.
     pub times: Sketch,
 }
 
@@ -269,12 +269,13 @@ impl ReadTotals {
 }
 
 impl Group {
-    /// The sentences of the verdicts, the most frequent first, with how many reads have them.
+    /// Returns the verdict sentences with their read counts, most frequent first.
     pub fn sentences(&self) -> Vec<(&str, usize)> {
         by_count(&self.sentences)
     }
 
-    /// Where the reads were served, such as "region 4 on store 2", the most frequent first.
+    /// Returns the locations that served the reads, such as "region 4 on store 2", with their read
+    /// counts, most frequent first.
     pub fn places(&self) -> Vec<(&str, usize)> {
         by_count(&self.places)
     }

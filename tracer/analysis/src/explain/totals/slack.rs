@@ -1,22 +1,26 @@
-//! How much room the spans of a request had.
+//! Computes the slack of the spans of a request.
 //!
-//! *Slack* is how much later a call could have ended without the request taking longer: until its caller,
-//! which was then waiting for the calls beside it, went on, plus the caller's own slack; or until a sibling
-//! began that may have waited for it (it began after the call had ended), plus that sibling's slack;
-//! whichever is less. Calls on the path have none. Spans that were handed over, without a caller in the
-//! trace, have no such measure and are left out of it.
+//! *Slack*, as in the critical path method, is how much later a call could have ended without
+//! delaying the request. It is the smaller of:
+//!
+//! - the time until the parent resumed after waiting for concurrent calls, plus the parent's slack;
+//! - the time until the start of a sibling that may depend on the call (one that started after the
+//!   call ended), plus that sibling's slack.
+//!
+//! Calls on the critical path have no slack. It is undefined for handed-off spans without a parent
+//! in the trace, which are skipped.
 
 use crate::explain::critical_path::CriticalPath;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::view::{SpanSet, SpanView};
 
-/// Of the siblings of a span, so many that began before it, and so many that began later, are looked at.
+/// The number of siblings examined on each side of a span, in start order.
 const NEIGHBOURS: usize = 256;
 
-/// Spans, each with some nanoseconds.
+/// Pairs of a span index and a duration in nanoseconds.
 pub(super) type Times = Vec<(usize, u64)>;
 
-/// How long each span was on the path, sorted by span.
+/// Returns the critical-path time of each span, sorted by span index.
 pub(super) fn times_on_path(path: &CriticalPath) -> Times {
     let mut times: Times = path.steps.iter().map(|it| (it.span, it.duration_ns())).collect();
     add_up(&mut times, |sum, ns| *sum += ns);
@@ -38,22 +42,22 @@ pub(super) fn add_up<K: Copy + Ord, T: Copy>(
     });
 }
 
-/// The slack of each span that was called below `root` and was not on the path.
+/// Returns the slack of each descendant of `root` that is off the critical path.
 pub(super) fn slacks<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, times: &Times) -> Times {
     let spans = assembly.traces();
     let mut slacks = Times::new();
     let mut open = vec![(root, 0_u64)];
-    // For siblings that began at a time or later, the earliest moment that one had to begin at.
+    // Per start time: the earliest deadline for starting among siblings that start then or later.
     let mut latest: Vec<(u64, u64)> = Vec::new();
     while let Some((caller, slack_of_caller)) = open.pop() {
         let went_on = caller_went_on(assembly, caller);
         latest.clear();
-        // The earliest of them first, so the last ones are looked at first.
+        // Children are sorted by start time, so this visits the latest first.
         for (child, went_on_ns) in assembly.children(caller).iter().zip(&went_on).rev() {
             let Some(span) = spans.view(*child) else { continue };
             let mut slack = 0;
             if times.binary_search_by_key(child, |it| it.0).is_err() {
-                // `latest` is in falling order of starts.
+                // `latest` is sorted by descending start time.
                 let after = latest.partition_point(|(start, _)| *start >= span.end_ns());
                 let sibling = after.checked_sub(1).and_then(|it| latest.get(it));
                 let until_caller =
@@ -74,8 +78,8 @@ pub(super) fn slacks<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, times:
     slacks
 }
 
-/// For each child of `caller`, the first moment from its end on at which no child ran, so that the
-/// caller went on; no later than its end.
+/// Returns, for each child of `caller`, when the caller resumed: the first time at or after the
+/// child's end when no child was running, capped at the caller's end.
 fn caller_went_on<S: SpanSet>(assembly: &Assembly<'_, S>, caller: usize) -> Vec<u64> {
     let spans = assembly.traces();
     let end_ns = spans.view(caller).map_or(0, SpanView::end_ns);
@@ -96,8 +100,8 @@ fn caller_went_on<S: SpanSet>(assembly: &Assembly<'_, S>, caller: usize) -> Vec<
     went_on
 }
 
-/// By how much a span on the path may get faster before a sibling that ran beside it is waited for
-/// instead.
+/// Returns how many nanoseconds a span on the critical path can save before a concurrent sibling
+/// becomes critical instead.
 pub(super) fn room_ns<S: SpanSet>(assembly: &Assembly<'_, S>, at: usize) -> u64 {
     let spans = assembly.traces();
     let (Some(span), Some(caller)) = (spans.view(at), assembly.parent(at)) else { return u64::MAX };

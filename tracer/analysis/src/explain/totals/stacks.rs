@@ -1,5 +1,4 @@
-//! Where the time of many critical paths went, as stacks: each operation below those that called it,
-//! as tools for flame graphs read them.
+//! Aggregates critical-path time by call stack, in the folded format that flame graph tools read.
 
 use std::collections::HashMap;
 
@@ -10,12 +9,12 @@ use raftlens_model::assemble::Assembly;
 use raftlens_model::sorting::Order as _;
 use raftlens_model::view::SpanSet;
 
-/// Different stacks that are kept; the time of others is with the part of them that is known.
+/// Maximum number of distinct stacks. Further ones are attributed to their longest known prefix.
 const STACKS_MAX: usize = 100_000;
-/// Deeper stacks are cut: the innermost calls of a longer one stand at its last place.
+/// Maximum stack depth. Deeper calls are attributed to the last retained frame.
 const DEPTH_MAX: usize = 200;
 
-/// No operation stands above.
+/// The parent index of a root frame.
 const TOP: u32 = u32::MAX;
 
 #[derive(Debug)]
@@ -25,7 +24,7 @@ struct Frame {
     own_ns: u128,
 }
 
-/// Time by stack.
+/// Critical-path time per call stack.
 #[derive(Debug, Default)]
 pub(crate) struct Stacks {
     frames: Vec<Frame>,
@@ -33,7 +32,7 @@ pub(crate) struct Stacks {
 }
 
 impl Stacks {
-    /// Adds the steps of a path; `operation_of` numbers the operations of spans.
+    /// Adds the steps of a path. `operation_of` maps a span to its operation id.
     pub(crate) fn add<S: SpanSet>(
         &mut self,
         assembly: &Assembly<'_, S>,
@@ -43,7 +42,7 @@ impl Stacks {
         let mut known: HashMap<usize, u32, RandomState> = HashMap::default();
         let mut callers = Vec::new();
         for step in &path.steps {
-            // Up to the root, or to a caller whose place is known.
+            // Ascend to the root, or to an ancestor whose frame is known.
             let mut at = step.span;
             callers.clear();
             let mut above = loop {
@@ -54,7 +53,7 @@ impl Stacks {
                 match assembly.parent(at) {
                     Some(caller) if at != path.root => at = caller,
                     _ if at == path.root => break TOP,
-                    // It was handed over: it stands below the root.
+                    // Attach a handed-off span directly to the root.
                     _ => at = path.root,
                 }
             };
@@ -85,7 +84,8 @@ impl Stacks {
         next
     }
 
-    /// One line a stack, its operations from the root on separated by `;`, then its microseconds.
+    /// Returns one line per stack: its operations from the root down, separated by `;`, followed by
+    /// its self time in microseconds.
     pub(crate) fn lines(&self, name_of: &dyn Fn(u32) -> String) -> Vec<String> {
         let mut names: HashMap<u32, String, RandomState> = HashMap::default();
         let mut lines = Vec::new();

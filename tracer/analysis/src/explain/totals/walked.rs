@@ -1,4 +1,4 @@
-//! The critical path and slack of one request. It needs no other request, so any thread computes it.
+//! The critical path and slack of one request. Requests are independent, so this runs in parallel.
 
 use crate::explain::critical_path::{CriticalPath, request_path};
 use crate::explain::requests::{Request, request_hash};
@@ -9,20 +9,20 @@ use raftlens_model::view::{SpanSet, SpanView};
 /// A request whose critical path is known.
 pub(crate) struct Walked {
     pub(crate) path: CriticalPath,
-    /// The length of async work after the path, in nanoseconds.
+    /// The duration of async work after the path, in nanoseconds.
     pub(super) outlasted_ns: u64,
-    /// The time of each span on the path.
+    /// The critical-path time of each span, in nanoseconds.
     pub(super) times: Times,
-    /// The slack of each other span.
+    /// The slack of each span off the critical path, in nanoseconds.
     pub(super) slacks: Times,
     pub(super) request: Request,
-    /// The number of requests that it stands for: the inverse of its sampling probability.
+    /// The number of requests that it represents: the inverse of its sampling probability.
     pub(super) weight: f64,
-    /// The weight as a whole number, rounded up or down by its hash, without bias.
+    /// The weight as an integer, rounded stochastically by the request's hash to avoid bias.
     pub(super) count: u64,
 }
 
-/// Walks the request that starts at span `root`, in time O(n log n) of its spans.
+/// Walks the request with root span `root`, in O(n log n) time for n spans.
 pub(crate) fn walk<S: SpanSet>(assembly: &Assembly<'_, S>, root: usize, weight: f64) -> Walked {
     let (path, outlasted_ns) = request_path(assembly, root);
     let times = times_on_path(&path);

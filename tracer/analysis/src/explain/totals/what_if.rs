@@ -1,10 +1,11 @@
-//! "What if this took 2 ms less": how the durations of requests would change.
+//! What-if analysis: predicts request latencies if one wait state or operation took, say, 2 ms
+//! less.
 //!
-//! The assumption: every request that waited for it would have waited that much less, down to
-//! nothing, and all else would have taken as long as it did. For a read that is its time in one wait
-//! state, which is time that it did nothing else. For an operation on a critical path it is the time
-//! of its own on the path, and the gain of each span is held to what the calls beside it, under the
-//! same caller, would have left: they would then be waited for instead.
+//! The model assumes that every request that waited for it waits that much less, down to zero, and
+//! that everything else is unchanged. For a read, the change applies to its time in one wait state,
+//! which is exclusive of all others. For an operation, it applies to the self time on the critical
+//! path, and the gain of each span is capped where a concurrent sibling would become critical
+//! instead.
 
 use std::fmt;
 use std::str::FromStr;
@@ -12,10 +13,10 @@ use std::str::FromStr;
 use crate::explain::totals::histogram::Sketch;
 use raftlens_model::duration::{parse_duration, write_duration};
 
-/// A change to the time that one thing takes.
+/// A hypothetical change to the duration of a wait state or operation.
 #[derive(Clone, Debug, PartialEq)]
 pub struct WhatIf {
-    /// What changes: a wait state, or an operation.
+    /// The name of the wait state or operation.
     pub name: String,
     change: Change,
 }
@@ -24,11 +25,11 @@ pub struct WhatIf {
 enum Change {
     LessNs(u64),
     MoreNs(u64),
-    /// Hundredths that are added; negative for less.
+    /// A relative change in percent; negative for a reduction.
     Percent(f64),
 }
 
-/// Why a text is no change.
+/// The error for a string that is not a valid what-if change.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("`{0}` is no change: write NAME=-2ms, NAME=+500us or NAME=-50%")]
 pub struct WhatIfError(String);
@@ -38,7 +39,7 @@ impl FromStr for WhatIf {
 
     fn from_str(text: &str) -> Result<Self, WhatIfError> {
         let error = || WhatIfError(text.to_owned());
-        // A name may have an equals sign.
+        // A name may contain an equals sign.
         let (name, change) = text.rsplit_once('=').ok_or_else(error)?;
         let (is_less, amount) = match (change.strip_prefix('-'), change.strip_prefix('+')) {
             (Some(amount), _) => (true, amount),
@@ -77,8 +78,8 @@ impl fmt::Display for WhatIf {
 }
 
 impl WhatIf {
-    /// By how much a thing that took `ns` would change, in nanoseconds; never below nothing. What
-    /// took no time did not happen and does not change.
+    /// Returns the change to a duration of `ns`, in nanoseconds; a reduction never exceeds `ns`. A
+    /// zero duration means that the wait did not occur, so it does not change.
     pub fn change_ns(&self, ns: u64) -> i128 {
         if ns == 0 {
             return 0;
@@ -91,23 +92,24 @@ impl WhatIf {
         }
     }
 
-    /// Whether `name` is what changes; spaces, hyphens and underscores are the same.
+    /// Whether the change applies to `name`. Ignores case, and treats spaces, hyphens and
+    /// underscores as equal.
     pub fn is_of(&self, name: &str) -> bool {
         let plain = |text: &str| text.replace(['_', '-'], " ").to_lowercase();
         self.name == name || plain(&self.name) == plain(name)
     }
 }
 
-/// What would have been.
+/// The predicted effect of a what-if change.
 #[derive(Clone, Debug)]
 pub struct Outcome {
     /// The change.
     pub what_if: WhatIf,
-    /// Requests that waited for what changes.
+    /// The number of requests that waited for the changed state or operation.
     pub with: u64,
-    /// The durations as they were, of all requests.
+    /// The measured latencies of all requests.
     pub before: Sketch,
-    /// The durations as they would have been.
+    /// The predicted latencies.
     pub after: Sketch,
 }
 
@@ -117,7 +119,7 @@ impl Outcome {
         Outcome { what_if: what_if.clone(), with: 0, before, after }
     }
 
-    /// Counts a request that took `duration_ns` and would have taken `change_ns` more.
+    /// Records a request that took `duration_ns`, with a predicted change of `change_ns`.
     pub(crate) fn add(&mut self, duration_ns: u64, change_ns: i128, is_with: bool) {
         self.with += u64::from(is_with);
         self.before.add(duration_ns);
@@ -131,7 +133,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn changes_are_read_applied_and_written() {
+    fn changes_are_parsed_applied_and_displayed() {
         for (text, of_5_ms, written) in [
             ("quorum=-2ms", -2_000_000, "quorum took 2.00 ms less"),
             ("quorum=-9ms", -5_000_000, "quorum took 9.00 ms less"),

@@ -8,16 +8,16 @@ use std::fmt;
 use crate::explain::totals::histogram::Sketch;
 use raftlens_model::duration::write_duration;
 
-/// Fewest requests of a kind in each input.
+/// Minimum number of requests of a kind in each input.
 const REQUESTS_MIN: u64 = 20;
 /// The z-score of a one-sided significance level of 0.001 divided among the percentiles.
 const Z_SCORE_MIN: f64 = 3.5;
-/// Least increase in nanoseconds; less is timer noise.
+/// Minimum latency increase in nanoseconds; anything smaller is timer noise.
 const INCREASE_MIN_NS: u64 = 100_000;
-/// Least increase of the error rate.
+/// Minimum absolute increase of the error rate, as a fraction.
 const ERROR_RATE_MIN: f64 = 0.02;
-/// The percentiles, in order of preference. Those between p50 and p95 see a growing share of slow
-/// requests, which moves neither.
+/// The percentiles, in order of preference. Those between p50 and p95 detect a growing share of
+/// slow requests that moves neither p50 nor p95.
 const PERCENTILES: [u8; 6] = [50, 95, 90, 80, 70, 60];
 
 /// The outcomes of requests of one kind.
@@ -33,7 +33,7 @@ pub(crate) struct Went {
 pub struct Worse {
     /// The service and root operation, or the read mode of a Raft store.
     pub requests: String,
-    /// What regressed.
+    /// The measure that regressed.
     pub what: WorseIn,
     /// The number of such requests in the baseline.
     pub count_before: u64,
@@ -68,7 +68,7 @@ pub enum WorseIn {
     },
     /// A percentile between the 50th and the 95th.
     Percentile {
-        /// Which one.
+        /// The percentile, such as 90.
         percent: u8,
         /// In the baseline, in nanoseconds.
         before_ns: u64,
@@ -111,7 +111,7 @@ impl fmt::Display for Worse {
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct WorseThan {
-    /// The number of kinds of request of which both inputs have enough.
+    /// The number of request kinds with enough requests in both inputs.
     pub compared: usize,
     /// The regressions, the worst first.
     pub worse: Vec<Worse>,
@@ -172,7 +172,8 @@ fn fails_more(inputs: [&Went; 2]) -> Option<WorseIn> {
     has_risen.then_some(WorseIn::Failures { before, now })
 }
 
-/// Returns the z-score of a difference between two proportions that are both `proportion` by chance.
+/// Returns the z-score of a difference between two proportions, under the null hypothesis that both
+/// equal `proportion`.
 fn z_score(proportion: f64, inputs: [&Went; 2], difference: f64) -> f64 {
     let inverse_sizes: f64 = inputs.iter().map(|it| 1.0 / it.durations.count().max(1) as f64).sum();
     difference / (proportion * (1.0 - proportion) * inverse_sizes).sqrt().max(f64::MIN_POSITIVE)
@@ -184,7 +185,8 @@ mod tests {
 
     const MS: u64 = 1_000_000;
 
-    /// Requests of 10 to 20 ms, and `slow` more that take ten times as long.
+    /// Returns `count` requests of 10 to 20 ms times `factor`; `slow` of them take ten times as
+    /// long.
     fn went(count: u64, slow: u64, factor: f64) -> Went {
         let mut went = Went::default();
         for at in 0..count {
@@ -216,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn all_or_some_requests_that_take_longer_are_slower() {
+    fn latency_and_error_rate_regressions_are_detected() {
         let before = went(300, 3, 1.0);
         let median = found(&before, &went(200, 2, 1.5));
         assert!(matches!(median, Some(WorseIn::Median { .. })), "{median:?}");

@@ -1,4 +1,4 @@
-//! Briefs say what their spans say, also after others have gone.
+//! Tests that compact records match their spans, including after other records are evicted.
 
 use super::*;
 use raftlens_model::{Link, SpanEvent, Status};
@@ -7,7 +7,7 @@ fn attribute(key: &str, value: Value) -> Attribute {
     Attribute { key: key.into(), value }
 }
 
-/// A span whose attributes, links and kind depend on its number.
+/// Returns a span whose attributes, links and kind depend on `number`.
 fn span(number: u64) -> Span {
     let value = |at: u64| match at % 4 {
         0 => Value::Int(at as i64 - 20),
@@ -63,7 +63,7 @@ fn assert_same(span: &Span, brief: BriefView<'_>) {
 }
 
 #[test]
-fn a_brief_says_what_its_span_says() {
+fn records_match_their_spans() {
     let spans: Vec<Span> = (0..60).map(span).collect();
     let mut briefs = Briefs::default();
     let mut ids = AttributeNumbering::default();
@@ -74,7 +74,7 @@ fn a_brief_says_what_its_span_says() {
 }
 
 #[test]
-fn what_stays_says_the_same_afterwards() {
+fn retained_records_are_unchanged_by_eviction() {
     let spans: Vec<Span> = (0..60).map(span).collect();
     let (mut briefs, mut ids) = (Briefs::default(), AttributeNumbering::default());
     for (at, span) in (0..).zip(&spans) {
@@ -91,7 +91,7 @@ fn what_stays_says_the_same_afterwards() {
 }
 
 #[test]
-fn ids_and_gaps_stay_with_their_spans() {
+fn attribute_ids_and_gaps_survive_eviction() {
     let (mut briefs, mut all) = (Briefs::default(), AttributeNumbering::default());
     let event = |time_ns| SpanEvent {
         time_ns,
