@@ -6,6 +6,7 @@ mod chart_pictures;
 mod check;
 mod convert;
 mod diff;
+mod docs;
 mod dot;
 mod draw;
 mod help;
