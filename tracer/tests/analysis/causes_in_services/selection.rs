@@ -125,6 +125,21 @@ fn a_stall_is_found_from_the_callers_that_wait_to_be_accepted() {
 }
 
 #[test]
+fn nested_spans_of_one_name_are_no_second_mode() {
+    let mut run = Run::new();
+    for number in 0..200 {
+        let (trace, at_us, work_us) = (u128::from(number) + 1, number * 500_000, run.about(40_000));
+        let mut parent = None;
+        for depth in 0..3 {
+            let times = (at_us + depth * 50, at_us + work_us - depth * 50);
+            let kind = if depth == 2 { SpanKind::Client } else { SpanKind::Internal };
+            parent = Some(run.span(trace, (0, "load", kind, parent, times), &[]));
+        }
+    }
+    assert_eq!(run.reasons().findings.len(), 0);
+}
+
+#[test]
 fn a_straggler_is_named_by_the_attribute_that_only_it_has() {
     let mut run = Run::new();
     for number in 0..100 {

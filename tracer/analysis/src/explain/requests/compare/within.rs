@@ -171,8 +171,10 @@ pub(super) fn located(cx: &Context<'_>, basis: Basis, effect: Effect) -> Candida
     }
     let totals = |series: &Series, value: fn(&Observation) -> f64| {
         let mut sums = [0.0; 2];
-        for it in
-            series.current().iter().filter(|it| is_alike.get(it.stratum as usize) == Some(&true))
+        for it in series
+            .current()
+            .iter()
+            .filter(|it| is_alike.get(cx.data.row(it.row).root as usize) == Some(&true))
         {
             sums[usize::from(!is_target[it.row as usize])] += it.weight * value(it);
         }

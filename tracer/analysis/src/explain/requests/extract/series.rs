@@ -10,10 +10,14 @@ use super::row::{Call, Row};
 use crate::explain::requests::finding::Part;
 use crate::explain::requests::statistics::Distribution;
 use crate::explain::requests::tuning::TUNING;
+use raftlens_model::SpanKind;
 
 /// The quantile that stands for a stratum's normal time. The lower quartile stays normal while up
 /// to three quarters of the calls are slow.
 const NORMAL_QUANTILE: f64 = 0.25;
+
+/// The bits of a stratum below its root operation.
+const ROLE_BITS: u32 = 2;
 
 /// Identifies a component.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -40,7 +44,7 @@ impl ComponentKey {
 pub(crate) struct Observation {
     pub(crate) row: u32,
     pub(crate) call: u32,
-    /// The root operation of the request.
+    /// The group of comparable calls: see [`stratum`].
     pub(crate) stratum: u32,
     pub(crate) weight: f64,
     /// The component's time, and the part of it on the critical path, in nanoseconds.
@@ -88,6 +92,13 @@ impl Series {
     }
 }
 
+/// Returns the stratum of a call: its root operation, and its role among spans of the same name. A
+/// client span, a server span and a wrapper around them often share one.
+fn stratum(row: &Row, call: &Call) -> u32 {
+    let is_nested = row.call(call.parent).is_some_and(|parent| parent.operation == call.operation);
+    row.root << ROLE_BITS | u32::from(is_nested) << 1 | u32::from(call.kind == SpanKind::Client)
+}
+
 /// Returns the logarithm of the ratio of two durations in nanoseconds, above the noise floor.
 pub(crate) fn log_ratio(ns: f64, reference_ns: f64) -> f64 {
     ((ns + TUNING.noise_floor_ns) / (reference_ns + TUNING.noise_floor_ns)).ln()
@@ -133,7 +144,7 @@ impl AllSeries {
             let observe = |call: u32, ns: u64, path_ns: u64| Observation {
                 row: index,
                 call,
-                stratum: row.root,
+                stratum: row.root << ROLE_BITS,
                 weight: row.weight,
                 ns: ns as f64,
                 path_ns: path_ns as f64,
@@ -142,7 +153,11 @@ impl AllSeries {
             requests.push(observe(0, row.net_ns(), row.net_ns()));
             for (at, call) in (0..).zip(&row.calls) {
                 let key = ComponentKey::of(row, call);
-                components.entry(key).or_default().push(observe(at, call.self_ns, call.path_ns));
+                let time = observe(at, call.self_ns, call.path_ns);
+                components
+                    .entry(key)
+                    .or_default()
+                    .push(Observation { stratum: stratum(row, call), ..time });
                 if let Some(outcomes) = failures.get_mut(&call.operation)
                     && call.part != Part::Queue
                 {
