@@ -166,7 +166,7 @@ fn print_notices(name: &str, notices: &[Notice]) {
 /// Prints an inferred mapping without the prefix of diagnostics, so that it can be copied.
 fn print_mapping(name: &str, toml: &str) {
     note!("{name}: inferred mapping; to correct it, save it and pass it with --mapping FILE:");
-    eprint!("{}", terminal::document(toml));
+    crate::output::stderr(&terminal::document(toml));
 }
 
 /// Reads all trace files in a directory. A truncated or corrupt file is reported, and its intact

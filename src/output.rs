@@ -42,13 +42,26 @@ pub(crate) fn line(template: &str, words: Arguments<'_>) {
 
 /// The implementation of [`note`].
 pub(crate) fn diagnostic(words: Arguments<'_>) {
-    eprintln!("raftlens: {}", terminal::line(&redaction::selected().text(&words.to_string())));
+    stderr(&format!(
+        "raftlens: {}\n",
+        terminal::line(&redaction::selected().text(&words.to_string()))
+    ));
 }
 
 /// Prints the error that ends the program, redacted and safe for a terminal.
 pub(crate) fn error(error: &anyhow::Error) {
     let message = in_words(error);
-    eprintln!("raftlens: {}", terminal::error_message(&redaction::selected().text(&message)));
+    stderr(&format!(
+        "raftlens: {}\n",
+        terminal::error_message(&redaction::selected().text(&message))
+    ));
+}
+
+/// Writes a text to standard error, unchanged. Unlike `eprint!`, it does not panic if the reader has
+/// gone, as with `2>&1 | head`.
+pub(crate) fn stderr(text: &str) {
+    // There is nowhere left to report a failure.
+    let _ = std::io::stderr().write_all(text.as_bytes());
 }
 
 /// Prints a JSON document to standard output, whatever its length.

@@ -117,7 +117,7 @@ impl Score {
     }
 
     fn print(&self) {
-        say!("{} of {} runs with a planted cause are right", self.right, self.runs);
+        say!("{} of {} runs with an injected fault are right", self.right, self.runs);
         say!("{} of {} clean runs are right", self.clean_right, self.clean_runs);
         for (planted, row) in &self.matrix {
             let cells: Vec<_> =

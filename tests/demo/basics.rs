@@ -135,7 +135,7 @@ fn bad_input_is_refused_with_what_and_where_and_nothing_is_left() {
     // (arguments, exit code, what the message must say)
     let rows: [(&[&str], i32, &[&str]); 9] = [
         (&["draw", "prose.json"], 1, &["prose.json", "hello"]),
-        (&["draw", "cut.json"], 1, &["cut.json", "byte 100000", "whole"]),
+        (&["draw", "cut.json"], 1, &["cut.json", "byte 100000", "complete"]),
         (&["draw", "missing.json"], 1, &["missing.json"]),
         (&["draw", "good.json", "-o", "x.xyz"], 2, &["x.xyz", ".svg"]),
         (&["draw", "good.json", "--trace-id", "zz"], 2, &["zz", "hexadecimal"]),

@@ -143,7 +143,7 @@ fn five_a_read_that_joined_a_renewal_of_the_lease_says_so_and_who_acknowledged_i
     let reads = groups.flat_map(|group| group["slowest"].as_array().unwrap());
     let has_joined = |read: &&Value| {
         let evidence = read["evidence"].as_array().unwrap();
-        evidence.iter().any(|it| it.as_str().unwrap().contains("a renewal of the lease"))
+        evidence.iter().any(|it| it.as_str().unwrap().contains("in-flight lease renewal"))
     };
     let id = reads.clone().find(has_joined).unwrap_or_else(|| panic!("none joined one: {slow:#}"));
     let told = raftlens(&["explain", traces, id["trace_id"].as_str().unwrap()], run.folder.path());

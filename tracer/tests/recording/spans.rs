@@ -49,7 +49,7 @@ fn integers_stay_integers() {
     once.sort();
     once.dedup();
     assert_eq!(once.len(), keys.len(), "each key once: {keys:?}");
-    assert!(span.text("code.file.path").unwrap().ends_with("recording.rs"));
+    assert!(span.text("code.file.path").unwrap().ends_with("spans.rs"));
     assert!(matches!(span.attribute("code.line.number"), Some(Value::Int(_))));
     assert!(
         !keys.contains(&"thread.id") && !keys.contains(&"target") && !keys.contains(&"busy_ns")

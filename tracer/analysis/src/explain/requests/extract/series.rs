@@ -160,6 +160,7 @@ impl AllSeries {
                     .push(Observation { stratum: stratum(row, call), ..time });
                 if let Some(outcomes) = failures.get_mut(&call.operation)
                     && call.part != Part::Queue
+                    && call.has_failed == call.is_failure_origin()
                 {
                     let score = f64::from(u8::from(call.is_failure_origin()));
                     let observation = observe(at, call.duration_ns, call.subtree_ns);
