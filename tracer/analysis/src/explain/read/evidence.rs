@@ -89,7 +89,7 @@ pub(super) fn add_facts(facts: &Facts, evidence: &mut Vec<String>) {
 }
 
 /// The [`Facts::mode`] of a read with a failed `raft.read_index` span.
-pub(super) const RETRIED: &str = "read_index_retried";
+pub(crate) const RETRIED: &str = "read_index_retried";
 
 /// Describes the significant mailbox waits; of similar ones, the longest.
 fn mailbox_waits(facts: &Facts) -> Vec<String> {

@@ -19,6 +19,7 @@ pub mod verdict;
 pub use causes::Cause;
 pub use coverage::{Capability, Coverage};
 pub use engine::EngineUse;
+pub(crate) use evidence::RETRIED;
 pub use mapping::{SpanMapping, SpanMappingError};
 pub(crate) use surroundings::SpanContext;
 pub use surroundings::{Leaders, Surroundings};

@@ -14,6 +14,7 @@ use std::mem;
 use foldhash::fast::RandomState;
 
 use crate::explain::logged::Logs;
+use crate::explain::read::RETRIED;
 use crate::explain::read::attribution::{Attribution, Share};
 use crate::explain::read::facts::Asked;
 use crate::explain::read::verdict::{BaselineBuilder, Usual, judge, median};
@@ -156,8 +157,11 @@ impl JudgeReads {
         usual.around.spans = mem::take(&mut self.spans);
         let first = self.totals.count() - block.len();
         for (place, read) in block.drain(..).enumerate() {
-            let limit_ns =
-                self.totals.limits.get(&read.facts.asked).map_or(MIN_NS, |it| it.last_ns);
+            // Retried reads can be most of their kind, as in an election, and so their own median.
+            let is_retried = read.facts.mode.as_deref() == Some(RETRIED);
+            let limits = self.totals.limits.values();
+            let limits = limits.filter(|limit| is_retried || limit.asked == read.facts.asked);
+            let limit_ns = limits.map(|limit| limit.last_ns).min().unwrap_or(MIN_NS);
             // A store logs a request because it was slow.
             let is_logged = read.facts.logged.is_some() && self.threshold_ns.is_none();
             let told = stored.remove(&place);
