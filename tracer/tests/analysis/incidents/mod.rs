@@ -1,5 +1,5 @@
-//! Accuracy and calibration of findings on generated incidents. The thresholds were chosen on seeds
-//! 0 to 399; for figures, use others:
+//! Accuracy and calibration of findings on generated incidents. The thresholds were adjusted on
+//! seeds 0 to 399; for figures, use others:
 //!
 //! ```text
 //! SEEDS=1000..2000 cargo test --release -p raftlens-tracer --test analysis incidents:: -- --nocapture

@@ -1,6 +1,7 @@
 //! Every threshold of the request analysis. `docs/method.md` explains them.
 //!
-//! Values marked "generator" were chosen on seeds 0 to 399 of `tracer/tests/analysis/incidents`.
+//! Values marked "generator" were set by judgement, not by a parameter sweep, and checked on seeds
+//! 0 to 399 of `tracer/tests/analysis/incidents`.
 //! Bounds on memory and work are not thresholds; they stand beside the code that they bound.
 
 const MS: f64 = 1e6;
