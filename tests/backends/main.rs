@@ -1,4 +1,6 @@
-//! Tests against real ClickHouse, Jaeger, etcd and other stores; the scripts in `.ci/` start them.
+//! Tests with servers: `raftlens record`, and real ClickHouse, Jaeger, etcd and other stores.
+//!
+//! Those that need a third-party server are ignored by default; the scripts in `.ci/` run them.
 #![allow(clippy::unwrap_used, reason = "a panic in a helper fails its test")]
 
 mod clickhouse;
@@ -6,6 +8,6 @@ mod etcd;
 mod jaeger;
 mod prometheus;
 mod proxy;
+mod record;
 mod small_stores;
-#[path = "../spans/mod.rs"]
 mod spans;

@@ -10,6 +10,7 @@ mod docs;
 mod dot;
 mod draw;
 mod help;
+mod invariants;
 mod log_reports;
 mod planted;
 mod planted_services;
