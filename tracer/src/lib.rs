@@ -48,14 +48,15 @@
 //!
 //! # Crates
 //!
-//! This crate is a facade. Depend on it, and not on the crates behind it:
+//! This crate is a facade. A service that only records compiles a third as many crates by depending
+//! on `raftlens-record` with the feature `recorder`. The other crates are not for direct use.
 //!
 //! | crate | contents | depends on |
 //! |---|---|---|
 //! | `raftlens-model` | spans, assembly, redaction | |
 //! | `raftlens-formats` | trace files and store logs | model |
 //! | `raftlens-analysis` | critical paths, wait states, causes; traces prepared for viewers | formats |
-//! | `raftlens-record` | flight recorder, OpenTelemetry setup | analysis |
+//! | `raftlens-record` | flight recorder, OpenTelemetry setup | the OTLP writer; analysis, except for the recorder alone |
 //! | `raftlens-net` | backends, OTLP receiver, forwarder | analysis |
 //! | `raftlens-http` | the HTTP and TLS client of `record` and `net` | |
 //!

@@ -3,13 +3,8 @@
 //! It is used instead of prost for two reasons: prost first builds the whole request in its own
 //! types, with one allocation per string, and its errors have no offset.
 
+pub(crate) use super::export::otlp_protobuf::{BYTES, FIXED32, FIXED64, VARINT};
 use super::fault::{Fault, Parsed};
-
-/// Protobuf wire types.
-pub(crate) const VARINT: u32 = 0;
-pub(crate) const FIXED64: u32 = 1;
-pub(crate) const BYTES: u32 = 2;
-pub(crate) const FIXED32: u32 = 5;
 
 /// Decodes `bytes` if they are exactly one varint.
 #[inline(always)]

@@ -21,6 +21,7 @@ pub mod normalize;
 pub mod operation_names;
 #[doc(hidden)]
 pub mod parents;
+#[cfg(feature = "redact")]
 pub mod redact;
 #[doc(hidden)]
 pub mod remembered;

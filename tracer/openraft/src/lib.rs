@@ -30,7 +30,7 @@ use std::time::{Duration, Instant};
 use openraft::error::{CheckIsLeaderError, Fatal, RaftError};
 use openraft::raft::{AppendEntriesRequest, AppendEntriesResponse};
 use openraft::{AsyncRuntime as _, LogId, LogIdOptionExt as _, Raft, RaftTypeConfig};
-use raftlens_tracer::recorder::FlightRecorder;
+use raftlens_record::recorder::FlightRecorder;
 use tracing::field::Empty;
 use tracing::{Span, info_span};
 

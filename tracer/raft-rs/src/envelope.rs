@@ -10,8 +10,8 @@
 #![allow(clippy::useless_conversion, reason = "byte fields are `Bytes` with the protobuf codec")]
 
 use raft::eraftpb::{Entry, Message, MessageType};
-use raftlens_tracer::TraceContext;
-use raftlens_tracer::model::{SpanId, TraceId};
+use raftlens_record::TraceContext;
+use raftlens_record::model::{SpanId, TraceId};
 
 /// The magic number and format version.
 const MAGIC: &[u8] = b"rl\x01";

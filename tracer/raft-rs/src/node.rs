@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use foldhash::fast::RandomState;
 use raft::eraftpb::{Message, MessageType};
 use raft::{INVALID_ID, RawNode, Ready, StateRole, Storage};
-use raftlens_tracer::TraceContext;
-use raftlens_tracer::recorder::{FlightRecorder, KeptCursor};
+use raftlens_record::TraceContext;
+use raftlens_record::recorder::{FlightRecorder, KeptCursor};
 use tracing::{Span, info_span};
 
 use crate::apply::ApplyTracer;

@@ -16,13 +16,13 @@ pub(crate) const SAMPLED: u8 = 1;
 /// Its text form is the W3C `traceparent` header, version `00`:
 ///
 /// ```
-/// use raftlens_tracer::TraceContext;
+/// use raftlens_record::TraceContext;
 ///
 /// let text = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
 /// let context: TraceContext = text.parse()?;
 /// assert!(context.is_sampled());
 /// assert_eq!(context.to_string(), text);
-/// # Ok::<(), raftlens_tracer::TraceParentError>(())
+/// # Ok::<(), raftlens_record::TraceParentError>(())
 /// ```
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub struct TraceContext {
@@ -48,18 +48,11 @@ impl fmt::Display for TraceContext {
 }
 
 /// An error in parsing a `traceparent`.
-#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum TraceParentError {
     /// The text is too short, or its separators are misplaced.
-    #[error(
-        "the traceparent {0:?} is not of the form 00-<32 hex>-<16 hex>-<2 hex>; pass on the header \
-         as it was received"
-    )]
     Malformed(String),
     /// A character is not a lowercase hexadecimal digit.
-    #[error(
-        "the traceparent has {found:?} at byte {byte}, expected a hexadecimal digit 0-9 or a-f"
-    )]
     NotHexadecimal {
         /// The zero-based byte offset.
         byte: usize,
@@ -67,15 +60,41 @@ pub enum TraceParentError {
         found: char,
     },
     /// Version `ff` is forbidden by the specification.
-    #[error("the traceparent has version ff, which W3C forbids; start a new trace")]
     ForbiddenVersion,
     /// The trace id is all zero.
-    #[error("the trace id of the traceparent is all zero; start a new trace")]
     ZeroTraceId,
     /// The span id is all zero.
-    #[error("the span id of the traceparent is all zero; start a new trace")]
     ZeroSpanId,
 }
+
+// Not derived, so that the recorder builds without a procedural macro.
+impl fmt::Display for TraceParentError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Malformed(text) => write!(
+                f,
+                "the traceparent {text:?} is not of the form 00-<32 hex>-<16 hex>-<2 hex>; pass on \
+                 the header as it was received"
+            ),
+            Self::NotHexadecimal { byte, found } => write!(
+                f,
+                "the traceparent has {found:?} at byte {byte}, expected a hexadecimal digit 0-9 or \
+                 a-f"
+            ),
+            Self::ForbiddenVersion => {
+                f.write_str("the traceparent has version ff, which W3C forbids; start a new trace")
+            }
+            Self::ZeroTraceId => {
+                f.write_str("the trace id of the traceparent is all zero; start a new trace")
+            }
+            Self::ZeroSpanId => {
+                f.write_str("the span id of the traceparent is all zero; start a new trace")
+            }
+        }
+    }
+}
+
+impl std::error::Error for TraceParentError {}
 
 /// The length of version 00 in bytes, and the minimum for later versions.
 const LENGTH: usize = 55;

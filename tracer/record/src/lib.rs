@@ -1,7 +1,43 @@
 //! Records the `tracing` spans of a program: with the flight recorder, through OpenTelemetry, or in a
-//! simulation. Each has a feature: `recorder`, `otel` and `simulated`.
+//! simulation.
 //!
-//! This crate is part of `raftlens-tracer`.
+//! Depend on this crate if a service only records. `raftlens-tracer` re-exports it, and adds the
+//! readers and the analysis.
+//!
+//! ```
+//! # #[cfg(not(feature = "recorder"))]
+//! # fn main() {}
+//! # #[cfg(feature = "recorder")]
+//! # fn main() -> Result<(), Box<dyn std::error::Error>> {
+//! use raftlens_record::recorder::{DumpTo, FlightRecorder};
+//! use std::time::Duration;
+//! # let directory = tempfile::tempdir()?;
+//! # let path = directory.path().join("slow.otlp.pb");
+//!
+//! let limit = Duration::from_millis(5);
+//! let recorder = FlightRecorder::builder().keep_all_slower_than(limit).build();
+//! tracing::subscriber::set_global_default(recorder.clone())?;
+//!
+//! tracing::info_span!("checkout").in_scope(|| std::thread::sleep(2 * limit));
+//!
+//! assert_eq!(recorder.kept().spans.len(), 1);
+//! recorder.dump(&DumpTo::otlp_protobuf(path))?; // Input for `raftlens slow`.
+//! # Ok(())
+//! # }
+//! ```
+//!
+//! # Features
+//!
+//! None is enabled by default.
+//!
+//! | feature | adds |
+//! |---|---|
+//! | `recorder` | the flight recorder, with dumps in OTLP protobuf; no procedural macros |
+//! | `tower` | layers for axum and tonic that trace requests and propagate `traceparent` |
+//! | `formats` | dumps in the other file formats; builds the readers and the analysis too |
+//! | `otel` | `init`: recording through `tracing-opentelemetry`, to memory or a file; implies `formats` |
+//! | `otlp`, `otlp-grpc` | export to a collector, over HTTP or gRPC; imply `otel` |
+//! | `simulated` | recording with an injected clock |
 
 #[cfg(any(feature = "recorder", feature = "simulated"))]
 pub(crate) mod clock;
@@ -32,3 +68,7 @@ pub use otel::{
 };
 #[cfg(all(feature = "otel", feature = "recorder"))]
 pub use otel::{InitRecorder, ToExporter, ToProcessor};
+pub use raftlens_formats::export::WriteFileError;
+#[cfg(feature = "formats")]
+pub use raftlens_formats::format::Format;
+pub use raftlens_model as model;

@@ -1,7 +1,6 @@
 //! Errors of reading and writing trace files, with their position and a suggested fix.
 
 use std::io;
-use std::path::PathBuf;
 
 use super::file_format::Format;
 use super::input::decompress::Compression;
@@ -219,15 +218,4 @@ impl FormatError {
             }
         }
     }
-}
-
-/// An error while writing a trace file. No partial file is left behind.
-#[derive(Debug, thiserror::Error)]
-#[error("{} could not be written: {source}; check that the directory exists, is writable and has \
-     free space", path.display())]
-pub struct WriteFileError {
-    /// The destination path.
-    pub path: PathBuf,
-    /// The underlying I/O error.
-    pub source: io::Error,
 }

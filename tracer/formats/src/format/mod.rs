@@ -62,7 +62,6 @@
 //! Perfetto's protobuf, profiles, and archives other than ZIP.
 
 mod adapters;
-mod atomic_file;
 #[doc(hidden)]
 pub mod builder;
 mod chrome;
@@ -95,11 +94,11 @@ use std::io::BufRead;
 
 use raftlens_model::threads::Threads;
 
-pub use atomic_file::write_atomically;
+pub use crate::export::{WriteFileError, write_atomically};
 pub use builder::report::{ReadReport, Warning, anomalies, remove_duplicates};
 pub use complete::split_shared_ids;
 pub use detect::{InputFormat, UnknownInputFormat, detect};
-pub use error::{FormatError, WriteFileError};
+pub use error::FormatError;
 pub use file_format::{Format, UnknownFormat};
 pub use input::decompress::Compression;
 pub use input::window::Position;

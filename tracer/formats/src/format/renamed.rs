@@ -38,7 +38,7 @@ pub fn write_whole(
     path: &Path,
     write: impl FnOnce(&mut BufWriter<File>) -> io::Result<()>,
 ) -> io::Result<()> {
-    super::atomic_file::write_atomically(path, write)
+    super::write_atomically(path, write)
 }
 
 impl Format {

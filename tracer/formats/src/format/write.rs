@@ -5,10 +5,9 @@ use std::path::Path;
 
 use raftlens_model::TraceSet;
 
-use super::atomic_file::write_atomically;
-use super::error::WriteFileError;
 use super::file_format::Format;
 use super::{chrome, jaeger, otlp};
+use crate::export::{WriteFileError, otlp_protobuf, write_atomically};
 
 /// Writes `traces` in `format`.
 ///
@@ -27,7 +26,7 @@ fn write_to(traces: &TraceSet, output: &mut dyn Write, format: Format) -> io::Re
     let written = match format {
         Format::OtlpJsonLines => otlp::json_write::lines(traces, output),
         Format::OtlpJson => otlp::json_write::document(traces, output),
-        Format::OtlpProtobuf => otlp::proto_write::document(traces, output),
+        Format::OtlpProtobuf => otlp_protobuf::document(traces, output),
         Format::JaegerJson => jaeger::write::document(traces, output),
         Format::ChromeJson => chrome::write(traces, output),
         Format::ZipkinJson => {

@@ -42,7 +42,7 @@ const MAX_ATTRIBUTES: u32 = 256;
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
 /// # let folder = tempfile::tempdir()?;
 /// # let path = folder.path().join("traces.otlp.jsonl");
-/// use raftlens_tracer::{format::Format, init};
+/// use raftlens_record::{Format, init};
 ///
 /// let guard = init().service_name("shop").file(path, Format::OtlpJsonLines).install()?;
 /// tracing::info_span!("checkout", items = 3_u64).in_scope(|| {});

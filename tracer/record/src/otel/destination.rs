@@ -22,8 +22,9 @@ const QUEUED_MAX: usize = 16_384;
 ///
 /// ```no_run
 /// # fn main() -> Result<(), Box<dyn std::error::Error>> {
-/// # let recorded = raftlens_tracer::model::TraceSet::default();
-/// use raftlens_tracer::{Destination, reader_view::reader_view};
+/// # let recorded = raftlens_record::model::TraceSet::default();
+/// use raftlens_analysis::show::reader_view::reader_view;
+/// use raftlens_record::Destination;
 ///
 /// if let Some(jaeger) = Destination::find(Some("http://127.0.0.1:4318"))? {
 ///     jaeger.send(&reader_view(&recorded).traces)?;

@@ -11,8 +11,8 @@ use raftlens_model::TraceSet;
 /// ```
 /// # fn main() {
 /// use opentelemetry_sdk::trace::{BatchSpanProcessor, InMemorySpanExporter};
-/// # use raftlens_tracer::ToProcessor;
-/// use raftlens_tracer::recorder::FlightRecorder;
+/// # use raftlens_record::ToProcessor;
+/// use raftlens_record::recorder::FlightRecorder;
 ///
 /// let exporter = InMemorySpanExporter::default();
 /// let recorder = FlightRecorder::builder().service_name("shop").build();

@@ -37,8 +37,8 @@ impl Init {
     /// # let path = folder.path().join("slow.jaeger.json");
     /// use std::time::Duration;
     ///
-    /// use raftlens_tracer::recorder::FlightRecorder;
-    /// use raftlens_tracer::{format::Format, init};
+    /// use raftlens_record::recorder::FlightRecorder;
+    /// use raftlens_record::{Format, init};
     ///
     /// let rules = FlightRecorder::builder().keep_all_slower_than(Duration::from_millis(20));
     /// let (recorder, guard) = init()

@@ -57,9 +57,9 @@ impl Kind {
 /// Declares a span kind for the direct API: its name, followed by its field names.
 ///
 /// ```
-/// use raftlens_tracer::kind;
+/// use raftlens_record::kind;
 ///
-/// static READ: raftlens_tracer::recorder::Kind = kind!("kv.read", "key", "region");
+/// static READ: raftlens_record::recorder::Kind = kind!("kv.read", "key", "region");
 /// assert_eq!(READ.name(), "kv.read");
 /// ```
 #[macro_export]

@@ -1,7 +1,7 @@
 //! The flight recorder: always-on, low-overhead tracing with in-process tail sampling.
 //!
 //! ```
-//! use raftlens_tracer::recorder::FlightRecorder;
+//! use raftlens_record::recorder::FlightRecorder;
 //! use std::time::Duration;
 //!
 //! let recorder = FlightRecorder::builder()

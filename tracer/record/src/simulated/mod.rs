@@ -2,7 +2,7 @@
 //!
 //! ```
 //! # #[cfg(feature = "simulated")] {
-//! use raftlens_tracer::simulated::Recorder;
+//! use raftlens_record::simulated::Recorder;
 //! use std::sync::atomic::{AtomicU64, Ordering};
 //!
 //! static NOW_NS: AtomicU64 = AtomicU64::new(5);

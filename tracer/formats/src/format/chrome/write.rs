@@ -9,7 +9,7 @@ use super::args::{ArrowArgs, EventArgs, EventJson, Only, ProcessJson, SpanArgs};
 use super::lanes::{Parents, Seen, Step, lanes};
 use super::nodes::{Node, nodes};
 use super::{ANCHOR, SPAN};
-use crate::format::otlp::json_write::groups;
+use crate::export::grouping::groups;
 use raftlens_model::conventions::LINK_KIND;
 use raftlens_model::{Link, Span, SpanEvent, SpanId, TraceId, TraceSet, Value, find};
 

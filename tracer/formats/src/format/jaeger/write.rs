@@ -13,8 +13,9 @@ use serde::ser::{Serialize, SerializeMap, SerializeSeq, Serializer};
 use serde_json::Value as Json;
 
 use super::tags::*;
+use crate::export::grouping::{groups, resource_attributes};
 use crate::format::otlp::json_any_value::AttributesJson;
-use crate::format::otlp::json_write::{LinksJson, groups, resource_attributes};
+use crate::format::otlp::json_write::LinksJson;
 use crate::format::parse::number::non_finite_name;
 use raftlens_model::conventions::SERVICE_NAME;
 use raftlens_model::parents::Parents;

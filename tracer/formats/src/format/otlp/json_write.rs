@@ -1,13 +1,14 @@
 //! Writes OTLP JSON, with hexadecimal ids, quoted 64-bit integers and numeric enums. Zero and empty
 //! values are omitted.
 
-use std::collections::HashMap;
 use std::io::{self, Write};
 
 use serde::ser::{Serialize, SerializeMap, Serializer};
 
 use super::json_any_value::AttributesJson;
-use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet};
+use crate::export::grouping::{batches, by_trace, groups, resource_attributes};
+use crate::export::otlp_protobuf::kind;
+use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet};
 
 /// Writes all spans as one request.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
@@ -18,56 +19,11 @@ pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<
 
 /// Writes one request per line and trace, so that truncation leaves the other traces intact.
 pub(crate) fn lines(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
-    for spans in in_order_of_time(traces) {
+    for spans in by_trace(traces) {
         serde_json::to_writer(&mut output, &Request { traces, batches: vec![spans] })?;
         output.write_all(b"\n")?;
     }
     output.flush()
-}
-
-/// Maximum number of spans grouped by resource. Streaming readers need the spans of a trace close
-/// together.
-const BATCH_SPANS: usize = 1_024;
-
-/// Splits a set into batches of whole traces, earliest first.
-pub(super) fn batches(traces: &TraceSet) -> Vec<Vec<&Span>> {
-    if traces.spans.len() <= BATCH_SPANS {
-        return vec![traces.spans.iter().collect()];
-    }
-    let mut batches: Vec<Vec<&Span>> = Vec::new();
-    for mut spans in in_order_of_time(traces) {
-        match batches.last_mut().filter(|batch| batch.len() + spans.len() <= BATCH_SPANS) {
-            Some(batch) => batch.append(&mut spans),
-            None => batches.push(spans),
-        }
-    }
-    batches
-}
-
-/// Groups spans by trace. In a large set, traces are sorted by start time.
-fn in_order_of_time(traces: &TraceSet) -> Vec<Vec<&Span>> {
-    let mut by_trace = groups(traces.spans.iter(), |span| span.trace_id);
-    if traces.spans.len() > BATCH_SPANS {
-        by_trace.sort_by_cached_key(|spans| spans.iter().map(|span| span.start_ns).min());
-    }
-    by_trace
-}
-
-/// Groups `items` by key, groups and their members in order of first appearance.
-pub(crate) fn groups<T, K: std::hash::Hash + Eq>(
-    items: impl IntoIterator<Item = T>,
-    key: impl Fn(&T) -> K,
-) -> Vec<Vec<T>> {
-    let mut positions = HashMap::new();
-    let mut groups: Vec<Vec<T>> = Vec::new();
-    for item in items {
-        let position = *positions.entry(key(&item)).or_insert(groups.len());
-        if position == groups.len() {
-            groups.push(Vec::new());
-        }
-        groups[position].push(item);
-    }
-    groups
 }
 
 struct Request<'a> {
@@ -108,12 +64,6 @@ impl Serialize for ResourceSpans<'_> {
         map.serialize_entry("scopeSpans", &scopes)?;
         map.end()
     }
-}
-
-/// Returns the attributes of a span's resource. They are empty if the index is out of range, which
-/// can only happen in a manually built set.
-pub(crate) fn resource_attributes<'a>(traces: &'a TraceSet, span: &Span) -> &'a [Attribute] {
-    traces.resources.get(span.resource as usize).map_or(&[], |resource| &resource.attributes)
 }
 
 struct WithAttributes<'a>(&'a [Attribute]);
@@ -234,18 +184,6 @@ impl Serialize for StatusJson<'_> {
             }
         }
         map.end()
-    }
-}
-
-/// Returns the OTLP number of a span kind.
-pub(crate) fn kind(kind: SpanKind) -> u32 {
-    match kind {
-        SpanKind::Unspecified => 0,
-        SpanKind::Internal => 1,
-        SpanKind::Server => 2,
-        SpanKind::Client => 3,
-        SpanKind::Producer => 4,
-        SpanKind::Consumer => 5,
     }
 }
 

@@ -10,5 +10,4 @@ pub(super) mod json_write;
 pub(super) mod proto_count;
 pub(super) mod proto_read;
 mod proto_span;
-pub(super) mod proto_write;
 pub(super) mod text_read;

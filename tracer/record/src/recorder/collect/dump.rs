@@ -1,5 +1,6 @@
 //! Dumps the recorder's traces to a file: on demand, on panic, or on a signal.
 
+use std::fmt;
 use std::path::PathBuf;
 use std::sync::{Arc, PoisonError, TryLockError, Weak};
 use std::time::{Duration, Instant};
@@ -7,30 +8,65 @@ use std::time::{Duration, Instant};
 use crate::recorder::collect::collector::Collector;
 use crate::recorder::rules::kept::{KeptTrace, trace_set};
 use crate::recorder::{FlightRecorder, Shared};
-use raftlens_analysis::show::reader_view::write_file;
-use raftlens_formats::format::{Format, WriteFileError};
+use raftlens_formats::export::WriteFileError;
+#[cfg(feature = "formats")]
+use raftlens_formats::format::Format;
 use raftlens_model::TraceSet;
 
 /// The destination of a dump. The file is replaced atomically.
 #[derive(Clone, Debug)]
+// A struct literal would stop compiling when another crate enables the feature.
+#[cfg_attr(not(feature = "formats"), non_exhaustive)]
 pub struct DumpTo {
     /// The file path.
     pub path: PathBuf,
-    /// The file format.
+    /// The file format. Without the feature `formats`, it is always OTLP protobuf.
+    #[cfg(feature = "formats")]
     pub format: Format,
 }
 
+impl DumpTo {
+    /// Returns a destination in OTLP protobuf, whose conventional extension is `.otlp.pb`.
+    pub fn otlp_protobuf(path: impl Into<PathBuf>) -> DumpTo {
+        DumpTo {
+            path: path.into(),
+            #[cfg(feature = "formats")]
+            format: Format::OtlpProtobuf,
+        }
+    }
+
+    fn write(&self, traces: &TraceSet) -> Result<(), WriteFileError> {
+        #[cfg(feature = "formats")]
+        return raftlens_analysis::show::reader_view::write_file(traces, &self.path, self.format);
+        #[cfg(not(feature = "formats"))]
+        raftlens_formats::export::write_otlp_protobuf(traces, &self.path)
+    }
+}
+
 /// An error in setting up a dump on a signal.
-#[derive(Debug, thiserror::Error)]
+#[derive(Debug)]
 pub enum DumpError {
     /// The signal handler could not be installed.
-    #[error("signal {signal} cannot be handled: {source}; take another one, SIGUSR1 for instance")]
     Signal {
         /// The signal number.
         signal: i32,
         /// The OS error.
         source: std::io::Error,
     },
+}
+
+impl fmt::Display for DumpError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let DumpError::Signal { signal, source } = self;
+        write!(f, "signal {signal} cannot be handled: {source}; use another, such as SIGUSR1")
+    }
+}
+
+impl std::error::Error for DumpError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        let DumpError::Signal { source, .. } = self;
+        Some(source)
+    }
 }
 
 /// Timeout for a panicking thread to get the collector's lock, which it may hold itself.
@@ -43,7 +79,7 @@ impl FlightRecorder {
     ///
     /// [`WriteFileError`], which names the file.
     pub fn dump(&self, to: &DumpTo) -> Result<(), WriteFileError> {
-        write_file(&self.0.everything(), &to.path, to.format)
+        to.write(&self.0.everything())
     }
 
     /// Writes a dump whenever a thread panics, after running the previous panic hook.
@@ -56,7 +92,7 @@ impl FlightRecorder {
                 recorder.upgrade().and_then(|recorder| recorder.everything_with_timeout())
             {
                 // The program is already panicking, so ignore a write error.
-                let _ = write_file(&traces, &to.path, to.format);
+                let _ = to.write(&traces);
             }
         }));
     }
@@ -106,7 +142,7 @@ impl Shared {
         for (was_sent, to) in signals {
             if was_sent.swap(false, std::sync::atomic::Ordering::AcqRel) {
                 // There is no caller to report to; the next signal retries.
-                let _ = write_file(&self.everything(), &to.path, to.format);
+                let _ = to.write(&self.everything());
             }
         }
     }

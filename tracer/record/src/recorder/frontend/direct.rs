@@ -1,8 +1,8 @@
 //! The direct API, for paths so hot that `tracing`'s dispatch overhead matters.
 //!
 //! ```
-//! use raftlens_tracer::recorder::{FlightRecorder, Kind};
-//! use raftlens_tracer::kind;
+//! use raftlens_record::recorder::{FlightRecorder, Kind};
+//! use raftlens_record::kind;
 //!
 //! static READ: Kind = kind!("kv.read", "key", "region");
 //! static LOCAL: Kind = kind!("local_read");

@@ -3,9 +3,14 @@
 
 use std::io::{self, Write};
 
-use super::json_write::{batches, groups, kind, resource_attributes};
-use crate::protobuf::{BYTES, FIXED32, FIXED64, VARINT};
-use raftlens_model::{Attribute, Link, Span, SpanEvent, Status, TraceSet, Value};
+use super::grouping::{batches, groups, resource_attributes};
+use raftlens_model::{Attribute, Link, Span, SpanEvent, SpanKind, Status, TraceSet, Value};
+
+/// Protobuf wire types.
+pub(crate) const VARINT: u32 = 0;
+pub(crate) const FIXED64: u32 = 1;
+pub(crate) const BYTES: u32 = 2;
+pub(crate) const FIXED32: u32 = 5;
 
 /// Writes all spans as one request, one resource at a time.
 pub(crate) fn document(traces: &TraceSet, mut output: impl Write) -> io::Result<()> {
@@ -60,6 +65,18 @@ fn span(out: &mut Vec<u8>, span: &Span) {
         }),
     }
     fixed32(out, 16, span.flags);
+}
+
+/// Returns the OTLP number of a span kind.
+pub(crate) fn kind(kind: SpanKind) -> u32 {
+    match kind {
+        SpanKind::Unspecified => 0,
+        SpanKind::Internal => 1,
+        SpanKind::Server => 2,
+        SpanKind::Client => 3,
+        SpanKind::Producer => 4,
+        SpanKind::Consumer => 5,
+    }
 }
 
 fn event(out: &mut Vec<u8>, event: &SpanEvent) {

@@ -1,8 +1,8 @@
 //! Atomic file writes.
 //!
 //! On Linux the temporary file is unnamed until it is complete, so nothing is left behind however
-//! the process exits. If the OS or file system lacks unnamed files, or `/proc` is not mounted, a
-//! named temporary file in the destination directory is used.
+//! the process exits. If the OS or file system lacks unnamed files, or `/proc` is not mounted, or
+//! the feature `full` is off, a named temporary file in the destination directory is used.
 
 use std::ffi::OsString;
 use std::fs::{self, File, OpenOptions};
@@ -14,12 +14,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 struct TempFileGuard {
     path: PathBuf,
     /// Whether the temporary file exists.
-    is_there: bool,
+    exists: bool,
 }
 
 impl Drop for TempFileGuard {
     fn drop(&mut self) {
-        if self.is_there {
+        if self.exists {
             // Cleanup is best effort.
             let _ = fs::remove_file(&self.path);
         }
@@ -49,13 +49,12 @@ pub fn write_atomically(
         fill(&mut output)?;
         return output.flush();
     }
-    let mut beside = TempFileGuard { path: temp_path(path)?, is_there: false };
-    let nameless = nameless(path);
-    let file = match nameless {
+    let mut temp = TempFileGuard { path: temp_path(path)?, exists: false };
+    let file = match open_unnamed(path) {
         Some(file) => file,
         None => {
-            let file = OpenOptions::new().write(true).create_new(true).open(&beside.path)?;
-            beside.is_there = true;
+            let file = OpenOptions::new().write(true).create_new(true).open(&temp.path)?;
+            temp.exists = true;
             file
         }
     };
@@ -64,20 +63,20 @@ pub fn write_atomically(
     output.flush()?;
     // Without this, a crash after the rename could leave an empty file under the final name.
     output.get_ref().sync_all()?;
-    if !beside.is_there {
-        name(output.get_ref(), &beside.path)?;
-        beside.is_there = true;
+    if !temp.exists {
+        link(output.get_ref(), &temp.path)?;
+        temp.exists = true;
     }
     drop(output);
-    fs::rename(&beside.path, path)?;
-    beside.is_there = false;
+    fs::rename(&temp.path, path)?;
+    temp.exists = false;
     Ok(())
 }
 
 /// Creates an unnamed file in the directory of `path`, if the OS supports that and can link it
 /// later.
-#[cfg(target_os = "linux")]
-fn nameless(path: &Path) -> Option<File> {
+#[cfg(all(target_os = "linux", feature = "full"))]
+fn open_unnamed(path: &Path) -> Option<File> {
     use rustix::fs::{Mode, OFlags, open};
     let directory = path.parent().filter(|directory| !directory.as_os_str().is_empty());
     let flags = OFlags::TMPFILE | OFlags::WRONLY | OFlags::CLOEXEC;
@@ -86,27 +85,27 @@ fn nameless(path: &Path) -> Option<File> {
     fs::metadata(descriptor(&file)).is_ok().then_some(file)
 }
 
-#[cfg(not(target_os = "linux"))]
-fn nameless(_: &Path) -> Option<File> {
+#[cfg(not(all(target_os = "linux", feature = "full")))]
+fn open_unnamed(_: &Path) -> Option<File> {
     None
 }
 
 /// Links an unnamed file at `path`.
-#[cfg(target_os = "linux")]
-fn name(file: &File, path: &Path) -> io::Result<()> {
+#[cfg(all(target_os = "linux", feature = "full"))]
+fn link(file: &File, path: &Path) -> io::Result<()> {
     use rustix::fs::{AtFlags, CWD, linkat};
     Ok(linkat(CWD, descriptor(file), CWD, path, AtFlags::SYMLINK_FOLLOW)?)
 }
 
 /// Returns the path of an open file in `/proc`, which a minimal root file system may lack.
-#[cfg(target_os = "linux")]
+#[cfg(all(target_os = "linux", feature = "full"))]
 fn descriptor(file: &File) -> PathBuf {
     use std::os::fd::AsRawFd as _;
     PathBuf::from(format!("/proc/self/fd/{}", file.as_raw_fd()))
 }
 
-#[cfg(not(target_os = "linux"))]
-fn name(_: &File, _: &Path) -> io::Result<()> {
+#[cfg(not(all(target_os = "linux", feature = "full")))]
+fn link(_: &File, _: &Path) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
@@ -117,10 +116,10 @@ fn temp_path(path: &Path) -> io::Result<PathBuf> {
         .file_name()
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "the path names no file"))?;
     let number = COUNTER.fetch_add(1, Ordering::Relaxed);
-    let mut beside = OsString::from(".");
-    beside.push(name);
-    beside.push(format!(".{}-{number}.unfinished", std::process::id()));
-    Ok(path.with_file_name(beside))
+    let mut temp = OsString::from(".");
+    temp.push(name);
+    temp.push(format!(".{}-{number}.unfinished", std::process::id()));
+    Ok(path.with_file_name(temp))
 }
 
 #[cfg(all(test, unix))]

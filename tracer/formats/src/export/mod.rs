@@ -1,0 +1,52 @@
+//! Writes OTLP protobuf files with the standard library alone.
+//!
+//! This is all that the flight recorder needs for a dump, and all that remains of the crate without
+//! its feature `full`. It must not use the other modules or any dependency but the span model.
+
+mod atomic_file;
+pub(crate) mod grouping;
+pub(crate) mod otlp_protobuf;
+
+use std::path::{Path, PathBuf};
+use std::{fmt, io};
+
+use raftlens_model::TraceSet;
+
+pub use atomic_file::write_atomically;
+
+/// Writes `traces` to `path` atomically, as OTLP protobuf.
+///
+/// # Errors
+///
+/// Returns [`WriteFileError`], which names the file.
+pub fn write_otlp_protobuf(traces: &TraceSet, path: &Path) -> Result<(), WriteFileError> {
+    write_atomically(path, |output| otlp_protobuf::document(traces, output))
+        .map_err(|source| WriteFileError { path: path.to_owned(), source })
+}
+
+/// An error while writing a trace file. No partial file is left behind.
+#[derive(Debug)]
+pub struct WriteFileError {
+    /// The destination path.
+    pub path: PathBuf,
+    /// The underlying I/O error.
+    pub source: io::Error,
+}
+
+impl fmt::Display for WriteFileError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(
+            f,
+            "{} could not be written: {}; check that the directory exists, is writable and has \
+             free space",
+            self.path.display(),
+            self.source
+        )
+    }
+}
+
+impl std::error::Error for WriteFileError {
+    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
+        Some(&self.source)
+    }
+}
