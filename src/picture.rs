@@ -118,7 +118,7 @@ impl PictureArgs {
     /// Applies `--direction` to `graph`.
     pub(crate) fn turn(&self, graph: &mut FlowGraph) {
         if let Some(direction) = self.direction {
-            graph.turn(direction.into());
+            graph.set_direction(direction.into());
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, Result};
-use raftlens_viz::from_source::{ScipIndex, SourceError, SourceGraph, SourceLeftOut, SourceModel};
+use raftlens_viz::from_source::{ScipIndex, SkippedSource, SourceError, SourceGraph, SourceModel};
 
 use crate::output::note;
 use crate::usage::Usage;
@@ -65,7 +65,7 @@ fn report_details(read: &SourceGraph) {
     let mut whys: BTreeMap<String, usize> = BTreeMap::new();
     for unresolved in &read.unresolved {
         let why = match &unresolved.why {
-            raftlens_viz::from_source::WhyUnresolved::Receiver { .. } => {
+            raftlens_viz::from_source::UnresolvedReason::Receiver { .. } => {
                 "the receiver's type is not known, and several functions have the name".to_owned()
             }
             why => why.to_string(),
@@ -83,8 +83,8 @@ fn report_details(read: &SourceGraph) {
 }
 
 /// Prints each distinct read error once, with its first location.
-fn report_unread(left_out: &[SourceLeftOut]) {
-    let mut reasons: Vec<(&SourceLeftOut, usize)> = Vec::new();
+fn report_unread(left_out: &[SkippedSource]) {
+    let mut reasons: Vec<(&SkippedSource, usize)> = Vec::new();
     for it in left_out {
         match reasons.iter_mut().find(|(known, _)| known.why == it.why) {
             Some((_, count)) => *count += 1,

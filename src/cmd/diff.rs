@@ -15,8 +15,8 @@ use raftlens_tracer::explain::{
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::write_duration;
-use raftlens_viz::diff::{Change, Difference, How, diff};
-use raftlens_viz::{ArrowKind, DrawOptions, FlowGraph, Format, Heat, Options, Previous, draw};
+use raftlens_viz::diff::{Change, ChangeKind, Difference, diff};
+use raftlens_viz::{DrawOptions, EdgeKind, FlowGraph, Format, Heat, Options, Previous, draw};
 use serde_json::{Value, json};
 
 use crate::cmd::Usage;
@@ -256,9 +256,10 @@ fn print(difference: &Difference) {
     for change in &difference.changes {
         say!("{}", line(change));
     }
-    let count = |how: How| difference.changes.iter().filter(|change| change.how == how).count();
+    let count =
+        |how: ChangeKind| difference.changes.iter().filter(|change| change.how == how).count();
     let [new, gone, slower, faster] =
-        [How::Added, How::Removed, How::Slower, How::Faster].map(count);
+        [ChangeKind::Added, ChangeKind::Removed, ChangeKind::Slower, ChangeKind::Faster].map(count);
     say!(
         "{new} new, {gone} gone, {slower} slower, {faster} faster; {} the same, or within noise",
         difference.same
@@ -268,15 +269,15 @@ fn print(difference: &Difference) {
 /// Formats a change: `slower  a -> b: p50 1.00 to 2.00 µs (×2.00), p99 ..., 100 to 100 times`.
 fn line(change: &Change) -> String {
     let arrow = match change.kind {
-        Some(ArrowKind::Data) => "~>",
-        Some(ArrowKind::Call) | None => "->",
+        Some(EdgeKind::Data) => "~>",
+        Some(EdgeKind::Call) | None => "->",
     };
     let name = match &change.to {
         Some(to) => format!("{} {arrow} {to}", change.from),
         None => change.from.clone(),
     };
     let mut parts = Vec::new();
-    if let (How::Slower | How::Faster, Some(shift)) = (change.how, change.shift) {
+    if let (ChangeKind::Slower | ChangeKind::Faster, Some(shift)) = (change.how, change.shift) {
         let [p50, p99] = [shift.p50_ns, shift.p99_ns]
             .map(|[before, after]| format!("{} to {}", duration(before), duration(after)));
         parts.push(format!("p50 {p50} (×{:.2})", shift.ratio));
@@ -287,7 +288,7 @@ fn line(change: &Change) -> String {
         [before, after] => parts.push(format!("{before} to {after} times")),
     }
     let detail = if parts.is_empty() { String::new() } else { format!(": {}", parts.join(", ")) };
-    format!("{:7} {name}{detail}", change.how.word())
+    format!("{:7} {name}{detail}", change.how.as_str())
 }
 
 fn duration(ns: u64) -> String {
@@ -298,8 +299,8 @@ fn duration(ns: u64) -> String {
 fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &Reasons) -> Value {
     let change = |change: &Change| {
         let kind = change.kind.map(|kind| match kind {
-            ArrowKind::Call => "call",
-            ArrowKind::Data => "data",
+            EdgeKind::Call => "call",
+            EdgeKind::Data => "data",
         });
         let shift = change.shift.map(|shift| {
             json!({
@@ -308,7 +309,7 @@ fn report(difference: &Difference, requests: Option<&Comparison>, reasons: &Reas
             })
         });
         json!({
-            "change": change.how.word(), "from": change.from, "to": change.to, "kind": kind,
+            "change": change.how.as_str(), "from": change.from, "to": change.to, "kind": kind,
             "counts": change.counts, "latency": shift,
         })
     };

@@ -6,8 +6,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, Result};
 use raftlens_tracer::model::TraceSet;
 use raftlens_viz::{
-    Arrow, ArrowKind, BoxId, Chart, DrawOptions, Engine, FlowBox, FlowGraph, Format, Options, draw,
-    interactive,
+    Chart, DrawOptions, EdgeKind, Engine, FlowEdge, FlowGraph, FlowNode, Format, NodeId, Options,
+    draw, interactive,
 };
 
 use crate::{charts, output};
@@ -47,35 +47,35 @@ pub(crate) fn write(traces: &TraceSet, out: &Path, engine: Engine) -> Result<Vec
 
 /// Returns the stages and the waits of a read, joined where the trace leads from one to the other.
 fn overview(mut reads: FlowGraph) -> FlowGraph {
-    let functions = reads.box_count();
+    let functions = reads.node_count();
     reads.add_wait_nodes();
     // An empty selection keeps the look of the wait nodes.
     let mut graph = reads.select(|_| false);
     graph.title =
         "A read, from call to answer (calls · p50 / p99): click a stage for its chart".to_owned();
-    let mut places: HashMap<BoxId, BoxId> = HashMap::new();
+    let mut places: HashMap<NodeId, NodeId> = HashMap::new();
     let mut stages = Vec::new();
     for (identity, chart, note) in STAGES {
         let Some(id) = reads.find_identity(identity) else { continue };
-        let mut node = reads.flow_box(id).clone();
+        let mut node = reads.node(id).clone();
         (node.title, node.note) = (identity.to_owned(), Some(note.to_owned()));
         (node.owner, node.file, node.line) = (Vec::new(), Some(format!("{chart}.svg")), None);
-        places.insert(id, graph.add_box(node));
+        places.insert(id, graph.add_node(node));
         stages.push(id);
     }
-    let mut next: HashMap<BoxId, Vec<(BoxId, &Arrow)>> = HashMap::new();
-    reads.arrows().for_each(|(_, from, to, arrow)| next.entry(from).or_default().push((to, arrow)));
+    let mut next: HashMap<NodeId, Vec<(NodeId, &FlowEdge)>> = HashMap::new();
+    reads.edges().for_each(|(_, from, to, arrow)| next.entry(from).or_default().push((to, arrow)));
     for stage in &stages {
         // Breadth first through the functions between two stages.
         let mut seen = HashSet::from([*stage]);
-        let mut open = VecDeque::from([(*stage, ArrowKind::Call)]);
+        let mut open = VecDeque::from([(*stage, EdgeKind::Call)]);
         while let Some((from, kind)) = open.pop_front() {
             for (to, arrow) in
                 next.get(&from).into_iter().flatten().filter(|(to, _)| seen.insert(*to))
             {
                 let kind = kind.max(arrow.kind);
                 match places.get(to) {
-                    Some(place) => drop(graph.add_arrow(places[stage], *place, Arrow::new(kind))),
+                    Some(place) => drop(graph.add_edge(places[stage], *place, FlowEdge::new(kind))),
                     None => open.push_back((*to, kind)),
                 }
             }
@@ -83,11 +83,11 @@ fn overview(mut reads: FlowGraph) -> FlowGraph {
     }
     // The span of the whole read records all of its waits.
     for (_, from, to, _) in reads
-        .arrows()
+        .edges()
         .filter(|(_, from, to, _)| stages.first() == Some(from) && to.index() >= functions)
     {
-        let wait = graph.add_box(FlowBox { owner: Vec::new(), ..reads.flow_box(to).clone() });
-        graph.add_arrow(places[&from], wait, Arrow::new(ArrowKind::Call));
+        let wait = graph.add_node(FlowNode { owner: Vec::new(), ..reads.node(to).clone() });
+        graph.add_edge(places[&from], wait, FlowEdge::new(EdgeKind::Call));
     }
     graph
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use raftlens_core::LeaseState;
 use raftlens_core::sim::{Asked, Happening, Message, OpId, Scene, Story};
-use raftlens_viz::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph, Reading, Tone};
+use raftlens_viz::{ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
 
 use super::words;
 
@@ -18,7 +18,7 @@ struct Moment {
     column: String,
     title: String,
     note: Option<String>,
-    kind: BoxKind,
+    kind: NodeKind,
     tone: Tone,
 }
 
@@ -33,7 +33,7 @@ pub(crate) struct Picture<'a> {
     /// Origin of the displayed times, in nanoseconds.
     zero_ns: u64,
     moments: Vec<Moment>,
-    arrows: Vec<(MomentId, MomentId, Arrow)>,
+    arrows: Vec<(MomentId, MomentId, FlowEdge)>,
     calls: BTreeMap<OpId, MomentId>,
     answers: BTreeMap<OpId, MomentId>,
     /// Number of operations assigned a letter.
@@ -55,7 +55,7 @@ impl<'a> Picture<'a> {
     }
 
     /// Adds an event to a node's column.
-    pub(crate) fn add(&mut self, at_ns: u64, node: u64, title: String, kind: BoxKind) -> MomentId {
+    pub(crate) fn add(&mut self, at_ns: u64, node: u64, title: String, kind: NodeKind) -> MomentId {
         let column = if node == 0 { "network".to_owned() } else { format!("n{node}") };
         self.add_in(&column, at_ns, title, kind)
     }
@@ -66,7 +66,7 @@ impl<'a> Picture<'a> {
         column: &str,
         at_ns: u64,
         title: String,
-        kind: BoxKind,
+        kind: NodeKind,
     ) -> MomentId {
         let (column, tone, rank) = (column.to_owned(), Tone::Plain, usize::MAX);
         self.moments.push(Moment { at_ns, rank, column, title, note: None, kind, tone });
@@ -107,12 +107,12 @@ impl<'a> Picture<'a> {
     /// Adds an edge between two events.
     pub(crate) fn arrow(&mut self, from: MomentId, to: MomentId, words: &[&str]) {
         let words = words.iter().map(|line| (*line).to_owned()).collect();
-        self.arrows.push((from, to, Arrow { words, ..Arrow::new(ArrowKind::Data) }));
+        self.arrows.push((from, to, FlowEdge { words, ..FlowEdge::new(EdgeKind::Data) }));
     }
 
     /// Adds the red edge that shows the violation.
     pub(crate) fn wrong(&mut self, from: MomentId, to: MomentId, words: Vec<String>) {
-        let arrow = Arrow { words, tone: Tone::Wrong, ..Arrow::new(ArrowKind::Data) };
+        let arrow = FlowEdge { words, tone: Tone::Wrong, ..FlowEdge::new(EdgeKind::Data) };
         self.arrows.push((from, to, arrow));
         self.mark(to);
     }
@@ -121,23 +121,23 @@ impl<'a> Picture<'a> {
     pub(crate) fn scene(&mut self, scene: &Scene) -> Option<MomentId> {
         let (at_ns, node) = (scene.at_ns, scene.node.unwrap_or(0));
         let (title, kind) = match &scene.what {
-            Happening::Leads { term } => (format!("leads in term {term}"), BoxKind::Case),
+            Happening::Leads { term } => (format!("leads in term {term}"), NodeKind::Case),
             Happening::StepsDown { term } => {
-                (format!("steps down: there is term {term}"), BoxKind::Case)
+                (format!("steps down: there is term {term}"), NodeKind::Case)
             }
             Happening::Lease { state, left_ns, by } => {
-                (lease(*state, *left_ns, by.as_str()), BoxKind::Case)
+                (lease(*state, *left_ns, by.as_str()), NodeKind::Case)
             }
-            Happening::Fault(words) => (words.clone(), BoxKind::Variable),
-            Happening::Remark(words) => (words.clone(), BoxKind::Variable),
-            Happening::Crashed => ("crashes".to_owned(), BoxKind::Variable),
-            Happening::Started => ("starts again".to_owned(), BoxKind::Variable),
-            Happening::Applied { index } => (format!("has applied up to {index}"), BoxKind::Case),
+            Happening::Fault(words) => (words.clone(), NodeKind::Variable),
+            Happening::Remark(words) => (words.clone(), NodeKind::Variable),
+            Happening::Crashed => ("crashes".to_owned(), NodeKind::Variable),
+            Happening::Started => ("starts again".to_owned(), NodeKind::Variable),
+            Happening::Applied { index } => (format!("has applied up to {index}"), NodeKind::Case),
             Happening::Sent(message) => {
-                (format!("sends {}", message.kind.as_str()), BoxKind::Function)
+                (format!("sends {}", message.kind.as_str()), NodeKind::Function)
             }
             Happening::Received(message) => {
-                (format!("receives {}", message.kind.as_str()), BoxKind::Function)
+                (format!("receives {}", message.kind.as_str()), NodeKind::Function)
             }
             Happening::Called(_) | Happening::Answered(..) => return None,
         };
@@ -177,7 +177,7 @@ impl<'a> Picture<'a> {
                         true => format!("{who} {asked}: {result}"),
                         false => format!("{who}: {result}"),
                     };
-                    let id = self.add(scene.at_ns, node, title, BoxKind::Function);
+                    let id = self.add(scene.at_ns, node, title, NodeKind::Function);
                     self.rank(id, scene);
                     self.note(id, words::state(state));
                     self.answers.insert(op, id);
@@ -185,7 +185,7 @@ impl<'a> Picture<'a> {
                 _ if is_at_once => {}
                 _ => {
                     let title = format!("{who} {asked}");
-                    let id = self.add(scene.at_ns, node, title, BoxKind::Function);
+                    let id = self.add(scene.at_ns, node, title, NodeKind::Function);
                     self.rank(id, scene);
                     self.calls.insert(op, id);
                 }
@@ -245,7 +245,7 @@ impl<'a> Picture<'a> {
             self.moments[id.0].title.push_str(&format!(", {other}"));
             return *id;
         }
-        let id = self.add(scene.at_ns, node, format!("{title} {other}"), BoxKind::Function);
+        let id = self.add(scene.at_ns, node, format!("{title} {other}"), NodeKind::Function);
         self.rank(id, scene);
         boxes.insert(key, id);
         id
@@ -254,16 +254,16 @@ impl<'a> Picture<'a> {
     /// Converts the diagram to a flow graph.
     pub(crate) fn graph(mut self, title: impl Into<String>) -> FlowGraph {
         let mut graph = FlowGraph::new(title);
-        graph.reading = Reading::Time;
+        graph.reading = ChartKind::Time;
         graph.first_owners = (1..=18).map(|node| format!("n{node}")).collect();
         let mut order: Vec<usize> = (0..self.moments.len()).collect();
         order.sort_by_key(|place| {
             let moment = &self.moments[*place];
-            let is_change = moment.kind == BoxKind::Case;
+            let is_change = moment.kind == NodeKind::Case;
             (moment.at_ns, moment.rank, !is_change, *place)
         });
-        let mut boxes: BTreeMap<usize, BoxId> = BTreeMap::new();
-        let mut last: BTreeMap<String, BoxId> = BTreeMap::new();
+        let mut boxes: BTreeMap<usize, NodeId> = BTreeMap::new();
+        let mut last: BTreeMap<String, NodeId> = BTreeMap::new();
         for (row, place) in order.into_iter().enumerate() {
             let moment = &self.moments[place];
             let time = words::ms(moment.at_ns as i64 - self.zero_ns as i64);
@@ -271,25 +271,25 @@ impl<'a> Picture<'a> {
                 Some(note) => format!("{time} · {note}"),
                 None => time,
             };
-            let id = graph.add_box(FlowBox {
+            let id = graph.add_node(FlowNode {
                 identity: format!("{row}: {}", moment.title),
                 title: moment.title.clone(),
                 kind: moment.kind.clone(),
                 tone: moment.tone,
                 note: Some(note),
                 owner: vec![moment.column.clone()],
-                ..FlowBox::default()
+                ..FlowNode::default()
             });
             boxes.insert(place, id);
             if let Some(before) = last.insert(moment.column.clone(), id) {
-                graph.add_arrow(before, id, Arrow::new(ArrowKind::Call));
+                graph.add_edge(before, id, FlowEdge::new(EdgeKind::Call));
             }
         }
         // Add red edges last, so that they are drawn on top.
         self.arrows.sort_by_key(|(.., arrow)| arrow.tone == Tone::Wrong);
         for (from, to, arrow) in self.arrows {
             if let (Some(from), Some(to)) = (boxes.get(&from.0), boxes.get(&to.0)) {
-                graph.add_arrow(*from, *to, arrow);
+                graph.add_edge(*from, *to, arrow);
             }
         }
         graph

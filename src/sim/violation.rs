@@ -9,7 +9,7 @@ use raftlens_core::history::Op;
 use raftlens_core::sim::{
     AskRead, Asked, Happening, Invariant, OpId, OpResult, Operation, Scene, Story, Violation,
 };
-use raftlens_viz::{BoxKind, FlowGraph};
+use raftlens_viz::{FlowGraph, NodeKind};
 
 use super::picture::{MomentId, Picture};
 use super::proof::proof;
@@ -83,7 +83,7 @@ pub(crate) fn draw(story: &Story, violation: &Violation, ids: &[OpId], title: &s
                 context.read_of(&mut picture, *op);
             }
             let words = first_sentence(&violation.words);
-            let to = picture.add(violation.at_ns, node, words, BoxKind::Function);
+            let to = picture.add(violation.at_ns, node, words, NodeKind::Function);
             match ids.first().and_then(|op| picture.call_of(*op)) {
                 Some(from) => picture.wrong(from, to, vec!["no answer came".to_owned()]),
                 None => picture.mark(to),
@@ -204,7 +204,7 @@ impl Context<'_> {
         }
         let Some(vote) = elected else { return };
         let title = format!("votes for n{node} in term {term}");
-        let voted = picture.add(vote.sent_ns, vote.from, title, BoxKind::Function);
+        let voted = picture.add(vote.sent_ns, vote.from, title, NodeKind::Function);
         picture.arrow(voted, leads, &[]);
         let Some(old) = accused.filter(|old| *old != vote.from && *old != node) else { return };
         let heard = self.scenes().filter(|scene| scene.at_ns <= vote.sent_ns).filter(|scene| {
@@ -213,7 +213,7 @@ impl Context<'_> {
         });
         if let Some(scene) = heard.last() {
             let title = format!("hears n{old} for the last time");
-            picture.add(scene.at_ns, vote.from, title, BoxKind::Function);
+            picture.add(scene.at_ns, vote.from, title, NodeKind::Function);
         }
     }
 
@@ -306,7 +306,7 @@ impl Context<'_> {
             (_, Some(holders)) => holders,
             (_, None) => {
                 let words = first_sentence(&violation.words);
-                let id = picture.add(violation.at_ns, 0, words, BoxKind::Function);
+                let id = picture.add(violation.at_ns, 0, words, NodeKind::Function);
                 return picture.mark(id);
             }
         };
@@ -317,9 +317,9 @@ impl Context<'_> {
             rest.split(',').next().unwrap_or("").trim().to_owned()
         };
         let title = format!("may answer reads {}", claim(new));
-        let from = picture.add(violation.at_ns, new, title, BoxKind::Function);
+        let from = picture.add(violation.at_ns, new, title, NodeKind::Function);
         let title = format!("may still answer reads {}", claim(old));
-        let to = picture.add(violation.at_ns, old, title, BoxKind::Function);
+        let to = picture.add(violation.at_ns, old, title, NodeKind::Function);
         let words = ["two leases at one moment:", "what the new leader writes, the old one misses"];
         picture.wrong(from, to, words.map(str::to_owned).to_vec());
     }

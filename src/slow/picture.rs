@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::Result;
 use raftlens_tracer::explain::{CallsBetween, ChangedPart, Explained, Reason};
 use raftlens_tracer::write_duration;
-use raftlens_viz::{Arrow, ArrowKind, FlowBox, FlowGraph, Heat, Provenance};
+use raftlens_viz::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Heat, Provenance};
 
 use crate::picture::PictureArgs;
 use crate::usage::Usage;
@@ -57,21 +57,21 @@ fn graph(calls: &[CallsBetween], reason: Option<&Reason>) -> FlowGraph {
                 parts.is_empty() && reason.what.split(' ').next() == Some(name.as_str())
             });
             let part = parts.iter().find(of_it);
-            let mut shown = FlowBox {
+            let mut shown = FlowNode {
                 identity: name.clone(),
                 title: name.clone(),
                 note: part.map(|part| more(part)).or(is_reason.then(|| "changed".to_owned())),
-                ..FlowBox::default()
+                ..FlowNode::default()
             };
             if shown.note.is_some() {
                 shown.provenance = Provenance::Slower;
             }
-            graph.add_box(shown)
+            graph.add_node(shown)
         });
     }
     for it in calls {
         let (Some(from), Some(to)) = (boxes.get(&*it.from), boxes.get(&*it.to)) else { continue };
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         arrow.count = it.calls;
         let way = parts.iter().find(|part| {
             part.service == it.from && part.to.as_ref().is_some_and(|to| *to == it.to)
@@ -80,7 +80,7 @@ fn graph(calls: &[CallsBetween], reason: Option<&Reason>) -> FlowGraph {
             arrow.provenance = Provenance::Slower;
             arrow.words.push(format!("{} on the way", more(way)));
         }
-        graph.add_arrow(*from, *to, arrow);
+        graph.add_edge(*from, *to, arrow);
     }
     graph
 }

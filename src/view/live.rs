@@ -142,7 +142,7 @@ impl Filling {
         if let Some(Joined { before, now }) = joined {
             page.replace(&before, now);
         }
-        page.show_so_far(so_far.unwrap_or_default());
+        page.show_provisional(so_far.unwrap_or_default());
     }
 }
 

@@ -7,7 +7,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, faults, sized};
+use raftlens_viz::{DotOptions, Embedded, FlowGraph, Layout as _, layout_violations, sized};
 
 /// Our charts, or their pictures.
 fn files(ending: &str) -> Vec<PathBuf> {
@@ -50,6 +50,6 @@ fn nothing_overlaps_and_no_arrow_crosses_a_box() {
         let graph = FlowGraph::from_dot(&bytes, &DotOptions::default()).unwrap();
         let sized = sized(&graph);
         let placed = Embedded.place(&sized).unwrap();
-        assert_eq!(faults(&sized, &placed), Vec::<String>::new(), "{}", chart.display());
+        assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{}", chart.display());
     }
 }

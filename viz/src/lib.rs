@@ -6,8 +6,8 @@
 //! ```
 //!
 //! [`FlowGraph`] is the intermediate representation: nodes in nested clusters by owner, and edges
-//! with counts and latencies. In the public API, [`FlowBox`] means node and [`Arrow`] means edge,
-//! as do `box` and `arrow` in other names.
+//! with counts and latencies ([`FlowNode`], [`FlowEdge`]). In the names of public fields, JSON
+//! fields and SVG classes, `box` means node, `arrow` means edge, and `fold` means collapsed group.
 //!
 //! A graph is built from spans ([`FlowGraph::from_trace`]), from hand-written DOT
 //! ([`FlowGraph::from_dot`]) or from a reference chart ([`Chart`]), and [`draw`] renders it. A
@@ -15,17 +15,17 @@
 //! [`Lanes`] (swimlanes, for timelines) are built in, and [`Graphviz`] runs an installed `dot`.
 //!
 //! ```
-//! use raftlens_viz::{Arrow, ArrowKind, DrawOptions, FlowBox, FlowGraph, draw};
+//! use raftlens_viz::{FlowEdge, EdgeKind, DrawOptions, FlowNode, FlowGraph, draw};
 //!
 //! let mut graph = FlowGraph::new("One call");
 //! let mut add = |name: &str| {
 //!     let (identity, title) = (format!("Peer::{name}"), name.to_owned());
-//!     graph.add_box(FlowBox { identity, title, owner: vec!["Peer".to_owned()], ..FlowBox::default() })
+//!     graph.add_node(FlowNode { identity, title, owner: vec!["Peer".to_owned()], ..FlowNode::default() })
 //! };
 //! let (propose, inspect) = (add("propose"), add("inspect"));
-//! let mut call = Arrow::new(ArrowKind::Call);
+//! let mut call = FlowEdge::new(EdgeKind::Call);
 //! call.record(12_300); // nanoseconds
-//! graph.add_arrow(propose, inspect, call);
+//! graph.add_edge(propose, inspect, call);
 //! let svg = draw(&graph, &DrawOptions::default())?;
 //! assert!(svg.contains("12.3 / 12.3 µs"));
 //! # Ok::<(), raftlens_viz::DrawError>(())
@@ -36,7 +36,6 @@
 //! the DOT language, and `page` is the web page of `raftlens view`.
 //!
 //! The crate is independent of Raft and of how spans are recorded.
-
 //!
 //! # The SVG, for scripts and style sheets
 //! IDs and classes are stable across releases. IDs are derived from names only.
@@ -58,7 +57,7 @@
 //! - `never-taken`, `silent`, `gone`, `undocumented`, `code-only` and, in a diff, `added`,
 //!   `removed`, `slower`, `faster` ([`Provenance`])
 //!
-//! `data-seen` lists the views that contain an element ([`Seen`]). Every colour is a CSS variable
+//! `data-seen` lists the views that contain an element ([`Presence`]). Every colour is a CSS variable
 //! on `.raftlens-chart` that a page can override: `--ground`, `--ink`, `--quiet`, `--call`,
 //! `--data`, `--cluster-line`, `--cluster0` and so on, `--function-fill`, `--function-line` and so
 //! on for each kind, `--heat0-fill`, `--heat0-line` and so on. Nodes appear in the file, and
@@ -67,6 +66,7 @@
 #![forbid(unsafe_code)]
 
 mod change;
+mod deprecated;
 mod dot;
 mod graph;
 mod input;
@@ -76,36 +76,40 @@ pub mod page;
 
 #[cfg(feature = "source")]
 pub use change::check;
+pub use change::collapse::{
+    CollapseOptions, CollapsedGroup, DEFAULT_MAX_NODES, ExpandError, GroupMember,
+};
 pub use change::diff;
-pub use change::fold::{BOXES_MAX, Fold, FoldOptions, Member, NothingToOpen};
 #[cfg(feature = "source")]
 pub use change::merge;
-pub use dot::{DotError, DotFault};
+pub use deprecated::*;
+pub use dot::{DotError, DotErrorKind};
 pub use graph::authored::{
-    Align, ArrowHead, AuthoredArrow, AuthoredBox, AuthoredCluster, AuthoredGraph, AuthoredRank,
-    Cell, DotAttribute, GridCell, Look, Rgba, Shape, TextLine,
+    Align, ArrowHead, AuthoredCluster, AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank,
+    AuthoredStyle, Cell, DotAttribute, GridCell, Rgba, Shape, TextLine,
 };
 pub use graph::flow_graph::{
-    Arrow, ArrowId, ArrowKind, BoxId, BoxKind, Cluster, FlowBox, FlowGraph, LeftOut, Reading, Tone,
+    ChartKind, Cluster, EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
+    Tone,
 };
 pub use graph::heat::Heat;
 pub use graph::latency::Latency;
-pub use graph::provenance::{Provenance, Seen};
+pub use graph::provenance::{Presence, Provenance};
 pub use graph::units::duration;
-pub use input::chart::{Chart, ChartArrow, ChartBox, ChartError};
+pub use input::chart::{Chart, ChartEdge, ChartError, ChartNode};
 pub use input::from_dot::DotOptions;
 #[cfg(feature = "source")]
 pub use input::from_source;
 pub use input::from_trace::{FromTraceError, Options, RootOperation, root_operations};
 pub use input::previous::{Previous, PreviousError};
 pub use layout::{
-    ArrowHints, Direction, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed,
-    PlacedArrow, Point, Quality, RankKind, Rect, Side, Size, SizedArrow, SizedBox, SizedCluster,
-    SizedGraph, SizedPort, Splines, faults, layout_json, quality,
+    Direction, EdgeHints, Embedded, Graphviz, Hints, Lanes, Layout, LayoutError, Outline, Placed,
+    PlacedEdge, Point, Quality, RankKind, Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph,
+    SizedNode, SizedPort, Splines, layout_json, layout_violations, quality,
 };
 pub use output::draw::{DrawError, DrawOptions, Engine, Format, draw, draw_with, sized};
 pub use output::interactive::interactive;
-pub use output::legible::name_points;
+pub use output::legible::fitted_font_size;
 #[cfg(feature = "pdf")]
 pub use output::picture::pdf;
 #[cfg(feature = "png")]

@@ -8,7 +8,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context as _, Result};
 use clap::Args;
-use raftlens_viz::check::{CheckOptions, Checked, Fault, check, fix as fix_chart};
+use raftlens_viz::check::{CheckOptions, CheckReport, Mismatch, check, fix as fix_chart};
 use raftlens_viz::{Chart, DotOptions, FlowGraph, Options};
 use serde_json::{Value, json};
 
@@ -62,7 +62,7 @@ struct Outcome {
     path: PathBuf,
     text: String,
     chart: Chart,
-    checked: Checked,
+    checked: CheckReport,
 }
 
 pub(crate) fn run(args: &CheckArgs) -> Result<ExitCode> {
@@ -155,7 +155,7 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
         for fault in &checked.faults {
             say!("{name}: {fault}");
         }
-        let Checked { boxes, arrows, not_checked, faults } = checked;
+        let CheckReport { boxes, arrows, not_checked, faults } = checked;
         let faults = match (faults.len(), is_fixed) {
             (0, _) => "nothing differs".to_owned(),
             (count, false) => format!("{count} differ: --fix corrects the unambiguous ones"),
@@ -169,20 +169,20 @@ fn print(outcomes: &[Outcome], is_fixed: bool) {
 
 /// The results as JSON.
 fn report(outcomes: &[Outcome]) -> Value {
-    let fault = |fault: &Fault| {
+    let fault = |fault: &Mismatch| {
         let mut entry = json!({ "kind": fault.kind(), "text": fault.to_string() });
         match fault {
-            Fault::NoCode { name, now, .. } => {
+            Mismatch::NoCode { name, now, .. } => {
                 entry["box"] = json!(name);
                 entry["now"] = json!(now.as_ref().map(|(now, _)| now));
             }
-            Fault::Moved { name, to, .. } => {
+            Mismatch::Moved { name, to, .. } => {
                 entry["box"] = json!(name);
                 entry["now"] = json!(to);
             }
-            Fault::NoCall { from, to, .. }
-            | Fault::NotDrawn { from, to, .. }
-            | Fault::Taken { from, to, .. } => {
+            Mismatch::NoCall { from, to, .. }
+            | Mismatch::NotDrawn { from, to, .. }
+            | Mismatch::Taken { from, to, .. } => {
                 entry["from"] = json!(from);
                 entry["to"] = json!(to);
             }

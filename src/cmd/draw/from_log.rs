@@ -68,7 +68,7 @@ fn report_log_coverage(graph: &FlowGraph, told: &TraceSet) {
     for span in &told.spans {
         *times.entry(&span.name).or_default() += span.duration_ns();
     }
-    let known: Vec<_> = graph.boxes().filter(|(_, it)| it.calls > 0).collect();
+    let known: Vec<_> = graph.nodes().filter(|(_, it)| it.calls > 0).collect();
     let mut told: Vec<_> = known
         .iter()
         .map(|(_, it)| {
@@ -79,7 +79,7 @@ fn report_log_coverage(graph: &FlowGraph, told: &TraceSet) {
     told.order_by(|left, right| right.cmp(left));
     let told: Vec<_> =
         told.iter().map(|(ns, name)| format!("{name} {}", write_duration(*ns))).collect();
-    let silent = graph.box_count() - known.len();
+    let silent = graph.node_count() - known.len();
     let told = if told.is_empty() { "none of these boxes".to_owned() } else { told.join(", ") };
     note!("the log tells of {told}; it is silent about {silent} boxes");
 }

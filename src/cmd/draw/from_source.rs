@@ -8,7 +8,7 @@ use raftlens_viz::from_source::{
     CallFlowOptions, Collapsed, FlowOptions, Notes, SourceGraph, SourceModel, callers_graph,
     flow_graph,
 };
-use raftlens_viz::{FlowGraph, Options, name_points};
+use raftlens_viz::{FlowGraph, Options, fitted_font_size};
 
 use super::{DrawArgs, HeatArg, source_parts, write_picture};
 use crate::cmd::Usage;
@@ -125,7 +125,7 @@ fn call_flow(args: &DrawArgs, model: &SourceModel, root: Option<String>) -> Resu
         _ if chart.collapsed != Collapsed::default() => {
             Some(format!("not drawn: {} (see --expand and --max-nodes)", chart.collapsed))
         }
-        _ if chart.graph.arrow_count() > 0 => None,
+        _ if chart.graph.edge_count() > 0 => None,
         (None, Some(to)) => Some(format!("found no caller of {to}")),
         (root, _) => Some(format!("found no call in {}", root.as_deref().unwrap_or_default())),
     });
@@ -148,7 +148,7 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
     let mut graph = drawn(&options)?;
     let is_part = options.root.is_some() || args.to.is_some();
     if is_part && args.depth.is_none() && args.most.is_none() {
-        while options.depth > SOURCE_DEPTH_MIN && name_points(&graph)? < READABLE_POINTS {
+        while options.depth > SOURCE_DEPTH_MIN && fitted_font_size(&graph)? < READABLE_POINTS {
             options.depth -= 1;
             graph = drawn(&options)?;
         }
@@ -157,7 +157,7 @@ fn call_graph(args: &DrawArgs, read: &SourceGraph, root: Option<String>) -> Resu
             note!("drawn to depth {depth}, to stay legible (--depth {SOURCE_DEPTH} shows more)");
         }
     }
-    if graph.arrow_count() == 0 {
+    if graph.edge_count() == 0 {
         let hint = "without --all-calls, macro bodies and hand-offs are followed too";
         match (&options.root, &args.to) {
             (Some(root), Some(to)) => {

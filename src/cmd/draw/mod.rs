@@ -14,7 +14,7 @@ use anyhow::{Context as _, Result};
 use clap::{Args, ValueEnum};
 use raftlens_tracer::logs::{join, tell_nodes_apart};
 use raftlens_tracer::model::TraceSet;
-use raftlens_viz::{BOXES_MAX, FlowGraph, FoldOptions, Heat, Options, Previous};
+use raftlens_viz::{CollapseOptions, DEFAULT_MAX_NODES, FlowGraph, Heat, Options, Previous};
 
 use crate::cmd::Usage;
 use crate::help;
@@ -193,9 +193,9 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
         charts::annotate(&mut graph, name)?;
     }
     // An explicit chart is drawn with all of its nodes.
-    let boxes_max = if charts.is_empty() { BOXES_MAX } else { usize::MAX };
+    let boxes_max = if charts.is_empty() { DEFAULT_MAX_NODES } else { usize::MAX };
     let is_chosen = options.trace_id.is_some() || options.root.is_some() || !charts.is_empty();
-    if is_chosen || graph.box_count() <= args.most.unwrap_or(boxes_max) {
+    if is_chosen || graph.node_count() <= args.most.unwrap_or(boxes_max) {
         return write_picture(args, &fold(args, graph, boxes_max)?);
     }
     // A graph this large mixes several operations: draw the largest and list the others.
@@ -206,7 +206,7 @@ pub(crate) fn run(args: &DrawArgs) -> Result<ExitCode> {
 /// Collapses the graph to `--max-nodes`, or `boxes_max` by default, and reports what was collapsed.
 pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> Result<FlowGraph> {
     graph.add_wait_nodes();
-    let mut options = FoldOptions::default();
+    let mut options = CollapseOptions::default();
     options.boxes_max = args.most.unwrap_or(boxes_max);
     options.depth_max = args.depth;
     options.open.clone_from(&args.open);
@@ -215,19 +215,19 @@ pub(crate) fn fold(args: &DrawArgs, mut graph: FlowGraph, boxes_max: usize) -> R
     // The same goes for an authored chart.
     let is_chosen = is_chosen || options.boxes_max == usize::MAX;
     let folded = match is_chosen {
-        true => graph.folded(&options),
-        false => graph.folded_to_read(&options),
+        true => graph.collapsed(&options),
+        false => graph.collapsed_until_legible(&options),
     };
     let folded = folded.map_err(|error| Usage(format!("--expand: {error}")))?;
-    if let Some(fold) = folded.folds().iter().max_by_key(|fold| fold.members.len()) {
-        let stay = folded.box_count() - folded.folds().len();
+    if let Some(fold) = folded.collapsed_groups().iter().max_by_key(|fold| fold.members.len()) {
+        let stay = folded.node_count() - folded.collapsed_groups().len();
         note!(
             "{} boxes: {stay} are drawn, the others are folded into {} that count them \
              (--expand {:?} shows one, --max-nodes {} all)",
-            graph.box_count(),
-            folded.folds().len(),
+            graph.node_count(),
+            folded.collapsed_groups().len(),
             fold.name,
-            graph.box_count()
+            graph.node_count()
         );
     }
     Ok(folded)
@@ -244,7 +244,7 @@ fn previous(path: &Path, graph: &FlowGraph) -> Result<Previous> {
     let name = path.display();
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot open {name}"))?;
     let previous = Previous::parse(&text).with_context(|| name.to_string())?;
-    if !previous.is_empty() && previous.known(graph) == 0 {
+    if !previous.is_empty() && previous.shared_node_count(graph) == 0 {
         let boxes = previous.len();
         note!("{name}: none of its {boxes} boxes is in this picture");
     }
@@ -270,8 +270,8 @@ fn draw_dot(args: &DrawArgs) -> Result<ExitCode> {
     if let Some(title) = &args.picture.title {
         graph.title.clone_from(title);
     }
-    let is_large = graph.box_count() > DOT_BOXES_MAX;
-    write_picture(args, &fold(args, graph, if is_large { BOXES_MAX } else { usize::MAX })?)
+    let is_large = graph.node_count() > DOT_BOXES_MAX;
+    write_picture(args, &fold(args, graph, if is_large { DEFAULT_MAX_NODES } else { usize::MAX })?)
 }
 
 /// Draws charts overlaid with the source and a trace.

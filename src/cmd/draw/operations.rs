@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::{Context as _, Result};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::sorting::Order as _;
-use raftlens_viz::{BOXES_MAX, FlowGraph, Options, RootOperation, root_operations};
+use raftlens_viz::{DEFAULT_MAX_NODES, FlowGraph, Options, RootOperation, root_operations};
 
 use super::{DrawArgs, default_title, fold};
 use crate::input_names::source_name;
@@ -29,9 +29,9 @@ pub(super) fn largest(
 ) -> Result<Option<FlowGraph>> {
     let mut operations = root_operations(traces);
     // An operation without child spans makes no useful chart, however long it took.
-    operations.order_by_key(RootOperation::is_alone);
+    operations.order_by_key(RootOperation::has_no_child_spans);
     let [first, others @ ..] = operations.as_slice() else { return Ok(None) };
-    if others.is_empty() || first.is_alone() {
+    if others.is_empty() || first.has_no_child_spans() {
         return Ok(None);
     }
     if let Some((run, actions)) = first.with_workers(traces) {
@@ -73,7 +73,8 @@ pub(super) fn draw_each(args: &DrawArgs, traces: &TraceSet, options: &Options) -
     let operations = root_operations(traces);
     let mut names: Vec<String> = Vec::new();
     for operation in operations.iter().take(CHARTS_MAX) {
-        let graph = fold(args, chart(args, traces, operation, options.clone())?, BOXES_MAX)?;
+        let graph =
+            fold(args, chart(args, traces, operation, options.clone())?, DEFAULT_MAX_NODES)?;
         let name = file_name(&operation.name);
         let same = names.iter().filter(|known| **known == name).count();
         let number = if same > 0 { format!("-{}", same + 1) } else { String::new() };

@@ -10,7 +10,7 @@ use raftlens_core::sim::script::play_with;
 use raftlens_core::sim::{Asked, Happening, OpId, Watch, World};
 use raftlens_tracer::model::TraceSet;
 use raftlens_tracer::simulated::Recorder;
-use raftlens_viz::{Arrow, BoxId, BoxKind, FlowBox, FlowGraph, Latency, Options};
+use raftlens_viz::{FlowEdge, FlowGraph, FlowNode, Latency, NodeId, NodeKind, Options};
 
 use super::picture::Picture;
 use super::propagation::RecordedPropagator;
@@ -146,14 +146,14 @@ fn calls(title: &str, boxes: &[&str], traces: &TraceSet) -> Result<FlowGraph> {
     let timed = FlowGraph::from_trace(traces, &options)?;
     let mut graph = FlowGraph::new(title);
     // Omit line numbers, so that committed diagrams do not change when code moves.
-    let ids: Vec<BoxId> = timed
-        .boxes()
-        .map(|(_, it)| FlowBox { latency: Latency::new(), line: None, ..it.clone() })
-        .map(|flow_box| graph.add_box(flow_box))
+    let ids: Vec<NodeId> = timed
+        .nodes()
+        .map(|(_, it)| FlowNode { latency: Latency::new(), line: None, ..it.clone() })
+        .map(|flow_box| graph.add_node(flow_box))
         .collect();
-    for (_, from, to, arrow) in timed.arrows() {
-        let arrow = Arrow { latency: Latency::new(), ..arrow.clone() };
-        graph.add_arrow(ids[from.index()], ids[to.index()], arrow);
+    for (_, from, to, arrow) in timed.edges() {
+        let arrow = FlowEdge { latency: Latency::new(), ..arrow.clone() };
+        graph.add_edge(ids[from.index()], ids[to.index()], arrow);
     }
     Ok(graph)
 }
@@ -168,11 +168,11 @@ fn renewals(title: &str, world: &World) -> FlowGraph {
         let until = |left: Option<i64>| left.unwrap_or(0) + (scene.at_ns - from_ns) as i64;
         let (own, told) = (until(state.lease_left_ns), until(state.reader_lease_left_ns));
         let title = format!("a write renews the lease, until {}", words::ms(own));
-        let renewed = picture.add_in("raft thread", scene.at_ns, title, BoxKind::Function);
+        let renewed = picture.add_in("raft thread", scene.at_ns, title, NodeKind::Function);
         if told != readers_until {
             readers_until = told;
             let title = format!("are told: until {}", words::ms(told));
-            let readers = picture.add_in("reader threads", scene.at_ns, title, BoxKind::Case);
+            let readers = picture.add_in("reader threads", scene.at_ns, title, NodeKind::Case);
             picture.arrow(renewed, readers, &["more than max_drift", "behind: refreshed"]);
         }
     }

@@ -75,8 +75,8 @@ proptest! {
         let dot = sandbox.stdout(&["draw", "input", "-f", "dot"]);
         prop_assert!(services.len() == 1 || services.iter().all(|name| dot.contains(name)), "{dot}");
         let graph = FlowGraph::from_trace(&traces, &Options::default()).unwrap();
-        prop_assert_eq!(graph.boxes().count(), workload.operations);
-        prop_assert!(graph.boxes().all(|(_, node)| node.calls == requests));
+        prop_assert_eq!(graph.nodes().count(), workload.operations);
+        prop_assert!(graph.nodes().all(|(_, node)| node.calls == requests));
     }
 
     /// Two exports whose time ranges overlap.

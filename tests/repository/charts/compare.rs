@@ -1,7 +1,7 @@
 //! Compares one of our charts with the notes' chart of the same name, as far as the table of
 //! differences does not explain it.
 
-use raftlens_viz::{Chart, ChartBox};
+use raftlens_viz::{Chart, ChartNode};
 
 use super::notes::NotesChart;
 use super::tables::{Difference, Thing};
@@ -69,7 +69,7 @@ fn row_of<'a>(
 fn box_faults(
     thing: &Thing,
     row: Option<&Difference>,
-    drawn: Option<&ChartBox>,
+    drawn: Option<&ChartNode>,
     expected: &[(&str, bool)],
 ) -> Vec<String> {
     let mut faults = Vec::new();
@@ -112,7 +112,7 @@ fn arrow_faults(thing: &Thing, row: &Difference, ours: &Chart) -> Vec<String> {
 
 /// What we drew and the notes did not: a row for each, and no other rows.
 fn added_faults(notes: &NotesChart, ours: &Chart, rows: &[&Difference]) -> Vec<String> {
-    let of_notes = |drawn: &ChartBox| notes.boxes.iter().any(|known| known.name == drawn.name);
+    let of_notes = |drawn: &ChartNode| notes.boxes.iter().any(|known| known.name == drawn.name);
     let mut added: Vec<Thing> = ours
         .boxes
         .iter()
@@ -165,7 +165,7 @@ fn added_faults(notes: &NotesChart, ours: &Chart, rows: &[&Difference]) -> Vec<S
 }
 
 /// Whether the chart has this arrow, its ends named by `name`.
-fn has_arrow(chart: &Chart, arrow: &Thing, name: impl Fn(&ChartBox) -> &String) -> bool {
+fn has_arrow(chart: &Chart, arrow: &Thing, name: impl Fn(&ChartNode) -> &String) -> bool {
     let Thing::Arrow(from, to, kind) = arrow else { return false };
     chart.arrows.iter().any(|drawn| {
         drawn.kind == *kind

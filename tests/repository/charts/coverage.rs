@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use raftlens_viz::{ArrowKind, Chart, FlowGraph};
+use raftlens_viz::{Chart, EdgeKind, FlowGraph};
 
 use super::recorded::Recorded;
 
@@ -37,7 +37,7 @@ pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeS
         let mut spans = recorded.iter().filter(|one| one.is_span);
         spans.any(|span| span.identity == place.identity && span.owner == place.owner)
     };
-    let calls = chart.arrows.iter().filter(|arrow| arrow.kind == ArrowKind::Call);
+    let calls = chart.arrows.iter().filter(|arrow| arrow.kind == EdgeKind::Call);
     calls
         .map(|arrow| Call { from: place(arrow.from), to: place(arrow.to) })
         .filter(|call| has_span(&call.from) && has_span(&call.to))
@@ -47,10 +47,10 @@ pub(crate) fn documented(chart: &Chart, recorded: &BTreeSet<Recorded>) -> BTreeS
 /// The calls that a graph made from spans has.
 pub(crate) fn measured(graph: &FlowGraph) -> BTreeSet<Call> {
     let place = |id| {
-        let flow_box = graph.flow_box(id);
+        let flow_box = graph.node(id);
         Place { owner: flow_box.owner.join("/"), identity: flow_box.identity.clone() }
     };
-    let calls = graph.arrows().filter(|(.., arrow)| arrow.kind == ArrowKind::Call);
+    let calls = graph.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Call);
     calls.map(|(_, from, to, _)| Call { from: place(from), to: place(to) }).collect()
 }
 

@@ -19,7 +19,7 @@ use std::process::{Command, Stdio};
 
 use compare::compare;
 use coverage::{Call, coverage, documented, is_enough, measured};
-use raftlens_viz::{BoxKind, Chart, ChartBox, FlowGraph, Options};
+use raftlens_viz::{Chart, ChartNode, FlowGraph, NodeKind, Options};
 use recorded::Recorded;
 use tables::{Difference, Thing, differences, in_no_chart, names_in_code};
 
@@ -172,7 +172,7 @@ fn identities_tell_the_boxes_of_a_chart_apart() {
 }
 
 /// Why a box does not stand for a piece of code, if it does not.
-fn code_fault(drawn: &ChartBox, in_code: &BTreeMap<String, String>) -> Option<String> {
+fn code_fault(drawn: &ChartNode, in_code: &BTreeMap<String, String>) -> Option<String> {
     let id = &drawn.id;
     let Some(url) = &drawn.url else { return Some(format!("{id} has no URL")) };
     if drawn.classes.iter().any(|class| class == "external") {
@@ -189,7 +189,7 @@ fn code_fault(drawn: &ChartBox, in_code: &BTreeMap<String, String>) -> Option<St
 #[test]
 fn every_box_is_in_the_file_that_its_url_names() {
     let in_code: BTreeMap<String, String> = names_in_code(PAGE).into_iter().collect();
-    let boxes: Vec<ChartBox> =
+    let boxes: Vec<ChartNode> =
         all_charts().into_iter().flat_map(|(_, chart)| chart.boxes).collect();
     let faults: Vec<String> =
         boxes.iter().filter_map(|drawn| code_fault(drawn, &in_code)).collect();
@@ -205,7 +205,7 @@ fn every_box_is_in_the_file_that_its_url_names() {
 #[test]
 fn a_box_without_code_is_noticed() {
     let chart = Chart::parse(CHARTS[2].1).unwrap();
-    let fault = |change: fn(&mut ChartBox)| {
+    let fault = |change: fn(&mut ChartNode)| {
         let mut drawn =
             chart.boxes.iter().find(|drawn| drawn.id == "Peer::inspect").unwrap().clone();
         assert_eq!(code_fault(&drawn, &BTreeMap::new()), None);
@@ -358,7 +358,7 @@ fn records_keep_their_fields_and_ports() {
         "contexts: BTreeMap<Uuid, usize>",
         "retry_countdown: usize",
     ];
-    let expected = BoxKind::Struct { fields: fields.map(str::to_owned).into() };
+    let expected = NodeKind::Struct { fields: fields.map(str::to_owned).into() };
     assert_eq!(chart.boxes[queue].kind, expected);
     let ports: BTreeSet<&str> =
         chart.arrows.iter().filter_map(|arrow| arrow.to_port.as_deref()).collect();
@@ -370,7 +370,7 @@ fn the_fields_of_the_six_charts_are_declared_in_their_files() {
     let mut checked = 0;
     for (_, text) in CHARTS {
         for record in Chart::parse(text).unwrap().boxes.iter().filter(|node| !node.is_external()) {
-            let BoxKind::Struct { fields } = &record.kind else { continue };
+            let NodeKind::Struct { fields } = &record.kind else { continue };
             let code = fs::read_to_string(root().join(record.url.as_ref().unwrap())).unwrap();
             for field in fields {
                 assert!(code.contains(field), "{} has no field `{field}`", record.id);

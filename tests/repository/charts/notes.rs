@@ -1,6 +1,6 @@
 //! The charts of the notes, from `notes.txt`: what the charts in `dot/` are compared with.
 
-use raftlens_viz::ArrowKind;
+use raftlens_viz::EdgeKind;
 
 /// One chart of the notes.
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ pub(crate) struct NotesBox {
 pub(crate) struct NotesArrow {
     pub(crate) from: String,
     pub(crate) to: String,
-    pub(crate) kind: ArrowKind,
+    pub(crate) kind: EdgeKind,
 }
 
 /// Reads `notes.txt`; a line that it does not know is a fault of the file.
@@ -49,7 +49,7 @@ pub(crate) fn parse(text: &str) -> Vec<NotesChart> {
             }
             "call" | "data" => {
                 let (from, to) = rest.split_once(" -> ").unwrap();
-                let kind = if word == "call" { ArrowKind::Call } else { ArrowKind::Data };
+                let kind = if word == "call" { EdgeKind::Call } else { EdgeKind::Data };
                 chart.arrows.push(NotesArrow { from: from.to_owned(), to: to.to_owned(), kind });
             }
             _ => panic!("notes.txt: {line:?}"),

@@ -6,7 +6,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use raftlens_viz::check::{CheckOptions, Fault, check};
+use raftlens_viz::check::{CheckOptions, Mismatch, check};
 use raftlens_viz::from_source::SourceGraph;
 
 use super::{Named, all_charts, assert_none};
@@ -85,14 +85,14 @@ fn a_wrong_word_about_raft_rs_is_noticed() {
 
     let mut wrong = chart.clone();
     wrong.boxes[advance].id = "ReadOnly::advanse".to_owned();
-    assert!(matches!(&faults(wrong)[..], [Fault::NoCode { of, .. }] if *of == advance));
+    assert!(matches!(&faults(wrong)[..], [Mismatch::NoCode { of, .. }] if *of == advance));
 
     let mut wrong = chart.clone();
     wrong.boxes[advance].url = Some("src/raft.rs".to_owned());
-    assert!(matches!(&faults(wrong)[..], [Fault::Moved { of, .. }] if *of == advance));
+    assert!(matches!(&faults(wrong)[..], [Mismatch::Moved { of, .. }] if *of == advance));
 
     let mut wrong = chart.clone();
     let call = wrong.arrows.iter().find(|arrow| arrow.to == advance).unwrap().clone();
-    wrong.arrows.push(raftlens_viz::ChartArrow { from: recv_ack, ..call });
-    assert!(matches!(&faults(wrong)[..], [Fault::NoCall { .. }]));
+    wrong.arrows.push(raftlens_viz::ChartEdge { from: recv_ack, ..call });
+    assert!(matches!(&faults(wrong)[..], [Mismatch::NoCall { .. }]));
 }

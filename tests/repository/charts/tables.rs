@@ -3,7 +3,7 @@
 
 use std::fmt;
 
-use raftlens_viz::ArrowKind;
+use raftlens_viz::EdgeKind;
 
 /// A row of "Differences from the notes".
 #[derive(Debug)]
@@ -23,7 +23,7 @@ pub(crate) struct Difference {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Thing {
     Box(String),
-    Arrow(String, String, ArrowKind),
+    Arrow(String, String, EdgeKind),
 }
 
 /// A row of one of the other two tables, without its reason.
@@ -81,7 +81,7 @@ fn thing(cell: &str) -> Option<Thing> {
         let (from, to) = inside.split_once(sign)?;
         Some(Thing::Arrow(from.to_owned(), to.to_owned(), kind))
     };
-    let found = arrow(" -> ", ArrowKind::Call).or_else(|| arrow(" ~> ", ArrowKind::Data));
+    let found = arrow(" -> ", EdgeKind::Call).or_else(|| arrow(" ~> ", EdgeKind::Data));
     Some(found.unwrap_or_else(|| Thing::Box(inside.to_owned())))
 }
 
@@ -99,8 +99,8 @@ impl fmt::Display for Thing {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Thing::Box(name) => f.write_str(name),
-            Thing::Arrow(from, to, ArrowKind::Call) => write!(f, "{from} -> {to}"),
-            Thing::Arrow(from, to, ArrowKind::Data) => write!(f, "{from} ~> {to}"),
+            Thing::Arrow(from, to, EdgeKind::Call) => write!(f, "{from} -> {to}"),
+            Thing::Arrow(from, to, EdgeKind::Data) => write!(f, "{from} ~> {to}"),
         }
     }
 }

@@ -5,7 +5,8 @@ use raftlens_tracer::model::{
     Attribute, Resource, Span, SpanId, SpanKind, TraceId, TraceSet, Value,
 };
 use raftlens_viz::{
-    DrawOptions, FlowGraph, FoldOptions, Format, Options as TraceOptions, draw, name_points,
+    CollapseOptions, DrawOptions, FlowGraph, Format, Options as TraceOptions, draw,
+    fitted_font_size,
 };
 
 use crate::Options;
@@ -70,8 +71,9 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
     for system in &SYSTEMS {
         let traces = traces(system);
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
-        let folded = graph.folded_to_read(&FoldOptions::default()).expect("nothing to open");
-        let ours = name_points(&folded).expect("a layout");
+        let folded =
+            graph.collapsed_until_legible(&CollapseOptions::default()).expect("nothing to open");
+        let ours = fitted_font_size(&folded).expect("a layout");
         let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
         let text = draw(&folded, &options).expect("a file");
         let file = peers::dot::file(folder.path(), system.name, &text);

@@ -5,7 +5,9 @@ use std::fs;
 use std::io::Write;
 use std::path::Path;
 
-use raftlens_viz::{Direction, Placed, Quality, SizedGraph, faults, layout_json, quality};
+use raftlens_viz::{
+    Direction, Placed, Quality, SizedGraph, layout_json, layout_violations, quality,
+};
 
 use crate::Options;
 use crate::corpus::{self, Chart, dot};
@@ -49,7 +51,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
         for (place, (name, graph, placed)) in layouts.into_iter().enumerate() {
             let Some(placed) = placed else { continue };
             qualities[place] = Some(quality(graph, placed));
-            found.extend(faults(graph, placed));
+            found.extend(layout_violations(graph, placed));
             dump(options, chart, name, Some((graph, placed)));
         }
         wrong += usize::from(!found.is_empty());

@@ -3,7 +3,7 @@
 use std::time::Instant;
 
 use raftlens_tracer::model::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet};
-use raftlens_viz::{DrawOptions, FlowGraph, FoldOptions, Options as TraceOptions, draw};
+use raftlens_viz::{CollapseOptions, DrawOptions, FlowGraph, Options as TraceOptions, draw};
 
 use crate::Options;
 use crate::corpus::Random;
@@ -59,7 +59,8 @@ fn wide_seconds(template: &TraceSet, names: usize) -> f64 {
     let round = |_| {
         let start = Instant::now();
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
-        let folded = graph.folded_to_read(&FoldOptions::default()).expect("nothing is opened");
+        let folded =
+            graph.collapsed_until_legible(&CollapseOptions::default()).expect("nothing is opened");
         draw(&folded, &DrawOptions::default()).expect("a chart");
         start.elapsed().as_secs_f64()
     };

@@ -122,7 +122,7 @@ fn measure(runs: &[PathBuf; 2], charts: &[String], source: &[PathBuf]) -> (Parts
         let picture = draw(&merged, &DrawOptions::default()).unwrap();
         (merged, picture)
     });
-    let in_all = merged.boxes().filter(|(_, it)| {
+    let in_all = merged.nodes().filter(|(_, it)| {
         let seen = it.seen.unwrap_or_default();
         [seen.documented, seen.coded, seen.measured] == [Some(true); 3]
     });
@@ -133,9 +133,9 @@ fn measure(runs: &[PathBuf; 2], charts: &[String], source: &[PathBuf]) -> (Parts
          {} boxes of the charts, {in_all} of them in all three views",
         code.lines,
         charts.len(),
-        difference.graph.box_count(),
+        difference.graph.node_count(),
         difference.changes.len(),
-        merged.box_count(),
+        merged.node_count(),
     );
     (parts, counts)
 }

@@ -64,7 +64,7 @@ impl Program {
                 };
                 let graph = flow_graph(source, &options).unwrap();
                 let dot = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
-                BOXES.contains(&graph.box_count()).then(|| (index, draw(&graph, &dot).unwrap()))
+                BOXES.contains(&graph.node_count()).then(|| (index, draw(&graph, &dot).unwrap()))
             });
             entries.extend(found);
         }

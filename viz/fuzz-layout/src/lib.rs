@@ -2,8 +2,9 @@
 //! without faults. The fuzz target calls it, and so does the test `fuzz_layout`.
 
 use raftlens_viz::{
-    ArrowHints, Direction, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind,
-    Rect, Side, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph, SizedPort, Splines, faults,
+    Direction, EdgeHints, Embedded, Hints, Layout, LayoutError, Outline, Placed, Point, RankKind,
+    Rect, Side, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
+    layout_violations,
 };
 
 /// The most boxes of a graph: checking a picture takes the square of it.
@@ -21,7 +22,7 @@ pub fn check(graph: &SizedGraph, outcome: Result<Placed, LayoutError>) -> bool {
         Ok(placed) => {
             // Arrows that were asked to run straight run through whatever is between.
             let may_cross = graph.hints.splines == Splines::Straight;
-            let found: Vec<String> = faults(graph, &placed)
+            let found: Vec<String> = layout_violations(graph, &placed)
                 .into_iter()
                 .filter(|fault| !(may_cross && fault.contains("passes through")))
                 .collect();
@@ -59,7 +60,7 @@ pub fn graph(bytes: &[u8]) -> SizedGraph {
     graph
 }
 
-fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedBox {
+fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedNode {
     let size = Size { width: source.side(), height: source.side() };
     let rows = if source.chance(4) { source.below(6) } else { 0 };
     let height = size.height / rows.max(1) as f64;
@@ -69,7 +70,7 @@ fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedBox {
         SizedPort { area, side: side[source.below(5)] }
     };
     let ports = (0..rows).map(port).collect();
-    SizedBox {
+    SizedNode {
         size,
         ports,
         cluster: source.chance(2).then(|| source.reference(clusters)).flatten(),
@@ -79,19 +80,19 @@ fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedBox {
     }
 }
 
-fn sized_arrow(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedArrow> {
+fn sized_arrow(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedEdge> {
     let from = source.reference(graph.boxes.len())?;
     let to = source.reference(graph.boxes.len())?;
     let ports = |end: usize| graph.boxes.get(end).map_or(0, |sized| sized.ports.len());
     let around = |end: usize| graph.boxes.get(end).and_then(|sized| sized.cluster);
-    let hints = ArrowHints {
+    let hints = EdgeHints {
         weight: if source.chance(6) { source.side() } else { 1.0 },
         min_len: if source.chance(6) { source.below(5) as u32 } else { 1 },
         constraint: !source.chance(8),
         from_cluster: source.chance(8).then(|| around(from)).flatten(),
         to_cluster: source.chance(8).then(|| around(to)).flatten(),
     };
-    Some(SizedArrow {
+    Some(SizedEdge {
         from,
         to,
         from_port: source.chance(3).then(|| source.reference(ports(from))).flatten(),

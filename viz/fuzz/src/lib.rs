@@ -37,8 +37,8 @@ fn check(graph: &FlowGraph) {
         Err(error) => panic!("what was written cannot be read: {error}\n{text}"),
     };
     let names = |of: &FlowGraph| -> Vec<(String, Vec<String>)> {
-        of.boxes().map(|(_, it)| (it.identity.clone(), it.owner.clone())).collect()
+        of.nodes().map(|(_, it)| (it.identity.clone(), it.owner.clone())).collect()
     };
     assert_eq!(names(graph), names(&again), "{text}");
-    assert_eq!(graph.arrow_count(), again.arrow_count(), "{text}");
+    assert_eq!(graph.edge_count(), again.edge_count(), "{text}");
 }

@@ -67,7 +67,7 @@ fn check(graph: &SourceGraph, bytes: &[u8]) {
     let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
     let Ok(text) = draw(&flow, &options) else { panic!("DOT needs no layout") };
     match FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()) {
-        Ok(again) => assert_eq!(flow.arrow_count(), again.arrow_count(), "{text}"),
+        Ok(again) => assert_eq!(flow.edge_count(), again.edge_count(), "{text}"),
         Err(error) => panic!("what was written cannot be read: {error}\n{text}"),
     }
 }

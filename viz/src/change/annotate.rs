@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use crate::graph::authored::DotAttribute;
-use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
+use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 
 /// Gap between annotated nodes, in points: smaller than usual, to make up for the height of notes.
 const BOX_GAP: f64 = 6.0;
@@ -12,31 +12,30 @@ impl FlowGraph {
     /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph
     /// read from DOT. A node is matched by its attribute `id`, or else by its name.
     pub fn annotate_from(&mut self, reference: &FlowGraph) {
-        let identity = |id: BoxId| {
-            let node = reference.flow_box(id);
+        let identity = |id: NodeId| {
+            let node = reference.node(id);
             node.authored
                 .as_ref()
                 .and_then(|authored| value(&authored.attributes, "id"))
                 .unwrap_or(&node.identity)
         };
-        let documented: HashMap<&str, BoxId> =
-            reference.boxes().map(|(id, _)| (identity(id), id)).collect();
-        for id in (0..self.box_count()).map(BoxId::new) {
+        let documented: HashMap<&str, NodeId> =
+            reference.nodes().map(|(id, _)| (identity(id), id)).collect();
+        for id in (0..self.node_count()).map(NodeId::new) {
             let node = self.flow_box_mut(id);
-            let Some(known) =
-                documented.get(node.identity.as_str()).map(|id| reference.flow_box(*id))
+            let Some(known) = documented.get(node.identity.as_str()).map(|id| reference.node(*id))
             else {
                 continue;
             };
             node.note = node.note.take().or_else(|| known.note.clone());
-            if let (BoxKind::Struct { fields }, BoxKind::Struct { fields: declared }) =
+            if let (NodeKind::Struct { fields }, NodeKind::Struct { fields: declared }) =
                 (&mut node.kind, &known.kind)
                 && fields.is_empty()
             {
                 fields.clone_from(declared);
             }
         }
-        for (_, from, to, arrow) in reference.arrows() {
+        for (_, from, to, arrow) in reference.edges() {
             if let Some(label) = arrow
                 .authored
                 .as_ref()
@@ -62,7 +61,7 @@ fn value<'a>(attributes: &'a [DotAttribute], name: &str) -> Option<&'a str> {
 
 #[cfg(test)]
 mod tests {
-    use crate::{Arrow, ArrowKind, BoxKind, DotOptions, DrawOptions, FlowBox, FlowGraph, draw};
+    use crate::{DotOptions, DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, draw};
 
     #[test]
     fn notes_fields_and_call_numbers_follow_the_id() {
@@ -71,10 +70,11 @@ mod tests {
         let reference = FlowGraph::from_dot(chart.as_bytes(), &DotOptions::default()).unwrap();
         let mut graph = FlowGraph::new("");
         let fire =
-            graph.add_box(FlowBox { identity: "Kiln::fire".to_owned(), ..FlowBox::default() });
-        let kind = BoxKind::Struct { fields: Vec::new() };
-        let pot = graph.add_box(FlowBox { identity: "Pot".to_owned(), kind, ..FlowBox::default() });
-        graph.add_arrow(fire, pot, Arrow::new(ArrowKind::Call));
+            graph.add_node(FlowNode { identity: "Kiln::fire".to_owned(), ..FlowNode::default() });
+        let kind = NodeKind::Struct { fields: Vec::new() };
+        let pot =
+            graph.add_node(FlowNode { identity: "Pot".to_owned(), kind, ..FlowNode::default() });
+        graph.add_edge(fire, pot, FlowEdge::new(EdgeKind::Call));
         graph.annotate_from(&reference);
         let svg = draw(&graph, &DrawOptions::default()).unwrap();
         assert!(

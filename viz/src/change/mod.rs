@@ -4,7 +4,7 @@
 mod annotate;
 #[cfg(feature = "source")]
 pub mod check;
+pub(crate) mod collapse;
 pub mod diff;
-pub(crate) mod fold;
 #[cfg(feature = "source")]
 pub mod merge;

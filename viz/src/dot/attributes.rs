@@ -5,7 +5,9 @@ use super::names::port_names;
 use super::syntax::Attributes;
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Reading, Tone};
+use crate::graph::flow_graph::{
+    ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, Tone,
+};
 use crate::graph::source_link::source_link;
 use crate::graph::style::{self, ARROW_LABEL_SIZE, CLUSTER_SIZE, FONT, TITLE_SIZE};
 
@@ -13,8 +15,8 @@ use crate::graph::style::{self, ARROW_LABEL_SIZE, CLUSTER_SIZE, FONT, TITLE_SIZE
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
     let title = &graph.title;
     let rankdir = match graph.reading {
-        Reading::Flow => graph.direction().unwrap_or_default().rankdir(),
-        Reading::Time => "TB",
+        ChartKind::Flow => graph.direction().unwrap_or_default().rankdir(),
+        ChartKind::Time => "TB",
     };
     let mut attributes = vec![
         ("rankdir", quoted(rankdir)),
@@ -74,7 +76,7 @@ pub(super) fn for_cluster(title: &str, path: &[String]) -> Attributes {
 /// A node's attributes: identity, link, and style by kind.
 pub(super) fn for_node(
     graph: &FlowGraph,
-    flow_box: &FlowBox,
+    flow_box: &FlowNode,
     source_url: Option<&str>,
 ) -> Attributes {
     let mark = graph.annotations.mark(&flow_box.identity);
@@ -83,10 +85,10 @@ pub(super) fn for_node(
         _ if mark == Some(Mark::Target) => ("function target", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::External) => ("function external", "box", "rounded,dashed,filled"),
         _ if mark == Some(Mark::Wait) => ("function wait", "box", "rounded,filled"),
-        BoxKind::Function => ("function", "box", "rounded,filled"),
-        BoxKind::Variable => ("variable", "note", "filled"),
-        BoxKind::Struct { .. } => ("struct", "record", "filled"),
-        BoxKind::Case => ("case", "box", "rounded,dashed,filled"),
+        NodeKind::Function => ("function", "box", "rounded,filled"),
+        NodeKind::Variable => ("variable", "note", "filled"),
+        NodeKind::Struct { .. } => ("struct", "record", "filled"),
+        NodeKind::Case => ("case", "box", "rounded,dashed,filled"),
     };
     let mut attributes = vec![
         ("id", quoted(&flow_box.identity)),
@@ -106,8 +108,8 @@ pub(super) fn for_node(
 }
 
 /// Title and measurements, or for a record its title and a row with a port for each field.
-fn label(flow_box: &FlowBox) -> String {
-    let BoxKind::Struct { fields } = &flow_box.kind else {
+fn label(flow_box: &FlowNode) -> String {
+    let NodeKind::Struct { fields } = &flow_box.kind else {
         let mut lines = vec![flow_box.title.clone()];
         lines.extend(describe::notes(flow_box));
         return quoted_lines(&lines);
@@ -120,12 +122,12 @@ fn label(flow_box: &FlowBox) -> String {
 }
 
 /// An edge's attributes: grey for calls, dashed green for data, thicker for more time.
-pub(super) fn for_edge(arrow: &Arrow, ends: (&FlowBox, &FlowBox), share: f64) -> Attributes {
+pub(super) fn for_edge(arrow: &FlowEdge, ends: (&FlowNode, &FlowNode), share: f64) -> Attributes {
     let (class, style) = match (arrow.kind, arrow.tone) {
-        (ArrowKind::Call, Tone::Plain) => ("call", "solid"),
-        (ArrowKind::Data, Tone::Plain) => ("data", "dashed"),
-        (ArrowKind::Call, Tone::Wrong) => ("call wrong", "bold"),
-        (ArrowKind::Data, Tone::Wrong) => ("data wrong", "bold"),
+        (EdgeKind::Call, Tone::Plain) => ("call", "solid"),
+        (EdgeKind::Data, Tone::Plain) => ("data", "dashed"),
+        (EdgeKind::Call, Tone::Wrong) => ("call wrong", "bold"),
+        (EdgeKind::Data, Tone::Wrong) => ("data wrong", "bold"),
     };
     // DOT has one palette: the light one, which Graphviz draws on white.
     let color = style::color_of(arrow.kind, arrow.tone).light;

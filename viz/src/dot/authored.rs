@@ -18,7 +18,7 @@ pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String
         name => format!("{} ", raw(name)),
     };
     let mut out = format!("{strict}{word} {name}{{\n");
-    for (id, flow_box) in graph.boxes() {
+    for (id, flow_box) in graph.nodes() {
         let list = match &flow_box.authored {
             Some(authored) => attributes(&authored.attributes),
             None => format!(" [label={}]", super::escape::quoted(&flow_box.title)),
@@ -27,7 +27,7 @@ pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String
     }
     let (clusters, for_node) = graph.clusters();
     Groups::new(authored, &clusters, &for_node).write(None, 1, names, &mut out);
-    for (_, from, to, arrow) in graph.arrows() {
+    for (_, from, to, arrow) in graph.edges() {
         let author = arrow.authored.as_deref();
         let end = |name: &str, port: Option<&String>| {
             let port = port.map(|port| format!(":{}", raw(port))).unwrap_or_default();

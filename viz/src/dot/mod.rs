@@ -10,11 +10,11 @@ pub(crate) mod preprocess;
 pub(crate) mod read;
 pub(crate) mod syntax;
 
-use crate::graph::flow_graph::{Arrow, ArrowId, BoxId, Cluster, ClusterMembers, FlowGraph};
+use crate::graph::flow_graph::{Cluster, ClusterMembers, EdgeId, FlowEdge, FlowGraph, NodeId};
 use crate::graph::style;
 
 pub(crate) use names::box_names;
-pub use read::{DotError, DotFault};
+pub use read::{DotError, DotErrorKind};
 
 /// Serializes `graph` as DOT; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
@@ -55,7 +55,7 @@ impl Writer<'_> {
         let mut stmts = Vec::new();
         for id in &members[parent].boxes {
             let attributes =
-                attributes::for_node(self.graph, self.graph.flow_box(*id), self.source_url);
+                attributes::for_node(self.graph, self.graph.node(*id), self.source_url);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
         }
         for index in &members[parent].clusters {
@@ -72,8 +72,8 @@ impl Writer<'_> {
     /// its endpoints.
     fn arrows(&self) -> Vec<syntax::tree::Stmt> {
         let shares = style::time_shares(self.graph);
-        let arrow = |(id, from, to, arrow): (ArrowId, BoxId, BoxId, &Arrow)| {
-            let (tail, head) = (self.graph.flow_box(from), self.graph.flow_box(to));
+        let arrow = |(id, from, to, arrow): (EdgeId, NodeId, NodeId, &FlowEdge)| {
+            let (tail, head) = (self.graph.node(from), self.graph.node(to));
             let from_port = names::port_name(tail, arrow.from_port.as_deref());
             let to_port = names::port_name(head, arrow.to_port.as_deref());
             let mut attributes = attributes::for_edge(arrow, (tail, head), shares[id.index()]);
@@ -85,6 +85,6 @@ impl Writer<'_> {
                 attributes,
             )
         };
-        self.graph.arrows().map(arrow).collect()
+        self.graph.edges().map(arrow).collect()
     }
 }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use crate::graph::flow_graph::{BoxKind, Cluster, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{Cluster, FlowGraph, FlowNode, NodeKind};
 
 /// Compass point names. A port with such a name would be parsed as a compass point.
 const COMPASS: &[&str] = &["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];
@@ -10,8 +10,8 @@ const COMPASS: &[&str] = &["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"]
 /// Returns a unique name for each node: its identity, prefixed with its owner on a collision.
 pub(crate) fn box_names(graph: &FlowGraph) -> Vec<String> {
     let mut taken = HashSet::new();
-    let mut names = Vec::with_capacity(graph.box_count());
-    for (_, flow_box) in graph.boxes() {
+    let mut names = Vec::with_capacity(graph.node_count());
+    for (_, flow_box) in graph.nodes() {
         // A name from a DOT file is preserved, even if empty.
         let is_unnamed = flow_box.identity.is_empty() && flow_box.authored.is_none();
         let identity = if is_unnamed { "unnamed" } else { &flow_box.identity };
@@ -45,8 +45,8 @@ pub(super) fn cluster_names(clusters: &[Cluster]) -> Vec<String> {
 }
 
 /// The port names of a record's fields, in their order.
-pub(crate) fn port_names(flow_box: &FlowBox) -> Vec<String> {
-    let BoxKind::Struct { fields } = &flow_box.kind else { return Vec::new() };
+pub(crate) fn port_names(flow_box: &FlowNode) -> Vec<String> {
+    let NodeKind::Struct { fields } = &flow_box.kind else { return Vec::new() };
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(fields.len());
     for (index, field) in fields.iter().enumerate() {
@@ -63,8 +63,8 @@ pub(crate) fn port_names(flow_box: &FlowBox) -> Vec<String> {
 }
 
 /// Returns the DOT name of the port that an edge refers to.
-pub(super) fn port_name(flow_box: &FlowBox, field: Option<&str>) -> Option<String> {
-    let BoxKind::Struct { fields } = &flow_box.kind else { return None };
+pub(super) fn port_name(flow_box: &FlowNode, field: Option<&str>) -> Option<String> {
+    let NodeKind::Struct { fields } = &flow_box.kind else { return None };
     let at = fields.iter().position(|name| Some(name.as_str()) == field)?;
     port_names(flow_box).into_iter().nth(at)
 }
@@ -84,7 +84,7 @@ mod tests {
         let mut graph = FlowGraph::new("names");
         for owner in ["x", "y", "y "] {
             let owner = vec![owner.to_owned()];
-            graph.add_box(FlowBox { identity: "f".to_owned(), owner, ..FlowBox::default() });
+            graph.add_node(FlowNode { identity: "f".to_owned(), owner, ..FlowNode::default() });
         }
         assert_eq!(box_names(&graph), ["f", "y/f", "y /f"]);
     }
@@ -92,7 +92,7 @@ mod tests {
     #[test]
     fn ports_are_words_and_no_compass_points() {
         let fields = ["term", "n", "a b", "term", ""].map(str::to_owned).to_vec();
-        let record = FlowBox { kind: BoxKind::Struct { fields }, ..FlowBox::default() };
+        let record = FlowNode { kind: NodeKind::Struct { fields }, ..FlowNode::default() };
         assert_eq!(port_names(&record), ["term", "field_1", "field_2", "term_", "field_4"]);
         assert_eq!(port_name(&record, Some("a b")).as_deref(), Some("field_2"));
         assert_eq!(port_name(&record, Some("none")), None);

@@ -5,8 +5,8 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::BoxId;
-use crate::graph::geometry::{ArrowHints, Direction, RankKind, Side, Splines};
+use crate::graph::flow_graph::NodeId;
+use crate::graph::geometry::{Direction, EdgeHints, RankKind, Side, Splines};
 
 /// A DOT attribute. Its value is unquoted, with backslash escapes preserved.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
@@ -30,7 +30,7 @@ pub struct Rgba {
 
 /// Authored colours and line styles. `None` or `false` falls back to the palette.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct Look {
+pub struct AuthoredStyle {
     /// Fill colour (`fillcolor`, or a cluster's `bgcolor`); set only if filled.
     pub fill: Option<Rgba>,
     /// Stroke colour (`color`).
@@ -161,13 +161,13 @@ pub struct GridCell {
 
 /// Authored attributes of a node.
 #[derive(Clone, Debug, PartialEq, Eq, Default)]
-pub struct AuthoredBox {
+pub struct AuthoredNode {
     /// All attributes of the file, defaults included.
     pub attributes: Vec<DotAttribute>,
     /// Its shape.
     pub shape: Shape,
     /// Its colours.
-    pub look: Look,
+    pub look: AuthoredStyle,
     /// Minimum width and height in points (`width`, `height`).
     pub least: (u32, u32),
     /// Number of outlines (`peripheries`).
@@ -182,11 +182,11 @@ pub struct AuthoredBox {
 
 /// Authored attributes of an edge.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct AuthoredArrow {
+pub struct AuthoredEdge {
     /// All attributes of the file, defaults included.
     pub attributes: Vec<DotAttribute>,
     /// Its colours.
-    pub look: Look,
+    pub look: AuthoredStyle,
     /// Attachment side at the tail (a compass point).
     pub from_side: Option<Side>,
     /// Attachment side at the head.
@@ -206,7 +206,7 @@ pub struct AuthoredArrow {
     /// Link target (`edgeURL`, `URL`).
     pub url: Option<String>,
     /// Routing hints. Their clusters are given by the two fields below.
-    pub hints: ArrowHints,
+    pub hints: EdgeHints,
     /// Path of the cluster whose border it starts at.
     pub from_cluster: Option<Vec<String>>,
     /// Path of the cluster whose border it ends at.
@@ -221,7 +221,7 @@ pub struct AuthoredCluster {
     /// Its title.
     pub title: Vec<TextLine>,
     /// Its colours.
-    pub look: Look,
+    pub look: AuthoredStyle,
 }
 
 /// A rank constraint: nodes that share a rank.
@@ -234,7 +234,7 @@ pub struct AuthoredRank {
     /// Path of the cluster that declares it.
     pub owner: Vec<String>,
     /// The constrained nodes.
-    pub boxes: Vec<BoxId>,
+    pub boxes: Vec<NodeId>,
 }
 
 /// Authored graph-level attributes.

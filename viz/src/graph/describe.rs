@@ -1,8 +1,8 @@
 //! Label and tooltip text for nodes and edges, shared by all output formats.
 
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox};
-use crate::graph::folded_box::{Fold, Member};
-use crate::graph::provenance::{Provenance, Seen};
+use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeKind};
+use crate::graph::provenance::{Presence, Provenance};
 use crate::graph::text::{has_right_to_left, printable};
 use crate::graph::units;
 
@@ -10,14 +10,14 @@ use crate::graph::units;
 const MAX_LENGTH: usize = 4_000;
 
 /// Returns the lines below a node's title: measurements, then notes.
-pub(crate) fn notes(flow_box: &FlowBox) -> Vec<String> {
+pub(crate) fn notes(flow_box: &FlowNode) -> Vec<String> {
     let mut lines: Vec<String> = measured(flow_box).into_iter().collect();
     lines.extend(flow_box.note.iter().flat_map(|note| note.split('\n')).map(str::to_owned));
     lines
 }
 
 /// Formats a node's measurements as one line.
-pub(crate) fn measured(flow_box: &FlowBox) -> Option<String> {
+pub(crate) fn measured(flow_box: &FlowNode) -> Option<String> {
     if flow_box.calls == 0 {
         return None;
     }
@@ -29,7 +29,7 @@ pub(crate) fn measured(flow_box: &FlowBox) -> Option<String> {
 }
 
 /// Returns an edge's label: its text, then count, p50 and p99; empty if it has none of them.
-pub(crate) fn arrow_label(arrow: &Arrow) -> Vec<String> {
+pub(crate) fn arrow_label(arrow: &FlowEdge) -> Vec<String> {
     let mut lines: Vec<String> = arrow.words.iter().map(|line| cut(line)).collect();
     if arrow.count == 0 {
         return lines;
@@ -40,7 +40,7 @@ pub(crate) fn arrow_label(arrow: &Arrow) -> Vec<String> {
 }
 
 /// Returns a node's tooltip.
-pub(crate) fn flow_box(flow_box: &FlowBox) -> Vec<String> {
+pub(crate) fn flow_box(flow_box: &FlowNode) -> Vec<String> {
     if let Some(words) = flow_box.authored.as_ref().and_then(|authored| authored.tooltip.as_deref())
     {
         return vec![cut(words)];
@@ -49,7 +49,7 @@ pub(crate) fn flow_box(flow_box: &FlowBox) -> Vec<String> {
     if !flow_box.owner.is_empty() {
         lines.push(format!("in {}", name(&flow_box.owner.join(" / "))));
     }
-    if let BoxKind::Struct { fields } = &flow_box.kind {
+    if let NodeKind::Struct { fields } = &flow_box.kind {
         lines.push(format!("fields: {}", name(&fields.join(", "))));
     }
     if let Some(file) = &flow_box.file {
@@ -68,8 +68,8 @@ pub(crate) fn flow_box(flow_box: &FlowBox) -> Vec<String> {
 const MEMBERS_MAX: usize = 20;
 
 /// Returns the additional tooltip lines of a collapsed group.
-pub(crate) fn fold(fold: &Fold) -> Vec<String> {
-    let member = |member: &Member| {
+pub(crate) fn fold(fold: &CollapsedGroup) -> Vec<String> {
+    let member = |member: &GroupMember| {
         let calls = match member.calls {
             0 => String::new(),
             calls => format!(" {}×, {}", units::count(calls), units::duration(member.total_ns)),
@@ -85,7 +85,7 @@ pub(crate) fn fold(fold: &Fold) -> Vec<String> {
 }
 
 /// Returns the tooltip of an edge between these endpoints.
-pub(crate) fn arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox)) -> Vec<String> {
+pub(crate) fn arrow(arrow: &FlowEdge, ends: (&FlowNode, &FlowNode)) -> Vec<String> {
     // The field follows its record, as in `RaftCommand . term`.
     let field = |port: &Option<String>| {
         port.as_ref().map(|port| format!(" . {}", name(port))).unwrap_or_default()
@@ -93,8 +93,8 @@ pub(crate) fn arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox)) -> Vec<String> {
     let tail = format!("{}{}", name(&ends.0.identity), field(&arrow.from_port));
     let head = format!("{}{}", name(&ends.1.identity), field(&arrow.to_port));
     let verb = match arrow.kind {
-        ArrowKind::Call => "call",
-        ArrowKind::Data => "data",
+        EdgeKind::Call => "call",
+        EdgeKind::Data => "data",
     };
     let via = arrow.via.as_ref().map(|via| format!(" through {}", name(via))).unwrap_or_default();
     let mut lines = vec![format!("{tail} → {head}"), format!("{verb}{via}")];
@@ -107,7 +107,7 @@ pub(crate) fn arrow(arrow: &Arrow, ends: (&FlowBox, &FlowBox)) -> Vec<String> {
 }
 
 /// Describes the provenance, if set.
-fn said(provenance: Provenance, seen: Option<Seen>) -> Option<String> {
+fn said(provenance: Provenance, seen: Option<Presence>) -> Option<String> {
     let words = match seen {
         Some(seen) => seen.words(),
         None => provenance.words().to_owned(),

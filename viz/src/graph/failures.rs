@@ -17,7 +17,7 @@ pub(crate) fn written(graph: &FlowGraph) -> Option<FlowGraph> {
         return None;
     }
     let mut written = graph.clone();
-    for (id, flow_box) in graph.boxes() {
+    for (id, flow_box) in graph.nodes() {
         if let Some(words) = words(graph.failures(id), flow_box.calls) {
             let note = &mut written.flow_box_mut(id).note;
             *note = Some(match note.take() {
@@ -26,8 +26,8 @@ pub(crate) fn written(graph: &FlowGraph) -> Option<FlowGraph> {
             });
         }
     }
-    for (id, .., arrow) in graph.arrows() {
-        if let Some(words) = words(graph.arrow_failures(id), arrow.count) {
+    for (id, .., arrow) in graph.edges() {
+        if let Some(words) = words(graph.edge_failures(id), arrow.count) {
             written.arrow_mut(id).words.push(words);
         }
     }

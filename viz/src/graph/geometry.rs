@@ -158,7 +158,7 @@ pub enum Outline {
 
 /// A node to lay out.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct SizedBox {
+pub struct SizedNode {
     /// Its size, which no engine may change.
     pub size: Size,
     /// Index of the innermost cluster around it.
@@ -183,7 +183,7 @@ pub struct SizedCluster {
 
 /// An edge to route.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct SizedArrow {
+pub struct SizedEdge {
     /// Index of the tail node.
     pub from: usize,
     /// Index of the head node.
@@ -195,12 +195,12 @@ pub struct SizedArrow {
     /// Size of its label.
     pub label: Option<Size>,
     /// Authored routing hints.
-    pub hints: ArrowHints,
+    pub hints: EdgeHints,
 }
 
 /// Authored routing hints of an edge, with Graphviz semantics.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct ArrowHints {
+pub struct EdgeHints {
     /// Priority of keeping the edge short and straight; the default is 1, and 0 means none.
     pub weight: f64,
     /// Minimum number of ranks from tail to head.
@@ -213,9 +213,9 @@ pub struct ArrowHints {
     pub to_cluster: Option<usize>,
 }
 
-impl Default for ArrowHints {
+impl Default for EdgeHints {
     fn default() -> Self {
-        ArrowHints {
+        EdgeHints {
             weight: 1.0,
             min_len: 1,
             constraint: true,
@@ -260,18 +260,18 @@ pub struct Hints {
 #[derive(Clone, Debug, PartialEq, Default)]
 pub struct SizedGraph {
     /// Nodes in insertion order, which breaks ties.
-    pub boxes: Vec<SizedBox>,
+    pub boxes: Vec<SizedNode>,
     /// Clusters, parents before children.
     pub clusters: Vec<SizedCluster>,
     /// Edges.
-    pub arrows: Vec<SizedArrow>,
+    pub arrows: Vec<SizedEdge>,
     /// Graph-level layout hints.
     pub hints: Hints,
 }
 
 /// The route of an edge.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub struct PlacedArrow {
+pub struct PlacedEdge {
     /// A polyline of at least two points, from the tail's border to the head's.
     pub points: Vec<Point>,
     /// Bounding box of its label.
@@ -288,7 +288,7 @@ pub struct Placed {
     /// Same order as in the input.
     pub clusters: Vec<Rect>,
     /// Same order as in the input.
-    pub arrows: Vec<PlacedArrow>,
+    pub arrows: Vec<PlacedEdge>,
 }
 
 impl SizedGraph {

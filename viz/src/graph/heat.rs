@@ -1,6 +1,6 @@
 //! Heat map: maps one metric of nodes and edges to a five-step colour scale.
 
-use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::latency::Latency;
 use crate::graph::style::Color;
 use crate::graph::units;
@@ -57,18 +57,18 @@ pub(crate) struct Heated {
 impl Heated {
     pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> Heated {
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
-        let of_box = |(id, node): (BoxId, &FlowBox)| {
+        let of_box = |(id, node): (NodeId, &FlowNode)| {
             value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency))
         };
         // The callee's colour already shows a call's time, so the edge shows transit time.
-        let of_arrow = |(id, _, _, arrow): (ArrowId, BoxId, BoxId, &Arrow)| match arrow.kind {
-            ArrowKind::Call if is_self_time => {
+        let of_arrow = |(id, _, _, arrow): (EdgeId, NodeId, NodeId, &FlowEdge)| match arrow.kind {
+            EdgeKind::Call if is_self_time => {
                 graph.transit_time(id).map_or(0.0, |transit| value(heat, arrow.count, transit))
             }
-            ArrowKind::Call | ArrowKind::Data => value(heat, arrow.count, &arrow.latency),
+            EdgeKind::Call | EdgeKind::Data => value(heat, arrow.count, &arrow.latency),
         };
-        let boxes: Vec<f64> = graph.boxes().map(of_box).collect();
-        let arrows: Vec<f64> = graph.arrows().map(of_arrow).collect();
+        let boxes: Vec<f64> = graph.nodes().map(of_box).collect();
+        let arrows: Vec<f64> = graph.edges().map(of_arrow).collect();
         let most = boxes.iter().chain(&arrows).copied().fold(0.0, f64::max);
         let measured = boxes.iter().chain(&arrows).copied().filter(|value| *value > 0.0);
         // Keep small differences small: the coolest step is well below the hottest value.
@@ -134,7 +134,7 @@ mod tests {
         let mut graph = FlowGraph::new("");
         for (index, calls) in calls.iter().enumerate() {
             let identity = index.to_string();
-            graph.add_box(FlowBox { identity, calls: *calls, ..FlowBox::default() });
+            graph.add_node(FlowNode { identity, calls: *calls, ..FlowNode::default() });
         }
         let heated = Heated::new(&graph, Heat::Count);
         (0..calls.len()).map(|index| heated.of_box(index)).collect()

@@ -4,7 +4,7 @@
 //! unset. In a measured run, elements that were never executed are identified from the
 //! measurements.
 
-use crate::graph::flow_graph::{ArrowId, BoxId, FlowGraph, Reading};
+use crate::graph::flow_graph::{ChartKind, EdgeId, FlowGraph, NodeId};
 
 /// The provenance or diff status of a node or edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
@@ -35,7 +35,7 @@ pub enum Provenance {
 /// Presence of a node or edge in each of the three views of a program. `None` means that the view
 /// was not consulted or cannot determine it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Default)]
-pub struct Seen {
+pub struct Presence {
     /// Present in the documented chart.
     pub documented: Option<bool>,
     /// Present in the source.
@@ -44,7 +44,7 @@ pub struct Seen {
     pub measured: Option<bool>,
 }
 
-impl Seen {
+impl Presence {
     /// Returns the provenance that determines its style.
     pub fn provenance(self) -> Provenance {
         match (self.documented, self.coded, self.measured) {
@@ -145,9 +145,9 @@ pub(crate) struct NotExecuted {
 
 impl NotExecuted {
     pub(crate) fn new(graph: &FlowGraph) -> NotExecuted {
-        let mut boxes: Vec<bool> = graph.boxes().map(|(_, it)| it.calls == 0).collect();
-        let mut arrows: Vec<bool> = graph.arrows().map(|(.., it)| it.count == 0).collect();
-        for (id, from, to, _) in graph.arrows() {
+        let mut boxes: Vec<bool> = graph.nodes().map(|(_, it)| it.calls == 0).collect();
+        let mut arrows: Vec<bool> = graph.edges().map(|(.., it)| it.count == 0).collect();
+        for (id, from, to, _) in graph.edges() {
             if !arrows[id.index()] {
                 boxes[from.index()] = false;
                 boxes[to.index()] = false;
@@ -156,24 +156,24 @@ impl NotExecuted {
         // In a merged graph, the provenance determines what was never executed.
         let never = |provenance: Provenance| provenance.is_dashed();
         if graph.is_merged() {
-            boxes = graph.boxes().map(|(_, it)| never(it.provenance)).collect();
-            arrows = graph.arrows().map(|(.., it)| never(it.provenance)).collect();
+            boxes = graph.nodes().map(|(_, it)| never(it.provenance)).collect();
+            arrows = graph.edges().map(|(.., it)| never(it.provenance)).collect();
             return NotExecuted { boxes, arrows };
         }
         // A chart without measurements is not a run that executed nothing.
         let is_measured = arrows.iter().any(|not_executed| !not_executed);
-        if !is_measured || graph.reading == Reading::Time {
+        if !is_measured || graph.reading == ChartKind::Time {
             boxes.fill(false);
             arrows.fill(false);
         }
         NotExecuted { boxes, arrows }
     }
 
-    pub(crate) fn has_box(&self, id: BoxId) -> bool {
+    pub(crate) fn has_box(&self, id: NodeId) -> bool {
         self.boxes[id.index()]
     }
 
-    pub(crate) fn has_arrow(&self, id: ArrowId) -> bool {
+    pub(crate) fn has_arrow(&self, id: EdgeId) -> bool {
         self.arrows[id.index()]
     }
 

@@ -1,7 +1,7 @@
 //! Links from a node to its source line, built from a URL template such as
 //! `https://example.org/blob/main/{file}#L{line}`.
 
-use crate::graph::flow_graph::FlowBox;
+use crate::graph::flow_graph::FlowNode;
 
 /// Allowed URL schemes. Charts are opened in browsers, so executable schemes are excluded.
 const SCHEMES: &[&str] =
@@ -13,7 +13,7 @@ const MAX_LENGTH: usize = 4_096;
 /// The link of `flow_box`: its file put into `template`, or the plain file without one.
 ///
 /// `None` without a file, and when the result would not be a plain link.
-pub(crate) fn source_link(flow_box: &FlowBox, template: Option<&str>) -> Option<String> {
+pub(crate) fn source_link(flow_box: &FlowNode, template: Option<&str>) -> Option<String> {
     let is_path = |file: &&str| !file.is_empty() && file.len() <= MAX_LENGTH;
     let file = flow_box.file.as_deref().filter(is_path)?;
     let line = flow_box.line.map(|line| line.to_string()).unwrap_or_default();
@@ -56,7 +56,8 @@ mod tests {
     use super::*;
 
     fn link(file: &str, template: Option<&str>) -> Option<String> {
-        let flow_box = FlowBox { file: Some(file.to_owned()), line: Some(7), ..FlowBox::default() };
+        let flow_box =
+            FlowNode { file: Some(file.to_owned()), line: Some(7), ..FlowNode::default() };
         source_link(&flow_box, template)
     }
 

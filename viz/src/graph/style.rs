@@ -4,7 +4,7 @@
 //! and each node kind has its own shape.
 
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph, Tone};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 
@@ -168,7 +168,7 @@ pub(crate) fn provenance_style(provenance: Provenance) -> Option<BoxStyle> {
 pub(crate) const BOX_STYLES: [BoxStyle; 4] = [FUNCTION, CASE, VARIABLE, STRUCT];
 
 /// Returns a node's style: that of its kind, or red if it is marked as an error.
-pub(crate) fn look_of(flow_box: &FlowBox) -> BoxStyle {
+pub(crate) fn look_of(flow_box: &FlowNode) -> BoxStyle {
     let look = box_style(&flow_box.kind);
     let special = match flow_box.tone {
         Tone::Wrong => Some(WRONG),
@@ -181,12 +181,12 @@ pub(crate) fn look_of(flow_box: &FlowBox) -> BoxStyle {
 }
 
 /// Returns the style of a node kind.
-pub(crate) fn box_style(kind: &BoxKind) -> BoxStyle {
+pub(crate) fn box_style(kind: &NodeKind) -> BoxStyle {
     match kind {
-        BoxKind::Function => FUNCTION,
-        BoxKind::Case => CASE,
-        BoxKind::Variable => VARIABLE,
-        BoxKind::Struct { .. } => STRUCT,
+        NodeKind::Function => FUNCTION,
+        NodeKind::Case => CASE,
+        NodeKind::Variable => VARIABLE,
+        NodeKind::Struct { .. } => STRUCT,
     }
 }
 
@@ -196,15 +196,15 @@ pub(crate) fn cluster_fill(depth: usize) -> Color {
 }
 
 /// Calls are grey, data is green.
-pub(crate) fn arrow_color(kind: ArrowKind) -> Color {
+pub(crate) fn arrow_color(kind: EdgeKind) -> Color {
     match kind {
-        ArrowKind::Call => color("#8796a3", "#7f8e9b"),
-        ArrowKind::Data => color("#3d9955", "#4fae68"),
+        EdgeKind::Call => color("#8796a3", "#7f8e9b"),
+        EdgeKind::Data => color("#3d9955", "#4fae68"),
     }
 }
 
 /// Returns an edge's colour: that of its kind, or red.
-pub(crate) fn color_of(kind: ArrowKind, tone: Tone) -> Color {
+pub(crate) fn color_of(kind: EdgeKind, tone: Tone) -> Color {
     match tone {
         Tone::Plain => arrow_color(kind),
         Tone::Wrong => WRONG.line,
@@ -212,7 +212,7 @@ pub(crate) fn color_of(kind: ArrowKind, tone: Tone) -> Color {
 }
 
 /// Like [`color_of`], but takes provenance into account.
-pub(crate) fn color_of_arrow(arrow: &Arrow) -> Color {
+pub(crate) fn color_of_arrow(arrow: &FlowEdge) -> Color {
     match provenance_style(arrow.provenance) {
         Some(special) => special.line,
         None => color_of(arrow.kind, arrow.tone),
@@ -220,7 +220,7 @@ pub(crate) fn color_of_arrow(arrow: &Arrow) -> Color {
 }
 
 /// Returns an edge's stroke width, emphasizing edges marked as errors.
-pub(crate) fn width_of(arrow: &Arrow, share: f64) -> f64 {
+pub(crate) fn width_of(arrow: &FlowEdge, share: f64) -> f64 {
     match arrow.tone {
         Tone::Plain => arrow_width(share),
         Tone::Wrong => 2.6,
@@ -235,7 +235,7 @@ pub(crate) fn arrow_width(share: f64) -> f64 {
 
 /// Returns each edge's time as a fraction of the longest edge's; zero if not measured.
 pub(crate) fn time_shares(graph: &FlowGraph) -> Vec<f64> {
-    let sums: Vec<u128> = graph.arrows().map(|(.., arrow)| arrow.latency.sum_ns()).collect();
+    let sums: Vec<u128> = graph.edges().map(|(.., arrow)| arrow.latency.sum_ns()).collect();
     let most = sums.iter().copied().max().unwrap_or(0).max(1);
     sums.into_iter().map(|sum| sum as f64 / most as f64).collect()
 }

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
@@ -14,16 +14,16 @@ const SIGNIFICANT_PARTS: u128 = 10;
 /// The additional times of a graph made from spans.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Timings {
-    pub(crate) self_times: HashMap<BoxId, Latency>,
+    pub(crate) self_times: HashMap<NodeId, Latency>,
     /// By the name in the attribute `wait.NAME_ns`.
-    pub(crate) waits: HashMap<BoxId, BTreeMap<String, Latency>>,
+    pub(crate) waits: HashMap<NodeId, BTreeMap<String, Latency>>,
     /// Transit times of calls between processes.
-    pub(crate) transits: HashMap<ArrowId, Latency>,
+    pub(crate) transits: HashMap<EdgeId, Latency>,
 }
 
 impl Timings {
     /// Adds the times of node `from` in `other` to node `to`.
-    pub(crate) fn merge_box(&mut self, to: BoxId, other: &Timings, from: BoxId) {
+    pub(crate) fn merge_box(&mut self, to: NodeId, other: &Timings, from: NodeId) {
         if let Some(times) = other.self_times.get(&from) {
             self.self_times.entry(to).or_default().merge(times);
         }
@@ -33,7 +33,7 @@ impl Timings {
     }
 
     /// Adds the times of edge `from` in `other` to edge `to`.
-    pub(crate) fn merge_arrow(&mut self, to: ArrowId, other: &Timings, from: ArrowId) {
+    pub(crate) fn merge_arrow(&mut self, to: EdgeId, other: &Timings, from: EdgeId) {
         if let Some(times) = other.transits.get(&from) {
             self.transits.entry(to).or_default().merge(times);
         }
@@ -44,13 +44,13 @@ impl FlowGraph {
     /// Returns the self time of each execution of a node: its duration minus the time covered by
     /// its child spans and by the waits that it records. `None` if the graph was not built from
     /// spans.
-    pub fn self_time(&self, id: BoxId) -> Option<&Latency> {
+    pub fn self_time(&self, id: NodeId) -> Option<&Latency> {
         self.timings.self_times.get(&id)
     }
 
     /// Returns the time that each call along an edge spent in transit between two processes. `None`
     /// for a call within one process.
-    pub fn transit_time(&self, id: ArrowId) -> Option<&Latency> {
+    pub fn transit_time(&self, id: EdgeId) -> Option<&Latency> {
         self.timings.transits.get(&id)
     }
 
@@ -64,24 +64,24 @@ impl FlowGraph {
             let is_significant =
                 |(_, times): &(String, Latency)| times.sum_ns() * SIGNIFICANT_PARTS >= longest_ns;
             for (name, latency) in waits.into_iter().filter(is_significant) {
-                let waiting = self.flow_box(id);
+                let waiting = self.node(id);
                 let title = format!("{} wait", name.replace('_', " "));
                 let identity = format!("{title} of {}", waiting.identity);
                 let (owner, calls) = (waiting.owner.clone(), latency.count());
                 self.annotations.marks.insert(identity.clone(), Mark::Wait);
-                let wait = self.add_box(FlowBox {
+                let wait = self.add_node(FlowNode {
                     identity,
                     title,
                     owner,
                     calls,
                     latency: latency.clone(),
-                    ..FlowBox::default()
+                    ..FlowNode::default()
                 });
                 self.timings.self_times.insert(wait, latency.clone());
-                self.add_arrow(
+                self.add_edge(
                     id,
                     wait,
-                    Arrow { count: calls, latency, ..Arrow::new(ArrowKind::Call) },
+                    FlowEdge { count: calls, latency, ..FlowEdge::new(EdgeKind::Call) },
                 );
             }
         }
@@ -93,7 +93,7 @@ impl FlowGraph {
         let mut labelled = None;
         for (id, transit) in &self.timings.transits {
             let is_significant =
-                transit.sum_ns() * SIGNIFICANT_PARTS >= self.arrow(*id).latency.sum_ns().max(1);
+                transit.sum_ns() * SIGNIFICANT_PARTS >= self.edge(*id).latency.sum_ns().max(1);
             if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
                 let graph = labelled.get_or_insert_with(|| self.clone());
                 graph.arrow_mut(*id).words.push(format!("transit {times}"));

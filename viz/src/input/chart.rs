@@ -12,7 +12,7 @@ mod walk;
 use thiserror::Error;
 
 use crate::dot::read::{self, DotError};
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind};
 use crate::input::from_dot::{self, DotOptions};
 
 /// A reference chart.
@@ -23,14 +23,14 @@ pub struct Chart {
     /// Its label, or its name without one.
     pub title: String,
     /// Nodes in file order.
-    pub boxes: Vec<ChartBox>,
+    pub boxes: Vec<ChartNode>,
     /// Edges in file order.
-    pub arrows: Vec<ChartArrow>,
+    pub arrows: Vec<ChartEdge>,
 }
 
 /// A node of a reference chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ChartBox {
+pub struct ChartNode {
     /// Name of the node in the file.
     pub name: String,
     /// Its identity, such as `Peer::inspect`; defaults to the name if there is no `id`.
@@ -42,14 +42,14 @@ pub struct ChartBox {
     /// Titles of the clusters around it, outermost first.
     pub owner: Vec<String>,
     /// Node kind. A record's fields exclude its title.
-    pub kind: BoxKind,
+    pub kind: NodeKind,
     /// URL of its source.
     pub url: Option<String>,
     /// All words of its `class`.
     pub classes: Vec<String>,
 }
 
-impl ChartBox {
+impl ChartNode {
     /// Whether its code is outside of the source that the chart documents.
     pub fn is_external(&self) -> bool {
         self.classes.iter().any(|class| class == "external")
@@ -58,13 +58,13 @@ impl ChartBox {
 
 /// An edge of a reference chart.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ChartArrow {
+pub struct ChartEdge {
     /// Index of the tail node.
     pub from: usize,
     /// Index of the head node.
     pub to: usize,
     /// Call or data.
-    pub kind: ArrowKind,
+    pub kind: EdgeKind,
     /// Record field at the tail.
     pub from_port: Option<String>,
     /// Record field at the head.
@@ -116,40 +116,40 @@ impl From<&Chart> for FlowGraph {
     /// The chart as a graph without measurements.
     fn from(chart: &Chart) -> FlowGraph {
         let mut graph = FlowGraph::new(chart.title.clone());
-        let places: Vec<_> = chart.boxes.iter().map(|of| graph.add_box(flow_box(of))).collect();
+        let places: Vec<_> = chart.boxes.iter().map(|of| graph.add_node(flow_box(of))).collect();
         for arrow in &chart.arrows {
-            let drawn = Arrow {
+            let drawn = FlowEdge {
                 from_port: arrow.from_port.clone(),
                 to_port: arrow.to_port.clone(),
-                ..Arrow::new(arrow.kind)
+                ..FlowEdge::new(arrow.kind)
             };
-            graph.add_arrow(places[arrow.from], places[arrow.to], drawn);
+            graph.add_edge(places[arrow.from], places[arrow.to], drawn);
         }
         graph
     }
 }
 
-impl From<&ChartBox> for FlowBox {
+impl From<&ChartNode> for FlowNode {
     /// Converts to a node without measurements.
-    fn from(of: &ChartBox) -> FlowBox {
+    fn from(of: &ChartNode) -> FlowNode {
         flow_box(of)
     }
 }
 
-fn flow_box(of: &ChartBox) -> FlowBox {
+fn flow_box(of: &ChartNode) -> FlowNode {
     let (file, line) = match of.url.as_deref().map(|url| url.split_once("#L").unwrap_or((url, "")))
     {
         Some((file, line)) => (Some(file.to_owned()), line.parse().ok()),
         None => (None, None),
     };
-    FlowBox {
+    FlowNode {
         identity: of.id.clone(),
         title: of.title.clone(),
         kind: of.kind.clone(),
         owner: of.owner.clone(),
         file,
         line,
-        ..FlowBox::default()
+        ..FlowNode::default()
     }
 }
 

@@ -99,7 +99,7 @@ impl Previous {
     }
 
     /// Returns the number of nodes of `graph` that the previous layout contains.
-    pub fn known(&self, graph: &FlowGraph) -> usize {
+    pub fn shared_node_count(&self, graph: &FlowGraph) -> usize {
         dot::box_names(graph).iter().filter(|name| self.places.contains_key(*name)).count()
     }
 
@@ -120,7 +120,7 @@ impl Previous {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::graph::flow_graph::FlowBox;
+    use crate::graph::flow_graph::FlowNode;
 
     const TWO: &str = r#"{"rankdir":"LR","nodes":[{"id":0,"name":"b","x":1,"y":2.5},
         {"id":"c","x":3,"y":4}]}"#;
@@ -130,10 +130,10 @@ mod tests {
         let mut graph = FlowGraph::new("");
         for name in ["a", "b", "c"] {
             let (identity, title) = (name.to_owned(), name.to_owned());
-            graph.add_box(FlowBox { identity, title, ..FlowBox::default() });
+            graph.add_node(FlowNode { identity, title, ..FlowNode::default() });
         }
         let previous = Previous::parse(TWO).unwrap();
-        assert_eq!((previous.len(), previous.known(&graph)), (2, 2));
+        assert_eq!((previous.len(), previous.shared_node_count(&graph)), (2, 2));
         let at = |x, y| Some(Point { x, y });
         let places = previous.places(&graph, Direction::RightLeft);
         assert_eq!(places, [None, at(1.0, 2.5), at(3.0, 4.0)]);

@@ -11,7 +11,7 @@
 
 use std::collections::HashMap;
 
-use super::geometry::{Placed, PlacedArrow, Point, Rect, SizedGraph};
+use super::geometry::{Placed, PlacedEdge, Point, Rect, SizedGraph};
 use super::{Layout, LayoutError, labels, validate};
 
 /// Gaps in points: between siblings, between groups, and between a node and the child below it.
@@ -384,12 +384,12 @@ impl<'a> Tree<'a> {
                 // On the first segment if it fits, where it covers no trunk.
                 let fits = |label: &Rect| points.get(1).is_some_and(|bend| label.right() < bend.x);
                 let label = label_at(tail.right() + STUB.0, points[0].y).filter(fits);
-                return PlacedArrow { points, label };
+                return PlacedEdge { points, label };
             }
             if self.stacked_child(sized.from) == Some(sized.to) {
                 let x = tail.x + tail.width.min(head.width) / 2.0;
                 let label = label_at(x + 4.0, (tail.bottom() + head.y) / 2.0);
-                return PlacedArrow {
+                return PlacedEdge {
                     points: vec![point(x, tail.bottom()), point(x, head.y)],
                     label,
                 };
@@ -408,7 +408,7 @@ impl<'a> Tree<'a> {
                 head.x - indent - STUB.1 + 6.0 - sized.label.map_or(0.0, |size| size.width),
                 to_y,
             );
-            PlacedArrow { points, label }
+            PlacedEdge { points, label }
         };
         let arrows = routes.iter().enumerate().map(arrow).collect();
         Placed { boxes: self.boxes, clusters: self.clusters, arrows, ..Placed::default() }

@@ -81,16 +81,16 @@ fn mirror(placed: &mut Placed) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::{Embedded, SizedArrow, SizedBox};
+    use crate::layout::{Embedded, SizedEdge, SizedNode};
 
     /// A chain of `deep` nodes, with `wide` nodes beside the last one.
     fn graph(deep: usize, wide: usize) -> SizedGraph {
         let size = Size { width: 150.0, height: 40.0 };
-        let arrow = |from, to| SizedArrow { from, to, ..SizedArrow::default() };
+        let arrow = |from, to| SizedEdge { from, to, ..SizedEdge::default() };
         let behind = (1..deep).map(|to| arrow(to - 1, to));
         let beside = (0..wide).map(|at| arrow(deep - 1, deep + at));
         SizedGraph {
-            boxes: vec![SizedBox { size, ..SizedBox::default() }; deep + wide],
+            boxes: vec![SizedNode { size, ..SizedNode::default() }; deep + wide],
             arrows: behind.chain(beside).collect(),
             ..SizedGraph::default()
         }

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use serde_json::Value;
 
-use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedBox, SizedGraph};
+use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode};
 use super::order::{Child, ReadingOrder, reading_order};
 use super::{Layout, LayoutError, labels, validate};
 use crate::dot::escape::quoted;
@@ -131,7 +131,7 @@ fn inside(graph: &SizedGraph, order: &ReadingOrder, level: usize) -> Vec<syntax:
 }
 
 /// A node of exactly the measured size. An empty label keeps `dot` from measuring any font.
-fn sized_box(sized: &SizedBox) -> Attributes {
+fn sized_box(sized: &SizedNode) -> Attributes {
     let Size { width, height } = sized.size;
     let mut attributes = vec![
         ("width", quoted(&format!("{:.4}", width / INCH))),
@@ -150,7 +150,7 @@ fn sized_box(sized: &SizedBox) -> Attributes {
 }
 
 /// Builds cells for a node's rows, so that edges attach at the right heights.
-fn rows(sized: &SizedBox) -> String {
+fn rows(sized: &SizedNode) -> String {
     let mut cells = Vec::new();
     // Split cells at row boundaries: a header without a port, then one cell per row.
     let mut down = 0.0;
@@ -176,7 +176,7 @@ fn rows(sized: &SizedBox) -> String {
 
 /// Returns the cell that an edge attaches to. Nodes without rows have none; edges attach to their
 /// border.
-fn port(sized: &SizedBox, port: Option<usize>) -> Option<String> {
+fn port(sized: &SizedNode, port: Option<usize>) -> Option<String> {
     let anchor = || sized.anchor.filter(|_| !sized.ports.is_empty()).map(|_| "anchor".to_owned());
     port.map(|index| format!("p{index}")).or_else(anchor)
 }
@@ -229,7 +229,7 @@ fn read(graph: &SizedGraph, answer: &Value) -> Option<Placed> {
 
 /// Parses one edge's route. Its label is centred on `lp`, with our size rather than the rounded
 /// one.
-fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedArrow> {
+fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedEdge> {
     let at = |pair: &str| {
         let numbers = numbers(pair)?;
         Some(Point { x: *numbers.first()?, y: top - *numbers.get(1)? })
@@ -250,7 +250,7 @@ fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedArrow
         }
         _ => None,
     };
-    Some(PlacedArrow { points: flattened(&curve)?, label })
+    Some(PlacedEdge { points: flattened(&curve)?, label })
 }
 
 /// Flattens a chain of cubic Bézier curves.
@@ -291,7 +291,7 @@ mod tests {
 
     #[test]
     fn a_missing_program_is_reported() {
-        let graph = SizedGraph { boxes: vec![SizedBox::default()], ..SizedGraph::default() };
+        let graph = SizedGraph { boxes: vec![SizedNode::default()], ..SizedGraph::default() };
         let error = Graphviz::with_program("no-such-dot").place(&graph).unwrap_err();
         assert!(matches!(error, LayoutError::DotNotInstalled), "{error}");
     }

@@ -3,7 +3,7 @@
 //! Engines reserve space for most labels. A label that is unplaced or overlaps something is moved
 //! along its edge to the nearest free position or, if there is none, beside the edge.
 
-use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedGraph};
+use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph};
 
 /// Number of positions tried along an edge, from its midpoint outwards.
 const STEPS_ALONG: usize = 24;
@@ -85,7 +85,7 @@ pub(crate) fn title_rect(cluster: &Rect, title: Size) -> Rect {
 }
 
 /// Finds a free position beside a self-loop, which is so short that a label on it would hide it.
-fn beside_loop(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Option<Rect> {
+fn beside_loop(arrow: &PlacedEdge, size: Size, taken: &Taken) -> Option<Rect> {
     let (first, others) = arrow.points.split_first()?;
     let (mut low, mut high) = (*first, *first);
     for point in others {
@@ -104,7 +104,7 @@ fn beside_loop(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Option<Rect> {
 }
 
 /// Finds the free position nearest to the edge's midpoint.
-fn free_place(arrow: &PlacedArrow, size: Size, taken: &Taken) -> Rect {
+fn free_place(arrow: &PlacedEdge, size: Size, taken: &Taken) -> Rect {
     for step in 0..STEPS_ALONG {
         // 0, +1, -1, +2, -2 and so on, as shares of half the length.
         let side = if step % 2 == 0 { -1.0 } else { 1.0 };

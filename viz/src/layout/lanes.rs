@@ -11,7 +11,7 @@
 //! An edge enters its head in the head's row. Each row holds one node, so no edge passes through
 //! another node. Columns are the top-level clusters, in graph order.
 
-use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedGraph};
+use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph};
 use super::{Layout, LayoutError, labels, validate};
 
 /// Gap between rows, in points.
@@ -168,7 +168,7 @@ impl<'a> Plan<'a> {
     fn rows(&self) -> Vec<f64> {
         let titles = self.graph.clusters.iter().map(|cluster| cluster.title.height);
         let mut top = titles.fold(0.0, f64::max) + 2.0 * PAD;
-        let row = |sized: &super::SizedBox| {
+        let row = |sized: &super::SizedNode| {
             let row = top;
             top += sized.size.height + ROW_GAP;
             row
@@ -176,7 +176,7 @@ impl<'a> Plan<'a> {
         self.graph.boxes.iter().map(row).collect()
     }
 
-    fn arrows(&self, columns: &[(f64, f64)], boxes: &[Rect]) -> Vec<PlacedArrow> {
+    fn arrows(&self, columns: &[(f64, f64)], boxes: &[Rect]) -> Vec<PlacedEdge> {
         let mut ends = Ends::new(self, boxes);
         let mut placed = Vec::with_capacity(self.ways.len());
         for (arrow, way) in self.graph.arrows.iter().zip(&self.ways) {
@@ -185,7 +185,7 @@ impl<'a> Plan<'a> {
                 Way::Down => {
                     let (x, from, to) = (tail.center().x, tail.bottom(), head.y);
                     let points = vec![Point { x, y: from }, Point { x, y: to }];
-                    PlacedArrow { points, label: None }
+                    PlacedEdge { points, label: None }
                 }
                 Way::Around { leaves, meets, track } => {
                     let from = ends.next(arrow.from, *leaves);
@@ -198,7 +198,7 @@ impl<'a> Plan<'a> {
                     let label = arrow
                         .label
                         .map(|size| self.label(column, columns[column], from, *leaves, size));
-                    PlacedArrow { points, label }
+                    PlacedEdge { points, label }
                 }
             });
         }
@@ -258,23 +258,23 @@ impl<'a> Ends<'a> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::{SizedArrow, SizedBox, SizedCluster};
+    use super::super::{SizedCluster, SizedEdge, SizedNode};
     use super::*;
 
     fn graph(columns: &[usize], arrows: &[(usize, usize)]) -> SizedGraph {
         let title = Size { width: 30.0, height: 12.0 };
         let label = Some(Size { width: 60.0, height: 14.0 });
-        let sized = |column: &usize| SizedBox {
+        let sized = |column: &usize| SizedNode {
             size: Size { width: 80.0, height: 27.0 },
             cluster: Some(*column),
-            ..SizedBox::default()
+            ..SizedNode::default()
         };
         SizedGraph {
             boxes: columns.iter().map(sized).collect(),
             clusters: vec![SizedCluster { parent: None, title }; 3],
             arrows: arrows
                 .iter()
-                .map(|(from, to)| SizedArrow { from: *from, to: *to, label, ..Default::default() })
+                .map(|(from, to)| SizedEdge { from: *from, to: *to, label, ..Default::default() })
                 .collect(),
             ..SizedGraph::default()
         }

@@ -25,15 +25,15 @@ pub(crate) use call_tree::CallTree;
 pub use embedded::Embedded;
 pub(crate) use fit::{place_to_fit, place_to_fit_room};
 pub use geometry::{
-    ArrowHints, Direction, Hints, Outline, Placed, PlacedArrow, Point, RankKind, Rect, Side, Size,
-    SizedArrow, SizedBox, SizedCluster, SizedGraph, SizedPort, Splines,
+    Direction, EdgeHints, Hints, Outline, Placed, PlacedEdge, Point, RankKind, Rect, Side, Size,
+    SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
 };
 pub use graphviz::Graphviz;
 pub use json::layout_json;
 pub use lanes::Lanes;
 pub use quality::{Quality, quality};
 pub(crate) use rounding::{Corner, corners};
-pub use verify::faults;
+pub use verify::layout_violations;
 
 /// Maximum width or height of a node or label, in points.
 const MAX_SIDE: f64 = 100_000.0;

@@ -241,7 +241,7 @@ fn places(levels: &[Vec<Child>], boxes: usize) -> Vec<usize> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::geometry::{SizedArrow, SizedBox, SizedCluster};
+    use super::super::geometry::{SizedCluster, SizedEdge, SizedNode};
     use super::*;
 
     fn graph(
@@ -256,11 +256,11 @@ mod tests {
                 .collect(),
             boxes: boxes
                 .iter()
-                .map(|cluster| SizedBox { cluster: *cluster, ..SizedBox::default() })
+                .map(|cluster| SizedNode { cluster: *cluster, ..SizedNode::default() })
                 .collect(),
             arrows: arrows
                 .iter()
-                .map(|(from, to)| SizedArrow { from: *from, to: *to, ..SizedArrow::default() })
+                .map(|(from, to)| SizedEdge { from: *from, to: *to, ..SizedEdge::default() })
                 .collect(),
             ..SizedGraph::default()
         }

@@ -2,9 +2,9 @@
 //! curve.
 //!
 //! Applied after every layout engine: the SVG writer emits each corner as a quadratic Bézier curve,
-//! and [`PlacedArrow::flattened`] returns the same curves as short segments for measurement.
+//! and [`PlacedEdge::flattened`] returns the same curves as short segments for measurement.
 
-use super::geometry::{PlacedArrow, Point};
+use super::geometry::{PlacedEdge, Point};
 
 /// Maximum length that rounding removes on either side of a corner, in points.
 const CORNER: f64 = 16.0;
@@ -88,7 +88,7 @@ impl Corner {
     }
 }
 
-impl PlacedArrow {
+impl PlacedEdge {
     /// Returns the route as drawn, in points: a polyline with the same endpoints as `points` and a
     /// few vertices per rounded corner.
     pub fn flattened(&self) -> Vec<Point> {
@@ -129,9 +129,9 @@ fn distance(a: Point, b: Point) -> f64 {
 mod tests {
     use super::*;
 
-    fn way(points: &[(f64, f64)]) -> (PlacedArrow, Vec<Point>) {
+    fn way(points: &[(f64, f64)]) -> (PlacedEdge, Vec<Point>) {
         let points = points.iter().map(|&(x, y)| Point { x, y }).collect();
-        let arrow = PlacedArrow { points, label: None };
+        let arrow = PlacedEdge { points, label: None };
         let way = arrow.flattened();
         (arrow, way)
     }

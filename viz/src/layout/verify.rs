@@ -11,7 +11,7 @@ const SLACK: f64 = 0.5;
 /// clusters are inside their own cluster and outside all others; edges end at their nodes and pass
 /// through no other node and no cluster that contains neither endpoint; and labels touch no node or
 /// other label.
-pub fn faults(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
+pub fn layout_violations(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
     let mut faults = Vec::new();
     // With lists of other lengths, the comparisons below would silently skip some.
     let counts = (placed.boxes.len(), placed.clusters.len(), placed.arrows.len());
@@ -188,19 +188,19 @@ pub(crate) fn crosses(a: &Point, b: &Point, rect: &Rect) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::super::geometry::{PlacedArrow, Size, SizedArrow, SizedBox};
+    use super::super::geometry::{PlacedEdge, Size, SizedEdge, SizedNode};
     use super::*;
 
     /// Returns the faults of two adjacent nodes and an edge between them, after `spoil` corrupts
     /// the layout.
     fn spoilt(spoil: impl FnOnce(&mut Placed)) -> Vec<String> {
         let size = Size { width: 10.0, height: 10.0 };
-        let sized = SizedBox { size, ..SizedBox::default() };
+        let sized = SizedNode { size, ..SizedNode::default() };
         let label = Some(Size { width: 4.0, height: 4.0 });
         let graph = SizedGraph {
             boxes: vec![sized.clone(), sized],
             clusters: vec![],
-            arrows: vec![SizedArrow { from: 0, to: 1, label, ..SizedArrow::default() }],
+            arrows: vec![SizedEdge { from: 0, to: 1, label, ..SizedEdge::default() }],
             ..SizedGraph::default()
         };
         let rect = |x: f64| Rect { x, y: 0.0, width: 10.0, height: 10.0 };
@@ -208,13 +208,13 @@ mod tests {
             size: Size { width: 40.0, height: 10.0 },
             boxes: vec![rect(0.0), rect(30.0)],
             clusters: vec![],
-            arrows: vec![PlacedArrow {
+            arrows: vec![PlacedEdge {
                 points: vec![Point { x: 10.0, y: 5.0 }, Point { x: 30.0, y: 5.0 }],
                 label: Some(Rect { x: 18.0, y: 3.0, width: 4.0, height: 4.0 }),
             }],
         };
         spoil(&mut placed);
-        faults(&graph, &placed)
+        layout_violations(&graph, &placed)
     }
 
     #[test]

@@ -4,7 +4,7 @@ use thiserror::Error;
 
 use crate::dot;
 use crate::graph::failures;
-use crate::graph::flow_graph::{FlowGraph, Reading};
+use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::layout::{
     self, CallTree, Embedded, Graphviz, Lanes, Layout, LayoutError, Placed, SizedGraph,
     place_to_fit,
@@ -28,17 +28,19 @@ pub enum DrawError {
 /// Fails if layout fails: `dot` is requested but missing, or the engine cannot handle the graph.
 pub fn draw(graph: &FlowGraph, options: &DrawOptions) -> Result<String, DrawError> {
     match (options.engine, graph.reading) {
-        (Engine::Embedded, Reading::Flow) if graph.is_call_tree() && options.previous.is_none() => {
+        (Engine::Embedded, ChartKind::Flow)
+            if graph.is_call_tree() && options.previous.is_none() =>
+        {
             draw_with(graph, options, &CallTree)
         }
         // An authored chart, an explicit direction or a previous layout fixes the rank direction.
-        (Engine::Embedded, Reading::Flow)
+        (Engine::Embedded, ChartKind::Flow)
             if graph.direction().is_none() && options.previous.is_none() =>
         {
             draw_placed(graph, options, &|sized| place_to_fit(&Embedded, sized))
         }
-        (Engine::Embedded, Reading::Flow) => draw_with(graph, options, &Embedded),
-        (Engine::Embedded, Reading::Time) => draw_with(graph, options, &Lanes),
+        (Engine::Embedded, ChartKind::Flow) => draw_with(graph, options, &Embedded),
+        (Engine::Embedded, ChartKind::Time) => draw_with(graph, options, &Lanes),
         (Engine::Dot, _) => draw_with(graph, options, &Graphviz::default()),
     }
 }

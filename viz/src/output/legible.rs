@@ -1,6 +1,6 @@
 //! Checks whether labels are legible on a laptop screen, and collapses a graph until they are.
 
-use crate::change::fold::{FoldOptions, NothingToOpen};
+use crate::change::collapse::{CollapseOptions, ExpandError};
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::style::TITLE_SIZE;
 use crate::layout::{CallTree, Embedded, Layout as _, LayoutError, Size, place_to_fit};
@@ -19,7 +19,7 @@ const PERCENT_TRIED: [usize; 5] = [90, 75, 55, 40, 30];
 ///
 /// # Errors
 /// Fails if layout fails.
-pub fn name_points(graph: &FlowGraph) -> Result<f64, LayoutError> {
+pub fn fitted_font_size(graph: &FlowGraph) -> Result<f64, LayoutError> {
     let mut scene = measure(graph);
     let placed = match graph.direction() {
         _ if graph.is_call_tree() => CallTree.place(&scene.sized)?,
@@ -30,27 +30,30 @@ pub fn name_points(graph: &FlowGraph) -> Result<f64, LayoutError> {
 }
 
 impl FlowGraph {
-    /// Like [`FlowGraph::folded`], but keeps collapsing until node names are legible on a laptop
+    /// Like [`FlowGraph::collapsed`], but keeps collapsing until node names are legible on a laptop
     /// without zooming, if possible.
     ///
     /// # Errors
     /// Fails if a name to expand matches nothing.
-    pub fn folded_to_read(&self, options: &FoldOptions) -> Result<FlowGraph, NothingToOpen> {
+    pub fn collapsed_until_legible(
+        &self,
+        options: &CollapseOptions,
+    ) -> Result<FlowGraph, ExpandError> {
         // A layout failure is reported later, when the graph is drawn.
-        self.folded_until_read(options, |graph| name_points(graph).unwrap_or(f64::INFINITY))
+        self.folded_until_read(options, |graph| fitted_font_size(graph).unwrap_or(f64::INFINITY))
     }
 
-    /// Like [`FlowGraph::folded_to_read`], with `points` computing the font size of names.
+    /// Like [`FlowGraph::collapsed_until_legible`], with `points` computing the font size of names.
     pub(crate) fn folded_until_read(
         &self,
-        options: &FoldOptions,
+        options: &CollapseOptions,
         points: impl Fn(&FlowGraph) -> f64,
-    ) -> Result<FlowGraph, NothingToOpen> {
-        let mut best = self.folded(options)?;
+    ) -> Result<FlowGraph, ExpandError> {
+        let mut best = self.collapsed(options)?;
         if !options.open.is_empty() {
             return Ok(best);
         }
-        let boxes_max = options.boxes_max.min(self.box_count());
+        let boxes_max = options.boxes_max.min(self.node_count());
         let mut best_points = points(&best);
         for percent in PERCENT_TRIED {
             if best_points >= READABLE_POINTS {
@@ -58,7 +61,7 @@ impl FlowGraph {
             }
             let mut fewer = options.clone();
             fewer.boxes_max = boxes_max * percent / 100;
-            let folded = self.folded(&fewer)?;
+            let folded = self.collapsed(&fewer)?;
             let folded_points = points(&folded);
             if folded_points > best_points {
                 (best, best_points) = (folded, folded_points);

@@ -7,12 +7,12 @@ pub(crate) mod polygons;
 
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    Arrow, ArrowKind, BoxId, BoxKind, Cluster, FlowBox, FlowGraph, Reading, Tone,
+    ChartKind, Cluster, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
 };
 use crate::graph::style::{ARROW_LABEL_SIZE, CLUSTER_SIZE, NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
-    ArrowHints, Direction, Hints, Rect, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph,
+    Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
     SizedPort,
 };
 use cells::DrawnCells;
@@ -81,10 +81,10 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
     let (clusters, of_box) = graph.clusters();
     let mut scene = Scene {
         sized: SizedGraph::default(),
-        boxes: Vec::with_capacity(graph.box_count()),
+        boxes: Vec::with_capacity(graph.node_count()),
         clusters: Vec::with_capacity(clusters.len()),
-        arrows: Vec::with_capacity(graph.arrow_count()),
-        end_labels: Vec::with_capacity(graph.arrow_count()),
+        arrows: Vec::with_capacity(graph.edge_count()),
+        end_labels: Vec::with_capacity(graph.edge_count()),
     };
     for cluster in &clusters {
         let title = Line::shortened(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_ROOM);
@@ -95,11 +95,11 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
         scene.clusters.push(title);
     }
     let room = match graph.reading {
-        Reading::Flow if graph.is_call_tree() => TREE_ROOM,
-        Reading::Flow => BOX_ROOM,
-        Reading::Time => LANE_ROOM,
+        ChartKind::Flow if graph.is_call_tree() => TREE_ROOM,
+        ChartKind::Flow => BOX_ROOM,
+        ChartKind::Time => LANE_ROOM,
     };
-    for ((_, flow_box), cluster) in graph.boxes().zip(of_box) {
+    for ((_, flow_box), cluster) in graph.nodes().zip(of_box) {
         let (sized, text) = match &flow_box.authored {
             Some(authored) => {
                 let notes = notes(flow_box, room);
@@ -113,14 +113,14 @@ pub(crate) fn measure(graph: &FlowGraph) -> Scene {
                 (size_of(&text, &flow_box.kind), text)
             }
         };
-        scene.sized.boxes.push(SizedBox { cluster, ..sized });
+        scene.sized.boxes.push(SizedNode { cluster, ..sized });
         scene.boxes.push(text);
     }
     scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
-    ports.resize_with(graph.box_count(), Ports::default);
-    for (_, from, to, arrow) in graph.arrows() {
-        let lines = if duplicates_head_label(graph.flow_box(to), arrow) {
+    ports.resize_with(graph.node_count(), Ports::default);
+    for (_, from, to, arrow) in graph.edges() {
+        let lines = if duplicates_head_label(graph.node(to), arrow) {
             Vec::new()
         } else {
             arrow_lines(arrow)
@@ -159,12 +159,12 @@ pub(crate) fn head_height(text: &BoxText) -> f64 {
 fn authored_ends(
     scene: &mut Scene,
     ports: &mut [Ports],
-    (from, to): (BoxId, BoxId),
-    arrow: &Arrow,
+    (from, to): (NodeId, NodeId),
+    arrow: &FlowEdge,
     clusters: &[Cluster],
 ) {
     let Some(authored) = &arrow.authored else { return };
-    let mut index = |end: BoxId, name: Option<&str>, side| {
+    let mut index = |end: NodeId, name: Option<&str>, side| {
         let cells = scene.boxes[end.index()].cells.as_ref()?;
         ports[end.index()].index(&mut scene.sized.boxes[end.index()], cells, name, side)
     };
@@ -178,7 +178,7 @@ fn authored_ends(
 }
 
 /// Returns the measurement and note lines below a node's title.
-fn notes(flow_box: &FlowBox, room: f64) -> Vec<Line> {
+fn notes(flow_box: &FlowNode, room: f64) -> Vec<Line> {
     // Measurements always fit one line; notes may wrap.
     let measured = describe::measured(flow_box);
     let mut lines: Vec<Line> =
@@ -189,10 +189,10 @@ fn notes(flow_box: &FlowBox, room: f64) -> Vec<Line> {
     lines
 }
 
-fn box_text(flow_box: &FlowBox, room: f64) -> BoxText {
+fn box_text(flow_box: &FlowNode, room: f64) -> BoxText {
     let fields = match &flow_box.kind {
-        BoxKind::Struct { fields } => fields.as_slice(),
-        BoxKind::Function | BoxKind::Variable | BoxKind::Case => &[],
+        NodeKind::Struct { fields } => fields.as_slice(),
+        NodeKind::Function | NodeKind::Variable | NodeKind::Case => &[],
     };
     BoxText {
         title: wrap(&flow_box.title, TITLE_SIZE, room, TITLE_LINES),
@@ -206,12 +206,12 @@ fn box_text(flow_box: &FlowBox, room: f64) -> BoxText {
     }
 }
 
-fn size_of(text: &BoxText, kind: &BoxKind) -> SizedBox {
+fn size_of(text: &BoxText, kind: &NodeKind) -> SizedNode {
     let lines = text.title.iter().chain(&text.notes).chain(&text.fields);
     let widest = lines.map(|line| line.room).fold(0.0, f64::max);
     let shape = match kind {
-        BoxKind::Function | BoxKind::Struct { .. } => 0.0,
-        BoxKind::Variable | BoxKind::Case => 2.0 * SHAPE_ROOM,
+        NodeKind::Function | NodeKind::Struct { .. } => 0.0,
+        NodeKind::Variable | NodeKind::Case => 2.0 * SHAPE_ROOM,
     };
     let head = head_height(text);
     // Whole points keep the output small and borders sharp.
@@ -220,54 +220,54 @@ fn size_of(text: &BoxText, kind: &BoxKind) -> SizedBox {
         let y = head + FIELD_ROW * index as f64;
         SizedPort { area: Rect { x: 0.0, y, width, height: FIELD_ROW }, side: None }
     };
-    SizedBox {
+    SizedNode {
         size: Size { width, height: head + FIELD_ROW * text.fields.len() as f64 },
         cluster: None,
         anchor: (!text.fields.is_empty()).then_some(head / 2.0),
         ports: (0..text.fields.len()).map(port).collect(),
-        ..SizedBox::default()
+        ..SizedNode::default()
     }
 }
 
 /// Whether an edge's label would duplicate its head's, because all calls came by this edge.
-fn duplicates_head_label(called: &FlowBox, arrow: &Arrow) -> bool {
-    let is_call = arrow.kind == ArrowKind::Call && arrow.words.is_empty();
+fn duplicates_head_label(called: &FlowNode, arrow: &FlowEdge) -> bool {
+    let is_call = arrow.kind == EdgeKind::Call && arrow.words.is_empty();
     is_call && arrow.count > 0 && arrow.count == called.calls
 }
 
-fn arrow_lines(arrow: &Arrow) -> Vec<Line> {
+fn arrow_lines(arrow: &FlowEdge) -> Vec<Line> {
     let label = describe::arrow_label(arrow);
     label.iter().map(|line| Line::shortened(line, ARROW_LABEL_SIZE, BOX_ROOM)).collect()
 }
 
 fn sized_arrow(
     graph: &FlowGraph,
-    (from, to): (BoxId, BoxId),
-    arrow: &Arrow,
+    (from, to): (NodeId, NodeId),
+    arrow: &FlowEdge,
     lines: &[Line],
-) -> SizedArrow {
+) -> SizedEdge {
     let widest = lines.iter().map(|line| line.room).fold(0.0, f64::max);
     let label = (!lines.is_empty()).then(|| Size {
         width: (widest + 6.0).ceil(),
         height: (LABEL_LINE * lines.len() as f64 + 3.0).ceil(),
     });
-    SizedArrow {
+    SizedEdge {
         from: from.index(),
         to: to.index(),
-        from_port: port_of(graph.flow_box(from), arrow.from_port.as_deref()),
-        to_port: port_of(graph.flow_box(to), arrow.to_port.as_deref()),
+        from_port: port_of(graph.node(from), arrow.from_port.as_deref()),
+        to_port: port_of(graph.node(to), arrow.to_port.as_deref()),
         label,
         // An edge marked as an error is a back edge, so it must not constrain ranks.
-        hints: ArrowHints { constraint: arrow.tone == Tone::Plain, ..ArrowHints::default() },
+        hints: EdgeHints { constraint: arrow.tone == Tone::Plain, ..EdgeHints::default() },
     }
 }
 
 /// Returns the row of a named field. An edge with no field, or a hidden one, attaches to the
 /// header.
-fn port_of(flow_box: &FlowBox, field: Option<&str>) -> Option<usize> {
+fn port_of(flow_box: &FlowNode, field: Option<&str>) -> Option<usize> {
     if flow_box.authored.is_some() {
         return None;
     }
-    let BoxKind::Struct { fields } = &flow_box.kind else { return None };
+    let NodeKind::Struct { fields } = &flow_box.kind else { return None };
     fields.iter().take(FIELDS).position(|name| Some(name.as_str()) == field)
 }

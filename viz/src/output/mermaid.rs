@@ -7,7 +7,7 @@
 use crate::graph::annotations::Mark;
 use crate::graph::describe;
 use crate::graph::flow_graph::{
-    Arrow, ArrowKind, BoxId, BoxKind, Cluster, ClusterMembers, FlowBox, FlowGraph, Reading,
+    ChartKind, Cluster, ClusterMembers, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind,
 };
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
@@ -26,18 +26,18 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
     out.push_str(&format!("flowchart {}\n", direction(graph)));
     let members = FlowGraph::cluster_members(&clusters, &of_box);
     inside(graph, clusters.len(), 1, &clusters, &members, &mut out);
-    for (_, from, to, arrow) in graph.arrows() {
+    for (_, from, to, arrow) in graph.edges() {
         out.push_str(&format!("  {}\n", line(from, to, arrow)));
     }
     looks(graph, &mut out);
-    for (id, flow_box) in graph.boxes() {
+    for (id, flow_box) in graph.nodes() {
         if let Some(link) = source_link(flow_box, source_url) {
             let tooltip = quoted(&describe::flow_box(flow_box).join(", "));
             out.push_str(&format!("  click b{} href \"{link}\" {tooltip}\n", id.index()));
         }
     }
     let fields =
-        graph.arrows().filter(|(.., it)| it.from_port.is_some() || it.to_port.is_some()).count();
+        graph.edges().filter(|(.., it)| it.from_port.is_some() || it.to_port.is_some()).count();
     if fields > 0 {
         out.push_str(&format!("  %% {fields} arrows meet a field of their record\n"));
     }
@@ -45,7 +45,7 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
 }
 
 fn direction(graph: &FlowGraph) -> &'static str {
-    if graph.reading == Reading::Time {
+    if graph.reading == ChartKind::Time {
         return "TB";
     }
     graph.direction().unwrap_or_default().rankdir()
@@ -63,7 +63,7 @@ fn inside(
     // Owner paths can nest arbitrarily deep, so cap the indentation.
     let indent = " ".repeat(2 * depth.min(20));
     for id in &members[parent].boxes {
-        let flow_box = graph.flow_box(*id);
+        let flow_box = graph.node(*id);
         let (open, close) = shape(&flow_box.kind);
         let label = label(flow_box);
         out.push_str(&format!("{indent}b{}{open}{label}{close}\n", id.index()));
@@ -76,27 +76,27 @@ fn inside(
     }
 }
 
-fn shape(kind: &BoxKind) -> (&'static str, &'static str) {
+fn shape(kind: &NodeKind) -> (&'static str, &'static str) {
     match kind {
-        BoxKind::Function => ("[", "]"),
-        BoxKind::Case => ("([", "])"),
-        BoxKind::Variable => ("[/", "/]"),
-        BoxKind::Struct { .. } => ("[[", "]]"),
+        NodeKind::Function => ("[", "]"),
+        NodeKind::Case => ("([", "])"),
+        NodeKind::Variable => ("[/", "/]"),
+        NodeKind::Struct { .. } => ("[[", "]]"),
     }
 }
 
 /// Returns a node's label: title, record fields and measurements.
-fn label(flow_box: &FlowBox) -> String {
+fn label(flow_box: &FlowNode) -> String {
     let mut lines = vec![describe::cut(&flow_box.title)];
-    if let BoxKind::Struct { fields } = &flow_box.kind {
+    if let NodeKind::Struct { fields } = &flow_box.kind {
         lines.extend(fields.iter().map(|field| describe::cut(field)));
     }
     lines.extend(describe::notes(flow_box));
     quoted(&lines.join("\n"))
 }
 
-fn line(from: BoxId, to: BoxId, arrow: &Arrow) -> String {
-    let is_dotted = arrow.kind == ArrowKind::Data || arrow.provenance.is_dashed();
+fn line(from: NodeId, to: NodeId, arrow: &FlowEdge) -> String {
+    let is_dotted = arrow.kind == EdgeKind::Data || arrow.provenance.is_dashed();
     let shaft = if is_dotted { "-.->" } else { "-->" };
     let words = describe::arrow_label(arrow);
     let label = match words.is_empty() {
@@ -111,9 +111,9 @@ fn looks(graph: &FlowGraph, out: &mut String) {
     let look = |name: &str, look: BoxStyle| {
         format!("  classDef {name} fill:{},stroke:{}\n", look.fill.light, look.line.light)
     };
-    let list = |is_one: &dyn Fn(&FlowBox) -> bool| {
+    let list = |is_one: &dyn Fn(&FlowNode) -> bool| {
         let ids =
-            graph.boxes().filter(|(_, it)| is_one(it)).map(|(id, _)| format!("b{}", id.index()));
+            graph.nodes().filter(|(_, it)| is_one(it)).map(|(id, _)| format!("b{}", id.index()));
         ids.collect::<Vec<_>>().join(",")
     };
     for kind in BOX_STYLES {
@@ -145,7 +145,7 @@ fn looks(graph: &FlowGraph, out: &mut String) {
         }
         out.push_str(&format!("  class {ids} {name}\n"));
     }
-    for (place, (.., arrow)) in graph.arrows().enumerate() {
+    for (place, (.., arrow)) in graph.edges().enumerate() {
         if arrow.provenance != Provenance::Unsaid {
             let color = style::color_of_arrow(arrow).light;
             out.push_str(&format!("  linkStyle {place} stroke:{color}\n"));

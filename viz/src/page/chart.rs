@@ -11,12 +11,12 @@ use raftlens_tracer::sorting::Order as _;
 use super::document::{Chart, ChartArrow, ChartBox, ChartCluster};
 use super::operations::{Count, Operation, Operations, Way};
 use super::values::shortened;
-use crate::change::fold::FoldOptions;
-use crate::graph::flow_graph::{Arrow, ArrowKind, FlowBox, FlowGraph};
+use crate::change::collapse::CollapseOptions;
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode};
 use crate::graph::style::TITLE_SIZE;
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
-    Embedded, Placed, Point, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph, corners,
+    Embedded, Placed, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, corners,
     place_to_fit_room,
 };
 
@@ -129,17 +129,17 @@ type Members = HashMap<(Vec<String>, String), Vec<u32>>;
 /// Returns the call graph, collapsed as by `raftlens draw`.
 fn folded(operations: &Operations, open: &str) -> Option<(Vec<Place>, Arrows)> {
     let (graph, members) = flow(operations);
-    let mut options = FoldOptions::default();
+    let mut options = CollapseOptions::default();
     let graph = match open {
         AS_FITS => graph.folded_until_read(&options, |graph| points(&drawn(graph, &members))),
         ALL => {
             options.boxes_max = MANY;
-            graph.folded(&options)
+            graph.collapsed(&options)
         }
         _ => {
             options.boxes_max = OF_ONE;
             options.open.push(open.to_owned());
-            graph.folded(&options)
+            graph.collapsed(&options)
         }
     };
     Some(drawn(&graph.ok()?, &members))
@@ -157,8 +157,8 @@ fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
     let of_box = |owner: &[String], identity: &str| {
         members.get(&(owner.to_vec(), identity.to_owned())).cloned().unwrap_or_default()
     };
-    let places = graph.boxes().map(|(id, flow_box)| {
-        let fold = graph.fold(id);
+    let places = graph.nodes().map(|(id, flow_box)| {
+        let fold = graph.collapsed_group(id);
         Place {
             title: flow_box.title.clone(),
             service: flow_box.owner.first().cloned().unwrap_or_default(),
@@ -174,14 +174,14 @@ fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
         }
     });
     let mut arrows = Arrows::new();
-    for (id, from, to, arrow) in graph.arrows().filter(|(_, from, to, _)| from != to) {
+    for (id, from, to, arrow) in graph.edges().filter(|(_, from, to, _)| from != to) {
         let way = match arrow.kind {
-            ArrowKind::Call => Way::Call,
-            ArrowKind::Data => Way::HandOver,
+            EdgeKind::Call => Way::Call,
+            EdgeKind::Data => Way::HandOver,
         };
         let sum = arrows.entry((from.index(), to.index(), way)).or_default();
         sum.all += arrow.count;
-        sum.failed += graph.arrow_failures(id);
+        sum.failed += graph.edge_failures(id);
     }
     (places.collect(), arrows)
 }
@@ -209,18 +209,18 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
         let owner: Vec<String> =
             Some(key.0.to_owned()).filter(|service| !service.is_empty()).into_iter().collect();
         let identity = name.as_str().to_string();
-        let mut flow_box = FlowBox {
+        let mut flow_box = FlowNode {
             title: identity.clone(),
             identity: identity.clone(),
             owner: owner.clone(),
-            ..FlowBox::default()
+            ..FlowNode::default()
         };
         let known = numbers.iter().filter_map(|number| operations.known.get(*number as usize));
         for operation in known {
             flow_box.calls += operation.calls;
             flow_box.latency.record(operation.total_ns);
         }
-        let place = graph.add_box(flow_box);
+        let place = graph.add_node(flow_box);
         places.extend(numbers.iter().map(|number| (*number, place)));
         members.entry((owner, identity)).or_default().extend(numbers);
     }
@@ -229,14 +229,14 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
     for ((from, to, way), count) in calls {
         let (Some(from), Some(to)) = (places.get(from), places.get(to)) else { continue };
         let kind = match way {
-            Way::Call => ArrowKind::Call,
-            Way::HandOver => ArrowKind::Data,
+            Way::Call => EdgeKind::Call,
+            Way::HandOver => EdgeKind::Data,
         };
-        let mut arrow = Arrow::new(kind);
+        let mut arrow = FlowEdge::new(kind);
         arrow.count = count.all;
         arrow.latency.record(count.total_ns);
-        let arrow = graph.add_arrow(*from, *to, arrow);
-        graph.count_arrow_failures(arrow, count.failed);
+        let arrow = graph.add_edge(*from, *to, arrow);
+        graph.add_edge_failures(arrow, count.failed);
     }
     (graph, members)
 }
@@ -257,16 +257,16 @@ fn sized<'a>(places: &'a [Place], arrows: &Arrows) -> (SizedGraph, Vec<&'a str>)
         let lines = title_lines(&place.title);
         let widest = lines.iter().map(|line| line.room).fold(0.0, f64::max);
         let width = (widest + 2.0 * PAD_X).max(MIN_WIDTH);
-        SizedBox {
+        SizedNode {
             size: Size { width, height: BOX_HEIGHT + TITLE_LINE * lines.len() as f64 },
             cluster: framed.iter().position(|service| *service == place.service),
-            ..SizedBox::default()
+            ..SizedNode::default()
         }
     };
-    let arrow = |(from, to, _): &(usize, usize, Way)| SizedArrow {
+    let arrow = |(from, to, _): &(usize, usize, Way)| SizedEdge {
         from: *from,
         to: *to,
-        ..SizedArrow::default()
+        ..SizedEdge::default()
     };
     let graph = SizedGraph {
         boxes: places.iter().map(sized_box).collect(),

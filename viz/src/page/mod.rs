@@ -150,7 +150,7 @@ impl Page {
 
     /// Shows possibly incomplete traces provisionally. The next traces that are added or shown this
     /// way replace them.
-    pub fn show_so_far(&mut self, traces: TraceSet) {
+    pub fn show_provisional(&mut self, traces: TraceSet) {
         self.roll_back();
         if traces.spans.is_empty() {
             return;

@@ -259,13 +259,13 @@ fn a_request_whose_parts_come_one_by_one_stays_one_row() {
     page.add(shop(100));
     let settled = parse(&page.overview());
     let version = page.version();
-    page.show_so_far(first);
+    page.show_provisional(first);
     assert_eq!(parse(&page.overview())["live"]["requests"], 140);
-    page.show_so_far(whole.clone());
+    page.show_provisional(whole.clone());
     let so_far = parse(&page.overview());
     assert_eq!((so_far["live"]["requests"].as_u64(), page.request_count()), (Some(140), 140));
     assert!(page.version() > version);
-    page.show_so_far(TraceSet::default());
+    page.show_provisional(TraceSet::default());
     let back = parse(&page.overview());
     assert_eq!((&back["live"], &back["rows"]), (&settled["live"], &settled["rows"]));
     page.add(whole);

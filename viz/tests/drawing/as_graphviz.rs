@@ -57,11 +57,11 @@ fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Option<Output> {
 fn ours(bytes: &[u8]) -> Seen {
     let graph = FlowGraph::from_dot(bytes, &DotOptions::default()).unwrap();
     let mut seen = Seen::default();
-    for (_, flow_box) in graph.boxes() {
+    for (_, flow_box) in graph.nodes() {
         seen.boxes.insert(flow_box.identity.clone(), flow_box.owner.iter().cloned().collect());
     }
-    for (_, from, to, _) in graph.arrows() {
-        let name = |id| graph.flow_box(id).identity.clone();
+    for (_, from, to, _) in graph.edges() {
+        let name = |id| graph.node(id).identity.clone();
         *seen.arrows.entry((name(from), name(to))).or_default() += 1;
     }
     seen
@@ -118,13 +118,13 @@ fn what_is_written_again_is_the_same_graph() {
         let written = draw(&first, &options).unwrap();
         let again = FlowGraph::from_dot(written.as_bytes(), &DotOptions::default()).unwrap();
         let name = path.display();
-        let boxes = |graph: &FlowGraph| graph.boxes().map(|(_, it)| it.clone()).collect::<Vec<_>>();
+        let boxes = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.clone()).collect::<Vec<_>>();
         for (first, again) in boxes(&first).iter().zip(&boxes(&again)) {
             assert_eq!(first, again, "{name}");
         }
-        assert_eq!(first.box_count(), again.box_count(), "{name}");
+        assert_eq!(first.node_count(), again.node_count(), "{name}");
         let arrows = |graph: &FlowGraph| {
-            graph.arrows().map(|(_, from, to, it)| (from, to, it.clone())).collect::<Vec<_>>()
+            graph.edges().map(|(_, from, to, it)| (from, to, it.clone())).collect::<Vec<_>>()
         };
         assert_eq!(arrows(&first), arrows(&again), "{name}");
         let (was, is) = (first.authored.as_ref().unwrap(), again.authored.as_ref().unwrap());
@@ -278,7 +278,7 @@ fn colours_of_schemes_are_those_of_graphviz() {
     text.push('}');
     let graph = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default()).unwrap();
     let ours: BTreeMap<&str, String> = graph
-        .boxes()
+        .nodes()
         .map(|(_, drawn)| {
             let [r, g, b] = drawn.authored.as_ref().unwrap().look.fill.unwrap().rgb;
             (drawn.identity.as_str(), format!("#{r:02x}{g:02x}{b:02x}"))

@@ -3,9 +3,9 @@
 use std::fs;
 use std::path::Path;
 
-use raftlens_viz::ArrowKind;
+use raftlens_viz::EdgeKind;
 use raftlens_viz::from_source::{
-    CallKind, FlowOptions, SourceError, SourceGraph, WhyUnresolved, flow_graph,
+    CallKind, FlowOptions, SourceError, SourceGraph, UnresolvedReason, flow_graph,
 };
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
@@ -150,13 +150,13 @@ fn what_is_not_told_is_listed_and_never_guessed() {
          fn g(callback: impl Fn(u8)) { callback(1); }",
     )]);
     assert_eq!(calls(&graph), ["f -> A::only Method by name"]);
-    let whys: Vec<(&str, &WhyUnresolved)> =
+    let whys: Vec<(&str, &UnresolvedReason)> =
         graph.unresolved.iter().map(|one| (one.text.as_str(), &one.why)).collect();
     let expected = [
-        (".go()", WhyUnresolved::Receiver { candidates: 2 }),
-        (".push()", WhyUnresolved::StdName),
-        ("crate::nothing::at_all", WhyUnresolved::Path),
-        ("callback", WhyUnresolved::Value),
+        (".go()", UnresolvedReason::Receiver { candidates: 2 }),
+        (".push()", UnresolvedReason::StdName),
+        ("crate::nothing::at_all", UnresolvedReason::Path),
+        ("callback", UnresolvedReason::Value),
     ];
     assert_eq!(whys, expected.iter().map(|(text, why)| (*text, why)).collect::<Vec<_>>());
 }
@@ -195,12 +195,12 @@ fn a_root_a_depth_and_a_number_bound_the_picture() {
         flow_graph(&graph, &FlowOptions { root, depth, most, title: String::new() })
     };
     let near = draw(Some("a"), 2, 10).unwrap();
-    assert_eq!((near.box_count(), near.arrow_count(), near.left_out.functions), (3, 2, 1));
-    let (_, first) = near.boxes().next().unwrap();
+    assert_eq!((near.node_count(), near.edge_count(), near.left_out.functions), (3, 2, 1));
+    let (_, first) = near.nodes().next().unwrap();
     assert_eq!((first.line, first.owner.len()), (Some(1), 1));
     let all = draw(None, 6, 100).unwrap();
-    assert_eq!((all.box_count(), all.left_out.functions), (6, 0));
-    let handed = all.arrows().filter(|(.., arrow)| arrow.kind == ArrowKind::Data).count();
+    assert_eq!((all.node_count(), all.left_out.functions), (6, 0));
+    let handed = all.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Data).count();
     assert_eq!(handed, 1, "`d` is handed over");
     assert_eq!(draw(None, 6, 2).unwrap().left_out.functions, 4);
     let error = draw(Some("aa"), 6, 10).unwrap_err();

@@ -7,7 +7,7 @@ mod target;
 
 use crate::corpus;
 
-use raftlens_viz::{Embedded, Layout, Placed, Size, SizedBox, SizedGraph};
+use raftlens_viz::{Embedded, Layout, Placed, Size, SizedGraph, SizedNode};
 
 const ROUNDS: u64 = 400;
 
@@ -42,7 +42,7 @@ fn random_graphs_are_refused_or_placed_without_faults() {
 #[test]
 #[cfg(panic = "unwind")]
 fn a_picture_with_a_fault_is_noticed() {
-    let sized = SizedBox { size: Size { width: 10.0, height: 10.0 }, ..SizedBox::default() };
+    let sized = SizedNode { size: Size { width: 10.0, height: 10.0 }, ..SizedNode::default() };
     let graph = SizedGraph { boxes: vec![sized.clone(), sized], ..SizedGraph::default() };
     let mut placed = Embedded.place(&graph).expect("two boxes");
     assert!(target::check(&graph, Ok(placed.clone())));

@@ -13,30 +13,30 @@ use std::io::Write;
 use std::process::{Command, Stdio};
 
 use crate::fixtures::{chart, connect, data, place};
-use raftlens_viz::{Arrow, ArrowKind, BoxKind, Chart, DrawOptions, FlowGraph, Format, draw};
+use raftlens_viz::{Chart, DrawOptions, EdgeKind, FlowEdge, FlowGraph, Format, NodeKind, draw};
 
 /// One of everything: kinds, nesting, ports, both arrows, a loop, and text that needs escaping.
 fn everything() -> FlowGraph {
     let mut graph = FlowGraph::new("One of everything");
-    let start = place(&mut graph, "RaftKV", "RaftKv::async_snapshot", BoxKind::Function);
-    let read = place(&mut graph, "LocalReader", "LocalReader::read", BoxKind::Function);
-    let lease = place(&mut graph, "LocalReader/leader lease", "Valid", BoxKind::Case);
+    let start = place(&mut graph, "RaftKV", "RaftKv::async_snapshot", NodeKind::Function);
+    let read = place(&mut graph, "LocalReader", "LocalReader::read", NodeKind::Function);
+    let lease = place(&mut graph, "LocalReader/leader lease", "Valid", NodeKind::Case);
     let bound =
-        place(&mut graph, "LocalReader/leader lease", "Lease<\"bound\"> & {x}", BoxKind::Variable);
+        place(&mut graph, "LocalReader/leader lease", "Lease<\"bound\"> & {x}", NodeKind::Variable);
     let fields = vec!["term".to_owned(), "n".to_owned(), "cb|Vec<u8>".to_owned()];
-    let command = place(&mut graph, "", "RaftCommand", BoxKind::Struct { fields });
-    connect(&mut graph, start, read, ArrowKind::Call);
-    connect(&mut graph, read, lease, ArrowKind::Data);
-    connect(&mut graph, lease, bound, ArrowKind::Call);
-    connect(&mut graph, read, read, ArrowKind::Call);
+    let command = place(&mut graph, "", "RaftCommand", NodeKind::Struct { fields });
+    connect(&mut graph, start, read, EdgeKind::Call);
+    connect(&mut graph, read, lease, EdgeKind::Data);
+    connect(&mut graph, lease, bound, EdgeKind::Call);
+    connect(&mut graph, read, read, EdgeKind::Call);
     for field in ["term", "cb|Vec<u8>"] {
-        let mut arrow = Arrow::new(ArrowKind::Data);
+        let mut arrow = FlowEdge::new(EdgeKind::Data);
         arrow.via = Some("mailbox".to_owned());
         arrow.to_port = Some(field.to_owned());
         arrow.record(1_500);
-        graph.add_arrow(read, command, arrow);
+        graph.add_edge(read, command, arrow);
     }
-    connect(&mut graph, command, start, ArrowKind::Data);
+    connect(&mut graph, command, start, EdgeKind::Data);
     graph.left_out.unknown_links = 2;
     graph
 }
@@ -78,7 +78,7 @@ fn dot_is_read_back_as_the_same_graph() {
     assert_eq!(chart.title, graph.title);
     for of in &chart.boxes {
         let id = graph.find_identity(&of.id).unwrap();
-        let flow_box = graph.flow_box(id);
+        let flow_box = graph.node(id);
         assert_eq!((&of.owner, &of.kind), (&flow_box.owner, &flow_box.kind), "{}", of.id);
     }
     let ports: Vec<_> = chart.arrows.iter().filter_map(|arrow| arrow.to_port.as_deref()).collect();
@@ -93,8 +93,8 @@ fn graphviz_accepts_what_we_write() {
         match run_dot(&written(&graph, Format::Dot)) {
             Some((svg, warnings)) => {
                 assert_eq!(warnings, "", "{}", graph.title);
-                assert_eq!(svg.matches("class=\"node").count(), graph.box_count());
-                assert_eq!(svg.matches("class=\"edge").count(), graph.arrow_count());
+                assert_eq!(svg.matches("class=\"node").count(), graph.node_count());
+                assert_eq!(svg.matches("class=\"edge").count(), graph.edge_count());
             }
             None => {
                 eprintln!("`dot` is not on the PATH: its view of our DOT was not asked");

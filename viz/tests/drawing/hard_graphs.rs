@@ -9,20 +9,21 @@
 
 use crate::fixtures::{connect, place};
 use raftlens_viz::{
-    ArrowHints, ArrowKind, BoxKind, DotOptions, DrawOptions, Embedded, FlowGraph, Format, Layout,
-    LayoutError, Point, Size, SizedArrow, SizedBox, SizedCluster, SizedGraph, draw, faults, sized,
+    DotOptions, DrawOptions, EdgeHints, EdgeKind, Embedded, FlowGraph, Format, Layout, LayoutError,
+    NodeKind, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, draw, layout_violations,
+    sized,
 };
 
 /// Draws in every format; the picture must have no fault and be well-formed.
 fn check(what: &str, graph: &FlowGraph) -> String {
     let sized = sized(graph);
     let placed = Embedded.place(&sized).unwrap_or_else(|error| panic!("{what}: {error}"));
-    assert_eq!(faults(&sized, &placed), Vec::<String>::new(), "{what}");
+    assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{what}");
     let format = |format| DrawOptions { format, ..DrawOptions::default() };
     let dot = draw(graph, &format(Format::Dot)).unwrap();
     let chart = raftlens_viz::Chart::parse(&dot).unwrap_or_else(|e| panic!("{what}: {e}\n{dot}"));
-    assert_eq!(chart.boxes.len(), graph.box_count(), "{what}");
-    assert_eq!(chart.arrows.len(), graph.arrow_count(), "{what}");
+    assert_eq!(chart.boxes.len(), graph.node_count(), "{what}");
+    assert_eq!(chart.arrows.len(), graph.edge_count(), "{what}");
     let svg = draw(graph, &format(Format::Svg)).unwrap();
     let xml = roxmltree::Document::parse(&svg).unwrap_or_else(|error| panic!("{what}: {error}"));
     nothing_executable(what, &xml);
@@ -59,15 +60,15 @@ fn cycles_loops_and_parallel_arrows() {
     let boxes: Vec<_> = names
         .iter()
         .enumerate()
-        .map(|(i, name)| place(&mut graph, ["x", "x/y", "z", ""][i], name, BoxKind::Function))
+        .map(|(i, name)| place(&mut graph, ["x", "x/y", "z", ""][i], name, NodeKind::Function))
         .collect();
     for (from, to) in [(0, 1), (1, 2), (2, 3), (3, 0), (1, 0), (2, 0)] {
-        connect(&mut graph, boxes[from], boxes[to], ArrowKind::Call);
-        connect(&mut graph, boxes[from], boxes[to], ArrowKind::Data);
+        connect(&mut graph, boxes[from], boxes[to], EdgeKind::Call);
+        connect(&mut graph, boxes[from], boxes[to], EdgeKind::Data);
     }
     for at in &boxes {
-        connect(&mut graph, *at, *at, ArrowKind::Call);
-        connect(&mut graph, *at, *at, ArrowKind::Data);
+        connect(&mut graph, *at, *at, EdgeKind::Call);
+        connect(&mut graph, *at, *at, EdgeKind::Data);
     }
     check("cycles", &graph);
 }
@@ -75,21 +76,21 @@ fn cycles_loops_and_parallel_arrows() {
 #[test]
 fn one_box_that_calls_itself() {
     let mut graph = FlowGraph::new("recursion");
-    let at = place(&mut graph, "Tree", "walk", BoxKind::Function);
-    connect(&mut graph, at, at, ArrowKind::Call);
+    let at = place(&mut graph, "Tree", "walk", NodeKind::Function);
+    connect(&mut graph, at, at, EdgeKind::Call);
     check("recursion", &graph);
 }
 
 #[test]
 fn a_hub_and_a_chain() {
     let mut graph = FlowGraph::new("hub");
-    let hub = place(&mut graph, "Peer", "hub", BoxKind::Function);
+    let hub = place(&mut graph, "Peer", "hub", NodeKind::Function);
     let mut last = hub;
     for index in 0..40 {
         let owner = ["Peer", "Store", "Peer/inner"][index % 3];
-        let next = place(&mut graph, owner, &format!("call_{index}"), BoxKind::Function);
-        connect(&mut graph, hub, next, ArrowKind::Call);
-        connect(&mut graph, last, next, ArrowKind::Data);
+        let next = place(&mut graph, owner, &format!("call_{index}"), NodeKind::Function);
+        connect(&mut graph, hub, next, EdgeKind::Call);
+        connect(&mut graph, last, next, EdgeKind::Data);
         last = next;
     }
     check("hub", &graph);
@@ -101,10 +102,10 @@ fn clusters_nested_thirty_deep() {
     let mut last = None;
     for depth in 1..=30 {
         let owner = (0..depth).map(|level| format!("c{level}")).collect::<Vec<_>>().join("/");
-        let next = place(&mut graph, &owner, &format!("f{depth}"), BoxKind::Function);
+        let next = place(&mut graph, &owner, &format!("f{depth}"), NodeKind::Function);
         if let Some(last) = last {
-            connect(&mut graph, last, next, ArrowKind::Call);
-            connect(&mut graph, next, last, ArrowKind::Data);
+            connect(&mut graph, last, next, EdgeKind::Call);
+            connect(&mut graph, next, last, EdgeKind::Data);
         }
         last = Some(next);
     }
@@ -134,12 +135,12 @@ fn hostile_names_stay_text() {
     for (index, name) in names.iter().enumerate() {
         let fields = vec![(*name).to_owned(), "n".to_owned(), "a b".to_owned(), "n".to_owned()];
         let kind = match index % 4 {
-            0 => BoxKind::Function,
-            1 => BoxKind::Struct { fields },
-            2 => BoxKind::Case,
-            _ => BoxKind::Variable,
+            0 => NodeKind::Function,
+            1 => NodeKind::Struct { fields },
+            2 => NodeKind::Case,
+            _ => NodeKind::Variable,
         };
-        let next = graph.add_box(raftlens_viz::FlowBox {
+        let next = graph.add_node(raftlens_viz::FlowNode {
             identity: (*name).to_owned(),
             title: (*name).to_owned(),
             kind,
@@ -149,11 +150,11 @@ fn hostile_names_stay_text() {
             ..Default::default()
         });
         if let Some(last) = last {
-            let mut arrow = raftlens_viz::Arrow::new(ArrowKind::Call);
+            let mut arrow = raftlens_viz::FlowEdge::new(EdgeKind::Call);
             arrow.via = Some((*name).to_owned());
             arrow.to_port = Some((*name).to_owned());
             arrow.record(5);
-            graph.add_arrow(last, next, arrow);
+            graph.add_edge(last, next, arrow);
         }
         last = Some(next);
     }
@@ -187,10 +188,10 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
         .map(|index| {
             let fields = (0..below(5) + 1).map(|field| format!("field_{field}")).collect();
             let kind = match below(8) {
-                0 => BoxKind::Struct { fields },
-                1 => BoxKind::Case,
-                2 => BoxKind::Variable,
-                _ => BoxKind::Function,
+                0 => NodeKind::Struct { fields },
+                1 => NodeKind::Case,
+                2 => NodeKind::Variable,
+                _ => NodeKind::Function,
             };
             let name = format!("{}_{index}", "function_name".repeat(1 + below(4)));
             place(&mut graph, owners[below(owners.len())], &name, kind)
@@ -200,12 +201,12 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
         let from = ids[below(boxes)];
         // Mostly forwards, as calls are, with some going back.
         let to = ids[(from.index() + below(7)).saturating_sub(1).min(boxes - 1)];
-        let mut arrow = raftlens_viz::Arrow::new(ArrowKind::Call);
-        arrow.kind = if below(4) == 0 { ArrowKind::Data } else { ArrowKind::Call };
+        let mut arrow = raftlens_viz::FlowEdge::new(EdgeKind::Call);
+        arrow.kind = if below(4) == 0 { EdgeKind::Data } else { EdgeKind::Call };
         arrow.to_port = (below(2) == 0).then(|| "field_0".to_owned());
         arrow.from_port = (below(2) == 0).then(|| "field_1".to_owned());
         crate::fixtures::measure(&mut arrow, index as u64);
-        graph.add_arrow(from, to, arrow);
+        graph.add_edge(from, to, arrow);
     }
     graph
 }
@@ -213,8 +214,8 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
 #[test]
 fn contradictions_are_refused() {
     let side = |width: f64| Size { width, height: 10.0 };
-    let one = |size: Size| SizedBox { size, ..SizedBox::default() };
-    let with_box = |of: SizedBox| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
+    let one = |size: Size| SizedNode { size, ..SizedNode::default() };
+    let with_box = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
     for width in [f64::NAN, f64::INFINITY, -1.0, 1e9] {
         let error = Embedded.place(&with_box(one(side(width)))).unwrap_err();
         assert!(matches!(error, LayoutError::BadSize { what: "box", index: 0, .. }), "{error}");
@@ -224,7 +225,7 @@ fn contradictions_are_refused() {
         ..with_box(one(side(10.0)))
     };
     let no_such_box = SizedGraph {
-        arrows: vec![SizedArrow { from: 0, to: 9, ..SizedArrow::default() }],
+        arrows: vec![SizedEdge { from: 0, to: 9, ..SizedEdge::default() }],
         ..with_box(one(side(10.0)))
     };
     let cluster = |parent| SizedCluster { parent, ..SizedCluster::default() };
@@ -232,9 +233,9 @@ fn contradictions_are_refused() {
         clusters: vec![cluster(Some(1)), cluster(Some(0))],
         ..with_box(one(side(10.0)))
     };
-    let to_no_cluster = ArrowHints { to_cluster: Some(3), ..ArrowHints::default() };
+    let to_no_cluster = EdgeHints { to_cluster: Some(3), ..EdgeHints::default() };
     let no_such_cluster = SizedGraph {
-        arrows: vec![SizedArrow { hints: to_no_cluster, ..SizedArrow::default() }],
+        arrows: vec![SizedEdge { hints: to_no_cluster, ..SizedEdge::default() }],
         ..with_box(one(side(10.0)))
     };
     for graph in [inside_itself, in_each_other, no_such_box, no_such_cluster] {
@@ -256,7 +257,7 @@ fn hints_that_are_no_numbers_are_passed_over() {
             arrow.hints.weight = bad;
         }
         let placed = Embedded.place(&graph).unwrap();
-        assert_eq!(faults(&graph, &placed), Vec::<String>::new(), "{bad}");
+        assert_eq!(layout_violations(&graph, &placed), Vec::<String>::new(), "{bad}");
     }
 }
 
@@ -401,8 +402,8 @@ fn a_hundred_thousand_boxes() {
 
 #[test]
 fn more_than_can_be_placed_is_refused_at_once() {
-    use raftlens_viz::{Embedded, Layout as _, LayoutError, SizedBox, SizedGraph};
-    let boxes = vec![SizedBox::default(); 250_001];
+    use raftlens_viz::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
+    let boxes = vec![SizedNode::default(); 250_001];
     let error = Embedded.place(&SizedGraph { boxes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");
 }

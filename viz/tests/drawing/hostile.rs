@@ -1,6 +1,6 @@
 //! Hostile names in every place of a graph: the SVG is well-formed and holds nothing that runs.
 
-use raftlens_viz::{Arrow, ArrowKind, BoxKind, DrawOptions, FlowBox, FlowGraph, Heat, draw};
+use raftlens_viz::{DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, Heat, NodeKind, draw};
 
 fn hostile() -> Vec<String> {
     let mut all: Vec<String> = [
@@ -29,9 +29,10 @@ fn graph(text: &str) -> FlowGraph {
     let mut graph = FlowGraph::new(text);
     let mut last = None;
     let fields = vec![text.to_owned(), "plain".to_owned()];
-    let kinds = [BoxKind::Function, BoxKind::Case, BoxKind::Variable, BoxKind::Struct { fields }];
+    let kinds =
+        [NodeKind::Function, NodeKind::Case, NodeKind::Variable, NodeKind::Struct { fields }];
     for (index, kind) in kinds.into_iter().enumerate() {
-        let id = graph.add_box(FlowBox {
+        let id = graph.add_node(FlowNode {
             identity: format!("{index}{text}"),
             title: text.to_owned(),
             kind,
@@ -39,14 +40,14 @@ fn graph(text: &str) -> FlowGraph {
             owner: vec![text.to_owned(), index.to_string()],
             file: Some(text.to_owned()),
             line: Some(1),
-            ..FlowBox::default()
+            ..FlowNode::default()
         });
-        let mut arrow = Arrow::new(ArrowKind::Data);
+        let mut arrow = FlowEdge::new(EdgeKind::Data);
         (arrow.via, arrow.words) = (Some(text.to_owned()), vec![text.to_owned()]);
         arrow.to_port = Some(text.to_owned());
         arrow.record(5);
         if let Some(last) = last.replace(id) {
-            graph.add_arrow(last, id, arrow);
+            graph.add_edge(last, id, arrow);
         }
     }
     graph

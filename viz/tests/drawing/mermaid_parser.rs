@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use raftlens_viz::{
-    Arrow, ArrowKind, BoxKind, DotOptions, DrawOptions, FlowBox, FlowGraph, Format, draw,
+    DotOptions, DrawOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, Format, NodeKind, draw,
 };
 use serde_json::Value;
 
@@ -92,10 +92,11 @@ fn mermaid(graph: &FlowGraph) -> String {
 fn labelled(text: &str) -> FlowGraph {
     let mut graph = FlowGraph::new(text);
     let fields = vec![text.to_owned(), "plain".to_owned()];
-    let kinds = [BoxKind::Function, BoxKind::Case, BoxKind::Variable, BoxKind::Struct { fields }];
+    let kinds =
+        [NodeKind::Function, NodeKind::Case, NodeKind::Variable, NodeKind::Struct { fields }];
     let mut last = None;
     for (number, kind) in kinds.into_iter().enumerate() {
-        let id = graph.add_box(FlowBox {
+        let id = graph.add_node(FlowNode {
             identity: format!("{number}{text}"),
             title: text.to_owned(),
             kind,
@@ -103,12 +104,13 @@ fn labelled(text: &str) -> FlowGraph {
             owner: vec![text.to_owned(), number.to_string()],
             file: Some(text.to_owned()),
             line: Some(7),
-            ..FlowBox::default()
+            ..FlowNode::default()
         });
         if let Some(last) = last.replace(id) {
             let words = vec![text.to_owned()];
-            let arrow = Arrow { via: Some(text.to_owned()), words, ..Arrow::new(ArrowKind::Data) };
-            graph.add_arrow(last, id, arrow);
+            let arrow =
+                FlowEdge { via: Some(text.to_owned()), words, ..FlowEdge::new(EdgeKind::Data) };
+            graph.add_edge(last, id, arrow);
         }
     }
     graph
@@ -134,7 +136,7 @@ fn charts() -> Vec<(String, FlowGraph)> {
 fn counts(graph: &FlowGraph, text: &str) -> [u64; 3] {
     // Which clusters there are the graph does not tell outside of its crate; each is one such line.
     let clusters = text.lines().filter(|line| line.trim_start().starts_with("subgraph c")).count();
-    [graph.box_count() as u64, graph.arrow_count() as u64, clusters as u64]
+    [graph.node_count() as u64, graph.edge_count() as u64, clusters as u64]
 }
 
 #[test]

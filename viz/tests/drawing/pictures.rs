@@ -2,7 +2,7 @@
 
 use crate::fixtures::chart;
 use raftlens_viz::{
-    DrawOptions, FlowBox, FlowGraph, PictureError, PictureFonts, PictureOptions, draw, pdf, png,
+    DrawOptions, FlowGraph, FlowNode, PictureError, PictureFonts, PictureOptions, draw, pdf, png,
 };
 use resvg::tiny_skia::Pixmap;
 
@@ -15,7 +15,7 @@ fn alone(scale: Option<f64>) -> PictureOptions {
 fn named(title: &str) -> String {
     let mut graph = FlowGraph::new("");
     let (identity, title) = (title.to_owned(), title.to_owned());
-    graph.add_box(FlowBox { identity, title, ..FlowBox::default() });
+    graph.add_node(FlowNode { identity, title, ..FlowNode::default() });
     draw(&graph, &DrawOptions::default()).unwrap()
 }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use raftlens_viz::from_source::{Precise, ScipError, ScipIndex, SourceGraph};
+use raftlens_viz::from_source::{CorrectionCounts, ScipError, ScipIndex, SourceGraph};
 use rand::rngs::SmallRng;
 use rand::{Rng as _, SeedableRng as _};
 
@@ -61,7 +61,7 @@ fn an_index_tells_what_syntax_does_not() {
     assert_eq!(calls(&graph, "handed_over"), ["Cart::weight Callback"]);
     assert_eq!(calls(&graph, "Cart::weight"), ["Item::weight Closure"]);
     assert_eq!(graph.unresolved, []);
-    let expected = Precise {
+    let expected = CorrectionCounts {
         functions: 17,
         known: 17,
         confirmed: 1,
@@ -79,7 +79,7 @@ fn a_second_correction_changes_nothing() {
     let mut graph = SourceGraph::read(&[shop()]).unwrap();
     graph.correct(&index);
     let (once, mut twice) = (graph.clone(), graph);
-    let Precise { functions, known, .. } = twice.correct(&index);
+    let CorrectionCounts { functions, known, .. } = twice.correct(&index);
     assert_eq!(functions, known);
     assert_eq!(once, twice);
 }
@@ -105,7 +105,7 @@ fn an_index_of_another_version_is_not_believed() {
         SourceGraph::read(&[Path::new(env!("CARGO_MANIFEST_DIR")).join("src/change/check")])
             .unwrap();
     let before = own.clone();
-    assert_eq!(own.correct(&index), Precise::default());
+    assert_eq!(own.correct(&index), CorrectionCounts::default());
     assert_eq!(own, before);
 }
 

@@ -3,7 +3,7 @@
 
 use crate::corpus;
 
-use raftlens_viz::{Embedded, Layout, Point, Quality, Rect, faults, quality};
+use raftlens_viz::{Embedded, Layout, Point, Quality, Rect, layout_violations, quality};
 
 const CHARTS: usize = 60;
 
@@ -20,7 +20,11 @@ fn nothing_is_run_through_overlapped_or_lost() {
                 continue;
             }
         };
-        bad.extend(faults(&graph, &placed).into_iter().map(|it| format!("{}: {it}", chart.name)));
+        bad.extend(
+            layout_violations(&graph, &placed)
+                .into_iter()
+                .map(|it| format!("{}: {it}", chart.name)),
+        );
         total = total + quality(&graph, &placed);
     }
     assert_eq!(bad, Vec::<String>::new());

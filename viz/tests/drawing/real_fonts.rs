@@ -9,7 +9,7 @@
 
 use std::path::PathBuf;
 
-use raftlens_viz::{DrawOptions, FlowBox, FlowGraph, draw, sized};
+use raftlens_viz::{DrawOptions, FlowGraph, FlowNode, draw, sized};
 
 /// Folders where Linux has its fonts, and one that may be named.
 fn folders() -> Vec<PathBuf> {
@@ -84,7 +84,7 @@ fn every_line_has_room_in_every_font() {
             let Some(needs) = width(&font, text, 12.0) else { continue };
             let mut graph = FlowGraph::new("");
             let (identity, title) = (text.to_owned(), text.to_owned());
-            graph.add_box(FlowBox { identity, title, ..FlowBox::default() });
+            graph.add_node(FlowNode { identity, title, ..FlowNode::default() });
             let svg = draw(&graph, &DrawOptions::default()).unwrap();
             let box_width = sized(&graph).boxes[0].size.width;
             // A title that was broken into lines is measured line by line.

@@ -9,7 +9,9 @@
 )]
 
 use crate::fixtures::{CHARTS, chart};
-use raftlens_viz::{DrawOptions, Embedded, Engine, FlowGraph, Format, Graphviz, draw, faults};
+use raftlens_viz::{
+    DrawOptions, Embedded, Engine, FlowGraph, Format, Graphviz, draw, layout_violations,
+};
 use raftlens_viz::{Layout, LayoutError, Placed, SizedGraph, sized};
 
 /// Boxes that start each chart: they stand left of everything that they lead to.
@@ -33,7 +35,7 @@ fn nothing_overlaps_and_no_arrow_crosses_a_box() {
     for name in CHARTS {
         for measured in [true, false] {
             let (sized, placed) = place(&chart(name, measured));
-            assert_eq!(faults(&sized, &placed), Vec::<String>::new(), "{name}");
+            assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new(), "{name}");
         }
     }
 }
@@ -79,7 +81,7 @@ fn almost_all_arrows_run_to_the_right() {
     for name in CHARTS {
         let graph = chart(name, true);
         let (_, placed) = place(&graph);
-        for (_, from, to, _) in graph.arrows() {
+        for (_, from, to, _) in graph.edges() {
             let middle = |index: usize| placed.boxes[index].center().x;
             arrows += 1;
             backwards += usize::from(middle(from.index()) > middle(to.index()) + 1.0);
@@ -108,7 +110,7 @@ fn an_installed_dot_places_the_charts_as_well() {
         match Graphviz::default().place(&sized) {
             Ok(placed) => {
                 // `dot` sends some arrows through boxes; boxes, clusters and labels must be right.
-                let mut found = faults(&sized, &placed);
+                let mut found = layout_violations(&sized, &placed);
                 found.retain(|fault| !fault.contains("passes through"));
                 assert_eq!(found, Vec::<String>::new(), "{name}");
             }

@@ -36,7 +36,7 @@ fn editor() -> SourceGraph {
 }
 
 fn titles(graph: &FlowGraph) -> Vec<&str> {
-    let mut titles: Vec<&str> = graph.boxes().map(|(_, it)| it.title.as_str()).collect();
+    let mut titles: Vec<&str> = graph.nodes().map(|(_, it)| it.title.as_str()).collect();
     titles.sort_unstable();
     titles
 }
@@ -62,7 +62,7 @@ fn only_ways_from_the_root_are_drawn_if_there_is_one() {
     };
     assert_eq!(titles(&between("redo", "load")), ["load", "redo", "undo"]);
     let none = between("save", "load");
-    assert_eq!((titles(&none), none.arrow_count()), (vec!["load", "save"], 0));
+    assert_eq!((titles(&none), none.edge_count()), (vec!["load", "save"], 0));
 }
 
 #[test]
@@ -77,10 +77,10 @@ fn a_circle_of_modules_is_named_and_opens_at_its_weakest_step() {
     assert!(told.starts_with(way), "{told}");
     assert!(told.contains("load -> mark") && told.contains("document.rs:1"), "{told}");
     let graph = parts.flow_graph("editor");
-    let wrong = graph.arrows().filter(|(.., arrow)| arrow.tone == Tone::Wrong);
+    let wrong = graph.edges().filter(|(.., arrow)| arrow.tone == Tone::Wrong);
     let wrong: Vec<_> = wrong.map(|(_, from, to, _)| [from, to]).collect();
     let [[from, to]] = wrong[..] else { panic!("{wrong:?}") };
-    assert_eq!([&*graph.flow_box(from).title, &*graph.flow_box(to).title], ["document", "canvas"]);
+    assert_eq!([&*graph.node(from).title, &*graph.node(to).title], ["document", "canvas"]);
     assert!(editor().parts(PartKind::Crate).uses.is_empty());
 }
 
@@ -126,7 +126,7 @@ fn what_stands_in_the_root_is_drawn_inside_its_crate() {
         .unwrap()
         .parts(PartKind::Module { levels: 1 });
     let graph = parts.flow_graph("shop");
-    let [(_, root), (_, store)] = graph.boxes().collect::<Vec<_>>()[..] else {
+    let [(_, root), (_, store)] = graph.nodes().collect::<Vec<_>>()[..] else {
         panic!("{parts:?}")
     };
     assert_eq!([&*root.title, &*store.title], ["lib.rs", "store"]);

@@ -3,7 +3,7 @@
 
 use std::fmt::Write;
 
-use raftlens_viz::{Direction, Size, SizedBox, SizedGraph};
+use raftlens_viz::{Direction, Size, SizedGraph, SizedNode};
 
 use super::{Chart, ChartArrow, ChartBox};
 
@@ -162,7 +162,7 @@ impl Attributes for Sizes<'_> {
 }
 
 /// Cells of a record: its head, and one for each field.
-fn rows(of: &SizedBox) -> String {
+fn rows(of: &SizedNode) -> String {
     let width = of.size.width.floor();
     let cell = |port: &str, height: f64| {
         format!(

@@ -18,7 +18,7 @@ mod random;
 mod written;
 
 use raftlens_viz::{
-    Arrow, ArrowKind, BoxKind, Direction, DotOptions, FlowBox, FlowGraph, SizedGraph, sized,
+    Direction, DotOptions, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, SizedGraph, sized,
 };
 
 pub(crate) use random::Random;
@@ -93,23 +93,23 @@ impl Chart {
     /// The chart as this crate draws it.
     pub(crate) fn flow_graph(&self) -> FlowGraph {
         let mut graph = FlowGraph::new(self.name.clone());
-        let ids: Vec<_> = self.boxes.iter().map(|it| graph.add_box(self.flow_box(it))).collect();
+        let ids: Vec<_> = self.boxes.iter().map(|it| graph.add_node(self.flow_box(it))).collect();
         for arrow in &self.arrows {
-            let kind = if arrow.is_data { ArrowKind::Data } else { ArrowKind::Call };
+            let kind = if arrow.is_data { EdgeKind::Data } else { EdgeKind::Call };
             let field = |end: usize, index: Option<usize>| {
                 index.map(|index| self.boxes[end].fields[index].clone())
             };
-            let drawn = Arrow {
+            let drawn = FlowEdge {
                 words: arrow.label.iter().cloned().collect(),
                 from_port: field(arrow.from, arrow.from_field),
                 to_port: field(arrow.to, arrow.to_field),
-                ..Arrow::new(kind)
+                ..FlowEdge::new(kind)
             };
-            graph.add_arrow(ids[arrow.from], ids[arrow.to], drawn);
+            graph.add_edge(ids[arrow.from], ids[arrow.to], drawn);
         }
         // Otherwise the engines would be measured on different charts.
-        assert_eq!(graph.box_count(), self.boxes.len(), "{}: two boxes are one", self.name);
-        assert_eq!(graph.arrow_count(), self.arrows.len(), "{}: two arrows are one", self.name);
+        assert_eq!(graph.node_count(), self.boxes.len(), "{}: two boxes are one", self.name);
+        assert_eq!(graph.edge_count(), self.arrows.len(), "{}: two arrows are one", self.name);
         graph
     }
 
@@ -133,18 +133,18 @@ impl Chart {
         graph
     }
 
-    fn flow_box(&self, of: &ChartBox) -> FlowBox {
+    fn flow_box(&self, of: &ChartBox) -> FlowNode {
         let kind = match of.fields.is_empty() {
-            true => BoxKind::Function,
-            false => BoxKind::Struct { fields: of.fields.clone() },
+            true => NodeKind::Function,
+            false => NodeKind::Struct { fields: of.fields.clone() },
         };
-        FlowBox {
+        FlowNode {
             identity: of.title.clone(),
             title: of.title.clone(),
             note: of.note.clone(),
             owner: self.path(of.cluster),
             kind,
-            ..FlowBox::default()
+            ..FlowNode::default()
         }
     }
 

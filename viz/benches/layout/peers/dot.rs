@@ -7,7 +7,7 @@ use std::sync::mpsc;
 use std::time::{Duration, Instant};
 use std::{fs, thread};
 
-use raftlens_viz::{Placed, PlacedArrow, Point, Rect, Size, SizedArrow, SizedGraph};
+use raftlens_viz::{Placed, PlacedEdge, Point, Rect, Size, SizedEdge, SizedGraph};
 use serde_json::Value;
 
 use crate::corpus::Chart;
@@ -128,8 +128,8 @@ pub(crate) fn read(
     for edge in list(&answer, "edges") {
         let end = |key: &str| *names.get(edge.get(key)?.as_u64()? as usize)?;
         let (from, to) = (end("tail")?, end("head")?);
-        understood.arrows.push(SizedArrow { from, to, ..SizedArrow::default() });
-        arrows.push(PlacedArrow { points: points(edge, top), label: None });
+        understood.arrows.push(SizedEdge { from, to, ..SizedEdge::default() });
+        arrows.push(PlacedEdge { points: points(edge, top), label: None });
     }
     let placed = Placed {
         size: Size { width, height: top },

@@ -6,7 +6,7 @@
 use serde_json::{Map, Value, json};
 
 use super::order::{Child, reading_order};
-use raftlens_viz::{Direction, Placed, PlacedArrow, Point, Rect, Size, SizedBox, SizedGraph};
+use raftlens_viz::{Direction, Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode};
 
 /// Room between a cluster's border and what is in it.
 const CLUSTER_PADDING: f64 = 14.0;
@@ -188,7 +188,7 @@ impl Writer<'_> {
 }
 
 /// Whether arrows must meet this box at certain heights.
-fn has_rows(sized: &SizedBox) -> bool {
+fn has_rows(sized: &SizedNode) -> bool {
     !sized.ports.is_empty() || sized.anchor.is_some()
 }
 
@@ -224,7 +224,7 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
     let mut placed = Placed {
         boxes: vec![Rect::default(); graph.boxes.len()],
         clusters: vec![Rect::default(); graph.clusters.len()],
-        arrows: vec![PlacedArrow::default(); graph.arrows.len()],
+        arrows: vec![PlacedEdge::default(); graph.arrows.len()],
         size: Size::default(),
     };
     let mut open = vec![(laid_out, Point::default())];
@@ -254,7 +254,7 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
 }
 
 /// One polyline from all sections of an arrow, and the place of its label.
-fn read_arrow(edge: &Value, origin: Point) -> Option<PlacedArrow> {
+fn read_arrow(edge: &Value, origin: Point) -> Option<PlacedEdge> {
     let mut points = Vec::new();
     for section in list(edge, "sections") {
         points.push(point(section.get("startPoint")?, origin)?);
@@ -270,7 +270,7 @@ fn read_arrow(edge: &Value, origin: Point) -> Option<PlacedArrow> {
         Some(found) => Some(found?),
         None => None,
     };
-    Some(PlacedArrow { points, label })
+    Some(PlacedEdge { points, label })
 }
 
 /// `b12` as its kind and number.

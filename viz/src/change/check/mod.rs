@@ -19,11 +19,13 @@ use std::collections::HashSet;
 use std::fmt;
 
 #[doc(hidden)]
+pub use self::Mismatch as Fault;
+#[doc(hidden)]
 pub use fix::Fixed as Mended;
 pub use fix::{Fixed, fix};
 
-use crate::graph::flow_graph::{ArrowKind, BoxKind, FlowGraph};
-use crate::input::chart::{Chart, ChartBox};
+use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
+use crate::input::chart::{Chart, ChartNode};
 use crate::input::from_source::SourceGraph;
 use code::{Code, Thing};
 
@@ -44,7 +46,7 @@ impl Default for CheckOptions {
 
 /// A mismatch between a chart and the code or a run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fault {
+pub enum Mismatch {
     /// A node whose name is not in the code.
     NoCode {
         /// Index of the node.
@@ -98,38 +100,38 @@ pub enum Fault {
     },
 }
 
-impl Fault {
+impl Mismatch {
     /// Returns a machine-readable name for the fault kind.
     pub fn kind(&self) -> &'static str {
         match self {
-            Fault::NoCode { .. } => "no-code",
-            Fault::Moved { .. } => "moved",
-            Fault::NoCall { .. } => "no-call",
-            Fault::NotDrawn { .. } => "not-drawn",
-            Fault::Taken { .. } => "taken",
+            Mismatch::NoCode { .. } => "no-code",
+            Mismatch::Moved { .. } => "moved",
+            Mismatch::NoCall { .. } => "no-call",
+            Mismatch::NotDrawn { .. } => "not-drawn",
+            Mismatch::Taken { .. } => "taken",
         }
     }
 }
 
-impl fmt::Display for Fault {
+impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Fault::NoCode { name, now: Some((now, file)), .. } => {
+            Mismatch::NoCode { name, now: Some((now, file)), .. } => {
                 write!(f, "the box {name} is not in the code: perhaps it is {now} in {file} now")
             }
-            Fault::NoCode { name, now: None, .. } => {
+            Mismatch::NoCode { name, now: None, .. } => {
                 write!(f, "the box {name} is not in the code: correct it, or remove it")
             }
-            Fault::Moved { name, from, to, .. } => {
+            Mismatch::Moved { name, from, to, .. } => {
                 write!(f, "the box {name} says {from}: it is in {to}")
             }
-            Fault::NoCall { from, to, .. } => {
+            Mismatch::NoCall { from, to, .. } => {
                 write!(f, "the arrow {from} -> {to} has no call in the code")
             }
-            Fault::NotDrawn { from, to, place, .. } => {
+            Mismatch::NotDrawn { from, to, place, .. } => {
                 write!(f, "the call {from} -> {to} ({place}) is no arrow of the chart")
             }
-            Fault::Taken { from, to, count, .. } => {
+            Mismatch::Taken { from, to, count, .. } => {
                 write!(
                     f,
                     "a run took {from} -> {to} ({count} times), which is no arrow of the chart"
@@ -141,9 +143,9 @@ impl fmt::Display for Fault {
 
 /// The result of checking one chart.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Checked {
+pub struct CheckReport {
     /// Mismatches: nodes, then edges, in chart order.
-    pub faults: Vec<Fault>,
+    pub faults: Vec<Mismatch>,
     /// Number of nodes found.
     pub boxes: usize,
     /// Number of edges found.
@@ -158,9 +160,9 @@ pub fn check(
     source: &SourceGraph,
     run: Option<&FlowGraph>,
     options: CheckOptions,
-) -> Checked {
+) -> CheckReport {
     let code = Code::new(source);
-    let mut checked = Checked::default();
+    let mut checked = CheckReport::default();
     let found: Vec<Vec<Thing>> =
         chart.boxes.iter().map(|of| code.find_in(name(of), &of.owner)).collect();
     for (index, of) in chart.boxes.iter().enumerate() {
@@ -174,7 +176,7 @@ pub fn check(
         match is_kept(chart, &code, index, options.through, &found, &shown) {
             None => checked.not_checked += 1,
             Some(true) => checked.arrows += 1,
-            Some(false) => checked.faults.push(Fault::NoCall {
+            Some(false) => checked.faults.push(Mismatch::NoCall {
                 of: index,
                 from: chart.boxes[arrow.from].id.clone(),
                 to: chart.boxes[arrow.to].id.clone(),
@@ -189,7 +191,7 @@ pub fn check(
 }
 
 /// Returns a node's name in the code.
-fn name(of: &ChartBox) -> &str {
+fn name(of: &ChartNode) -> &str {
     of.code.as_deref().unwrap_or(&of.id)
 }
 
@@ -208,10 +210,10 @@ fn functions(things: &[Thing]) -> Vec<usize> {
 fn box_fault(
     code: &Code<'_>,
     index: usize,
-    of: &ChartBox,
+    of: &ChartNode,
     found: &[Thing],
     chart: &Chart,
-) -> Option<Fault> {
+) -> Option<Mismatch> {
     if of.is_external() {
         return None;
     }
@@ -220,11 +222,11 @@ fn box_fault(
     if found.is_empty() {
         let others = chart.boxes.iter().map(name).collect();
         let now = code.renamed(name(of), file, &others);
-        return Some(Fault::NoCode { of: index, name: of.id.clone(), now });
+        return Some(Mismatch::NoCode { of: index, name: of.id.clone(), now });
     }
     let file = file?;
     let is_there = found.iter().any(|thing| code::is_same_file(code.file(*thing), file));
-    (!is_there).then(|| Fault::Moved {
+    (!is_there).then(|| Mismatch::Moved {
         of: index,
         name: of.id.clone(),
         from: file.to_owned(),
@@ -244,14 +246,14 @@ fn is_kept(
     let arrow = &chart.arrows[index];
     let (from, to) = (&chart.boxes[arrow.from], &chart.boxes[arrow.to]);
     let mut tails = functions(&found[arrow.from]);
-    let is_call = arrow.kind == ArrowKind::Call && from.kind == BoxKind::Function;
+    let is_call = arrow.kind == EdgeKind::Call && from.kind == NodeKind::Function;
     if !is_call || tails.is_empty() {
         return None;
     }
     if to.is_external() {
         // An external type is used, not called.
         let reach = code.reach(&tails, through, shown);
-        return (to.kind == BoxKind::Function).then(|| code.calls_outside(&reach, last(name(to))));
+        return (to.kind == NodeKind::Function).then(|| code.calls_outside(&reach, last(name(to))));
     }
     if found[arrow.to].is_empty() {
         return None;
@@ -266,7 +268,7 @@ fn is_kept(
     tails.extend(before.flat_map(|other| functions(&found[other.from])));
     let reach = code.reach(&tails, through, &HashSet::new());
     let mut heads = found[arrow.to].clone();
-    if matches!(to.kind, BoxKind::Struct { .. }) {
+    if matches!(to.kind, NodeKind::Struct { .. }) {
         let fields = code.fields(name(to), arrow.to_port.as_deref());
         match arrow.to_port {
             Some(_) => heads = fields,
@@ -287,7 +289,7 @@ impl Drawn<'_> {
         let mut seen = HashSet::new();
         while let Some(at) = open.pop() {
             for arrow in self.chart.arrows.iter().filter(|arrow| arrow.from == at) {
-                let is_step = self.chart.boxes[arrow.to].kind != BoxKind::Function;
+                let is_step = self.chart.boxes[arrow.to].kind != NodeKind::Function;
                 if arrow.to == to {
                     return true;
                 }
@@ -301,7 +303,7 @@ impl Drawn<'_> {
 }
 
 /// Finds direct calls between two charted functions that have no edge.
-fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Fault> {
+fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Mismatch> {
     let drawn = Drawn { chart };
     let mut faults = Vec::new();
     for (from, tails) in found.iter().enumerate() {
@@ -310,7 +312,7 @@ fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Fault>
                 && let Some(place) = code.direct(&functions(tails), &functions(heads))
                 && !drawn.has(from, to)
             {
-                faults.push(Fault::NotDrawn {
+                faults.push(Mismatch::NotDrawn {
                     of: (from, to),
                     from: chart.boxes[from].id.clone(),
                     to: chart.boxes[to].id.clone(),
@@ -323,19 +325,19 @@ fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Fault>
 }
 
 /// Finds calls that a run made between two charted nodes that have no edge.
-fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Fault> {
+fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Mismatch> {
     let place = |identity: &str| chart.boxes.iter().position(|of| of.id == identity);
     let drawn = Drawn { chart };
     let mut seen = HashSet::new();
     let mut faults = Vec::new();
     // Waiting is not calling: hand-offs are not required.
-    for (_, tail, head, arrow) in run.arrows().filter(|edge| edge.3.kind == ArrowKind::Call) {
-        let (tail, head) = (run.flow_box(tail), run.flow_box(head));
+    for (_, tail, head, arrow) in run.edges().filter(|edge| edge.3.kind == EdgeKind::Call) {
+        let (tail, head) = (run.node(tail), run.node(head));
         let (Some(from), Some(to)) = (place(&tail.identity), place(&head.identity)) else {
             continue;
         };
         if from != to && !drawn.has(from, to) && seen.insert((from, to)) {
-            faults.push(Fault::Taken {
+            faults.push(Mismatch::Taken {
                 of: (from, to),
                 from: tail.identity.clone(),
                 to: head.identity.clone(),
@@ -348,6 +350,10 @@ fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Fault> {
 
 #[doc(hidden)]
 #[deprecated = "renamed to `fix`"]
-pub fn mend(text: &str, chart: &Chart, faults: &[Fault]) -> Fixed {
+pub fn mend(text: &str, chart: &Chart, faults: &[Mismatch]) -> Fixed {
     fix(text, chart, faults)
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed to `CheckReport`"]
+pub type Checked = CheckReport;

@@ -9,11 +9,13 @@ mod shift;
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::Provenance;
 use crate::graph::units;
 
+#[doc(hidden)]
+pub use self::ChangeKind as How;
 pub use shift::{Shift, shift};
 
 /// Minimum reported change, as a fraction of the previous median.
@@ -37,13 +39,13 @@ pub struct Difference {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Change {
     /// The kind of change.
-    pub how: How,
+    pub how: ChangeKind,
     /// Owners and identity of the node, or of the edge's tail.
     pub from: String,
     /// The head, for an edge.
     pub to: Option<String>,
     /// Call or data, for an edge.
-    pub kind: Option<ArrowKind>,
+    pub kind: Option<EdgeKind>,
     /// Counts before and after.
     pub counts: [u64; 2],
     /// The latency shift; `None` if either side has no latencies.
@@ -52,7 +54,7 @@ pub struct Change {
 
 /// The kind of change to a node or edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum How {
+pub enum ChangeKind {
     /// Only the second graph has it.
     Added,
     /// Only the first graph has it.
@@ -63,23 +65,23 @@ pub enum How {
     Faster,
 }
 
-impl How {
+impl ChangeKind {
     /// Returns the name used in both human-readable and machine-readable output.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
-            How::Added => "new",
-            How::Removed => "gone",
-            How::Slower => "slower",
-            How::Faster => "faster",
+            ChangeKind::Added => "new",
+            ChangeKind::Removed => "gone",
+            ChangeKind::Slower => "slower",
+            ChangeKind::Faster => "faster",
         }
     }
 
     fn provenance(self) -> Provenance {
         match self {
-            How::Added => Provenance::Added,
-            How::Removed => Provenance::Removed,
-            How::Slower => Provenance::Slower,
-            How::Faster => Provenance::Faster,
+            ChangeKind::Added => Provenance::Added,
+            ChangeKind::Removed => Provenance::Removed,
+            ChangeKind::Slower => Provenance::Slower,
+            ChangeKind::Faster => Provenance::Faster,
         }
     }
 }
@@ -88,7 +90,7 @@ impl How {
 pub fn diff(title: &str, before: &FlowGraph, after: &FlowGraph) -> Difference {
     let mut made = Made {
         difference: Difference { graph: FlowGraph::new(title), changes: Vec::new(), same: 0 },
-        chance: FAMILY_WISE_ERROR_RATE / (after.box_count() + after.arrow_count()).max(1) as f64,
+        chance: FAMILY_WISE_ERROR_RATE / (after.node_count() + after.edge_count()).max(1) as f64,
     };
     let graph = &mut made.difference.graph;
     graph.reading = after.reading;
@@ -111,19 +113,19 @@ struct Made {
 
 impl Made {
     /// Adds the nodes of both graphs; returns the new IDs for each graph.
-    fn boxes(&mut self, before: &FlowGraph, after: &FlowGraph) -> (Vec<BoxId>, Vec<BoxId>) {
+    fn boxes(&mut self, before: &FlowGraph, after: &FlowGraph) -> (Vec<NodeId>, Vec<NodeId>) {
         // Keep the first graph's order, which the reader already knows.
         let mut places = [Vec::new(), Vec::new()];
-        for (_, old) in before.boxes() {
-            let new = after.find(&old.owner, &old.identity).map(|id| after.flow_box(id));
+        for (_, old) in before.nodes() {
+            let new = after.find(&old.owner, &old.identity).map(|id| after.node(id));
             let how = match new {
                 Some(new) => self.how([&old.latency, &new.latency]),
-                None => Some(How::Removed),
+                None => Some(ChangeKind::Removed),
             };
             self.note(
                 how,
                 Change {
-                    how: how.unwrap_or(How::Added),
+                    how: how.unwrap_or(ChangeKind::Added),
                     from: full_name(old),
                     to: None,
                     kind: None,
@@ -132,15 +134,15 @@ impl Made {
                 },
             );
             let shown = marked_box(new.unwrap_or(old), how);
-            places[0].push(self.difference.graph.add_box(shown));
+            places[0].push(self.difference.graph.add_node(shown));
         }
-        for (_, new) in after.boxes() {
+        for (_, new) in after.nodes() {
             let known = self.difference.graph.find(&new.owner, &new.identity);
             places[1].push(known.unwrap_or_else(|| {
                 self.note(
-                    Some(How::Added),
+                    Some(ChangeKind::Added),
                     Change {
-                        how: How::Added,
+                        how: ChangeKind::Added,
                         from: full_name(new),
                         to: None,
                         kind: None,
@@ -148,7 +150,7 @@ impl Made {
                         shift: None,
                     },
                 );
-                self.difference.graph.add_box(marked_box(new, Some(How::Added)))
+                self.difference.graph.add_node(marked_box(new, Some(ChangeKind::Added)))
             }));
         }
         let [old, new] = places;
@@ -159,52 +161,52 @@ impl Made {
     fn arrows(
         &mut self,
         before: &FlowGraph,
-        old_places: &[BoxId],
+        old_places: &[NodeId],
         after: &FlowGraph,
-        new_places: &[BoxId],
+        new_places: &[NodeId],
     ) {
         // Edges with equal keys are matched in order.
-        let mut waiting: HashMap<ArrowKey, Vec<ArrowId>> = HashMap::new();
-        for (id, from, to, arrow) in after.arrows() {
+        let mut waiting: HashMap<ArrowKey, Vec<EdgeId>> = HashMap::new();
+        for (id, from, to, arrow) in after.edges() {
             let ends = (new_places[from.index()], new_places[to.index()]);
             waiting.entry(key(ends, arrow)).or_default().push(id);
         }
         waiting.values_mut().for_each(|ids| ids.reverse());
-        let mut taken = vec![false; after.arrow_count()];
-        for (_, from, to, old) in before.arrows() {
+        let mut taken = vec![false; after.edge_count()];
+        for (_, from, to, old) in before.edges() {
             let ends = (old_places[from.index()], old_places[to.index()]);
             let same = waiting.get_mut(&key(ends, old)).and_then(Vec::pop);
-            let new = same.map(|id| after.arrow(id));
+            let new = same.map(|id| after.edge(id));
             if let Some(id) = same {
                 taken[id.index()] = true;
             }
             let how = match new {
                 Some(new) => self.how([&old.latency, &new.latency]),
-                None => Some(How::Removed),
+                None => Some(ChangeKind::Removed),
             };
             self.add_arrow(ends, [Some(old), new], how);
         }
-        for (id, from, to, new) in after.arrows() {
+        for (id, from, to, new) in after.edges() {
             if !taken[id.index()] {
                 let ends = (new_places[from.index()], new_places[to.index()]);
-                self.add_arrow(ends, [None, Some(new)], Some(How::Added));
+                self.add_arrow(ends, [None, Some(new)], Some(ChangeKind::Added));
             }
         }
     }
 
     fn add_arrow(
         &mut self,
-        (from, to): (BoxId, BoxId),
-        [old, new]: [Option<&Arrow>; 2],
-        how: Option<How>,
+        (from, to): (NodeId, NodeId),
+        [old, new]: [Option<&FlowEdge>; 2],
+        how: Option<ChangeKind>,
     ) {
         let Some(shown) = new.or(old) else { return };
         let graph = &self.difference.graph;
         let shift = old.zip(new).and_then(|(old, new)| shift(&old.latency, &new.latency));
         let change = Change {
-            how: how.unwrap_or(How::Added),
-            from: full_name(graph.flow_box(from)),
-            to: Some(full_name(graph.flow_box(to))),
+            how: how.unwrap_or(ChangeKind::Added),
+            from: full_name(graph.node(from)),
+            to: Some(full_name(graph.node(to))),
             kind: Some(shown.kind),
             counts: [old, new].map(|arrow| arrow.map_or(0, |arrow| arrow.count)),
             shift,
@@ -217,10 +219,10 @@ impl Made {
             arrow.authored = None;
         }
         self.note(how, change);
-        self.difference.graph.add_parallel(from, to, arrow);
+        self.difference.graph.add_parallel_edge(from, to, arrow);
     }
 
-    fn note(&mut self, how: Option<How>, change: Change) {
+    fn note(&mut self, how: Option<ChangeKind>, change: Change) {
         match how {
             Some(_) => self.difference.changes.push(change),
             None => self.difference.same += 1,
@@ -228,47 +230,47 @@ impl Made {
     }
 
     /// Classifies a latency change, if it is significant.
-    fn how(&self, [old, new]: [&Latency; 2]) -> Option<How> {
+    fn how(&self, [old, new]: [&Latency; 2]) -> Option<ChangeKind> {
         let shift = shift(old, new)?;
         let is_noise = shift.chance > self.chance || (shift.ratio - 1.0).abs() < MIN_SHARE;
         match shift.ratio > 1.0 {
             _ if is_noise => None,
-            true => Some(How::Slower),
-            false => Some(How::Faster),
+            true => Some(ChangeKind::Slower),
+            false => Some(ChangeKind::Faster),
         }
     }
 }
 
-type ArrowKey = (BoxId, BoxId, ArrowKind, [Option<String>; 3]);
+type ArrowKey = (NodeId, NodeId, EdgeKind, [Option<String>; 3]);
 
-fn key((from, to): (BoxId, BoxId), arrow: &Arrow) -> ArrowKey {
+fn key((from, to): (NodeId, NodeId), arrow: &FlowEdge) -> ArrowKey {
     let ports = [arrow.via.clone(), arrow.from_port.clone(), arrow.to_port.clone()];
     (from, to, arrow.kind, ports)
 }
 
-fn marked_box(flow_box: &FlowBox, how: Option<How>) -> FlowBox {
+fn marked_box(flow_box: &FlowNode, how: Option<ChangeKind>) -> FlowNode {
     let mut marked = flow_box.clone();
     if let Some(how) = how {
         marked.provenance = how.provenance();
         // Measurements take precedence in the chart; the tooltip shows both.
-        marked.note = Some(how.word().to_owned());
+        marked.note = Some(how.as_str().to_owned());
         marked.authored = None;
     }
     marked
 }
 
 /// `slower ×2.1, was 31.2 µs`, or only the word.
-fn words(how: How, shift: Option<Shift>) -> String {
+fn words(how: ChangeKind, shift: Option<Shift>) -> String {
     match (how, shift) {
-        (How::Slower | How::Faster, Some(shift)) => {
+        (ChangeKind::Slower | ChangeKind::Faster, Some(shift)) => {
             let was = units::duration(shift.p50_ns[0]);
-            format!("{} ×{:.2}, was {was}", how.word(), shift.ratio)
+            format!("{} ×{:.2}, was {was}", how.as_str(), shift.ratio)
         }
-        _ => how.word().to_owned(),
+        _ => how.as_str().to_owned(),
     }
 }
 
-fn full_name(flow_box: &FlowBox) -> String {
+fn full_name(flow_box: &FlowNode) -> String {
     // An identity such as `Peer::inspect` already includes its owner.
     match flow_box.owner.last() {
         // Names in a DOT file are local to it and unique.

@@ -7,15 +7,15 @@ fn run(arrows: &[(&str, &str, u64)]) -> FlowGraph {
     let mut graph = FlowGraph::new("run");
     for (from, to, duration_ns) in arrows {
         let [from, to] = [from, to].map(|name| {
-            graph.add_box(FlowBox {
+            graph.add_node(FlowNode {
                 identity: (*name).to_owned(),
                 title: (*name).to_owned(),
-                ..FlowBox::default()
+                ..FlowNode::default()
             })
         });
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         (0..100).for_each(|step| arrow.record(duration_ns + step % 10));
-        graph.add_arrow(from, to, arrow);
+        graph.add_edge(from, to, arrow);
     }
     graph
 }
@@ -28,7 +28,7 @@ fn descriptions(difference: &Difference) -> Vec<String> {
     difference
         .changes
         .iter()
-        .map(|change| format!("{}: {}", name(change), change.how.word()))
+        .map(|change| format!("{}: {}", name(change), change.how.as_str()))
         .collect()
 }
 
@@ -42,8 +42,8 @@ fn a_run_is_compared_with_another() {
         ["e: new", "a -> b: slower", "b -> d: gone", "c -> d: faster", "c -> e: new"]
     );
     assert_eq!(difference.same, 5, "four boxes, and the arrow that is within noise");
-    assert_eq!(difference.graph.arrow_count(), 5);
-    let slower = difference.changes.iter().find(|change| change.how == How::Slower).unwrap();
+    assert_eq!(difference.graph.edge_count(), 5);
+    let slower = difference.changes.iter().find(|change| change.how == ChangeKind::Slower).unwrap();
     let shift = slower.shift.unwrap();
     assert!((1.9..2.1).contains(&shift.ratio) && shift.longer == 1.0, "{shift:?}");
     let svg = draw(&difference.graph, &DrawOptions::default()).unwrap();

@@ -4,19 +4,19 @@ use std::collections::HashMap;
 
 use raftlens_tracer::sorting::Order as _;
 
-use crate::graph::flow_graph::{ArrowId, BoxId, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, FlowGraph, NodeId};
 
 /// Maps identities to nodes.
 #[derive(Debug, Default)]
-pub(super) struct Places(HashMap<String, BoxId>);
+pub(super) struct Places(HashMap<String, NodeId>);
 
 impl Places {
-    pub(super) fn get(&self, identity: &str) -> Option<BoxId> {
+    pub(super) fn get(&self, identity: &str) -> Option<NodeId> {
         self.0.get(identity).copied()
     }
 
     /// Returns the node for an identity, creating it if needed.
-    pub(super) fn get_or(&mut self, identity: &str, make: impl FnOnce() -> BoxId) -> BoxId {
+    pub(super) fn get_or(&mut self, identity: &str, make: impl FnOnce() -> NodeId) -> NodeId {
         match self.get(identity) {
             Some(id) => id,
             None => *self.0.entry(identity.to_owned()).or_insert_with(make),
@@ -25,8 +25,8 @@ impl Places {
 }
 
 /// Returns all edges from one node to another, in order.
-pub(super) fn arrows(graph: &FlowGraph, from: BoxId, to: BoxId) -> Vec<ArrowId> {
-    let mut arrows: Vec<ArrowId> = graph.arrows_between(from, to).collect();
+pub(super) fn arrows(graph: &FlowGraph, from: NodeId, to: NodeId) -> Vec<EdgeId> {
+    let mut arrows: Vec<EdgeId> = graph.edges_between(from, to).collect();
     arrows.order();
     arrows
 }

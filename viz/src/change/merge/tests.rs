@@ -37,13 +37,13 @@ impl Peer {
 fn run() -> FlowGraph {
     let mut run = FlowGraph::new("run");
     let mut add = |identity: &str, calls: u64| {
-        run.add_box(FlowBox { identity: identity.to_owned(), calls, ..FlowBox::default() })
+        run.add_node(FlowNode { identity: identity.to_owned(), calls, ..FlowNode::default() })
     };
     let (a, b) = (add("Peer::propose", 3), add("Peer::inspect", 3));
     let (e, x) = (add("Policy::Index", 3), add("Peer::elsewhere", 9));
     let c = add("Peer::read_local", 1);
     for (from, to, count) in [(a, b, 3), (b, e, 3), (a, x, 9), (b, c, 1)] {
-        run.add_arrow(from, to, Arrow { count, ..Arrow::new(ArrowKind::Call) });
+        run.add_edge(from, to, FlowEdge { count, ..FlowEdge::new(EdgeKind::Call) });
     }
     run
 }
@@ -55,9 +55,9 @@ fn source() -> SourceGraph {
 }
 
 fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
-    let boxes = graph.boxes().map(|(_, it)| (it.identity.clone(), it.provenance));
-    let arrows = graph.arrows().map(|(_, from, to, it)| {
-        let [from, to] = [from, to].map(|id| graph.flow_box(id).title.as_str());
+    let boxes = graph.nodes().map(|(_, it)| (it.identity.clone(), it.provenance));
+    let arrows = graph.edges().map(|(_, from, to, it)| {
+        let [from, to] = [from, to].map(|id| graph.node(id).title.as_str());
         (format!("{from} -> {to}"), it.provenance)
     });
     boxes.chain(arrows).collect()
@@ -92,8 +92,8 @@ fn each_part_says_which_views_have_it() {
         expected.into_iter().map(|(name, it)| (name.to_owned(), it)).collect();
     assert_eq!(drawn(&graph), expected);
     let propose = graph.find_identity("Peer::propose").unwrap();
-    assert_eq!(graph.flow_box(propose).calls, 3);
-    let counts: u64 = graph.arrows().map(|(.., arrow)| arrow.count).sum();
+    assert_eq!(graph.node(propose).calls, 3);
+    let counts: u64 = graph.edges().map(|(.., arrow)| arrow.count).sum();
     assert_eq!(counts, 4, "what no chart shows is left out");
 }
 
@@ -127,6 +127,6 @@ fn charts_with_shared_nodes_are_merged() {
     let source = source();
     let views = Views { documented: &[one, two], source: Some(&source), run: None };
     let graph = merge("", &views);
-    assert_eq!((graph.box_count(), graph.arrow_count()), (7, 7));
+    assert_eq!((graph.node_count(), graph.edge_count()), (7, 7));
     assert_eq!(drawn(&graph)["read_local -> inspect"], Provenance::Unsaid);
 }

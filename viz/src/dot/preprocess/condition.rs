@@ -2,13 +2,13 @@
 
 use super::fault;
 use super::macros::{Macros, name_length};
-use crate::dot::read::DotFault;
+use crate::dot::read::DotErrorKind;
 
 /// Maximum depth of parentheses, and of macro alias chains.
 const MAX_DEPTH: usize = 50;
 
 /// Whether a condition holds.
-pub(super) fn holds(text: &str, macros: &Macros) -> Result<bool, DotFault> {
+pub(super) fn holds(text: &str, macros: &Macros) -> Result<bool, DotErrorKind> {
     let mut reader = Reader { rest: text, macros, depth: 0 };
     let value = reader.either();
     match value {

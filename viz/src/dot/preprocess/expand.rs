@@ -5,7 +5,7 @@
 use super::lines::{State, spans};
 use super::macros::{Macro, Macros, name_length};
 use super::{MAX_LENGTH, too_long};
-use crate::dot::read::DotFault;
+use crate::dot::read::DotErrorKind;
 
 /// Maximum macro nesting depth.
 const MAX_DEPTH: usize = 64;
@@ -23,7 +23,7 @@ pub(super) enum Done {
 }
 
 /// Expands one line, advancing `state` from its start to its end.
-pub(super) fn line(text: &str, state: &mut State, macros: &Macros) -> Result<Done, DotFault> {
+pub(super) fn line(text: &str, state: &mut State, macros: &Macros) -> Result<Done, DotErrorKind> {
     let mut expander =
         Expander { macros, hidden: Vec::new(), made: 0, is_open: false, used: false };
     let mut out = String::with_capacity(text.len());
@@ -64,7 +64,7 @@ struct Expander<'a> {
 
 impl<'a> Expander<'a> {
     /// Expands `text` onto the end of `out`.
-    fn expand(&mut self, text: &str, out: &mut String) -> Result<(), DotFault> {
+    fn expand(&mut self, text: &str, out: &mut String) -> Result<(), DotErrorKind> {
         let mut rest = text;
         while let Some(first) = rest.chars().next() {
             let length = name_length(rest);
@@ -93,7 +93,7 @@ impl<'a> Expander<'a> {
         name: &str,
         rest: &'t str,
         out: &mut String,
-    ) -> Result<&'t str, DotFault> {
+    ) -> Result<&'t str, DotErrorKind> {
         let known = self.macros.get_key(name).filter(|(name, _)| !self.hidden.contains(name));
         let Some((name, found)) = known else {
             out.push_str(name);
@@ -134,7 +134,7 @@ impl<'a> Expander<'a> {
     }
 
     /// Expands a macro's body, with that macro itself disabled.
-    fn body(&mut self, name: &'a str, body: &str, out: &mut String) -> Result<(), DotFault> {
+    fn body(&mut self, name: &'a str, body: &str, out: &mut String) -> Result<(), DotErrorKind> {
         self.used = true;
         self.made += body.len();
         if self.made > MAX_LINE.min(MAX_LENGTH) {
@@ -164,7 +164,7 @@ impl<'a> Expander<'a> {
         found: &Macro,
         parameters: &[String],
         arguments: &[String],
-    ) -> Result<String, DotFault> {
+    ) -> Result<String, DotErrorKind> {
         let mut out = String::new();
         let mut rest = found.body.as_str();
         let index = |name: &str| parameters.iter().position(|known| known == name);

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use super::fault;
-use crate::dot::read::DotFault;
+use crate::dot::read::DotErrorKind;
 
 /// A macro definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -41,7 +41,7 @@ impl Macros {
     }
 
     /// Parses and adds `NAME body` or `NAME(a, b) body`.
-    pub(super) fn define(&mut self, what: &str) -> Result<(), DotFault> {
+    pub(super) fn define(&mut self, what: &str) -> Result<(), DotErrorKind> {
         let end = name_length(what);
         if end == 0 {
             return Err(fault(format!("#define {what}: a macro needs a name of letters")));
@@ -56,7 +56,7 @@ impl Macros {
     }
 }
 
-fn with_arguments(name: &str, rest: &str) -> Result<Macro, DotFault> {
+fn with_arguments(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
     let Some((list, rest)) = rest.split_once(')') else {
         return Err(fault(format!("#define {name}(: close the list of arguments with `)`")));
     };

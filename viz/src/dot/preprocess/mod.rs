@@ -13,7 +13,7 @@ mod source;
 
 use std::path::{Path, PathBuf};
 
-use super::read::{DotError, DotFault};
+use super::read::{DotError, DotErrorKind};
 use lines::{Line, Lines, State};
 use macros::Macros;
 pub(crate) use source::Source;
@@ -79,8 +79,12 @@ impl Run<'_> {
     /// One file, from its first line to its last.
     fn file(&mut self, text: &str, path: Option<&Path>, depth: usize) -> Result<(), DotError> {
         let name = path.map(|path| path.to_string_lossy().into_owned());
-        let at =
-            |line: usize, fault: DotFault| DotError { file: name.clone(), line, column: 1, fault };
+        let at = |line: usize, fault: DotErrorKind| DotError {
+            file: name.clone(),
+            line,
+            column: 1,
+            fault,
+        };
         let index = self.out.file(name.clone());
         let mut branches: Vec<Branch> = Vec::new();
         let mut state = State::Code;
@@ -134,7 +138,7 @@ impl Run<'_> {
         line: Line<'t>,
         lines: &mut Lines<'t>,
         state: &mut State,
-    ) -> Result<(Line<'t>, Option<String>), (usize, DotFault)> {
+    ) -> Result<(Line<'t>, Option<String>), (usize, DotErrorKind)> {
         /// Maximum number of lines that one macro's arguments may span.
         const MAX_LINES: usize = 100;
         let mut line = line;
@@ -180,7 +184,7 @@ impl Run<'_> {
         what: &str,
         from: Option<&Path>,
         depth: usize,
-    ) -> Result<(PathBuf, String), DotFault> {
+    ) -> Result<(PathBuf, String), DotErrorKind> {
         let name = what.strip_prefix('"').and_then(|rest| rest.split('"').next());
         let name = name.or_else(|| what.strip_prefix('<').and_then(|rest| rest.split('>').next()));
         let Some(name) = name.filter(|name| !name.is_empty()) else {
@@ -217,7 +221,7 @@ impl Run<'_> {
         word: &str,
         what: &str,
         line: usize,
-    ) -> Result<(), DotFault> {
+    ) -> Result<(), DotErrorKind> {
         let is_outer_live = branches.last().is_none_or(|branch| branch.is_live);
         let mut open = |is_true: bool| {
             let is_live = is_outer_live && is_true;
@@ -254,11 +258,11 @@ impl Run<'_> {
     }
 }
 
-fn fault(what: String) -> DotFault {
-    DotFault::Directive { what }
+fn fault(what: String) -> DotErrorKind {
+    DotErrorKind::Directive { what }
 }
 
-fn too_long() -> DotFault {
+fn too_long() -> DotErrorKind {
     fault(format!("included files and macros make more than {} MB of text", MAX_LENGTH >> 20))
 }
 

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::rc::Rc;
 
-use super::error::DotFault;
+use super::error::DotErrorKind;
 
 /// Maximum number of nodes, and of subgraphs. Each takes a hundred times more space in memory than
 /// in the file.
@@ -163,7 +163,7 @@ impl Document {
         subgraph: usize,
         kind: Kind,
         list: &Attributes,
-    ) -> Result<(), DotFault> {
+    ) -> Result<(), DotErrorKind> {
         let known = &mut self.subgraphs[subgraph];
         let target = match kind {
             Kind::Graph => &mut known.attributes,
@@ -173,7 +173,7 @@ impl Document {
         for (key, value) in list {
             set(target, key, value);
             if target.len() > MAX_DEFAULTS {
-                return Err(DotFault::TooManyDefaults { most: MAX_DEFAULTS });
+                return Err(DotErrorKind::TooManyDefaults { most: MAX_DEFAULTS });
             }
         }
         if kind == Kind::Graph {
@@ -185,10 +185,10 @@ impl Document {
     }
 
     /// Checks the size limits after an insertion.
-    pub(super) fn check_room(&self) -> Result<(), DotFault> {
+    pub(super) fn check_room(&self) -> Result<(), DotErrorKind> {
         let counts = [("boxes", self.nodes.len()), ("groups", self.subgraphs.len())];
         match counts.into_iter().find(|(_, count)| *count > MAX_NODES) {
-            Some((what, _)) => Err(DotFault::TooMany { what, most: MAX_NODES }),
+            Some((what, _)) => Err(DotErrorKind::TooMany { what, most: MAX_NODES }),
             None => Ok(()),
         }
     }
@@ -253,9 +253,9 @@ impl Document {
         tails: &[EdgeEnd],
         heads: &[EdgeEnd],
         list: &Attributes,
-    ) -> Result<(), DotFault> {
+    ) -> Result<(), DotErrorKind> {
         if tails.len().saturating_mul(heads.len()).saturating_add(self.edges.len()) > MAX_EDGES {
-            return Err(DotFault::TooManyArrows { most: MAX_EDGES });
+            return Err(DotErrorKind::TooManyArrows { most: MAX_EDGES });
         }
         let key = list.iter().rev().find(|(key, _)| &**key == "key").map(|(_, value)| &value.text);
         for tail in tails {

@@ -17,13 +17,13 @@ pub struct DotError {
     /// Column in characters, from 1. It is 1 where a macro was expanded.
     pub column: usize,
     /// The cause.
-    pub fault: DotFault,
+    pub fault: DotErrorKind,
 }
 
 /// The cause of a DOT error.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
-pub enum DotFault {
+pub enum DotErrorKind {
     /// An unexpected token.
     #[error("found {found} where {expected} should be")]
     Unexpected {

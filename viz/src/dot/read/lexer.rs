@@ -4,10 +4,10 @@
 
 use std::borrow::Cow;
 
-use super::error::DotFault;
+use super::error::DotErrorKind;
 
 /// An error with its byte offset.
-pub(super) type Fault = (usize, DotFault);
+pub(super) type Fault = (usize, DotErrorKind);
 
 /// One token.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,7 +53,7 @@ impl<'a> Lexer<'a> {
                 Some(b'>') => self.arrow("->"),
                 Some(b'-') => self.arrow("--"),
                 Some(b'0'..=b'9' | b'.') => self.word(start)?,
-                _ => return Err((start, DotFault::Character { character: '-' })),
+                _ => return Err((start, DotErrorKind::Character { character: '-' })),
             },
             _ => self.word(start)?,
         };
@@ -76,7 +76,7 @@ impl<'a> Lexer<'a> {
                 [b'/', b'*', ..] => {
                     let end = self.text[self.at + 2..].find("*/").ok_or((
                         self.at,
-                        DotFault::Unterminated { what: "a comment", close: "`*/`" },
+                        DotErrorKind::Unterminated { what: "a comment", close: "`*/`" },
                     ))?;
                     self.at += end + 4;
                 }
@@ -105,7 +105,7 @@ impl<'a> Lexer<'a> {
         };
         if length == 0 {
             let character = self.text[start..].chars().next().unwrap_or_default();
-            return Err((start, DotFault::Character { character }));
+            return Err((start, DotErrorKind::Character { character }));
         }
         self.at = start + length;
         Ok(Token::Word(&self.text[start..self.at]))
@@ -141,7 +141,7 @@ impl<'a> Lexer<'a> {
                     let found =
                         found.map_or("the end of the file".to_owned(), |c| format!("`{c}`"));
                     let expected = "the next piece of the string, in quotes,";
-                    return Err((self.at, DotFault::Unexpected { found, expected }));
+                    return Err((self.at, DotErrorKind::Unexpected { found, expected }));
                 }
             }
         }
@@ -169,7 +169,7 @@ impl<'a> Lexer<'a> {
         loop {
             match &bytes[at.min(bytes.len())..] {
                 [] => {
-                    let fault = DotFault::Unterminated { what: "a string", close: "`\"`" };
+                    let fault = DotErrorKind::Unterminated { what: "a string", close: "`\"`" };
                     return Err((start - 1, fault));
                 }
                 [b'"', ..] => {
@@ -203,7 +203,7 @@ impl<'a> Lexer<'a> {
         loop {
             match bytes.get(at) {
                 None => {
-                    let fault = DotFault::Unterminated { what: "an HTML label", close: "`>`" };
+                    let fault = DotErrorKind::Unterminated { what: "an HTML label", close: "`>`" };
                     return Err((start - 1, fault));
                 }
                 Some(b'<') => depth += 1,

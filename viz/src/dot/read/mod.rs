@@ -9,7 +9,7 @@ mod lexer;
 mod parser;
 
 pub(crate) use document::{Attributes, Document, Edge, EdgeEnd, Shared, Subgraph, Value};
-pub use error::{DotError, DotFault};
+pub use error::{DotError, DotErrorKind};
 
 use super::preprocess::Source;
 

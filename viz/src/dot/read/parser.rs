@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use super::document::{Attributes, Document, EdgeEnd, Kind, Value};
-use super::error::DotFault;
+use super::error::DotErrorKind;
 use super::lexer::{Fault, Lexer, Token};
 
 /// Maximum brace nesting depth. Hand-written charts have three or four levels.
@@ -15,7 +15,7 @@ pub(super) fn parse(text: &str) -> Result<Document, Fault> {
     let (at, token) = lexer.next()?;
     let mut parser = Parser { lexer, at, token };
     if parser.token == Token::End {
-        return Err((parser.at, DotFault::NoGraph));
+        return Err((parser.at, DotErrorKind::NoGraph));
     }
     let mut first = parser.graph()?;
     while parser.token != Token::End {
@@ -76,7 +76,7 @@ impl<'a> Parser<'a> {
             Token::Mark(mark) => format!("`{}`", char::from(*mark)),
             Token::End => "the end of the file".to_owned(),
         };
-        (self.at, DotFault::Unexpected { found, expected })
+        (self.at, DotErrorKind::Unexpected { found, expected })
     }
 
     /// Whether the next token is this keyword, ignoring case.
@@ -180,7 +180,7 @@ impl<'a> Parser<'a> {
         while let Token::Arrow(found) = self.token {
             let expected = if document.is_directed { "->" } else { "--" };
             if found != expected {
-                return Err((self.at, DotFault::WrongArrow { found, expected }));
+                return Err((self.at, DotErrorKind::WrongArrow { found, expected }));
             }
             self.advance()?;
             if self.is_group() {
@@ -263,7 +263,7 @@ impl<'a> Parser<'a> {
         }
         document.check_room().map_err(|fault| (at, fault))?;
         if depth > MAX_DEPTH {
-            return Err((at, DotFault::TooDeep));
+            return Err((at, DotErrorKind::TooDeep));
         }
         self.expect(b'{', "`{`")?;
         Ok(document.subgraph(scope, name))

@@ -41,13 +41,13 @@ fn errors_say_where_and_what_to_do() {
 #[test]
 fn depth_and_products_are_bounded() {
     let deep = format!("digraph {{{}", "{".repeat(100_000));
-    assert_eq!(refused(&deep).fault, DotFault::TooDeep);
+    assert_eq!(refused(&deep).fault, DotErrorKind::TooDeep);
     let many: String = (0..3_000).map(|at| format!("a{at} ")).collect();
     let product = format!("digraph {{ {{{many}}} -> {{{many}}} -> {{{many}}} }}");
-    assert!(matches!(refused(&product).fault, DotFault::TooManyArrows { .. }));
+    assert!(matches!(refused(&product).fault, DotErrorKind::TooManyArrows { .. }));
     let defaults: String = (0..300).map(|at| format!("a{at}=1 ")).collect();
     let defaults = format!("digraph {{ node [{defaults}] }}");
-    assert!(matches!(refused(&defaults).fault, DotFault::TooManyDefaults { .. }));
+    assert!(matches!(refused(&defaults).fault, DotErrorKind::TooManyDefaults { .. }));
 }
 
 /// A 100 MB file is rejected when it exceeds a limit, before memory runs out.
@@ -55,11 +55,11 @@ fn depth_and_products_are_bounded() {
 fn oversized_graphs_are_rejected() {
     let boxes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
     let fault = refused(&format!("digraph {{{boxes}}}")).fault;
-    assert_eq!(fault, DotFault::TooMany { what: "boxes", most: 1_000_000 });
+    assert_eq!(fault, DotErrorKind::TooMany { what: "boxes", most: 1_000_000 });
     let fault = refused(&format!("digraph {{{}}}", "{}".repeat(1_000_001))).fault;
-    assert_eq!(fault, DotFault::TooMany { what: "groups", most: 1_000_000 });
+    assert_eq!(fault, DotErrorKind::TooMany { what: "groups", most: 1_000_000 });
     let fault = refused(&format!("digraph {{{}}}", "a->b;".repeat(2_000_001))).fault;
-    assert_eq!(fault, DotFault::TooManyArrows { most: 2_000_000 });
+    assert_eq!(fault, DotErrorKind::TooManyArrows { most: 2_000_000 });
 }
 
 #[test]

@@ -30,11 +30,11 @@ fn nodes_have_identity_owner_kind_and_source() {
     let ids: Vec<&str> = chart.boxes.iter().map(|of| of.id.as_str()).collect();
     assert_eq!(ids, ["Peer::propose", "LeaseState::Valid", "command", "bound", "later"]);
     assert_eq!(chart.boxes[1].owner, ["Peer", "leader lease"]);
-    assert_eq!(chart.boxes[1].kind, BoxKind::Case);
+    assert_eq!(chart.boxes[1].kind, NodeKind::Case);
     let fields = vec!["term".to_owned(), "cb|k".to_owned()];
-    assert_eq!(chart.boxes[2].kind, BoxKind::Struct { fields });
+    assert_eq!(chart.boxes[2].kind, NodeKind::Struct { fields });
     assert_eq!(chart.boxes[2].title, "RaftCommand");
-    assert_eq!(chart.boxes[3].kind, BoxKind::Variable);
+    assert_eq!(chart.boxes[3].kind, NodeKind::Variable);
     assert_eq!(chart.boxes[3].classes, ["variable", "external"]);
     assert_eq!(chart.boxes[0].url.as_deref(), Some("core/src/peer/propose.rs#L12"));
 }
@@ -42,7 +42,7 @@ fn nodes_have_identity_owner_kind_and_source() {
 #[test]
 fn edges_have_kind_and_field() {
     let chart = Chart::parse(CHART).unwrap();
-    let arrows: Vec<(usize, usize, ArrowKind, Option<&str>)> = chart
+    let arrows: Vec<(usize, usize, EdgeKind, Option<&str>)> = chart
         .arrows
         .iter()
         .map(|arrow| (arrow.from, arrow.to, arrow.kind, arrow.to_port.as_deref()))
@@ -50,10 +50,10 @@ fn edges_have_kind_and_field() {
     assert_eq!(
         arrows,
         [
-            (0, 1, ArrowKind::Data, None),
-            (0, 2, ArrowKind::Call, Some("cb|k")),
-            (1, 3, ArrowKind::Data, None),
-            (3, 4, ArrowKind::Call, None),
+            (0, 1, EdgeKind::Data, None),
+            (0, 2, EdgeKind::Call, Some("cb|k")),
+            (1, 3, EdgeKind::Data, None),
+            (3, 4, EdgeKind::Call, None),
         ]
     );
 }
@@ -64,16 +64,16 @@ fn a_chart_is_a_graph_and_its_dot_is_the_same_chart() {
     let graph = FlowGraph::from(&chart);
     let options = crate::DrawOptions { format: crate::Format::Dot, ..Default::default() };
     let again = Chart::parse(&crate::draw(&graph, &options).unwrap()).unwrap();
-    let boxes = |chart: &Chart| -> Vec<(String, Vec<String>, BoxKind)> {
+    let boxes = |chart: &Chart| -> Vec<(String, Vec<String>, NodeKind)> {
         let mut all: Vec<_> = (chart.boxes.iter())
             .map(|of| (of.id.clone(), of.owner.clone(), of.kind.clone()))
             .collect();
         all.sort_by(|a, b| a.0.cmp(&b.0));
         all
     };
-    let arrows = |chart: &Chart| -> Vec<(String, String, ArrowKind, Option<String>)> {
+    let arrows = |chart: &Chart| -> Vec<(String, String, EdgeKind, Option<String>)> {
         let id = |index: usize| chart.boxes[index].id.clone();
-        let arrow = |a: &ChartArrow| (id(a.from), id(a.to), a.kind, a.to_port.clone());
+        let arrow = |a: &ChartEdge| (id(a.from), id(a.to), a.kind, a.to_port.clone());
         chart.arrows.iter().map(arrow).collect()
     };
     assert_eq!(boxes(&again), boxes(&chart));
@@ -88,14 +88,14 @@ fn defaults_hold_inside_their_cluster_and_backslash_n_is_the_name() {
            c -> a:e }"#,
     );
     let chart = chart.unwrap();
-    let titles: Vec<(&str, &BoxKind)> =
+    let titles: Vec<(&str, &NodeKind)> =
         chart.boxes.iter().map(|of| (of.title.as_str(), &of.kind)).collect();
     // `c` appears only in an edge, so it takes that edge's cluster and defaults.
-    let case = &BoxKind::Case;
-    assert_eq!(titles, [("a", &BoxKind::Function), ("b", case), ("c", case)]);
+    let case = &NodeKind::Case;
+    assert_eq!(titles, [("a", &NodeKind::Function), ("b", case), ("c", case)]);
     assert_eq!(chart.boxes[2].owner, ["x"]);
-    let kinds: Vec<ArrowKind> = chart.arrows.iter().map(|arrow| arrow.kind).collect();
-    assert_eq!(kinds, [ArrowKind::Data, ArrowKind::Call]);
+    let kinds: Vec<EdgeKind> = chart.arrows.iter().map(|arrow| arrow.kind).collect();
+    assert_eq!(kinds, [EdgeKind::Data, EdgeKind::Call]);
 }
 
 #[test]

@@ -1,9 +1,9 @@
 //! Converts a DOT document to a chart: cluster titles become owners and ports become fields.
 
-use super::{Chart, ChartArrow, ChartBox, ChartError};
+use super::{Chart, ChartEdge, ChartError, ChartNode};
 use crate::dot::read::{Document, Edge, EdgeEnd, Shared, Value};
 use crate::graph::authored::Cell;
-use crate::graph::flow_graph::{ArrowKind, BoxKind};
+use crate::graph::flow_graph::{EdgeKind, NodeKind};
 use crate::input::from_dot::clusters::Clusters;
 use crate::input::from_dot::label::{self, Names};
 use crate::input::from_dot::record;
@@ -36,7 +36,7 @@ fn chart_box(
     index: usize,
     clusters: &Clusters,
     used_ports: &[&str],
-) -> (ChartBox, Vec<Field>) {
+) -> (ChartNode, Vec<Field>) {
     let node = &document.nodes[index];
     let names = Names { node: &node.name, graph: &document.subgraphs[0].name, ..Names::default() };
     let value = |key: &str| node.attributes.get(key).map(|value| line(value, &names));
@@ -60,7 +60,7 @@ fn chart_box(
         None => value("label").unwrap_or_else(|| node.name.to_string()),
     };
     let fields = rows.iter().skip(1).map(|(_, field)| field.clone()).collect();
-    let made = ChartBox {
+    let made = ChartNode {
         name: node.name.to_string(),
         id: value("id").unwrap_or_else(|| node.name.to_string()),
         code: value("code"),
@@ -80,8 +80,8 @@ fn leaves(cell: &Cell, rows: &mut Vec<Field>) {
     cell.grid.iter().for_each(|part| leaves(&part.cell, rows));
 }
 
-fn arrow(chart: &Chart, edge: &Edge, fields: &[Vec<Field>]) -> Result<ChartArrow, ChartError> {
-    Ok(ChartArrow {
+fn arrow(chart: &Chart, edge: &Edge, fields: &[Vec<Field>]) -> Result<ChartEdge, ChartError> {
+    Ok(ChartEdge {
         from: edge.tail.node,
         to: edge.head.node,
         kind: arrow_kind(&edge.attributes),
@@ -90,13 +90,13 @@ fn arrow(chart: &Chart, edge: &Edge, fields: &[Vec<Field>]) -> Result<ChartArrow
     })
 }
 
-fn arrow_kind(attributes: &Shared) -> ArrowKind {
+fn arrow_kind(attributes: &Shared) -> EdgeKind {
     let has = |key: &str, wanted: &str| {
         let value = attributes.get(key).map_or("", |value| &value.text);
         value.split([',', ' ']).any(|word| word == wanted)
     };
     let is_data = has("class", "data") || has("style", "dashed");
-    if is_data { ArrowKind::Data } else { ArrowKind::Call }
+    if is_data { EdgeKind::Data } else { EdgeKind::Call }
 }
 
 /// Resolves a port to a field. Nodes without ports have only compass points, which name no field.
@@ -121,16 +121,16 @@ fn field(
 }
 
 /// Returns a node's kind: by shape, else by class, else a function.
-fn kind(classes: &[String], is_record: bool, fields: Vec<String>) -> BoxKind {
+fn kind(classes: &[String], is_record: bool, fields: Vec<String>) -> NodeKind {
     let has = |word: &str| classes.iter().any(|class| class == word);
     if is_record || has("struct") {
-        BoxKind::Struct { fields }
+        NodeKind::Struct { fields }
     } else if has("variable") {
-        BoxKind::Variable
+        NodeKind::Variable
     } else if has("case") {
-        BoxKind::Case
+        NodeKind::Case
     } else {
-        BoxKind::Function
+        NodeKind::Function
     }
 }
 

@@ -1,7 +1,7 @@
 //! Parses the DOT styles and colours of nodes, clusters and edges.
 
 use super::color::{color_in, is_unknown};
-use crate::graph::authored::{ArrowHead, HeadShape, Look, Rgba, Shape};
+use crate::graph::authored::{ArrowHead, AuthoredStyle, HeadShape, Rgba, Shape};
 
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
@@ -28,7 +28,7 @@ pub(super) type Get<'a> = &'a dyn Fn(&str) -> Option<String>;
 const UNNAMED_FILL: Rgba = Rgba { rgb: [0xd3, 0xd3, 0xd3], alpha: 255 };
 
 /// Parses the style of a node or edge.
-pub(super) fn look(get: Get<'_>) -> Look {
+pub(super) fn look(get: Get<'_>) -> AuthoredStyle {
     let mut look = styled(get);
     let line = get("color").and_then(|value| color(get, &value));
     look.line = line;
@@ -43,7 +43,7 @@ pub(super) fn look(get: Get<'_>) -> Look {
 }
 
 /// Parses the style of a cluster: `bgcolor` also fills it, and `pencolor` is its border.
-pub(super) fn cluster_look(get: Get<'_>) -> Look {
+pub(super) fn cluster_look(get: Get<'_>) -> AuthoredStyle {
     let mut look = look(get);
     if has_style(get, &["filled"]) && get("fillcolor").is_none_or(|value| value.is_empty()) {
         let ground = get("color").or_else(|| get("bgcolor"));
@@ -120,9 +120,9 @@ pub(super) fn head(name: &str) -> (ArrowHead, bool) {
     (ArrowHead { shape, is_open }, !rest.is_empty())
 }
 
-fn styled(get: Get<'_>) -> Look {
+fn styled(get: Get<'_>) -> AuthoredStyle {
     let pen = get("penwidth").and_then(|value| value.trim().parse::<f64>().ok());
-    Look {
+    AuthoredStyle {
         ink: get("fontcolor").and_then(|value| color(get, &value)),
         is_dashed: has_style(get, &["dashed"]),
         is_dotted: has_style(get, &["dotted"]),
@@ -131,7 +131,7 @@ fn styled(get: Get<'_>) -> Look {
         is_invisible: has_style(get, &["invis", "invisible"]),
         // Clamp an oversized or NaN value to a drawable width.
         pen_tenths: pen.map(|pen| (pen * 10.0).round().clamp(0.0, 200.0) as u16),
-        ..Look::default()
+        ..AuthoredStyle::default()
     }
 }
 

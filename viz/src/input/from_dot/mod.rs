@@ -14,12 +14,14 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use crate::dot::preprocess::{self, Source};
-use crate::dot::read::{self, Attributes, Document, DotError, DotFault, Edge, Shared, Value};
+use crate::dot::read::{self, Attributes, Document, DotError, DotErrorKind, Edge, Shared, Value};
 use crate::graph::authored::{
-    AuthoredArrow, AuthoredBox, AuthoredGraph, AuthoredRank, Cell, DotAttribute, Shape,
+    AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank, Cell, DotAttribute, Shape,
 };
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph, LeftOut};
-use crate::layout::{ArrowHints, Direction, RankKind, Side, Splines};
+use crate::graph::flow_graph::{
+    EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Omitted,
+};
+use crate::layout::{Direction, EdgeHints, RankKind, Side, Splines};
 use clusters::Clusters;
 use label::Names;
 
@@ -65,7 +67,7 @@ pub(crate) fn source(bytes: &[u8], options: &DotOptions) -> Result<Source, DotEr
             let name = file.map(Path::to_string_lossy);
             let (file, line, column) = Source::plain(&*good, name.as_deref()).place(good.len());
             let byte = bad.first().copied().unwrap_or_default();
-            Err(DotError { file, line, column, fault: DotFault::NotUtf8 { byte } })
+            Err(DotError { file, line, column, fault: DotErrorKind::NotUtf8 { byte } })
         }
     }
 }
@@ -81,12 +83,14 @@ fn graph(document: &Document) -> FlowGraph {
     count_simplified(document, &mut graph.left_out);
     let clusters = Clusters::new(document);
     let direction = direction(get("rankdir").as_deref());
-    let boxes: Vec<BoxId> = (document.used_ports().iter().enumerate())
-        .map(|(index, ports)| graph.add_box(flow_box(document, index, &clusters, direction, ports)))
+    let boxes: Vec<NodeId> = (document.used_ports().iter().enumerate())
+        .map(|(index, ports)| {
+            graph.add_node(flow_box(document, index, &clusters, direction, ports))
+        })
         .collect();
     for edge in &document.edges {
         let arrow = arrow(document, edge, &clusters, &graph);
-        graph.add_parallel(boxes[edge.tail.node], boxes[edge.head.node], arrow);
+        graph.add_parallel_edge(boxes[edge.tail.node], boxes[edge.head.node], arrow);
     }
     graph.annotations.warnings = warnings::find(document, &clusters, &graph);
     graph.authored = Some(Box::new(AuthoredGraph {
@@ -106,7 +110,7 @@ fn graph(document: &Document) -> FlowGraph {
 
 /// Counts the styles that are drawn differently than authored: unknown colours, and compound or
 /// half arrowheads. Each distinct value counts once.
-fn count_simplified(document: &Document, left_out: &mut LeftOut) {
+fn count_simplified(document: &Document, left_out: &mut Omitted) {
     let (mut colors, mut heads) = (BTreeSet::new(), BTreeSet::new());
     for node in &document.nodes {
         colors.extend(look::unknown_colors(&|name| text_of(&node.attributes, name)));
@@ -134,7 +138,7 @@ fn flow_box(
     clusters: &Clusters,
     direction: Direction,
     used_ports: &[&str],
-) -> FlowBox {
+) -> FlowNode {
     let node = &document.nodes[index];
     let get = |name: &str| node.attributes.get(name).map(|value| value.text.to_string());
     let names = Names { node: &node.name, graph: &document.subgraphs[0].name, ..Names::default() };
@@ -154,13 +158,13 @@ fn flow_box(
     let classes = get("class").unwrap_or_default();
     let has = |word: &str| classes.split_whitespace().any(|class| class == word);
     let kind = if has("variable") {
-        BoxKind::Variable
+        NodeKind::Variable
     } else if has("case") {
-        BoxKind::Case
+        NodeKind::Case
     } else if is_record || has("struct") {
-        BoxKind::Struct { fields: texts.iter().skip(1).cloned().collect() }
+        NodeKind::Struct { fields: texts.iter().skip(1).cloned().collect() }
     } else {
-        BoxKind::Function
+        NodeKind::Function
     };
     let url = get("URL").or_else(|| get("href")).filter(|url| !url.is_empty());
     let (file, line) = match url {
@@ -175,7 +179,7 @@ fn flow_box(
     let names = Names { label: title.as_deref().unwrap_or(""), ..names };
     let note = node.attributes.get("xlabel").map(|value| text_lines(value, &names).join("\n"));
     let tooltip = node.attributes.get("tooltip").map(|value| text(value, &names));
-    FlowBox {
+    FlowNode {
         identity: node.name.to_string(),
         title: title.unwrap_or_default(),
         kind,
@@ -183,7 +187,7 @@ fn flow_box(
         owner: clusters.owner(index),
         file,
         line,
-        authored: Some(Box::new(AuthoredBox {
+        authored: Some(Box::new(AuthoredNode {
             attributes: attributes(&node.attributes.all()),
             shape,
             look: look::look(&get),
@@ -193,7 +197,7 @@ fn flow_box(
             cell,
             tooltip: tooltip.filter(|text| !text.is_empty()),
         })),
-        ..FlowBox::default()
+        ..FlowNode::default()
     }
 }
 
@@ -205,7 +209,7 @@ fn leaves(cell: &Cell, texts: &mut Vec<String>) {
     cell.grid.iter().for_each(|part| leaves(&part.cell, texts));
 }
 
-fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGraph) -> Arrow {
+fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGraph) -> FlowEdge {
     let get = |name: &str| edge.attributes.get(name).map(|value| value.text.to_string());
     let ends = (&*document.nodes[edge.tail.node].name, &*document.nodes[edge.head.node].name);
     let names = Names { ends, graph: &document.subgraphs[0].name, ..Names::default() };
@@ -219,7 +223,7 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
         of_graph("compound").is_some_and(|value| !value.is_empty() && is_true(&value));
     let is_data =
         get("class").is_some_and(|classes| classes.split_whitespace().any(|word| word == "data"));
-    let kind = if is_data || look.is_dashed { ArrowKind::Data } else { ArrowKind::Call };
+    let kind = if is_data || look.is_dashed { EdgeKind::Data } else { EdgeKind::Call };
     let words = ["taillabel", "label", "xlabel", "headlabel"].into_iter().flat_map(|name| {
         let lines = edge.attributes.get(name).map(|value| text_lines(value, &names));
         lines.unwrap_or_default()
@@ -230,18 +234,18 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
     let from_raw = raw_port(&edge.tail.port, "tailport");
     let to_raw = raw_port(&edge.head.port, "headport");
     let meets = |node: usize, raw: &Option<String>| {
-        let drawn = graph.flow_box(BoxId::new(node)).authored.as_deref();
+        let drawn = graph.node(NodeId::new(node)).authored.as_deref();
         raw.as_deref().map_or((None, None), |raw| port(drawn, raw))
     };
     let (from_port, from_side) = meets(edge.tail.node, &from_raw);
     let (to_port, to_side) = meets(edge.head.node, &to_raw);
     let (has_tail_head, is_headless) = heads(document.is_directed, &edge.attributes);
     let number = |name: &str| get(name).and_then(|value| value.trim().parse::<f64>().ok());
-    Arrow {
+    FlowEdge {
         words: words.filter(|line| !line.is_empty()).collect(),
         from_port,
         to_port,
-        authored: Some(Box::new(AuthoredArrow {
+        authored: Some(Box::new(AuthoredEdge {
             attributes: attributes(&edge.attributes.all()),
             look,
             from_side,
@@ -256,13 +260,13 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
                 .into_iter()
                 .filter_map(&get)
                 .find(|url| !url.is_empty()),
-            hints: ArrowHints {
+            hints: EdgeHints {
                 weight: number("weight")
                     .filter(|weight| weight.is_finite())
                     .map_or(1.0, |weight| weight.clamp(0.0, 1e4)),
                 min_len: number("minlen").map_or(1, |length| length.clamp(0.0, 1_000.0) as u32),
                 constraint: get("constraint").is_none_or(|value| is_true(&value)),
-                ..ArrowHints::default()
+                ..EdgeHints::default()
             },
             from_cluster: get("ltail")
                 .filter(|_| is_compound)
@@ -271,7 +275,7 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
                 .filter(|_| is_compound)
                 .and_then(|name| clusters.around(&name, edge.head.node, edge.tail.node)),
         })),
-        ..Arrow::new(kind)
+        ..FlowEdge::new(kind)
     }
 }
 
@@ -288,7 +292,7 @@ fn heads(is_directed: bool, attributes: &Shared) -> (bool, bool) {
 }
 
 /// Parses the text after a node's colon into a port and a side.
-fn port(drawn: Option<&AuthoredBox>, raw: &str) -> (Option<String>, Option<Side>) {
+fn port(drawn: Option<&AuthoredNode>, raw: &str) -> (Option<String>, Option<Side>) {
     let has = |name: &str| drawn.is_some_and(|drawn| has_port(&drawn.cell, name));
     if has(raw) {
         return (Some(raw.to_owned()), None);
@@ -315,7 +319,7 @@ fn side(point: &str) -> Option<Side> {
 }
 
 /// Collects the subgraphs with rank constraints.
-fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<AuthoredRank> {
+fn ranks(document: &Document, clusters: &Clusters, boxes: &[NodeId]) -> Vec<AuthoredRank> {
     let mut ranks = Vec::new();
     for (index, subgraph) in document.subgraphs.iter().enumerate().skip(1) {
         let Some((_, value)) = subgraph.own.iter().find(|(key, _)| &**key == "rank") else {
@@ -330,7 +334,8 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<Autho
         if clusters.is_cluster(index) {
             continue;
         }
-        let members: Vec<BoxId> = document.members(index).into_iter().map(|at| boxes[at]).collect();
+        let members: Vec<NodeId> =
+            document.members(index).into_iter().map(|at| boxes[at]).collect();
         if !members.is_empty() {
             let mut owner = clusters.path_around(index);
             // Nodes of another cluster are referenced from an outer scope.
@@ -346,7 +351,7 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[BoxId]) -> Vec<Autho
 }
 
 /// Returns how many of an edge's first and last label lines are its tail and head labels.
-pub(crate) fn end_label_lines(arrow: &AuthoredArrow) -> [usize; 2] {
+pub(crate) fn end_label_lines(arrow: &AuthoredEdge) -> [usize; 2] {
     ["taillabel", "headlabel"].map(|name| {
         let Some(attribute) = arrow.attributes.iter().find(|attribute| attribute.name == name)
         else {

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::clusters::Clusters;
 use super::{is_true, port};
 use crate::dot::read::{Document, Edge};
-use crate::graph::flow_graph::{BoxId, FlowGraph};
+use crate::graph::flow_graph::{FlowGraph, NodeId};
 
 /// The attributes that affect a drawing here. A name one edit away from one of them is a typo.
 const DRAWN: &str = "arrowhead arrowtail bgcolor class cluster color colorscheme compound constraint \
@@ -99,7 +99,7 @@ fn edge_warnings(
             );
         }
         if let Some(raw) = end.port.as_deref().or(get(port_key)).filter(|raw| !raw.is_empty()) {
-            let (field, side) = port(graph.flow_box(BoxId::new(end.node)).authored.as_deref(), raw);
+            let (field, side) = port(graph.node(NodeId::new(end.node)).authored.as_deref(), raw);
             let is_compass_point =
                 !raw.contains(':') && (side.is_some() || matches!(raw, "c" | "_"));
             if field.is_none() && !is_compass_point {

@@ -14,7 +14,7 @@ use super::tables::{
     TypeSyntax,
 };
 use super::ty::{TraitRef, Ty};
-use super::{Function, Name, NameKind, SourceLeftOut};
+use super::{Function, Name, NameKind, SkippedSource};
 
 /// The location of an item.
 #[derive(Clone)]
@@ -26,7 +26,7 @@ struct Place {
 }
 
 /// Builds the symbol tables of a source, with names only.
-pub(super) fn collect<'a>(files: &'a Files, left_out: &mut Vec<SourceLeftOut>) -> Tables<'a> {
+pub(super) fn collect<'a>(files: &'a Files, left_out: &mut Vec<SkippedSource>) -> Tables<'a> {
     let mut collector = Collector { files, left_out, tables: Tables::default() };
     for (name, file) in &files.crates {
         let module = collector.module(None, name.clone());
@@ -40,7 +40,7 @@ pub(super) fn collect<'a>(files: &'a Files, left_out: &mut Vec<SourceLeftOut>) -
 
 struct Collector<'a, 'l> {
     files: &'a Files,
-    left_out: &'l mut Vec<SourceLeftOut>,
+    left_out: &'l mut Vec<SkippedSource>,
     tables: Tables<'a>,
 }
 
@@ -337,7 +337,7 @@ impl<'a> Collector<'a, '_> {
             let name = item.mac.path.segments.last().map(|segment| segment.ident.to_string());
             let first = item.mac.path.segments.first();
             let Some(start) = first.map(|segment| segment.ident.span().start()) else { return };
-            self.left_out.push(SourceLeftOut {
+            self.left_out.push(SkippedSource {
                 file: self.files.files[place.file].path.clone(),
                 line: start.line as u32,
                 column: start.column as u32 + 1,

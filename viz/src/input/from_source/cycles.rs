@@ -7,14 +7,14 @@ use petgraph::graph::{DiGraph, NodeIndex};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::parts::{Cycle, Use};
+use super::parts::{Cycle, Dependency};
 
 /// Size of the largest strongly connected component whose order is improved by local search.
 const MAX_SCC_SIZE: usize = 150;
 
 /// Returns one cycle per back edge, weakest first. Without those edges, every part precedes its
 /// dependencies.
-pub(super) fn cycles(parts: usize, uses: &[Use]) -> Vec<Cycle> {
+pub(super) fn cycles(parts: usize, uses: &[Dependency]) -> Vec<Cycle> {
     let mut place = vec![0; parts];
     let mut group = vec![0; parts];
     for (number, members) in strong_components(parts, uses).into_iter().enumerate() {
@@ -23,7 +23,8 @@ pub(super) fn cycles(parts: usize, uses: &[Use]) -> Vec<Cycle> {
             place[member] = at;
         }
     }
-    let leads_back = |it: &Use| group[it.from] == group[it.to] && place[it.from] > place[it.to];
+    let leads_back =
+        |it: &Dependency| group[it.from] == group[it.to] && place[it.from] > place[it.to];
     let (mut back, onward): (Vec<usize>, Vec<usize>) =
         (0..uses.len()).partition(|at| leads_back(&uses[*at]));
     let mut ways = Dependencies::new(parts);
@@ -39,7 +40,7 @@ pub(super) fn cycles(parts: usize, uses: &[Use]) -> Vec<Cycle> {
     });
     back.reverse();
     let cycle = |weakest: usize| {
-        let Use { from, to, .. } = uses[weakest];
+        let Dependency { from, to, .. } = uses[weakest];
         let mut parts = vec![from];
         parts.extend(ways.shortest(to, from));
         Cycle { parts, weakest }
@@ -48,7 +49,7 @@ pub(super) fn cycles(parts: usize, uses: &[Use]) -> Vec<Cycle> {
 }
 
 /// Returns the strongly connected components.
-fn strong_components(parts: usize, uses: &[Use]) -> Vec<Vec<usize>> {
+fn strong_components(parts: usize, uses: &[Dependency]) -> Vec<Vec<usize>> {
     let mut graph: DiGraph<(), ()> = DiGraph::new();
     for _ in 0..parts {
         graph.add_node(());
@@ -67,7 +68,7 @@ fn strong_components(parts: usize, uses: &[Use]) -> Vec<Vec<usize>> {
 /// Orders a strongly connected component so that few calls point back (a feedback arc set
 /// heuristic). Parts with more outgoing than incoming calls go first; each is then moved to its
 /// best position until convergence.
-fn ordered(mut members: Vec<usize>, uses: &[Use]) -> Vec<usize> {
+fn ordered(mut members: Vec<usize>, uses: &[Dependency]) -> Vec<usize> {
     if members.len() < 2 {
         return members;
     }
@@ -129,7 +130,7 @@ impl Dependencies {
         Dependencies { to: vec![Vec::new(); parts] }
     }
 
-    pub(super) fn add(&mut self, it: &Use) {
+    pub(super) fn add(&mut self, it: &Dependency) {
         self.to[it.from].push(it.to);
     }
 

@@ -12,7 +12,7 @@ use raftlens_tracer::sorting::Order as _;
 
 use super::cfg;
 use super::parse;
-use super::{SourceError, SourceLeftOut};
+use super::{SkippedSource, SourceError};
 
 /// Directories next to a crate's source that are not part of it.
 const NOT_SOURCE: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
@@ -39,7 +39,7 @@ pub(super) struct Files {
     /// Name and root file of each crate.
     pub(super) crates: Vec<(String, usize)>,
     pub(super) modules: HashMap<ModuleKey, usize>,
-    pub(super) left_out: Vec<SourceLeftOut>,
+    pub(super) left_out: Vec<SkippedSource>,
     pub(super) lines: usize,
     /// Number of modules that each file backs.
     times: HashMap<PathBuf, usize>,
@@ -120,7 +120,7 @@ impl Files {
                         let key = Some((index, inside, name));
                         open.push(Open { path, folder, key, depth: next.depth + 1 });
                     }
-                    found => self.left_out.push(SourceLeftOut {
+                    found => self.left_out.push(SkippedSource {
                         file: self.files[index].path.clone(),
                         line: place.0,
                         column: place.1,
@@ -149,7 +149,7 @@ impl Files {
     /// Parses one file, recording any error.
     fn read_file(&mut self, path: &Path) -> Option<usize> {
         let name: Arc<str> = path.to_string_lossy().replace('\\', "/").into();
-        let left_out = |line: usize, column: usize, why: String| SourceLeftOut {
+        let left_out = |line: usize, column: usize, why: String| SkippedSource {
             file: name.clone(),
             line: line as u32,
             column: column as u32,

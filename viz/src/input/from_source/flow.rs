@@ -6,14 +6,14 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use raftlens_tracer::sorting::Order as _;
 
 use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
 use crate::input::from_trace::near_names;
 
 /// Builds the call graph of `source`, or of the callees of one function.
 ///
 /// Logging and tracing calls are omitted, because control flow does not continue in them. Trait
 /// calls and calls resolved by name only are labelled on their edge; a function passed as a value
-/// is an [`ArrowKind::Data`]. Functions excluded by `options` are counted in
+/// is an [`EdgeKind::Data`]. Functions excluded by `options` are counted in
 /// [`FlowGraph::left_out`].
 ///
 /// # Errors
@@ -92,9 +92,9 @@ pub fn callers_graph(
 
 /// Adds a node for each of `functions`, and the calls between them.
 fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usize>) {
-    let mut places: HashMap<usize, BoxId> = HashMap::new();
+    let mut places: HashMap<usize, NodeId> = HashMap::new();
     for index in functions {
-        places.insert(index, graph.add_box(flow_box(&source.functions[index])));
+        places.insert(index, graph.add_node(flow_box(&source.functions[index])));
     }
     let mut drawn = HashSet::new();
     for call in source.calls.iter().filter(|call| is_drawn(call)) {
@@ -103,7 +103,7 @@ fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usi
         };
         // Skip self-calls and duplicate edges.
         if from != to && drawn.insert((*from, *to, kind(call))) {
-            graph.add_arrow(*from, *to, arrow(call));
+            graph.add_edge(*from, *to, arrow(call));
         }
     }
 }
@@ -186,14 +186,14 @@ fn walk(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usize, usize
     order
 }
 
-fn flow_box(function: &Function) -> FlowBox {
-    FlowBox {
+fn flow_box(function: &Function) -> FlowNode {
+    FlowNode {
         identity: function.name.clone(),
         title: function.name.rsplit("::").next().unwrap_or(&function.name).to_owned(),
         owner: function.owner.clone(),
         file: Some(function.file.to_string()),
         line: Some(function.line),
-        ..FlowBox::default()
+        ..FlowNode::default()
     }
 }
 
@@ -201,22 +201,22 @@ pub(super) fn is_drawn(call: &Call) -> bool {
     call.kind != CallKind::Macro
 }
 
-fn kind(call: &Call) -> ArrowKind {
+fn kind(call: &Call) -> EdgeKind {
     match call.kind {
         CallKind::Direct
         | CallKind::Method
         | CallKind::Trait
         | CallKind::Closure
-        | CallKind::Macro => ArrowKind::Call,
-        CallKind::Callback | CallKind::Value => ArrowKind::Data,
+        | CallKind::Macro => EdgeKind::Call,
+        CallKind::Callback | CallKind::Value => EdgeKind::Data,
     }
 }
 
-fn arrow(call: &Call) -> Arrow {
+fn arrow(call: &Call) -> FlowEdge {
     let words = match call {
         Call { is_by_name: true, .. } => vec!["by name".to_owned()],
         Call { kind: CallKind::Trait, .. } => vec!["trait".to_owned()],
         _ => Vec::new(),
     };
-    Arrow { words, ..Arrow::new(kind(call)) }
+    FlowEdge { words, ..FlowEdge::new(kind(call)) }
 }

@@ -62,12 +62,14 @@ use std::sync::Arc;
 
 use thiserror::Error;
 
+#[doc(hidden)]
+pub use self::UnresolvedReason as WhyUnresolved;
 pub use call_flow::{CallFlow, CallFlowError, CallFlowOptions, Collapsed, Notes, SourceModel};
 pub use flow::{callers_graph, flow_graph};
 #[doc(hidden)]
 pub use parts::Cycle as Circle;
-pub use parts::{Cycle, Part, PartKind, Parts, Place, Use};
-pub use precise::{Precise, ScipError, ScipIndex};
+pub use parts::{CallSite, Cycle, Dependency, Part, PartKind, Parts};
+pub use precise::{CorrectionCounts, ScipError, ScipIndex};
 
 /// The functions of a Rust source tree and their call graph.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -85,7 +87,7 @@ pub struct SourceGraph {
     /// Calls whose callee could not be resolved.
     pub unresolved: Vec<Unresolved>,
     /// Source that could not be read.
-    pub left_out: Vec<SourceLeftOut>,
+    pub left_out: Vec<SkippedSource>,
     /// Number of lines read.
     pub lines: usize,
 }
@@ -208,12 +210,12 @@ pub struct Unresolved {
     /// Line of the call, from 1.
     pub line: u32,
     /// The reason that resolution failed.
-    pub why: WhyUnresolved,
+    pub why: UnresolvedReason,
 }
 
 /// The reason that a callee could not be resolved.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum WhyUnresolved {
+pub enum UnresolvedReason {
     /// The receiver's type is unknown, and several functions have the name.
     Receiver {
         /// Number of functions with that name.
@@ -229,28 +231,28 @@ pub enum WhyUnresolved {
     Macro,
 }
 
-impl fmt::Display for WhyUnresolved {
+impl fmt::Display for UnresolvedReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            WhyUnresolved::Receiver { candidates } => {
+            UnresolvedReason::Receiver { candidates } => {
                 write!(
                     f,
                     "the receiver's type is not known, and {candidates} functions have the name"
                 )
             }
-            WhyUnresolved::StdName => {
+            UnresolvedReason::StdName => {
                 f.write_str("the receiver's type is not known, and std has a method of that name")
             }
-            WhyUnresolved::Value => f.write_str("the function is a value: its maker decides"),
-            WhyUnresolved::Path => f.write_str("the path leads to nothing in the source"),
-            WhyUnresolved::Macro => f.write_str("the arguments of the macro are no expressions"),
+            UnresolvedReason::Value => f.write_str("the function is a value: its maker decides"),
+            UnresolvedReason::Path => f.write_str("the path leads to nothing in the source"),
+            UnresolvedReason::Macro => f.write_str("the arguments of the macro are no expressions"),
         }
     }
 }
 
 /// Source that could not be read, with its location.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SourceLeftOut {
+pub struct SkippedSource {
     /// The file.
     pub file: Arc<str>,
     /// Line, from 1.
@@ -261,7 +263,7 @@ pub struct SourceLeftOut {
     pub why: String,
 }
 
-impl fmt::Display for SourceLeftOut {
+impl fmt::Display for SkippedSource {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}: line {}, column {}: {}", self.file, self.line, self.column, self.why)
     }
@@ -326,3 +328,19 @@ impl SourceGraph {
         read::read(paths).map(|(graph, _)| graph)
     }
 }
+
+#[doc(hidden)]
+#[deprecated = "renamed to `SkippedSource`"]
+pub type SourceLeftOut = SkippedSource;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `Dependency`"]
+pub type Use = Dependency;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `CallSite`"]
+pub type Place = CallSite;
+
+#[doc(hidden)]
+#[deprecated = "renamed to `CorrectionCounts`"]
+pub type Precise = CorrectionCounts;

@@ -8,7 +8,7 @@ use serde::Serialize;
 use super::cycles::{Dependencies, cycles};
 use super::flow::is_drawn;
 use super::{Call, Function, SourceGraph};
-use crate::graph::flow_graph::{Arrow, ArrowKind, FlowBox, FlowGraph, Tone};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, Tone};
 
 /// The granularity at which a source is divided into parts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -33,7 +33,7 @@ pub struct Parts {
     /// Parts, sorted by name.
     pub parts: Vec<Part>,
     /// Dependencies, sorted by the indices of both parts.
-    pub uses: Vec<Use>,
+    pub uses: Vec<Dependency>,
     /// Dependency cycles.
     pub circles: Vec<Cycle>,
 }
@@ -53,7 +53,7 @@ pub struct Part {
 /// A dependency: one part calls functions of another.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Use {
+pub struct Dependency {
     /// Index in [`Parts::parts`].
     pub from: usize,
     /// Index in [`Parts::parts`].
@@ -61,13 +61,13 @@ pub struct Use {
     /// Number of call sites.
     pub calls: usize,
     /// The first call site.
-    pub first: Place,
+    pub first: CallSite,
 }
 
 /// A call site.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Place {
+pub struct CallSite {
     /// The caller.
     pub from: String,
     /// The callee.
@@ -109,13 +109,13 @@ impl SourceGraph {
             files[*part].insert(&function.file);
             functions[*part] += 1;
         }
-        let mut uses: BTreeMap<(usize, usize), Use> = BTreeMap::new();
+        let mut uses: BTreeMap<(usize, usize), Dependency> = BTreeMap::new();
         for call in self.calls.iter().filter(|call| is_drawn(call)) {
             // A trait call depends on the trait, not on its implementors.
             let (from, to) =
                 (of_function[call.from], of_function[call.declared.unwrap_or(call.to)]);
             if from != to {
-                let first = || Use { from, to, calls: 0, first: self.place(call) };
+                let first = || Dependency { from, to, calls: 0, first: self.place(call) };
                 uses.entry((from, to)).or_insert_with(first).calls += 1;
             }
         }
@@ -125,14 +125,15 @@ impl SourceGraph {
             functions,
             files: files.into_iter().map(ToString::to_string).collect(),
         });
-        let (parts, uses): (Vec<Part>, Vec<Use>) = (parts.collect(), uses.into_values().collect());
+        let (parts, uses): (Vec<Part>, Vec<Dependency>) =
+            (parts.collect(), uses.into_values().collect());
         let circles = cycles(parts.len(), &uses);
         Parts { parts, uses, circles }
     }
 
-    fn place(&self, call: &Call) -> Place {
+    fn place(&self, call: &Call) -> CallSite {
         let name = |at: usize| self.functions[at].name.clone();
-        Place {
+        CallSite {
             from: name(call.from),
             to: name(call.to),
             file: call.file.to_string(),
@@ -157,7 +158,7 @@ impl Parts {
         let mut names: Vec<&str> =
             cycle.parts.iter().map(|part| self.parts[*part].name.as_str()).collect();
         names.extend(names.first().copied());
-        let Use { from, to, calls, first } = &self.uses[cycle.weakest];
+        let Dependency { from, to, calls, first } = &self.uses[cycle.weakest];
         let (from, to) = (&self.parts[*from].name, &self.parts[*to].name);
         let places = if *calls == 1 { "one place" } else { "places" };
         let count = if *calls == 1 { String::new() } else { format!("{calls} ") };
@@ -200,7 +201,7 @@ impl Parts {
         self.uses.iter().for_each(|edge| most[edge.from] = most[edge.from].max(edge.calls));
         let stays: Vec<usize> = (0..self.uses.len())
             .filter(|at| {
-                let Use { from, to, calls, .. } = &self.uses[*at];
+                let Dependency { from, to, calls, .. } = &self.uses[*at];
                 let is_heavy = *calls > 1 && calls * 3 > most[*from] * 2;
                 back.contains(at)
                     || in_cycles.contains(&(from, to))
@@ -232,18 +233,19 @@ impl Parts {
         for (at, part) in self.parts.iter().enumerate() {
             // Isolated parts are drawn only if there is nothing else.
             if used.contains(&at) || used.is_empty() {
-                places.insert(at, graph.add_box(self.part_box(part)));
+                places.insert(at, graph.add_node(self.part_box(part)));
             }
         }
         for (at, used) in self.uses.iter().enumerate() {
             let tone = if weak.contains(&at) { Tone::Wrong } else { Tone::Plain };
-            let arrow = Arrow { tone, count: used.calls as u64, ..Arrow::new(ArrowKind::Call) };
-            graph.add_arrow(places[&used.from], places[&used.to], arrow);
+            let arrow =
+                FlowEdge { tone, count: used.calls as u64, ..FlowEdge::new(EdgeKind::Call) };
+            graph.add_edge(places[&used.from], places[&used.to], arrow);
         }
         graph
     }
 
-    fn part_box(&self, part: &Part) -> FlowBox {
+    fn part_box(&self, part: &Part) -> FlowNode {
         let separator = if is_file(part) { "/" } else { "::" };
         let file = part.files.iter().min_by_key(|file| file.len());
         let is_around = |other: &Part| {
@@ -257,14 +259,14 @@ impl Parts {
             _ => part.name.rsplit_once(separator).unwrap_or(("", &part.name)),
         };
         let functions = if part.functions == 1 { "function" } else { "functions" };
-        FlowBox {
+        FlowNode {
             identity: part.name.clone(),
             title: title.to_owned(),
             owner: (!owner.is_empty()).then(|| owner.to_owned()).into_iter().collect(),
             note: Some(format!("{} {functions}", part.functions)),
             file: file.cloned(),
             line: Some(1),
-            ..FlowBox::default()
+            ..FlowNode::default()
         }
     }
 }

@@ -129,7 +129,7 @@ fn last(path: &str) -> &str {
 fn graph(
     mut tables: Tables<'_>,
     mut noted: Noted,
-    left_out: Vec<super::SourceLeftOut>,
+    left_out: Vec<super::SkippedSource>,
     lines: usize,
 ) -> (SourceGraph, Outlines) {
     let shown = std::mem::take(&mut tables.shown);

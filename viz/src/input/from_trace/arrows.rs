@@ -9,7 +9,7 @@ use raftlens_tracer::view::SpanView as _;
 use super::places::Places;
 use super::scope::Scope;
 use super::times::{self, Coverage};
-use crate::graph::flow_graph::{Arrow, ArrowId, ArrowKind, BoxId, FlowGraph};
+use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
 
 /// Adds all edges of the selected spans.
 pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, places: &Places) {
@@ -34,7 +34,7 @@ struct Maker<'a> {
     graph: &'a mut FlowGraph,
     // A million spans have few distinct edges, so each is created once and looked up by borrowed
     // text.
-    index: HashMap<(BoxId, BoxId, Way<'a>), ArrowId>,
+    index: HashMap<(NodeId, NodeId, Way<'a>), EdgeId>,
     /// By span index.
     coverage: Vec<Coverage>,
     traces: &'a TraceSet,
@@ -44,7 +44,7 @@ struct Maker<'a> {
 
 impl<'a> Maker<'a> {
     /// Adds the edge from the parent's node to the span's.
-    fn call(&mut self, span: &'a Span, place: BoxId) {
+    fn call(&mut self, span: &'a Span, place: NodeId) {
         if span.parent_span_id.is_none() {
             return;
         }
@@ -54,8 +54,8 @@ impl<'a> Maker<'a> {
         };
         // A parent outside the selection is omitted on purpose, so it is not counted.
         let Some(caller) = self.places.of_span(parent) else { return };
-        let arrow = self.record(caller, place, Way::new(ArrowKind::Call), span.duration_ns());
-        self.graph.count_arrow_failures(arrow, u64::from(span.has_failed()));
+        let arrow = self.record(caller, place, Way::new(EdgeKind::Call), span.duration_ns());
+        self.graph.add_edge_failures(arrow, u64::from(span.has_failed()));
         let parent_span = &self.traces.spans[parent];
         self.coverage[parent].add(parent_span, span);
         if let Some(transit_ns) = times::transit_ns(self.traces, parent_span, span) {
@@ -64,7 +64,7 @@ impl<'a> Maker<'a> {
     }
 
     /// Adds the edge from the linked span's node to the follower's.
-    fn link(&mut self, span: &'a Span, link: &'a Link, place: BoxId) {
+    fn link(&mut self, span: &'a Span, link: &'a Link, place: NodeId) {
         let Some(followed) = self.scope.index_of(link.trace_id, link.span_id) else {
             self.graph.left_out.unknown_links += 1;
             return;
@@ -72,11 +72,11 @@ impl<'a> Maker<'a> {
         let Some(from) = self.places.of_span(followed) else { return };
         let via = find(&link.attributes, LINK_KIND).and_then(Value::as_str);
         let wait = wait_ns(&self.traces.spans[followed], span);
-        self.record(from, place, Way { via, ..Way::new(ArrowKind::Data) }, wait);
+        self.record(from, place, Way { via, ..Way::new(EdgeKind::Data) }, wait);
     }
 
     /// Adds the edge to an event's node, from the span's function or the node that the event names.
-    fn event(&mut self, index: usize, position: usize, function: BoxId) {
+    fn event(&mut self, index: usize, position: usize, function: NodeId) {
         let Some(place) = self.places.of_event(index, position) else { return };
         let span = &self.traces.spans[index];
         let event = &span.events[position];
@@ -97,14 +97,14 @@ impl<'a> Maker<'a> {
     }
 
     /// Records one traversal of an edge, creating the edge if needed.
-    fn record(&mut self, from: BoxId, to: BoxId, way: Way<'a>, duration_ns: u64) -> ArrowId {
+    fn record(&mut self, from: NodeId, to: NodeId, way: Way<'a>, duration_ns: u64) -> EdgeId {
         let id = *self.index.entry((from, to, way)).or_insert_with(|| {
-            let arrow = Arrow {
+            let arrow = FlowEdge {
                 via: way.via.map(str::to_owned),
                 to_port: way.port.map(str::to_owned),
-                ..Arrow::new(way.kind)
+                ..FlowEdge::new(way.kind)
             };
-            self.graph.add_arrow(from, to, arrow)
+            self.graph.add_edge(from, to, arrow)
         });
         self.graph.arrow_mut(id).record(duration_ns);
         id
@@ -114,13 +114,13 @@ impl<'a> Maker<'a> {
 /// The key that distinguishes parallel edges.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
 struct Way<'a> {
-    kind: ArrowKind,
+    kind: EdgeKind,
     via: Option<&'a str>,
     port: Option<&'a str>,
 }
 
 impl Way<'_> {
-    fn new(kind: ArrowKind) -> Self {
+    fn new(kind: EdgeKind) -> Self {
         Way { kind, via: None, port: None }
     }
 }
@@ -134,12 +134,12 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
 }
 
 /// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
-fn flow_of(event: &SpanEvent) -> ArrowKind {
+fn flow_of(event: &SpanEvent) -> EdgeKind {
     match text(event, FLOW) {
-        Some("call") => ArrowKind::Call,
-        Some("data") => ArrowKind::Data,
-        _ if &*event.name == EVENT_CASE => ArrowKind::Data,
-        _ => ArrowKind::Call,
+        Some("call") => EdgeKind::Call,
+        Some("data") => EdgeKind::Data,
+        _ if &*event.name == EVENT_CASE => EdgeKind::Data,
+        _ => EdgeKind::Call,
     }
 }
 

@@ -160,11 +160,11 @@ fn select(graph: &FlowGraph, wanted: &[String]) -> Result<FlowGraph, FromTraceEr
     let selected = graph.select(|flow_box| {
         wanted.contains(&flow_box.identity) || titles.contains(&&flow_box.title)
     });
-    if selected.box_count() > 0 {
+    if selected.node_count() > 0 {
         return Ok(selected);
     }
     let first = wanted.first().map_or("", String::as_str);
-    let known = graph.boxes().map(|(_, flow_box)| flow_box.identity.as_str());
+    let known = graph.nodes().map(|(_, flow_box)| flow_box.identity.as_str());
     Err(FromTraceError::NoBoxSelected { asked: wanted.len(), near: near_names(first, known) })
 }
 

@@ -14,15 +14,15 @@ use raftlens_tracer::view::SpanView as _;
 
 use super::scope::Scope;
 use super::subjects::Subjects;
-use crate::graph::flow_graph::{BoxId, BoxKind, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{FlowGraph, FlowNode, NodeId, NodeKind};
 
 /// Maps spans and events to nodes.
 pub(super) struct Places {
     // By input index; `None` for unselected spans.
-    of_span: Vec<Option<BoxId>>,
+    of_span: Vec<Option<NodeId>>,
     // Drawn events only (case, variable and struct), by span index and event index.
-    of_event: HashMap<(usize, usize), BoxId>,
-    by_identity: HashMap<String, BoxId>,
+    of_event: HashMap<(usize, usize), NodeId>,
+    by_identity: HashMap<String, NodeId>,
 }
 
 impl Places {
@@ -63,17 +63,17 @@ impl Places {
     }
 
     /// Returns the node of a selected span.
-    pub(super) fn of_span(&self, index: usize) -> Option<BoxId> {
+    pub(super) fn of_span(&self, index: usize) -> Option<NodeId> {
         self.of_span.get(index).copied().flatten()
     }
 
     /// Returns the node of a drawn event.
-    pub(super) fn of_event(&self, span: usize, event: usize) -> Option<BoxId> {
+    pub(super) fn of_event(&self, span: usize, event: usize) -> Option<NodeId> {
         self.of_event.get(&(span, event)).copied()
     }
 
     /// Returns the first node with this identity.
-    pub(super) fn named(&self, identity: &str) -> Option<BoxId> {
+    pub(super) fn named(&self, identity: &str) -> Option<NodeId> {
         self.by_identity.get(identity).copied()
     }
 
@@ -85,35 +85,35 @@ impl Places {
         subjects: &Subjects,
     ) {
         let names = Names::new(traces, scope, subjects);
-        let mut places: Vec<Option<BoxId>> = vec![None; names.kinds.len()];
+        let mut places: Vec<Option<NodeId>> = vec![None; names.kinds.len()];
         for (index, kind) in scope.spans.iter().zip(&names.of_span) {
             let span = &traces.spans[*index];
             let place = *places[*kind as usize].get_or_insert_with(|| {
                 let identity = names.kinds[*kind as usize].as_str();
                 let about = subjects.of(span).is_some().then_some(&*span.name);
-                let place = graph.add_box(box_of(traces, span, identity, about));
+                let place = graph.add_node(box_of(traces, span, identity, about));
                 self.by_identity.entry(identity.to_string()).or_insert(place);
                 place
             });
             let flow_box = graph.flow_box_mut(place);
             flow_box.calls += 1;
             flow_box.latency.record(span.duration_ns());
-            graph.count_failures(place, u64::from(span.has_failed()));
+            graph.add_failures(place, u64::from(span.has_failed()));
             self.of_span[*index] = Some(place);
         }
     }
 
     /// Returns an event's node, creating it if needed.
-    fn place_event(&mut self, graph: &mut FlowGraph, span: &Span, event: &Event<'_>) -> BoxId {
+    fn place_event(&mut self, graph: &mut FlowGraph, span: &Span, event: &Event<'_>) -> NodeId {
         let identity = event.identity;
         let stated = event.owner.map(split_owner);
         // An event without an owner inherits its span's cluster.
-        let inherited = || event.inside.map(|id| graph.flow_box(id).owner.clone());
+        let inherited = || event.inside.map(|id| graph.node(id).owner.clone());
         let place = match (stated, self.named(identity)) {
             (None, Some(known)) => known,
             (stated, _) => {
                 let owner = stated.or_else(inherited).unwrap_or_default();
-                graph.add_box(FlowBox {
+                graph.add_node(FlowNode {
                     identity: identity.to_owned(),
                     title: title_of(identity, &owner),
                     kind: event.kind.of_box(),
@@ -121,7 +121,7 @@ impl Places {
                     // The best known location of a value is where it is created.
                     file: span.text(FILE).map(str::to_owned),
                     line: line_of(span),
-                    ..FlowBox::default()
+                    ..FlowNode::default()
                 })
             }
         };
@@ -198,7 +198,7 @@ struct Event<'a> {
     owner: Option<&'a str>,
     kind: EventKind<'a>,
     /// The node of its span.
-    inside: Option<BoxId>,
+    inside: Option<NodeId>,
 }
 
 /// The node kind of an event.
@@ -212,9 +212,9 @@ enum EventKind<'a> {
 
 impl Event<'_> {
     /// Counts the event in its node.
-    fn count(&self, flow_box: &mut FlowBox, span: &Span) {
+    fn count(&self, flow_box: &mut FlowNode, span: &Span) {
         // A function is counted by its spans; an event that names it is not another call.
-        if flow_box.kind != BoxKind::Function {
+        if flow_box.kind != NodeKind::Function {
             flow_box.calls += 1;
         }
         // A later span may have the source location that the first lacked.
@@ -226,21 +226,21 @@ impl Event<'_> {
 }
 
 impl EventKind<'_> {
-    fn of_box(self) -> BoxKind {
+    fn of_box(self) -> NodeKind {
         match self {
-            EventKind::Case => BoxKind::Case,
-            EventKind::Variable => BoxKind::Variable,
+            EventKind::Case => NodeKind::Case,
+            EventKind::Variable => NodeKind::Variable,
             EventKind::Struct(fields) => {
                 let names = fields.split('|').map(str::trim);
                 let fields = names.filter(|name| !name.is_empty()).map(str::to_owned).collect();
-                BoxKind::Struct { fields }
+                NodeKind::Struct { fields }
             }
         }
     }
 }
 
 /// Builds a span's node, without counts. Its subject is appended to a shared name.
-fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowBox {
+fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowNode {
     let service = || {
         let resource = traces.resources.get(span.resource as usize);
         resource.and_then(|resource| resource.service_name()).map(|name| vec![name.to_owned()])
@@ -254,13 +254,13 @@ fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) 
         None if is_function => title_of(identity, &owner),
         None => identity.to_owned(),
     };
-    FlowBox {
+    FlowNode {
         identity: identity.to_owned(),
         title,
         owner,
         file: span.text(FILE).map(str::to_owned),
         line: line_of(span),
-        ..FlowBox::default()
+        ..FlowNode::default()
     }
 }
 

@@ -25,7 +25,7 @@ pub struct RootOperation {
 
 impl RootOperation {
     /// Whether it is all that happens in its traces.
-    pub fn is_alone(&self) -> bool {
+    pub fn has_no_child_spans(&self) -> bool {
         self.spans <= self.traces.len()
     }
 }

@@ -14,7 +14,7 @@ use raftlens_tracer::operation_names::shape;
 
 use super::places::Places;
 use super::scope::Scope;
-use crate::graph::flow_graph::{ArrowKind, BoxId, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId};
 
 /// Number of an operation's self-calls that are examined.
 const CALLS_MAX: usize = 2_000;
@@ -71,9 +71,9 @@ impl Subjects {
         scope: &Scope<'_>,
         (graph, places): &(FlowGraph, Places),
     ) -> Subjects {
-        let calls_itself: HashSet<BoxId> = graph
-            .arrows()
-            .filter(|(_, from, to, arrow)| from == to && arrow.kind == ArrowKind::Call)
+        let calls_itself: HashSet<NodeId> = graph
+            .edges()
+            .filter(|(_, from, to, arrow)| from == to && arrow.kind == EdgeKind::Call)
             .map(|(_, from, ..)| from)
             .collect();
         let mut subjects = Subjects::default();

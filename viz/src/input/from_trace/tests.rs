@@ -6,7 +6,7 @@ use raftlens_tracer::model::{
 };
 
 use super::*;
-use crate::graph::flow_graph::{ArrowKind, BoxKind, LeftOut};
+use crate::graph::flow_graph::{EdgeKind, NodeKind, Omitted};
 
 fn attribute(key: &str, value: &str) -> Attribute {
     Attribute { key: key.into(), value: Value::Str(value.into()) }
@@ -66,22 +66,22 @@ fn set(spans: Vec<Span>) -> TraceSet {
 
 /// `tail -kind/via-> head:port count p50` for each edge.
 fn arrows(graph: &FlowGraph) -> Vec<String> {
-    let line = |(_, from, to, arrow): (_, _, _, &crate::graph::flow_graph::Arrow)| {
-        let kind = if arrow.kind == ArrowKind::Call { "call" } else { "data" };
+    let line = |(_, from, to, arrow): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
+        let kind = if arrow.kind == EdgeKind::Call { "call" } else { "data" };
         let via = arrow.via.as_ref().map(|via| format!("/{via}")).unwrap_or_default();
         let port = arrow.to_port.as_ref().map(|port| format!(":{port}")).unwrap_or_default();
-        let (tail, head) = (&graph.flow_box(from).identity, &graph.flow_box(to).identity);
+        let (tail, head) = (&graph.node(from).identity, &graph.node(to).identity);
         let p50 = arrow.latency.p50_ns().unwrap();
         format!("{tail} -{kind}{via}-> {head}{port} {} {p50}", arrow.count)
     };
-    graph.arrows().map(line).collect()
+    graph.edges().map(line).collect()
 }
 
 fn boxes(graph: &FlowGraph) -> Vec<String> {
-    let line = |flow_box: &crate::graph::flow_graph::FlowBox| {
+    let line = |flow_box: &crate::graph::flow_graph::FlowNode| {
         format!("{}/{} {}", flow_box.owner.join("/"), flow_box.title, flow_box.calls)
     };
-    graph.boxes().map(|(_, flow_box)| line(flow_box)).collect()
+    graph.nodes().map(|(_, flow_box)| line(flow_box)).collect()
 }
 
 fn draw(spans: Vec<Span>) -> FlowGraph {
@@ -142,7 +142,7 @@ fn links_are_data_and_wait_from_the_end_or_the_start() {
     during.links = vec![link(1, "batch"), link(99, "apply")];
     let graph = draw(vec![span(1, 0, "a", "P|a", (10, 20)), after, during]);
     assert_eq!(arrows(&graph), ["a -data/batch-> b 1 5", "a -data/mailbox-> b 1 10"]);
-    assert_eq!(graph.left_out, LeftOut { unknown_links: 1, ..LeftOut::default() });
+    assert_eq!(graph.left_out, Omitted { unknown_links: 1, ..Omitted::default() });
 }
 
 #[test]
@@ -173,20 +173,20 @@ fn events_are_branches_values_and_records() {
             "Peer::inspect -data-> Peer::answer 1 40",
         ]
     );
-    let kind = |name: &str| graph.flow_box(graph.find_identity(name).unwrap()).kind.clone();
-    assert_eq!(kind("LeaseState::Valid"), BoxKind::Case);
-    assert_eq!(kind("Lease::bound"), BoxKind::Variable);
+    let kind = |name: &str| graph.node(graph.find_identity(name).unwrap()).kind.clone();
+    assert_eq!(kind("LeaseState::Valid"), NodeKind::Case);
+    assert_eq!(kind("Lease::bound"), NodeKind::Variable);
     let fields = vec!["term".to_owned(), "cb".to_owned()];
-    assert_eq!(kind("RaftCommand"), BoxKind::Struct { fields });
-    assert_eq!(kind("Peer::answer"), BoxKind::Function, "a function that ran is pointed at");
+    assert_eq!(kind("RaftCommand"), NodeKind::Struct { fields });
+    assert_eq!(kind("Peer::answer"), NodeKind::Function, "a function that ran is pointed at");
     assert_eq!(graph.left_out.unknown_from, 1);
-    assert_eq!(graph.box_count(), 6);
+    assert_eq!(graph.node_count(), 6);
 }
 
 #[test]
 fn a_missing_parent_is_counted_not_lost() {
     let graph = draw(vec![span(1, 77, "a", "P|a", (0, 1))]);
-    assert_eq!((graph.box_count(), graph.left_out.unknown_parents), (1, 1));
+    assert_eq!((graph.node_count(), graph.left_out.unknown_parents), (1, 1));
 }
 
 #[test]
@@ -269,7 +269,7 @@ fn same_named_spans_are_split_by_a_distinguishing_attribute() {
         boxes(&told),
         ["store/GET /cart 1", "store/session check 1", "store/token check 1", "store/render 1"]
     );
-    assert_eq!(told.boxes().nth(1).unwrap().1.identity, "pipeline.step session check");
+    assert_eq!(told.nodes().nth(1).unwrap().1.identity, "pipeline.step session check");
     // IDs and cyclic values do not identify the work.
     for values in [["8123", "77", "9"], ["left", "right", "left"]] {
         let same = steps("step.mark", values);

@@ -31,7 +31,7 @@ pub(super) fn add(
     places: &Places,
     coverage: &[Coverage],
 ) {
-    let mut self_times = vec![Latency::new(); graph.box_count()];
+    let mut self_times = vec![Latency::new(); graph.node_count()];
     for index in &scope.spans {
         let Some(place) = places.of_span(*index) else { continue };
         let span = &traces.spans[*index];
@@ -51,7 +51,7 @@ pub(super) fn add(
         let uncovered_ns = span.duration_ns().saturating_sub(coverage[*index].total_ns);
         self_times[place.index()].record(uncovered_ns.saturating_sub(inside_ns));
     }
-    let ids: Vec<_> = graph.boxes().map(|(id, _)| id).collect();
+    let ids: Vec<_> = graph.nodes().map(|(id, _)| id).collect();
     graph.timings.self_times =
         ids.into_iter().zip(self_times).filter(|(_, times)| times.count() > 0).collect();
 }
@@ -142,7 +142,7 @@ mod tests {
             (self_ms(&graph, "update"), self_ms(&graph, "row lock wait of update")),
             (9, 90)
         );
-        assert_eq!(graph.box_count(), 2);
+        assert_eq!(graph.node_count(), 2);
     }
 
     #[test]

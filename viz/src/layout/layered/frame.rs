@@ -5,7 +5,7 @@
 //! transforms their result back.
 
 use crate::layout::geometry::{
-    Direction, Outline, Placed, PlacedArrow, Point, Rect, Side, Size, SizedGraph,
+    Direction, Outline, Placed, PlacedEdge, Point, Rect, Side, Size, SizedGraph,
 };
 
 /// Padding between a cluster's border and its contents, in points.
@@ -167,7 +167,7 @@ impl Frame {
         for place in placed.boxes.iter_mut().chain(&mut placed.clusters) {
             *place = rect(place);
         }
-        for PlacedArrow { points, label } in &mut placed.arrows {
+        for PlacedEdge { points, label } in &mut placed.arrows {
             points.iter_mut().for_each(|at| *at = point(*at));
             *label = label.as_ref().map(rect);
         }

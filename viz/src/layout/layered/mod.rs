@@ -22,7 +22,7 @@ mod rank;
 mod route;
 mod simplex;
 
-use super::geometry::{Placed, PlacedArrow, Point, Rect, Size, SizedBox, SizedGraph, Splines};
+use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode, Splines};
 use frame::Frame;
 use layers::Layers;
 use net::Net;
@@ -56,7 +56,7 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
     // Give each empty cluster a zero-size node, so that it gets a position.
     let mut filled = graph.clone();
     for cluster in (0..is_empty.len()).filter(|cluster| is_empty[*cluster]) {
-        filled.boxes.push(SizedBox { cluster: Some(cluster), ..SizedBox::default() });
+        filled.boxes.push(SizedNode { cluster: Some(cluster), ..SizedNode::default() });
     }
     let mut placed = place_filled(&filled);
     placed.boxes.truncate(graph.boxes.len());
@@ -79,7 +79,7 @@ fn place_filled(graph: &SizedGraph) -> Placed {
         size: Size::default(),
         boxes: vec![Rect::default(); graph.boxes.len()],
         clusters: vec![Rect::default(); graph.clusters.len()],
-        arrows: vec![PlacedArrow::default(); graph.arrows.len()],
+        arrows: vec![PlacedEdge::default(); graph.arrows.len()],
     };
     for ((net, part), (dx, dy)) in nets.iter().zip(parts).zip(places) {
         for (rect, origin) in part.boxes.iter().zip(&net.origins) {

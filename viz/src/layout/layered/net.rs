@@ -5,7 +5,7 @@
 
 use petgraph::unionfind::UnionFind;
 
-use crate::layout::geometry::{ArrowHints, RankKind, SizedGraph};
+use crate::layout::geometry::{EdgeHints, RankKind, SizedGraph};
 use crate::layout::layered::frame::{Frame, Node, Pads};
 
 /// A cluster of a component.
@@ -29,7 +29,7 @@ pub(crate) struct NetArrow {
     pub(crate) from_port: Option<usize>,
     pub(crate) to_port: Option<usize>,
     pub(crate) label: Option<(f64, f64)>,
-    pub(crate) hints: ArrowHints,
+    pub(crate) hints: EdgeHints,
     /// Index in the full graph.
     pub(crate) origin: usize,
 }
@@ -105,7 +105,7 @@ impl Net {
             let holds = |asked: Option<usize>, end: usize| {
                 asked.filter(|asked| graph.clusters_of(end).contains(asked)).map(inner)
             };
-            let hints = ArrowHints {
+            let hints = EdgeHints {
                 from_cluster: holds(arrow.hints.from_cluster, arrow.from),
                 to_cluster: holds(arrow.hints.to_cluster, arrow.to),
                 ..arrow.hints

@@ -121,7 +121,7 @@ fn rows(sizes: &[Size], limit: f64) -> (Vec<(f64, f64)>, Size) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::geometry::PlacedArrow;
+    use crate::layout::geometry::PlacedEdge;
     use crate::layout::{Point, Rect};
 
     fn part(width: f64, height: f64, boxes: &[Rect]) -> Placed {
@@ -152,7 +152,7 @@ mod tests {
         let small = part(100.0, 50.0, &[]);
         let mut crossed = around();
         let points = vec![Point { x: 200.0, y: 30.0 }, Point { x: 890.0, y: 30.0 }];
-        crossed.arrows.push(PlacedArrow { points, label: None });
+        crossed.arrows.push(PlacedEdge { points, label: None });
         assert_eq!(pack(&[crossed, small], None), [(0.0, 0.0), (0.0, 550.0)]);
     }
 

@@ -168,16 +168,17 @@ fn virtual_ranks(net: &Net, group: &[usize], groups: usize, arcs: &mut Vec<Arc>)
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::geometry::{SizedArrow, SizedBox, SizedCluster, SizedGraph};
+    use crate::layout::geometry::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
 
     fn ranks(clusters: &[Option<usize>], arrows: &[(usize, usize)]) -> Vec<usize> {
         let count = clusters.iter().flatten().max().map_or(0, |last| last + 1);
-        let boxed = |cluster: &Option<usize>| SizedBox { cluster: *cluster, ..SizedBox::default() };
-        let arrow = |(from, to): &(usize, usize)| SizedArrow {
+        let boxed =
+            |cluster: &Option<usize>| SizedNode { cluster: *cluster, ..SizedNode::default() };
+        let arrow = |(from, to): &(usize, usize)| SizedEdge {
             from: *from,
             to: *to,
-            ..SizedArrow::default()
+            ..SizedEdge::default()
         };
         let graph = SizedGraph {
             boxes: clusters.iter().map(boxed).collect(),

@@ -1,13 +1,13 @@
 //! Tests that each quality metric detects the defect that it measures.
 
 use super::*;
-use crate::layout::geometry::{PlacedArrow, Size, SizedArrow, SizedBox, SizedCluster};
+use crate::layout::geometry::{PlacedEdge, Size, SizedCluster, SizedEdge, SizedNode};
 
 /// Two edges cross between four nodes at the corners of a square; node 4 is in a cluster.
 fn square() -> (SizedGraph, Placed) {
-    let mut boxes = vec![SizedBox::default(); 5];
+    let mut boxes = vec![SizedNode::default(); 5];
     boxes[4].cluster = Some(0);
-    let arrow = |from, to| SizedArrow { from, to, ..SizedArrow::default() };
+    let arrow = |from, to| SizedEdge { from, to, ..SizedEdge::default() };
     let graph = SizedGraph {
         boxes,
         clusters: vec![SizedCluster::default()],
@@ -15,7 +15,7 @@ fn square() -> (SizedGraph, Placed) {
         ..SizedGraph::default()
     };
     let rect = |x: f64, y: f64| Rect { x, y, width: 20.0, height: 20.0 };
-    let line = |ends: [(f64, f64); 2]| PlacedArrow {
+    let line = |ends: [(f64, f64); 2]| PlacedEdge {
         points: ends.map(|(x, y)| Point { x, y }).to_vec(),
         label: None,
     };

@@ -4,10 +4,10 @@
 use raftlens_tracer::sorting::Order as _;
 
 use super::polygons::{corners, room};
-use crate::graph::authored::{Align, AuthoredBox, Cell, Rgba, Shape};
+use crate::graph::authored::{Align, AuthoredNode, Cell, Rgba, Shape};
 use crate::graph::style::{NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::Line;
-use crate::layout::{Outline, Rect, Size, SizedBox};
+use crate::layout::{Outline, Rect, Size, SizedNode};
 
 use super::{MIN_WIDTH, NOTE_LINE, PAD_X, PAD_Y, TITLE_LINE};
 
@@ -54,10 +54,10 @@ struct Need<'a> {
 }
 
 /// Lays out an authored node, with the `notes` lines below its text.
-pub(crate) fn authored(drawn: &AuthoredBox, notes: &[Line]) -> (SizedBox, DrawnCells) {
+pub(crate) fn authored(drawn: &AuthoredNode, notes: &[Line]) -> (SizedNode, DrawnCells) {
     if drawn.shape == Shape::Point {
         let size = Size { width: DOT, height: DOT };
-        let sized = SizedBox { size, outline: Outline::Ellipse, ..SizedBox::default() };
+        let sized = SizedNode { size, outline: Outline::Ellipse, ..SizedNode::default() };
         return (sized, DrawnCells::default());
     }
     let size = drawn.font_tenths.map_or(TITLE_SIZE, |tenths| f64::from(tenths) / 10.0);
@@ -91,7 +91,7 @@ pub(crate) fn authored(drawn: &AuthoredBox, notes: &[Line]) -> (SizedBox, DrawnC
     let area = Rect { height: inner.height - noted, ..inner };
     place(&need, area, &mut cells);
     (
-        SizedBox { size, outline, ..SizedBox::default() },
+        SizedNode { size, outline, ..SizedNode::default() },
         DrawnCells { cells, inner, is_plain, scale },
     )
 }

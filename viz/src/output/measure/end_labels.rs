@@ -1,7 +1,7 @@
 //! Text and position of edge endpoint labels (DOT `taillabel` and `headlabel`).
 
 use super::LABEL_LINE;
-use crate::graph::flow_graph::{Arrow, BoxId, FlowGraph};
+use crate::graph::flow_graph::{FlowEdge, FlowGraph, NodeId};
 use crate::graph::style::ARROW_LABEL_SIZE;
 use crate::graph::text::Line;
 use crate::input::from_dot::end_label_lines;
@@ -18,8 +18,8 @@ const MAX_TRIES: usize = 16;
 /// Splits an edge's label lines into tail, head and middle labels.
 pub(super) fn split(
     graph: &FlowGraph,
-    (from, to): (BoxId, BoxId),
-    arrow: &Arrow,
+    (from, to): (NodeId, NodeId),
+    arrow: &FlowEdge,
     mut lines: Vec<Line>,
 ) -> ([Vec<Line>; 2], Vec<Line>) {
     let short = |text: &str| Line::shortened(text, ARROW_LABEL_SIZE, ROOM);

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use crate::graph::flow_graph::{Arrow, Cluster, FlowGraph};
-use crate::layout::{ArrowHints, Hints, Rect, Side, SizedBox, SizedPort};
+use crate::graph::flow_graph::{Cluster, FlowEdge, FlowGraph};
+use crate::layout::{EdgeHints, Hints, Rect, Side, SizedNode, SizedPort};
 
 use super::cells::DrawnCells;
 
@@ -30,13 +30,13 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
 }
 
 /// Returns the hints of one edge, with clusters as indices.
-pub(super) fn of_arrow(arrow: &Arrow, clusters: &[Cluster]) -> ArrowHints {
-    let Some(authored) = &arrow.authored else { return ArrowHints::default() };
+pub(super) fn of_arrow(arrow: &FlowEdge, clusters: &[Cluster]) -> EdgeHints {
+    let Some(authored) = &arrow.authored else { return EdgeHints::default() };
     let index = |path: &Option<Vec<String>>| {
         let path = path.as_ref()?;
         clusters.iter().position(|cluster| cluster.path == *path)
     };
-    ArrowHints {
+    EdgeHints {
         from_cluster: index(&authored.from_cluster),
         to_cluster: index(&authored.to_cluster),
         ..authored.hints
@@ -55,7 +55,7 @@ impl Ports {
     /// node.
     pub(super) fn index(
         &mut self,
-        sized: &mut SizedBox,
+        sized: &mut SizedNode,
         drawn: &DrawnCells,
         name: Option<&str>,
         side: Option<Side>,

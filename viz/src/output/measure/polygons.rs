@@ -1,7 +1,7 @@
 //! Polygonal DOT shapes: house, star and polygons with any number of sides. Vertices are fractions
 //! of the node's width and height, from its top-left corner.
 
-use crate::graph::authored::{AuthoredBox, Shape};
+use crate::graph::authored::{AuthoredNode, Shape};
 
 /// A polygon vertex.
 type Corner = (f64, f64);
@@ -24,7 +24,7 @@ const STAR: [Corner; 10] = [
 const MOST_SIDES: u32 = 64;
 
 /// Returns the vertices of a node with a polygonal shape.
-pub(crate) fn corners(drawn: &AuthoredBox) -> Option<Vec<Corner>> {
+pub(crate) fn corners(drawn: &AuthoredNode) -> Option<Vec<Corner>> {
     let said = |name: &str| {
         drawn
             .attributes

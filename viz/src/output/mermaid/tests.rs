@@ -21,7 +21,7 @@ fn a_chart_is_written_with_clusters_kinds_and_links() {
     )
     .unwrap();
     let mut graph = FlowGraph::from(&chart);
-    let first = graph.arrows().next().unwrap().0;
+    let first = graph.edges().next().unwrap().0;
     graph.arrow_mut(first).record(1_500);
     assert_eq!(
         mermaid(&graph),
@@ -127,24 +127,25 @@ fn no_label_gets_out_of_its_quotes() {
         "名前 \u{5d0}\u{5d1}",
     ];
     let mut graph = FlowGraph::new("---\ntitle: \"x\"\n--- %%");
-    let boxes: Vec<BoxId> = hostile
+    let boxes: Vec<NodeId> = hostile
         .iter()
         .map(|text| {
-            graph.add_box(FlowBox {
+            graph.add_node(FlowNode {
                 identity: (*text).to_owned(),
                 title: (*text).to_owned(),
-                kind: BoxKind::Struct { fields: vec![(*text).to_owned()] },
+                kind: NodeKind::Struct { fields: vec![(*text).to_owned()] },
                 owner: vec![(*text).to_owned(), (*text).to_owned()],
                 file: Some((*text).to_owned()),
                 provenance: Provenance::Added,
-                ..FlowBox::default()
+                ..FlowNode::default()
             })
         })
         .collect();
     for (index, pair) in boxes.windows(2).enumerate() {
         let words = vec![hostile[index].to_owned()];
-        let arrow = Arrow { words, provenance: Provenance::Removed, ..Arrow::new(ArrowKind::Data) };
-        graph.add_arrow(pair[0], pair[1], arrow);
+        let arrow =
+            FlowEdge { words, provenance: Provenance::Removed, ..FlowEdge::new(EdgeKind::Data) };
+        graph.add_edge(pair[0], pair[1], arrow);
     }
     let text = mermaid(&graph);
     assert_eq!(faults(&text), Vec::<String>::new(), "{text}");

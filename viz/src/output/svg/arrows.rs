@@ -6,10 +6,10 @@ use super::boxes::classes;
 use super::heads;
 use super::ids::Ids;
 use super::markup::{Markup, TextLook, number};
-use crate::graph::authored::AuthoredArrow;
+use crate::graph::authored::AuthoredEdge;
 use crate::graph::describe;
 use crate::graph::failures;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowGraph, Tone};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::source_link::{plain_link, source_link};
 use crate::graph::style::{self, ARROW_LABEL_SIZE, QUIET};
@@ -37,7 +37,7 @@ pub(super) fn write(
 ) {
     let shares = style::time_shares(graph);
     let repeats = graph.repeated_calls();
-    for (id, from, to, arrow) in graph.arrows() {
+    for (id, from, to, arrow) in graph.edges() {
         let points = &placed.arrows[id.index()].points;
         if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
@@ -66,7 +66,7 @@ pub(super) fn write(
         let own = arrow.authored.as_ref().and_then(|author| author.url.as_deref());
         let link = match own {
             Some(url) => plain_link(url),
-            None => source_link(graph.flow_box(to), source_url),
+            None => source_link(graph.node(to), source_url),
         };
         if let Some(link) = &link {
             out.open("a", &[("href", link), ("tabindex", "-1")]);
@@ -78,7 +78,7 @@ pub(super) fn write(
         };
         let dashed = match arrow.provenance {
             provenance if provenance.is_dashed() => Some("3 3"),
-            _ if arrow.kind == ArrowKind::Data && arrow.tone == Tone::Plain => Some("6 3"),
+            _ if arrow.kind == EdgeKind::Data && arrow.tone == Tone::Plain => Some("6 3"),
             _ => None,
         };
         let width = style::width_of(arrow, shares[id.index()]);
@@ -121,7 +121,7 @@ pub(super) fn line(
 fn authored_line(
     out: &mut Markup,
     points: &[Point],
-    author: &AuthoredArrow,
+    author: &AuthoredEdge,
     color: &str,
     width: f64,
 ) {
@@ -208,7 +208,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
     let (clusters, _) = graph.clusters();
     let mut taken: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
     let depths: Vec<usize> = clusters.iter().map(|cluster| cluster.path.len() - 1).collect();
-    for (id, from, to, arrow) in graph.arrows() {
+    for (id, from, to, arrow) in graph.edges() {
         if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
@@ -240,7 +240,7 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
         let x = rect.center().x;
         for (row, line) in scene.arrows[id.index()].iter().enumerate() {
             let y = rect.y + 1.5 + LABEL_LINE * (row as f64 + 0.8);
-            let is_failed = failures::is_told_by(&line.text, graph.arrow_failures(id));
+            let is_failed = failures::is_told_by(&line.text, graph.edge_failures(id));
             let look = if is_failed { FAILED_LOOK } else { look };
             out.centered(look, line, Point { x, y });
         }
@@ -253,7 +253,7 @@ fn write_end_labels(
     out: &mut Markup,
     labels: &[Vec<Line>; 2],
     points: &[Point],
-    ends: [BoxId; 2],
+    ends: [NodeId; 2],
     taken: &mut [Vec<Rect>],
 ) {
     let places = [
@@ -284,14 +284,14 @@ fn depth_at(label: &Rect, placed: &Placed, depths: &[usize]) -> Option<usize> {
 }
 
 /// Returns the CSS class of an edge kind.
-fn class(kind: ArrowKind) -> &'static str {
+fn class(kind: EdgeKind) -> &'static str {
     match kind {
-        ArrowKind::Call => "call",
-        ArrowKind::Data => "data",
+        EdgeKind::Call => "call",
+        EdgeKind::Data => "data",
     }
 }
 
 /// Returns the tooltip shared by the line and its label, since either may be hovered.
-fn tooltip(graph: &FlowGraph, arrow: &Arrow, (from, to): (BoxId, BoxId)) -> String {
-    describe::arrow(arrow, (graph.flow_box(from), graph.flow_box(to))).join("\n")
+fn tooltip(graph: &FlowGraph, arrow: &FlowEdge, (from, to): (NodeId, NodeId)) -> String {
+    describe::arrow(arrow, (graph.node(from), graph.node(to))).join("\n")
 }

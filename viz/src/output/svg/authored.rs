@@ -4,7 +4,7 @@
 //! light fill keeps dark text in dark mode.
 
 use super::markup::{Markup, number};
-use crate::graph::authored::{Align, AuthoredBox, Look, Rgba, Shape};
+use crate::graph::authored::{Align, AuthoredNode, AuthoredStyle, Rgba, Shape};
 use crate::graph::style::{BoxStyle, INK, QUIET};
 use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
@@ -16,7 +16,7 @@ use crate::output::measure::{BoxText, PAD_X, PAD_Y};
 pub(super) fn write(
     out: &mut Markup,
     rect: &Rect,
-    (drawn, text): (&AuthoredBox, &BoxText),
+    (drawn, text): (&AuthoredNode, &BoxText),
     look: BoxStyle,
 ) {
     let Some(cells) = &text.cells else { return };
@@ -58,7 +58,7 @@ pub(super) fn css(color: Rgba) -> String {
 }
 
 /// Returns the authored line style as CSS; `is_filled` is whether the element may be filled.
-pub(super) fn line_style(look: &Look, is_filled: bool) -> String {
+pub(super) fn line_style(look: &AuthoredStyle, is_filled: bool) -> String {
     let mut parts = Vec::new();
     if is_filled && let Some(fill) = look.fill {
         parts.push(format!("fill:{}", css(fill)));
@@ -78,7 +78,7 @@ pub(super) fn line_style(look: &Look, is_filled: bool) -> String {
 }
 
 /// Returns the text colour: the authored one, or else one that contrasts with the authored fill.
-fn ink(look: &Look) -> Option<String> {
+fn ink(look: &AuthoredStyle) -> Option<String> {
     look.ink.map(css).or_else(|| look.fill.map(readable))
 }
 
@@ -90,7 +90,7 @@ pub(super) fn readable(ground: Rgba) -> String {
     if bright > 140 || ground.alpha < 128 { INK.light.to_owned() } else { "#ffffff".to_owned() }
 }
 
-fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredBox, look: BoxStyle) {
+fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredNode, look: BoxStyle) {
     let is_filled = drawn.shape != Shape::Plain || drawn.look.fill.is_some();
     let style = line_style(&drawn.look, is_filled);
     let ground = match drawn.shape {

@@ -8,7 +8,7 @@ use super::ids::Ids;
 use super::markup::{Markup, TextLook, number};
 use crate::graph::describe;
 use crate::graph::failures;
-use crate::graph::flow_graph::{BoxId, BoxKind, FlowBox, FlowGraph, Reading, Tone};
+use crate::graph::flow_graph::{ChartKind, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
@@ -50,7 +50,7 @@ pub(super) fn write(
             look = BoxStyle { fill: SCALE[step].0, line: SCALE[step].1, ..look };
         }
         let more = classes(flow_box.tone, flow_box.provenance, heat, faint);
-        let fold = graph.fold(id);
+        let fold = graph.collapsed_group(id);
         let folded = if fold.is_some() { " fold" } else { "" };
         let mark = graph.annotations.mark(&flow_box.identity);
         let marked = mark.map(style::mark_style);
@@ -114,14 +114,14 @@ pub(super) fn write(
 }
 
 /// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
-fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(BoxId, &'a FlowBox)> {
-    let mut boxes: Vec<_> = graph.boxes().collect();
+fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
+    let mut boxes: Vec<_> = graph.nodes().collect();
     boxes.order_by(|(one, _), (other, _)| {
-        let place = |id: &BoxId| {
+        let place = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];
             match graph.reading {
-                Reading::Flow => (rect.x, rect.y),
-                Reading::Time => (rect.y, rect.x),
+                ChartKind::Flow => (rect.x, rect.y),
+                ChartKind::Time => (rect.y, rect.x),
             }
         };
         let (one, other) = (place(one), place(other));
@@ -131,7 +131,7 @@ fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(BoxId, &'
 }
 
 /// Returns a node's data attributes, for scripts.
-fn told(flow_box: &FlowBox) -> Vec<(&'static str, String)> {
+fn told(flow_box: &FlowNode) -> Vec<(&'static str, String)> {
     let mut told = vec![("data-identity", describe::cut(&flow_box.identity))];
     if flow_box.calls > 0 {
         told.push(("data-calls", flow_box.calls.to_string()));
@@ -167,17 +167,17 @@ pub(super) fn classes(
 }
 
 /// Writes the outline for a node kind.
-pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &BoxKind, look: BoxStyle) {
+pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, look: BoxStyle) {
     let colors = [("fill", look.fill.light), ("stroke", look.line.light)];
     match kind {
-        BoxKind::Function => out.rect("shape", rect, 5.0, &colors),
-        BoxKind::Struct { .. } => out.rect("shape", rect, 0.0, &colors),
-        BoxKind::Case => {
+        NodeKind::Function => out.rect("shape", rect, 5.0, &colors),
+        NodeKind::Struct { .. } => out.rect("shape", rect, 0.0, &colors),
+        NodeKind::Case => {
             // Round ends and a dashed border distinguish it from functions without colour.
             let dashed = [colors[0], colors[1], ("stroke-dasharray", "4 2")];
             out.rect("shape", rect, (rect.height / 2.0).min(16.0), &dashed);
         }
-        BoxKind::Variable => folded(out, rect, colors),
+        NodeKind::Variable => folded(out, rect, colors),
     }
 }
 
@@ -197,7 +197,7 @@ fn texts(
     out: &mut Markup,
     rect: &Rect,
     text: &BoxText,
-    flow_box: &FlowBox,
+    flow_box: &FlowNode,
     failures: u64,
     look: BoxStyle,
 ) {
@@ -215,7 +215,7 @@ fn texts(
         out.centered(look, note, baseline);
         y += NOTE_LINE;
     }
-    if matches!(flow_box.kind, BoxKind::Struct { .. }) {
+    if matches!(flow_box.kind, NodeKind::Struct { .. }) {
         fields(out, rect, text, look);
     }
 }

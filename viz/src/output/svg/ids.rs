@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use crate::dot;
-use crate::graph::flow_graph::{ArrowKind, BoxId, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId};
 
 /// Longest readable part of an id.
 const MAX_LENGTH: usize = 80;
@@ -20,15 +20,15 @@ impl Ids {
         let names = dot::box_names(graph);
         let boxes: Vec<String> =
             names.iter().map(|name| unique(format!("box-{}", word(name)), &mut taken)).collect();
-        let arrow = |(from, to, kind): (BoxId, BoxId, ArrowKind)| {
+        let arrow = |(from, to, kind): (NodeId, NodeId, EdgeKind)| {
             let kind = match kind {
-                ArrowKind::Call => "call",
-                ArrowKind::Data => "data",
+                EdgeKind::Call => "call",
+                EdgeKind::Data => "data",
             };
             let (tail, head) = (&boxes[from.index()][4..], &boxes[to.index()][4..]);
             unique(format!("{kind}-{tail}--{head}"), &mut taken)
         };
-        let ends = graph.arrows().map(|(_, from, to, arrow)| (from, to, arrow.kind));
+        let ends = graph.edges().map(|(_, from, to, arrow)| (from, to, arrow.kind));
         let arrows = ends.map(arrow).collect();
         Ids { boxes, arrows }
     }

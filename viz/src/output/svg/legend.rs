@@ -4,7 +4,7 @@ use super::Tint;
 use super::markup::{Markup, TextLook};
 use super::{arrows, boxes};
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowGraph, LeftOut, Reading, Tone};
+use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowEdge, FlowGraph, NodeKind, Omitted, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::style::{self, BOX_STYLES, QUIET};
@@ -29,8 +29,8 @@ struct Entry {
 }
 
 enum Sample {
-    Box(BoxKind),
-    Arrow((ArrowKind, Tone), f64),
+    Box(NodeKind),
+    Arrow((EdgeKind, Tone), f64),
     Wrong,
     Mark(Mark),
     Provenance(Provenance),
@@ -128,7 +128,7 @@ impl Entry {
                 let (look, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
                 out.open("g", &[("class", look.class), stroke]);
-                boxes::shape(out, &rect, &BoxKind::Function, look);
+                boxes::shape(out, &rect, &NodeKind::Function, look);
                 out.close("g");
             }
             Sample::Wrong => {
@@ -140,18 +140,18 @@ impl Entry {
             Sample::Arrow((kind, tone), width) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 let class = match kind {
-                    ArrowKind::Call => "arrow call",
-                    ArrowKind::Data => "arrow data",
+                    EdgeKind::Call => "arrow call",
+                    EdgeKind::Data => "arrow data",
                 };
                 out.open("g", &[("class", class)]);
-                let dashed = (*kind == ArrowKind::Data).then_some("6 3");
+                let dashed = (*kind == EdgeKind::Data).then_some("6 3");
                 let color = style::color_of(*kind, *tone).light;
                 arrows::line(out, &ends, color, dashed, *width);
                 out.close("g");
             }
             Sample::Provenance(provenance) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
-                let arrow = Arrow { provenance: *provenance, ..Arrow::new(ArrowKind::Call) };
+                let arrow = FlowEdge { provenance: *provenance, ..FlowEdge::new(EdgeKind::Call) };
                 let dashed = provenance.is_dashed().then_some("3 3");
                 let color = style::color_of_arrow(&arrow).light;
                 out.open("g", &[("class", &format!("arrow call {}", provenance.class()))]);
@@ -161,7 +161,7 @@ impl Entry {
             Sample::Faint => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow call faint"), ("opacity", "0.45")]);
-                let color = style::arrow_color(ArrowKind::Call).light;
+                let color = style::arrow_color(EdgeKind::Call).light;
                 arrows::line(out, &ends, color, None, style::arrow_width(0.0));
                 out.close("g");
             }
@@ -186,64 +186,65 @@ impl Entry {
 fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
     let mut entries = Vec::new();
     // Only the author knows what an authored chart's shapes and colours mean.
-    if graph.authored.is_some() && graph.arrows().all(|(.., arrow)| arrow.count == 0) {
+    if graph.authored.is_some() && graph.edges().all(|(.., arrow)| arrow.count == 0) {
         entries.extend(left_out(graph.left_out).map(|words| Entry::new(Sample::None, &words)));
         return entries;
     }
     let kinds = [
-        BoxKind::Function,
-        BoxKind::Case,
-        BoxKind::Variable,
-        BoxKind::Struct { fields: Vec::new() },
+        NodeKind::Function,
+        NodeKind::Case,
+        NodeKind::Variable,
+        NodeKind::Struct { fields: Vec::new() },
     ];
     for (kind, look) in kinds.into_iter().zip(BOX_STYLES) {
         // The fields of a record do not matter here, only that it is one.
-        let same = |other: &BoxKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
-        if graph.boxes().any(|(_, flow_box)| same(&flow_box.kind)) {
+        let same =
+            |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
+        if graph.nodes().any(|(_, flow_box)| same(&flow_box.kind)) {
             let words = match graph.reading {
-                Reading::Flow => graph.boxes_are.unwrap_or(look.name),
-                Reading::Time => in_time(&kind),
+                ChartKind::Flow => graph.boxes_are.unwrap_or(look.name),
+                ChartKind::Time => in_time(&kind),
             };
             entries.push(Entry::new(Sample::Box(kind), words));
         }
     }
     for mark in Mark::ALL {
-        if graph.boxes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
+        if graph.nodes().any(|(_, node)| graph.annotations.mark(&node.identity) == Some(mark)) {
             entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
         }
     }
     let arrows = match graph.reading {
-        Reading::Flow => [(ArrowKind::Call, "call"), (ArrowKind::Data, "data, hand-over")],
-        Reading::Time => [(ArrowKind::Call, "next in this place"), (ArrowKind::Data, "message")],
+        ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data, hand-over")],
+        ChartKind::Time => [(EdgeKind::Call, "next in this place"), (EdgeKind::Data, "message")],
     };
     for (kind, words) in arrows {
-        let is_plain = |arrow: &Arrow| arrow.kind == kind && arrow.tone == Tone::Plain;
-        if graph.arrows().any(|(.., arrow)| is_plain(arrow)) {
+        let is_plain = |arrow: &FlowEdge| arrow.kind == kind && arrow.tone == Tone::Plain;
+        if graph.edges().any(|(.., arrow)| is_plain(arrow)) {
             let sample = Sample::Arrow((kind, Tone::Plain), style::arrow_width(0.1));
             entries.push(Entry::new(sample, words));
         }
     }
-    if graph.arrows().any(|(.., arrow)| arrow.tone == Tone::Wrong) {
+    if graph.edges().any(|(.., arrow)| arrow.tone == Tone::Wrong) {
         let words = match graph.reading {
-            Reading::Flow => "leads back, in a circle",
-            Reading::Time => style::WRONG.name,
+            ChartKind::Flow => "leads back, in a circle",
+            ChartKind::Time => style::WRONG.name,
         };
         entries.push(Entry::new(Sample::Wrong, words));
     }
-    if graph.arrows().any(|(.., arrow)| arrow.latency.p50_ns().is_some()) {
-        let hot = Sample::Arrow((ArrowKind::Call, Tone::Plain), style::arrow_width(1.0));
+    if graph.edges().any(|(.., arrow)| arrow.latency.p50_ns().is_some()) {
+        let hot = Sample::Arrow((EdgeKind::Call, Tone::Plain), style::arrow_width(1.0));
         entries.push(Entry::new(hot, "thicker: more of the time"));
         entries.push(Entry::new(Sample::None, "n× p50 / p99: how often, how long"));
-    } else if graph.arrows().any(|(.., arrow)| arrow.count > 0) {
+    } else if graph.edges().any(|(.., arrow)| arrow.count > 0) {
         entries.push(Entry::new(Sample::None, "n×: how often"));
     }
-    if !graph.folds().is_empty() {
+    if !graph.collapsed_groups().is_empty() {
         entries.push(Entry::new(Sample::None, "n more: several in one, named by the tooltip"));
     }
     entries.extend(tint.heated.words().map(|words| Entry::new(Sample::Heat, &words)));
     for provenance in Provenance::SAID {
-        let boxes = graph.boxes().any(|(_, it)| it.provenance == provenance);
-        if boxes || graph.arrows().any(|(.., it)| it.provenance == provenance) {
+        let boxes = graph.nodes().any(|(_, it)| it.provenance == provenance);
+        if boxes || graph.edges().any(|(.., it)| it.provenance == provenance) {
             entries.push(Entry::new(Sample::Provenance(provenance), provenance.words()));
         }
     }
@@ -259,17 +260,17 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
 }
 
 /// Returns the name of a node kind in a timeline.
-fn in_time(kind: &BoxKind) -> &'static str {
+fn in_time(kind: &NodeKind) -> &'static str {
     match kind {
-        BoxKind::Function => "asked or answered",
-        BoxKind::Case => "a change of state",
-        BoxKind::Variable => "from outside",
-        BoxKind::Struct { .. } => "record",
+        NodeKind::Function => "asked or answered",
+        NodeKind::Case => "a change of state",
+        NodeKind::Variable => "from outside",
+        NodeKind::Struct { .. } => "record",
     }
 }
 
 /// Describes the input that could not be drawn.
-fn left_out(left_out: LeftOut) -> Option<String> {
+fn left_out(left_out: Omitted) -> Option<String> {
     let parts: Vec<String> = [
         (
             left_out.unknown_parents,

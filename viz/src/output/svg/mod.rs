@@ -16,7 +16,7 @@ mod sheet;
 use raftlens_tracer::sorting::Order as _;
 
 use crate::graph::describe;
-use crate::graph::flow_graph::{FlowGraph, Reading};
+use crate::graph::flow_graph::{ChartKind, FlowGraph};
 use crate::graph::heat::{Heat, Heated};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::NotExecuted;
@@ -73,25 +73,25 @@ struct Sheet {
 impl Sheet {
     fn new(graph: &FlowGraph, placed: &Placed, tint: &Tint) -> Sheet {
         let least = match graph.reading {
-            Reading::Flow => MIN_WIDTH,
+            ChartKind::Flow => MIN_WIDTH,
             // A timeline with one or two columns is narrower than its text.
-            Reading::Time => {
+            ChartKind::Time => {
                 Line::new(&graph.title, HEADING_SIZE).room.clamp(MIN_WIDTH, MAX_HEADING)
             }
         };
         let inner = placed.size.width.max(least);
         let heading = match (graph.title.is_empty(), graph.reading) {
             (true, _) => Vec::new(),
-            (false, Reading::Flow) => vec![Line::shortened(&graph.title, HEADING_SIZE, inner)],
+            (false, ChartKind::Flow) => vec![Line::shortened(&graph.title, HEADING_SIZE, inner)],
             // A timeline's title describes what happened, and may be a full sentence.
-            (false, Reading::Time) => wrap(&graph.title, HEADING_SIZE, inner, 3),
+            (false, ChartKind::Time) => wrap(&graph.title, HEADING_SIZE, inner, 3),
         };
         let more = HEADING_LINE * heading.len().saturating_sub(1) as f64;
         let top = MARGIN + if heading.is_empty() { 0.0 } else { HEADING + more };
         let below = top + placed.size.height;
         let size =
             |inner: f64, height: f64| Size { width: inner + 2.0 * MARGIN, height: height + MARGIN };
-        if let ([title], Reading::Flow) = (&heading[..], graph.reading) {
+        if let ([title], ChartKind::Flow) = (&heading[..], graph.reading) {
             let from = title.room + BESIDE_HEADING;
             let legend = legend::Legend::new(graph, tint, f64::MAX);
             let needs = from + legend.width();
@@ -186,21 +186,21 @@ fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f6
 
 /// Summarizes the chart's size and reading direction.
 fn summary(graph: &FlowGraph, direction: Direction) -> String {
-    let (boxes, arrows) = (graph.box_count(), graph.arrow_count());
+    let (boxes, arrows) = (graph.node_count(), graph.edge_count());
     let way = match (graph.reading, direction) {
-        (Reading::Time, _) | (Reading::Flow, Direction::TopDown) => "top to bottom",
-        (Reading::Flow, Direction::LeftRight) => "left to right",
-        (Reading::Flow, Direction::RightLeft) => "right to left",
-        (Reading::Flow, Direction::BottomUp) => "bottom to top",
+        (ChartKind::Time, _) | (ChartKind::Flow, Direction::TopDown) => "top to bottom",
+        (ChartKind::Flow, Direction::LeftRight) => "left to right",
+        (ChartKind::Flow, Direction::RightLeft) => "right to left",
+        (ChartKind::Flow, Direction::BottomUp) => "bottom to top",
     };
     let how = match graph.reading {
-        Reading::Time => {
+        ChartKind::Time => {
             ", each column one place. Grey arrows lead to what came next there, dashed green arrows \
              are messages, red is what must not be."
         }
         // Its author alone knows what the colours mean.
-        Reading::Flow if graph.authored.is_some() => ".",
-        Reading::Flow => {
+        ChartKind::Flow if graph.authored.is_some() => ".",
+        ChartKind::Flow => {
             ". Grey arrows are calls, dashed green arrows are data; labels tell how often each was \
              taken and how long it took (p50 / p99)."
         }

@@ -4,7 +4,7 @@
 //! elements' presentation attributes.
 
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{ArrowKind, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::style::{
@@ -18,7 +18,7 @@ pub(super) fn css(graph: &FlowGraph) -> String {
     let is_wrong = |it: &Provenance| {
         style::provenance_style(*it).is_some_and(|look| look.class == style::WRONG.class)
     };
-    let has_wrong = graph.has_wrong() || graph.has_failures() || provenances.iter().any(is_wrong);
+    let has_wrong = graph.has_errors() || graph.has_failures() || provenances.iter().any(is_wrong);
     let variables = variables(has_wrong, &provenances);
     let list = |dark: bool| {
         let pick = |color: &Color| if dark { color.dark } else { color.light };
@@ -51,8 +51,8 @@ fn variables(has_wrong: bool, provenances: &[Provenance]) -> Vec<(String, Color)
         ("ink", INK),
         ("quiet", QUIET),
         ("cluster-line", CLUSTER_LINE),
-        ("call", style::arrow_color(ArrowKind::Call)),
-        ("data", style::arrow_color(ArrowKind::Data)),
+        ("call", style::arrow_color(EdgeKind::Call)),
+        ("data", style::arrow_color(EdgeKind::Data)),
     ]
     .map(|(name, color)| (name.to_owned(), color))
     .to_vec();
@@ -81,8 +81,8 @@ fn variables(has_wrong: bool, provenances: &[Provenance]) -> Vec<(String, Color)
 
 /// Returns the distinct provenances in the graph.
 fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
-    let boxes = graph.boxes().map(|(_, it)| it.provenance);
-    let mut found: Vec<_> = boxes.chain(graph.arrows().map(|(.., it)| it.provenance)).collect();
+    let boxes = graph.nodes().map(|(_, it)| it.provenance);
+    let mut found: Vec<_> = boxes.chain(graph.edges().map(|(.., it)| it.provenance)).collect();
     found.dedup();
     found
 }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::DotOptions;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxKind, FlowBox};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeKind};
 use crate::layout::{Embedded, Layout};
 use crate::output::measure::{self, measure};
 
@@ -26,21 +26,21 @@ fn graph() -> FlowGraph {
     for (index, title) in titles.iter().enumerate() {
         let fields = titles.iter().map(|title| (*title).to_owned()).collect();
         let kinds =
-            [BoxKind::Function, BoxKind::Case, BoxKind::Variable, BoxKind::Struct { fields }];
+            [NodeKind::Function, NodeKind::Case, NodeKind::Variable, NodeKind::Struct { fields }];
         for (number, kind) in kinds.into_iter().enumerate() {
-            let next = graph.add_box(FlowBox {
+            let next = graph.add_node(FlowNode {
                 identity: format!("{index} {number}"),
                 title: (*title).to_owned(),
                 kind,
                 owner: vec![(*title).to_owned(), number.to_string()],
                 calls: u64::MAX / 3,
-                ..FlowBox::default()
+                ..FlowNode::default()
             });
-            let mut arrow = Arrow::new(ArrowKind::Call);
+            let mut arrow = FlowEdge::new(EdgeKind::Call);
             arrow.record(12_345_678);
             arrow.record(u64::MAX);
             if let Some(last) = last.replace(next) {
-                graph.add_arrow(last, next, arrow);
+                graph.add_edge(last, next, arrow);
             }
         }
     }
@@ -96,15 +96,15 @@ fn every_text_is_pinned_and_inside_the_picture() {
 fn ids_are_unique_and_made_of_names() {
     let mut graph = FlowGraph::new("ids");
     let mut add = |owner: &str, identity: &str| {
-        graph.add_box(FlowBox {
+        graph.add_node(FlowNode {
             identity: identity.to_owned(),
             owner: vec![owner.to_owned()],
-            ..FlowBox::default()
+            ..FlowNode::default()
         })
     };
     let ends = (add("Peer", "Peer::inspect"), add("Lease", "Peer::inspect"), add("x", "读"));
     add("x", "取");
-    graph.add_arrow(ends.0, ends.1, Arrow::new(ArrowKind::Call));
+    graph.add_edge(ends.0, ends.1, FlowEdge::new(EdgeKind::Call));
     let ids = Ids::new(&graph);
     let all: Vec<&str> = (0..4).map(|index| ids.of_box(index)).collect();
     assert_eq!(all, ["box-Peer.inspect", "box-Lease_Peer.inspect", "box-_", "box-_-2"]);
@@ -133,16 +133,16 @@ fn services(count: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("services");
     let mut add = |owner: &str, title: &str| {
         let (owner, title) = (vec![owner.to_owned()], title.to_owned());
-        graph.add_box(FlowBox { identity: title.clone(), title, owner, ..FlowBox::default() })
+        graph.add_node(FlowNode { identity: title.clone(), title, owner, ..FlowNode::default() })
     };
     let first = add("frontend", "GET /");
     let called: Vec<_> = (0..count)
         .map(|it| add(&format!("a-service-with-a-rather-long-name-{it}"), &format!("Get{it}")))
         .collect();
     for box_id in called {
-        graph.add_arrow(first, box_id, Arrow::new(ArrowKind::Call));
+        graph.add_edge(first, box_id, FlowEdge::new(EdgeKind::Call));
     }
-    graph.turn(Direction::TopDown);
+    graph.set_direction(Direction::TopDown);
     graph
 }
 
@@ -164,13 +164,13 @@ fn an_edge_label_that_duplicates_its_node_is_omitted() {
     let mut graph = FlowGraph::new("calls");
     let mut add = |title: &str, calls| {
         let (identity, title) = (title.to_owned(), title.to_owned());
-        graph.add_box(FlowBox { identity, title, calls, ..FlowBox::default() })
+        graph.add_node(FlowNode { identity, title, calls, ..FlowNode::default() })
     };
     let (one, other, called) = (add("one", 2), add("other", 3), add("called", 5));
     for (from, count) in [(one, 2), (other, 3)] {
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         (0..count).for_each(|_| arrow.record(1_000));
-        graph.add_arrow(from, called, arrow);
+        graph.add_edge(from, called, arrow);
     }
     assert!(measure(&graph).arrows.iter().all(|lines| lines.len() == 2));
     let alone = graph.select(|flow_box| flow_box.title != "other");
@@ -178,10 +178,10 @@ fn an_edge_label_that_duplicates_its_node_is_omitted() {
     let mut whole = FlowGraph::new("one caller");
     let ends = ["a", "b"].map(|title| {
         let (identity, title) = (title.to_owned(), title.to_owned());
-        whole.add_box(FlowBox { identity, title, calls: 1, ..FlowBox::default() })
+        whole.add_node(FlowNode { identity, title, calls: 1, ..FlowNode::default() })
     });
-    let mut arrow = Arrow::new(ArrowKind::Call);
+    let mut arrow = FlowEdge::new(EdgeKind::Call);
     arrow.record(1_000);
-    whole.add_arrow(ends[0], ends[1], arrow);
+    whole.add_edge(ends[0], ends[1], arrow);
     assert!(measure(&whole).arrows[0].is_empty());
 }

@@ -17,22 +17,22 @@ digraph g {
 }
 "#;
 
-fn fixed(faults: &[Fault]) -> Fixed {
+fn fixed(faults: &[Mismatch]) -> Fixed {
     fix(CHART, &Chart::parse(CHART).unwrap(), faults)
 }
 
-fn no_call(from: &str, to: &str) -> Fault {
+fn no_call(from: &str, to: &str) -> Mismatch {
     let chart = Chart::parse(CHART).unwrap();
     let name = |at: usize| chart.boxes[at].name.as_str();
-    let is_it = |arrow: &crate::ChartArrow| name(arrow.from) == from && name(arrow.to) == to;
+    let is_it = |arrow: &crate::ChartEdge| name(arrow.from) == from && name(arrow.to) == to;
     let of = chart.arrows.iter().position(is_it).unwrap();
-    Fault::NoCall { of, from: from.to_owned(), to: to.to_owned() }
+    Mismatch::NoCall { of, from: from.to_owned(), to: to.to_owned() }
 }
 
 #[test]
 fn a_renamed_node_keeps_its_position_and_style() {
     let now = Some(("A::first".to_owned(), "src/b.rs".to_owned()));
-    let found = fixed(&[Fault::NoCode { of: 0, name: "A::one".to_owned(), now }]);
+    let found = fixed(&[Mismatch::NoCode { of: 0, name: "A::one".to_owned(), now }]);
     let line =
         r#"one [id="A::first", label="first", URL="src/b.rs", class="function"]; // the first"#;
     let old = CHART.lines().nth(5).unwrap().trim();
@@ -59,8 +59,8 @@ fn an_edge_in_a_chain_needs_a_manual_fix() {
 #[test]
 fn a_new_edge_is_inserted_once_after_its_siblings() {
     let (from, to) = (|| "A::one".to_owned(), || "A::two".to_owned());
-    let in_code = Fault::NotDrawn { of: (0, 1), from: from(), to: to(), place: String::new() };
-    let in_run = Fault::Taken { of: (0, 1), from: from(), to: to(), count: 1 };
+    let in_code = Mismatch::NotDrawn { of: (0, 1), from: from(), to: to(), place: String::new() };
+    let in_run = Mismatch::Taken { of: (0, 1), from: from(), to: to(), count: 1 };
     let found = fixed(&[in_code, in_run]);
     let last = "one -> \"three\" [class=\"call\"];";
     let with = format!("{last}\n    one -> two [class=\"call\"];");

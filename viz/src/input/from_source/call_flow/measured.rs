@@ -7,14 +7,14 @@ use std::collections::HashMap;
 
 use super::SourceModel;
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{BoxId, BoxKind, FlowGraph};
+use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 use crate::input::from_source::flow;
 
 impl SourceModel {
     /// Returns the name of the function with the most total time in `run`, if any span of `run` names
     /// exactly one function of the source.
     pub fn measured_root(&self, run: &FlowGraph) -> Option<String> {
-        let mut boxes: Vec<_> = run.boxes().map(|(_, measured)| measured).collect();
+        let mut boxes: Vec<_> = run.nodes().map(|(_, measured)| measured).collect();
         boxes.sort_by_key(|measured| std::cmp::Reverse(measured.latency.sum_ns()));
         boxes.into_iter().find_map(|measured| {
             let name = function_name(&measured.identity);
@@ -30,9 +30,9 @@ impl FlowGraph {
     /// Adds the call counts and latencies of `run`, a graph of a trace, to the functions of the same
     /// name in this graph. Returns the number of nodes that were measured.
     pub fn add_measurements(&mut self, run: &FlowGraph) -> usize {
-        let mut by_name: HashMap<String, Vec<BoxId>> = HashMap::new();
+        let mut by_name: HashMap<String, Vec<NodeId>> = HashMap::new();
         for (id, flow_box) in
-            self.boxes().filter(|(_, flow_box)| flow_box.kind == BoxKind::Function)
+            self.nodes().filter(|(_, flow_box)| flow_box.kind == NodeKind::Function)
         {
             by_name.entry(flow_box.identity.clone()).or_default().push(id);
             // A bare span name is more likely that of our own function than that of a foreign one.
@@ -41,18 +41,19 @@ impl FlowGraph {
                 by_name.entry(short.to_owned()).or_default().push(id);
             }
         }
-        for (id, measured) in run.boxes().filter(|(_, measured)| measured.kind == BoxKind::Function)
+        for (id, measured) in
+            run.nodes().filter(|(_, measured)| measured.kind == NodeKind::Function)
         {
             if let Some([place]) = by_name.get(function_name(&measured.identity)).map(Vec::as_slice)
             {
                 let flow_box = self.flow_box_mut(*place);
                 flow_box.calls += measured.calls;
                 flow_box.latency.merge(&measured.latency);
-                self.count_failures(*place, run.failures(id));
+                self.add_failures(*place, run.failures(id));
                 self.timings.merge_box(*place, &run.timings, id);
             }
         }
-        let measured = self.boxes().filter(|(_, flow_box)| flow_box.calls > 0).count();
+        let measured = self.nodes().filter(|(_, flow_box)| flow_box.calls > 0).count();
         if measured > 0 {
             self.annotations.legend.push("n× · p50 / p99: from the trace".to_owned());
         }

@@ -20,7 +20,7 @@ use std::path::PathBuf;
 use thiserror::Error;
 
 use super::outline::{Outlines, Step, StepContext, StepKind};
-use super::{CallKind, Precise, ScipIndex, SourceError, SourceGraph, flow, read};
+use super::{CallKind, CorrectionCounts, ScipIndex, SourceError, SourceGraph, flow, read};
 use crate::graph::flow_graph::FlowGraph;
 use program::Program;
 use relevance::Noise;
@@ -221,7 +221,7 @@ impl SourceModel {
     }
 
     /// Corrects the calls by `index`, as [`SourceGraph::correct`] does.
-    pub fn correct(&mut self, index: &ScipIndex) -> Precise {
+    pub fn correct(&mut self, index: &ScipIndex) -> CorrectionCounts {
         let precise = self.graph.correct(index);
         for from in 0..self.outlines.functions.len() {
             self.apply_corrections(from);

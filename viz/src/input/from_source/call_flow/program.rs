@@ -49,7 +49,7 @@ impl Node {
 
 /// How control or data passes along an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum EdgeKind {
+pub(super) enum Relation {
     Call,
     /// To one of several implementations of a trait method.
     Dispatch,
@@ -71,7 +71,7 @@ pub(super) enum EdgeKind {
 #[derive(Clone, Debug)]
 pub(super) struct Edge {
     pub(super) to: Node,
-    pub(super) kind: EdgeKind,
+    pub(super) kind: Relation,
     /// Index of the step in its outline; none for an edge that leaves a message.
     pub(super) step: Option<usize>,
     /// Importance relative to the tail, between 0 and 1.
@@ -173,7 +173,7 @@ impl<'a> Program<'a> {
         let sites = self.hand_offs.receivers.get(&message).map_or(&[][..], Vec::as_slice);
         let edge = |site: &Site| Edge {
             to: if site.1 == 0 { Node::Function(site.0) } else { Node::Handler(*site) },
-            kind: EdgeKind::Receive,
+            kind: Relation::Receive,
             step: None,
             weight: Relevance::inferred_weight(sites.len()),
             noise: self.relevance.is_test_double(site.0).then_some(Noise::TestDouble),
@@ -198,8 +198,8 @@ impl<'a> Program<'a> {
                 edge.step = Some(index);
                 edge.weight *= context_weight;
                 edge.noise = Relevance::context_noise(step).or(edge.noise);
-                if is_spawned && edge.kind == EdgeKind::Call {
-                    edge.kind = EdgeKind::Spawn;
+                if is_spawned && edge.kind == Relation::Call {
+                    edge.kind = Relation::Spawn;
                 }
                 edges.push(edge);
             }
@@ -215,9 +215,9 @@ impl<'a> Program<'a> {
                 let alternatives =
                     declared.map_or(1, |declared| relevance.implementations(declared));
                 let kind = match (is_by_name, alternatives) {
-                    (true, _) => EdgeKind::ByName,
-                    (false, 2..) => EdgeKind::Dispatch,
-                    (false, _) => EdgeKind::Call,
+                    (true, _) => Relation::ByName,
+                    (false, 2..) => Relation::Dispatch,
+                    (false, _) => Relation::Call,
                 };
                 let call = edge(
                     Node::Function(*to),
@@ -227,13 +227,13 @@ impl<'a> Program<'a> {
                 // A simple constructor is drawn as the record that it builds.
                 let built = relevance
                     .built_by(*to)
-                    .map(|id| edge(Node::Data(id), EdgeKind::Build, relevance.data(id)));
+                    .map(|id| edge(Node::Data(id), Relation::Build, relevance.data(id)));
                 std::iter::once(call).chain(built).collect()
             }
             StepKind::Boundary(boundary) => {
                 let node = || Node::Boundary(boundary.owner.clone(), boundary.name.clone());
                 Relevance::boundary(boundary, step)
-                    .map(|rating| edge(node(), EdgeKind::Call, rating))
+                    .map(|rating| edge(node(), Relation::Call, rating))
                     .into_iter()
                     .collect()
             }
@@ -252,21 +252,21 @@ impl<'a> Program<'a> {
                     }
                     Some(_) => return Vec::new(),
                 };
-                vec![edge(node, EdgeKind::Build, relevance.data(*id))]
+                vec![edge(node, Relation::Build, relevance.data(*id))]
             }
             StepKind::Send(id) if self.hand_offs.receivers.contains_key(id) => {
-                vec![edge(Node::Data(*id), EdgeKind::Build, relevance.data(*id))]
+                vec![edge(Node::Data(*id), Relation::Build, relevance.data(*id))]
             }
             StepKind::Closure(block) if self.hand_offs.deferred.contains(&(function, *block)) => {
                 let weight = relevance.size_weight((function, *block));
-                vec![edge(Node::Callback((function, *block)), EdgeKind::Store, (weight, None))]
+                vec![edge(Node::Callback((function, *block)), Relation::Store, (weight, None))]
             }
             StepKind::Invoke | StepKind::InvokeParameter => {
                 let sites = self.invoked(function, step);
                 let weight = Relevance::inferred_weight(sites.len());
                 sites
                     .into_iter()
-                    .map(|site| edge(Node::Callback(site), EdgeKind::Invoke, (weight, None)))
+                    .map(|site| edge(Node::Callback(site), Relation::Invoke, (weight, None)))
                     .collect()
             }
             StepKind::Send(_) | StepKind::Closure(_) | StepKind::Retracted => Vec::new(),

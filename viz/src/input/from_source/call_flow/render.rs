@@ -8,11 +8,11 @@ use raftlens_tracer::sorting::Order as _;
 use super::comments::{
     Comment, SourceText, else_title, first_sentence, repeats_name, without_self,
 };
-use super::program::{Edge, EdgeKind, Node, Program};
+use super::program::{Edge, Node, Program, Relation};
 use super::select::Selection;
 use super::{CallFlowOptions, Collapsed, Notes};
 use crate::graph::annotations::Mark;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, BoxKind, FlowBox, FlowGraph};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::style::{CLUSTER_SIZE, NOTE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
@@ -36,7 +36,7 @@ struct Child {
     frames: Vec<usize>,
     /// Index of the first of these calls in the parent's outline.
     step: Option<usize>,
-    kind: EdgeKind,
+    kind: Relation,
     /// The comment above that call.
     comment: Option<Comment>,
 }
@@ -49,7 +49,7 @@ struct Renderer<'a> {
     /// The edges of all selected nodes, by the box that they leave.
     edges: HashMap<Node, Vec<Edge>>,
     texts: HashMap<&'a str, SourceText<'a>>,
-    places: HashMap<Node, BoxId>,
+    places: HashMap<Node, NodeId>,
     identities: HashSet<String>,
 }
 
@@ -71,7 +71,7 @@ pub(super) fn render(
                     node: node.drawn_as(),
                     frames: Vec::new(),
                     step: None,
-                    kind: EdgeKind::Call,
+                    kind: Relation::Call,
                     comment: None,
                 };
                 open.push((root, None));
@@ -169,7 +169,7 @@ impl<'a> Renderer<'a> {
             calls.retain(|edge| edge.noise.is_none());
         }
         let first = calls.iter().min_by_key(|edge| edge.step);
-        let (step, kind) = first.map_or((None, EdgeKind::Call), |edge| (edge.step, edge.kind));
+        let (step, kind) = first.map_or((None, Relation::Call), |edge| (edge.step, edge.kind));
         let frames =
             calls.iter().map(|edge| self.frames(parent, edge)).reduce(|mut shared, other| {
                 shared.truncate(shared.iter().zip(&other).take_while(|(a, b)| a == b).count());
@@ -241,21 +241,21 @@ impl<'a> Renderer<'a> {
             _ => None,
         };
         self.graph.annotations.marks.extend(mark.map(|mark| (flow_box.identity.clone(), mark)));
-        let place = self.graph.add_box(flow_box);
+        let place = self.graph.add_node(flow_box);
         self.places.insert(child.node.clone(), place);
         if let Some(parent) = parent {
-            self.graph.add_arrow(self.places[parent], place, arrow(child.kind));
+            self.graph.add_edge(self.places[parent], place, arrow(child.kind));
         }
     }
 
     /// Returns the box of `node` without identity, frames and note.
-    fn describe(&mut self, node: &Node, caller: Option<usize>, step: Option<&Step>) -> FlowBox {
+    fn describe(&mut self, node: &Node, caller: Option<usize>, step: Option<&Step>) -> FlowNode {
         let graph = &self.program.model.graph;
         let name = self.program.name(node);
-        let at = |file: &str, line| FlowBox {
+        let at = |file: &str, line| FlowNode {
             file: Some(file.to_owned()),
             line: Some(line),
-            ..FlowBox::default()
+            ..FlowNode::default()
         };
         let at_call = || {
             caller
@@ -270,7 +270,7 @@ impl<'a> Renderer<'a> {
                 let same_owner =
                     caller.is_some_and(|caller| graph.functions[caller].owner == declared.owner);
                 let short = name.rsplit("::").next().filter(|_| same_owner).unwrap_or(&name);
-                FlowBox {
+                FlowNode {
                     title: format!("{short}{}", self.more(node)),
                     ..at(&declared.file, declared.line)
                 }
@@ -279,27 +279,27 @@ impl<'a> Renderer<'a> {
                 let declared = &graph.functions[*function];
                 let short = declared.name.rsplit("::").next().unwrap_or(&declared.name);
                 let line = self.program.outline(*function).blocks[*block].line;
-                FlowBox {
+                FlowNode {
                     title: format!("closure in {short}{}", self.more(node)),
                     ..at(&declared.file, line)
                 }
             }
             Node::Data(id) => {
-                let kind = BoxKind::Struct { fields: self.fields(*id) };
+                let kind = NodeKind::Struct { fields: self.fields(*id) };
                 let declared = &graph.names[*id];
-                FlowBox {
+                FlowNode {
                     title: format!("{name}{}", self.more(node)),
                     kind,
                     ..at(&declared.file, declared.line)
                 }
             }
-            Node::Returned(..) => FlowBox { title: name, kind: BoxKind::Variable, ..at_call() },
+            Node::Returned(..) => FlowNode { title: name, kind: NodeKind::Variable, ..at_call() },
             Node::Boundary(owner, method) => {
                 let receiver = step.and_then(|step| match &step.kind {
                     StepKind::Boundary(boundary) if owner.is_none() => boundary.receiver.as_ref(),
                     _ => None,
                 });
-                FlowBox {
+                FlowNode {
                     title: receiver.map_or(name, |receiver| format!("{receiver}.{method}")),
                     ..at_call()
                 }
@@ -311,7 +311,7 @@ impl<'a> Renderer<'a> {
     fn more(&mut self, node: &Node) -> String {
         let is_omitted = |edge: &&Edge| {
             edge.noise.is_none()
-                && edge.kind != EdgeKind::Invoke
+                && edge.kind != Relation::Invoke
                 && !self.selection.boxes.contains(&edge.to.drawn_as())
         };
         let omitted: HashSet<&Node> =
@@ -360,7 +360,7 @@ impl<'a> Renderer<'a> {
     fn note(
         &mut self,
         node: &Node,
-        flow_box: &FlowBox,
+        flow_box: &FlowNode,
         step: Option<&Step>,
         at_call: Option<&Comment>,
     ) -> Option<String> {
@@ -414,23 +414,23 @@ impl<'a> Renderer<'a> {
         };
         for edge in self.edges[node].iter().filter(is_drawn) {
             let to = self.places[&edge.to.drawn_as()];
-            if from != to && self.graph.arrows_between(from, to).next().is_none() {
-                self.graph.add_arrow(from, to, arrow(edge.kind));
+            if from != to && self.graph.edges_between(from, to).next().is_none() {
+                self.graph.add_edge(from, to, arrow(edge.kind));
             }
         }
     }
 }
 
-fn arrow(kind: EdgeKind) -> Arrow {
+fn arrow(kind: Relation) -> FlowEdge {
     let (kind, via, words): (_, _, &[&str]) = match kind {
-        EdgeKind::Call | EdgeKind::Build => (ArrowKind::Call, None, &[]),
-        EdgeKind::Dispatch => (ArrowKind::Call, None, &["trait"]),
-        EdgeKind::ByName => (ArrowKind::Call, None, &["by name"]),
-        EdgeKind::Spawn => (ArrowKind::Data, Some("spawn"), &[]),
-        EdgeKind::Store => (ArrowKind::Data, Some("callback"), &["callback"]),
-        EdgeKind::Receive => (ArrowKind::Data, Some("message"), &["message", "(inferred)"]),
-        EdgeKind::Invoke => (ArrowKind::Data, Some("callback"), &["invokes", "(inferred)"]),
+        Relation::Call | Relation::Build => (EdgeKind::Call, None, &[]),
+        Relation::Dispatch => (EdgeKind::Call, None, &["trait"]),
+        Relation::ByName => (EdgeKind::Call, None, &["by name"]),
+        Relation::Spawn => (EdgeKind::Data, Some("spawn"), &[]),
+        Relation::Store => (EdgeKind::Data, Some("callback"), &["callback"]),
+        Relation::Receive => (EdgeKind::Data, Some("message"), &["message", "(inferred)"]),
+        Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes", "(inferred)"]),
     };
     let words = words.iter().map(|word| (*word).to_owned()).collect();
-    Arrow { via: via.map(str::to_owned), words, ..Arrow::new(kind) }
+    FlowEdge { via: via.map(str::to_owned), words, ..FlowEdge::new(kind) }
 }

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet, BinaryHeap, HashMap};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::program::{Edge, EdgeKind, Node, Program};
+use super::program::{Edge, Node, Program, Relation};
 use super::relevance::Noise;
 use super::{CallFlowError, CallFlowOptions, Collapsed};
 use crate::input::from_source::flow;
@@ -124,7 +124,7 @@ pub(super) fn callees(
         if selection.add(node, Some(parent)) {
             // What lies behind one of many possible callbacks is speculation.
             let edges = program.edges(parent);
-            let invoked = || edges.iter().filter(|edge| edge.kind == EdgeKind::Invoke);
+            let invoked = || edges.iter().filter(|edge| edge.kind == Relation::Invoke);
             if invoked().count() <= MAX_FOLLOWED_CALLBACKS || invoked().all(|edge| edge.to != *node)
             {
                 next.push((node.clone(), *score, *depth));
@@ -157,7 +157,7 @@ fn callee_weights(edges: &[Edge], is_expanded: bool) -> Vec<(Node, f64)> {
 fn count_collapsed(program: &Program<'_>, selection: &Selection) -> Collapsed {
     let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
     for (node, _) in &selection.nodes {
-        for edge in program.edges(node).iter().filter(|edge| edge.kind != EdgeKind::Invoke) {
+        for edge in program.edges(node).iter().filter(|edge| edge.kind != Relation::Invoke) {
             if !selection.boxes.contains(&edge.to.drawn_as()) {
                 let reason = reasons.entry(edge.to.drawn_as()).or_insert(edge.noise);
                 *reason = reason.and(edge.noise);
@@ -248,8 +248,8 @@ pub(super) fn callers(
 fn successors(program: &Program<'_>, node: &Node) -> Vec<(Node, u32)> {
     let cost = |edge: &Edge| match (edge.noise, edge.kind) {
         (Some(Noise::Hidden), _) => None,
-        (Some(Noise::TestDouble | Noise::Logging), _) | (_, EdgeKind::Invoke) => Some(NOISE_COST),
-        (_, EdgeKind::Receive | EdgeKind::ByName) => Some(INFERRED_COST),
+        (Some(Noise::TestDouble | Noise::Logging), _) | (_, Relation::Invoke) => Some(NOISE_COST),
+        (_, Relation::Receive | Relation::ByName) => Some(INFERRED_COST),
         _ => Some(CALL_COST),
     };
     program.edges(node).iter().filter_map(|edge| Some((edge.to.clone(), cost(edge)?))).collect()

@@ -1,8 +1,8 @@
 //! Call-flow charts of small programs.
 
 use super::*;
-use crate::graph::flow_graph::{ArrowKind, BoxKind, FlowBox};
-use crate::layout::{CallTree, Layout as _, faults};
+use crate::graph::flow_graph::{EdgeKind, FlowNode, NodeKind};
+use crate::layout::{CallTree, Layout as _, layout_violations};
 use crate::{DrawOptions, Format, draw, sized};
 
 const BAKERY: &str = r#"
@@ -91,17 +91,17 @@ fn chart(source: &str, root: &str, to: &str) -> FlowGraph {
 }
 
 fn names(graph: &FlowGraph) -> Vec<&str> {
-    graph.boxes().map(|(_, node)| node.identity.as_str()).collect()
+    graph.nodes().map(|(_, node)| node.identity.as_str()).collect()
 }
 
-fn node<'a>(graph: &'a FlowGraph, identity: &str) -> &'a FlowBox {
-    graph.flow_box(graph.find_identity(identity).unwrap())
+fn node<'a>(graph: &'a FlowGraph, identity: &str) -> &'a FlowNode {
+    graph.node(graph.find_identity(identity).unwrap())
 }
 
 /// Returns the hand-offs as `tail -> head: label`.
 fn hand_offs(graph: &FlowGraph) -> Vec<String> {
-    let name = |id| &graph.flow_box(id).identity;
-    let dashed = graph.arrows().filter(|(.., arrow)| arrow.kind == ArrowKind::Data);
+    let name = |id| &graph.node(id).identity;
+    let dashed = graph.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Data);
     dashed
         .map(|(_, from, to, arrow)| {
             format!("{} -> {}: {}", name(from), name(to), arrow.words.join(" "))
@@ -152,7 +152,7 @@ fn branches_are_frames_and_structs_are_records() {
     assert_eq!(frames(&graph, "Verdict::TooHeavy"), ["if !is_open() · returns"]);
     assert_eq!(frames(&graph, "bake"), ["Job::Bake(order) =>"]);
     let fields = ["weight: u32", "toppings: Vec<(String, u8)>"].map(str::to_owned).to_vec();
-    assert_eq!(node(&graph, "Order").kind, BoxKind::Struct { fields });
+    assert_eq!(node(&graph, "Order").kind, NodeKind::Struct { fields });
 }
 
 #[test]
@@ -256,7 +256,7 @@ fn hide_expand_and_the_limits_adjust_the_selection() {
         "Shop::price"
     ));
     let small = with(&|options| options.max_nodes = 6).unwrap();
-    assert!(small.graph.box_count() == 6 && small.collapsed.others > 0 && !has(&small, "brown"));
+    assert!(small.graph.node_count() == 6 && small.collapsed.others > 0 && !has(&small, "brown"));
     let expanded =
         with(&|options| (options.max_nodes, options.expand) = (6, vec!["bake".to_owned()]));
     assert!(has(&expanded.unwrap(), "brown"));
@@ -290,7 +290,7 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
     {
         let sized = sized(&graph);
         let placed = CallTree.place(&sized).unwrap();
-        assert_eq!(faults(&sized, &placed), Vec::<String>::new());
+        assert_eq!(layout_violations(&sized, &placed), Vec::<String>::new());
         let tree = &sized.arrows[..sized.boxes.len() - 1];
         for (upper, lower) in tree.iter().flat_map(|a| tree.iter().map(move |b| (a, b))) {
             let are_siblings = upper.from == lower.from && upper.to < lower.to;
@@ -299,7 +299,7 @@ fn call_trees_keep_their_order_and_nothing_overlaps() {
         let dot =
             draw(&graph, &DrawOptions { format: Format::Dot, ..DrawOptions::default() }).unwrap();
         let read_back = FlowGraph::from_dot(dot.as_bytes(), &Default::default()).unwrap();
-        assert_eq!(read_back.box_count(), graph.box_count());
+        assert_eq!(read_back.node_count(), graph.node_count());
     }
 }
 
@@ -308,9 +308,9 @@ fn spans_measure_the_functions_of_the_same_name() {
     let mut run = FlowGraph::new("");
     for (identity, duration_ns) in [("bakery::Shop::take", 900), ("turn", 20), ("GET /", 5_000)] {
         let mut measured =
-            FlowBox { identity: identity.to_owned(), calls: 1, ..FlowBox::default() };
+            FlowNode { identity: identity.to_owned(), calls: 1, ..FlowNode::default() };
         measured.latency.record(duration_ns);
-        run.add_box(measured);
+        run.add_node(measured);
     }
     assert_eq!(model(BAKERY).measured_root(&run).as_deref(), Some("Shop::take"));
     let mut graph = chart(BAKERY, "Shop::take", "");

@@ -31,7 +31,7 @@ use sites::{Site, sites};
 
 /// Counts of the corrections made with an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Precise {
+pub struct CorrectionCounts {
     /// Source functions in files that the index covers.
     pub functions: usize,
     /// Those that the index has at the same line; fewer if the index is stale.
@@ -77,7 +77,7 @@ pub enum ScipError {
 impl SourceGraph {
     /// Corrects the calls with `index`, which must come from the same source, and returns the
     /// counts of corrections.
-    pub fn correct(&mut self, index: &ScipIndex) -> Precise {
+    pub fn correct(&mut self, index: &ScipIndex) -> CorrectionCounts {
         let places = Places::new(self, index);
         let mut correction = Correction::new(self, &places);
         for site in sites(self, index, &places) {
@@ -103,7 +103,7 @@ fn keep<T>(all: &mut Vec<T>, is_kept: impl Fn(usize, &T) -> bool) {
 /// State of an ongoing graph correction.
 struct Correction<'a> {
     places: &'a Places<'a>,
-    precise: Precise,
+    precise: CorrectionCounts,
     /// Indices of unresolved calls, by caller and line.
     open: HashMap<(usize, u32), Vec<usize>>,
     /// Indices of those that are now resolved.
@@ -125,7 +125,7 @@ impl<'a> Correction<'a> {
         let (functions, known) = (places.functions, places.known);
         Correction {
             places,
-            precise: Precise { functions, known, ..Precise::default() },
+            precise: CorrectionCounts { functions, known, ..CorrectionCounts::default() },
             open,
             resolved_indices: HashSet::new(),
             wrong: HashSet::new(),

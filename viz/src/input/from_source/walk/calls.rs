@@ -13,7 +13,7 @@ use crate::input::from_source::std_names::is_std;
 use crate::input::from_source::std_types;
 use crate::input::from_source::tables::{Key, Owner};
 use crate::input::from_source::ty::{Known, Ty, unify};
-use crate::input::from_source::{CallKind, WhyUnresolved};
+use crate::input::from_source::{CallKind, UnresolvedReason};
 
 type Args = syn::punctuated::Punctuated<Expr, syn::Token![,]>;
 
@@ -112,7 +112,7 @@ impl Walker<'_, '_> {
             Named::Nothing => {
                 self.arguments(&call.args, &[]);
                 let names = crate::input::from_source::lower::segments(&path.path);
-                self.unresolved(names.join("::"), at.line, WhyUnresolved::Path);
+                self.unresolved(names.join("::"), at.line, UnresolvedReason::Path);
                 Ty::Unknown
             }
         }
@@ -142,12 +142,12 @@ impl Walker<'_, '_> {
         match &ty {
             Ty::Function(signature) => {
                 if !signature.is_known {
-                    self.unresolved(name.to_owned(), at.line, WhyUnresolved::Value);
+                    self.unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
                 }
                 self.tables.normal(&signature.output)
             }
             _ => {
-                self.unresolved(name.to_owned(), at.line, WhyUnresolved::Value);
+                self.unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
                 Ty::Unknown
             }
         }
@@ -388,7 +388,7 @@ impl Walker<'_, '_> {
             return unknown;
         }
         if is_std(name) {
-            self.unresolved(format!(".{name}()"), at.line, WhyUnresolved::StdName);
+            self.unresolved(format!(".{name}()"), at.line, UnresolvedReason::StdName);
             self.boundary_step(None, name, at.line, true);
             return Ty::Unknown;
         }
@@ -411,7 +411,7 @@ impl Walker<'_, '_> {
                 self.returned(*only, None, &all)
             }
             several => {
-                let why = WhyUnresolved::Receiver { candidates: several.len() };
+                let why = UnresolvedReason::Receiver { candidates: several.len() };
                 self.unresolved(format!(".{name}()"), at.line, why);
                 self.boundary_step(None, name, at.line, true);
                 Ty::Unknown

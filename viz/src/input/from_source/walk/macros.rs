@@ -13,7 +13,7 @@ use super::{At, Walker, path_line};
 use crate::input::from_source::lower::segments;
 use crate::input::from_source::tables::{Def, Space};
 use crate::input::from_source::ty::Ty;
-use crate::input::from_source::{CallKind, WhyUnresolved, naming};
+use crate::input::from_source::{CallKind, UnresolvedReason, naming};
 
 impl Walker<'_, '_> {
     pub(super) fn macro_call(&mut self, call: &Macro) -> Ty {
@@ -203,7 +203,7 @@ impl Walker<'_, '_> {
                     "{name}!(.. {}(..) ..)",
                     before.map_or(String::new(), |token| token.to_string())
                 );
-                self.unresolved(text, at, WhyUnresolved::Macro);
+                self.unresolved(text, at, UnresolvedReason::Macro);
             }
             self.depth += 1;
             if self.depth < super::MAX_DEPTH {

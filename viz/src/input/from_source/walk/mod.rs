@@ -18,7 +18,7 @@ use super::outline::{Outlines, StepContext, StepKind};
 use super::signatures::signature;
 use super::tables::{Generics, Tables};
 use super::ty::{TraitRef, Ty};
-use super::{Call, CallKind, External, Mention, Unresolved, WhyUnresolved};
+use super::{Call, CallKind, External, Mention, Unresolved, UnresolvedReason};
 use record::Recorder;
 
 /// Maximum nesting depth walked in a body.
@@ -154,7 +154,7 @@ impl<'t> Walker<'t, '_> {
         self.noted.external.push(External { from: self.function, name, line });
     }
 
-    fn unresolved(&mut self, text: String, line: u32, why: WhyUnresolved) {
+    fn unresolved(&mut self, text: String, line: u32, why: UnresolvedReason) {
         let (from, file) = (self.function, self.file.clone());
         self.noted.unresolved.push(Unresolved { from, text, file, line, why });
     }

@@ -317,7 +317,7 @@ pub(crate) fn inversions([a, b]: &[Vec<u32>; 2]) -> i64 {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::geometry::{SizedArrow, SizedBox, SizedCluster, SizedGraph};
+    use crate::layout::geometry::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::order::sift::Sifter;
     use crate::layout::layered::rank::rank;
@@ -331,11 +331,11 @@ mod tests {
         }
         for index in 0..24 {
             let cluster = (index % 7 != 0).then_some(index / 4);
-            graph.boxes.push(SizedBox { cluster, ..SizedBox::default() });
+            graph.boxes.push(SizedNode { cluster, ..SizedNode::default() });
         }
         for index in 0..60 {
             let (from, to) = (index * 7 % 24, index * 11 % 24);
-            graph.arrows.push(SizedArrow { from, to, ..SizedArrow::default() });
+            graph.arrows.push(SizedEdge { from, to, ..SizedEdge::default() });
         }
         graph
     }

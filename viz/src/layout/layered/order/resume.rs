@@ -69,7 +69,7 @@ mod tests {
     use std::rc::Rc;
 
     use super::*;
-    use crate::layout::geometry::{SizedArrow, SizedBox, SizedCluster, SizedGraph};
+    use crate::layout::geometry::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::net::Net;
     use crate::layout::layered::order::crossings::{Counter, Gaps};
@@ -77,14 +77,14 @@ mod tests {
 
     /// A graph of 24 nodes, half of them in four clusters, with many edges.
     fn tangle() -> Net {
-        let boxed = |index: usize| SizedBox {
+        let boxed = |index: usize| SizedNode {
             cluster: index.is_multiple_of(2).then_some(index / 6),
-            ..SizedBox::default()
+            ..SizedNode::default()
         };
-        let arrow = |index: usize| SizedArrow {
+        let arrow = |index: usize| SizedEdge {
             from: index * 7 % 24,
             to: index * 11 % 24,
-            ..SizedArrow::default()
+            ..SizedEdge::default()
         };
         let graph = SizedGraph {
             boxes: (0..24).map(boxed).collect(),

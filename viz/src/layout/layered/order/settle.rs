@@ -153,7 +153,7 @@ mod tests {
     use std::rc::Rc;
 
     use super::*;
-    use crate::layout::geometry::{SizedArrow, SizedBox, SizedCluster, SizedGraph};
+    use crate::layout::geometry::{SizedCluster, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::order::crossings::Gaps;
     use crate::layout::layered::order::fractions;
@@ -162,11 +162,11 @@ mod tests {
     /// Returns the ranks, as node numbers, of a one-cluster graph of `boxes` nodes after settling
     /// from the reversed order.
     fn settled(boxes: usize, arrows: &[(usize, usize)]) -> Vec<Vec<u32>> {
-        let boxed = SizedBox { cluster: Some(0), ..SizedBox::default() };
-        let arrow = |(from, to): &(usize, usize)| SizedArrow {
+        let boxed = SizedNode { cluster: Some(0), ..SizedNode::default() };
+        let arrow = |(from, to): &(usize, usize)| SizedEdge {
             from: *from,
             to: *to,
-            ..SizedArrow::default()
+            ..SizedEdge::default()
         };
         let graph = SizedGraph {
             boxes: vec![boxed; boxes],

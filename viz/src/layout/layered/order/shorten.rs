@@ -130,7 +130,7 @@ impl Sifter<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::geometry::{Size, SizedArrow, SizedBox, SizedGraph};
+    use crate::layout::geometry::{Size, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::place::{across, ends};
     use crate::layout::layered::rank::rank;
@@ -140,9 +140,9 @@ mod tests {
     /// moves next to the last ones.
     fn is_led_back(count: usize) -> bool {
         let last = count + 1;
-        let sized = SizedBox { size: Size { width: 60.0, height: 60.0 }, ..SizedBox::default() };
-        let arrow = |from: usize, to: usize| SizedArrow { from, to, ..SizedArrow::default() };
-        let mut arrows: Vec<SizedArrow> = (1..last).map(|to| arrow(0, to)).collect();
+        let sized = SizedNode { size: Size { width: 60.0, height: 60.0 }, ..SizedNode::default() };
+        let arrow = |from: usize, to: usize| SizedEdge { from, to, ..SizedEdge::default() };
+        let mut arrows: Vec<SizedEdge> = (1..last).map(|to| arrow(0, to)).collect();
         arrows.extend((count - 4..last).map(|from| arrow(from, last)));
         arrows.push(arrow(0, last));
         let boxes = vec![sized; count + 2];

@@ -89,25 +89,25 @@ impl Tangles {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layout::geometry::{ArrowHints, SizedArrow, SizedBox, SizedCluster, SizedGraph};
+    use crate::layout::geometry::{EdgeHints, SizedCluster, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
     use crate::layout::layered::rank::rank;
 
     /// Returns the nodes and clusters with crossings or cuts, with each rank ordered by node
     /// number.
     fn tangled(boxes: usize, inside: &[usize], arrows: &[(usize, usize)]) -> (Vec<u32>, bool) {
-        let every = vec![SizedBox::default(); boxes];
+        let every = vec![SizedNode::default(); boxes];
         let mut graph = SizedGraph { boxes: every, ..SizedGraph::default() };
         if !inside.is_empty() {
             graph.clusters.push(SizedCluster::default());
         }
         inside.iter().for_each(|index| graph.boxes[*index].cluster = Some(0));
-        let arrow = |(from, to): &(usize, usize)| SizedArrow {
+        let arrow = |(from, to): &(usize, usize)| SizedEdge {
             from: *from,
             to: *to,
             // Otherwise the cluster would be kept in one rank.
-            hints: ArrowHints { weight: 100.0, ..ArrowHints::default() },
-            ..SizedArrow::default()
+            hints: EdgeHints { weight: 100.0, ..EdgeHints::default() },
+            ..SizedEdge::default()
         };
         graph.arrows = arrows.iter().map(arrow).collect();
         let nets = Net::parts(&graph, &Frame::new(&graph));

@@ -11,7 +11,7 @@ pub(crate) mod sides;
 
 use raftlens_tracer::sorting::Order as _;
 
-use crate::layout::geometry::{Outline, Placed, PlacedArrow, Point, Rect, Splines};
+use crate::layout::geometry::{Outline, Placed, PlacedEdge, Point, Rect, Splines};
 use crate::layout::layered::layers::{ARROW_GAP, Kind, Layers};
 use crate::layout::layered::net::Net;
 use crate::layout::layered::order::crossings::members;
@@ -61,7 +61,7 @@ pub(crate) fn route(scene: &Scene<'_>, splines: Splines) -> Placed {
     let mut own = vec![false; net.clusters.len()];
     let mut left = Vec::new();
     let tracks = if splines == Splines::Orthogonal { scene.tracks() } else { Vec::new() };
-    placed.arrows = vec![PlacedArrow::default(); net.arrows.len()];
+    placed.arrows = vec![PlacedEdge::default(); net.arrows.len()];
     for (index, arrow) in net.arrows.iter().enumerate() {
         for end in [arrow.from, arrow.to] {
             net.path(net.nodes[end].cluster).for_each(|cluster| own[cluster] = true);

@@ -1,23 +1,23 @@
 //! Tests of collapsing: which nodes are retained, which are grouped, and that nothing is lost.
 
 use super::*;
-use crate::graph::flow_graph::{Arrow, ArrowKind, BoxId, FlowBox};
+use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
 
 /// A front-end service that calls `services` others with `each` operations each; the first ones
 /// take most of the time.
 fn shop(services: usize, each: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("shop");
     let mut add = |owner: String, name: String, ns: u64| {
-        let mut flow_box = FlowBox {
+        let mut flow_box = FlowNode {
             identity: name.clone(),
             title: name,
             owner: vec![owner],
             calls: 2,
-            ..FlowBox::default()
+            ..FlowNode::default()
         };
         flow_box.latency.record(ns / 2);
         flow_box.latency.record(ns - ns / 2);
-        graph.add_box(flow_box)
+        graph.add_node(flow_box)
     };
     let front = add("front".to_owned(), "GET /".to_owned(), 1_000_000);
     let mut called = Vec::new();
@@ -29,22 +29,22 @@ fn shop(services: usize, each: usize) -> FlowGraph {
         }
     }
     for (id, ns) in called {
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         arrow.record(ns / 2);
         arrow.record(ns - ns / 2);
-        graph.add_arrow(front, id, arrow);
+        graph.add_edge(front, id, arrow);
     }
     graph
 }
 
-fn folded(graph: &FlowGraph, options: FoldOptions) -> FlowGraph {
-    let folded = graph.folded(&options).unwrap();
-    let calls = |graph: &FlowGraph| graph.boxes().map(|(_, it)| it.calls).sum::<u64>();
+fn folded(graph: &FlowGraph, options: CollapseOptions) -> FlowGraph {
+    let folded = graph.collapsed(&options).unwrap();
+    let calls = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.calls).sum::<u64>();
     assert_eq!(calls(&folded), calls(graph), "calls were lost");
-    let members: usize = folded.folds().iter().map(|fold| fold.members.len()).sum();
-    assert_eq!(folded.box_count() - folded.folds().len() + members, graph.box_count());
-    for fold in folded.folds() {
-        assert_eq!(fold.calls, folded.flow_box(fold.at).calls);
+    let members: usize = folded.collapsed_groups().iter().map(|fold| fold.members.len()).sum();
+    assert_eq!(folded.node_count() - folded.collapsed_groups().len() + members, graph.node_count());
+    for fold in folded.collapsed_groups() {
+        assert_eq!(fold.calls, folded.node(fold.at).calls);
         assert!(fold.members.len() > 1 || options.depth_max.is_some(), "{fold:?}");
     }
     folded
@@ -53,16 +53,16 @@ fn folded(graph: &FlowGraph, options: FoldOptions) -> FlowGraph {
 #[test]
 fn a_graph_that_fits_stays_as_it_is() {
     let graph = shop(3, 13);
-    let same = folded(&graph, FoldOptions::default());
-    assert_eq!((same.box_count(), same.folds().len()), (40, 0));
+    let same = folded(&graph, CollapseOptions::default());
+    assert_eq!((same.node_count(), same.collapsed_groups().len()), (40, 0));
 }
 
 #[test]
 fn hot_nodes_are_retained_and_the_rest_collapse_by_service() {
     for (services, each) in [(3, 14), (5, 200), (200, 5), (1, 1_000), (1_000, 1)] {
-        let folded = folded(&shop(services, each), FoldOptions::default());
-        let count = folded.box_count();
-        assert!((20..=BOXES_MAX).contains(&count), "{services} services: {count} boxes");
+        let folded = folded(&shop(services, each), CollapseOptions::default());
+        let count = folded.node_count();
+        assert!((20..=DEFAULT_MAX_NODES).contains(&count), "{services} services: {count} boxes");
         for name in ["GET /", "op 0 0"] {
             assert!(folded.find_identity(name).is_some(), "{name} is folded");
         }
@@ -74,19 +74,19 @@ fn group_duration_excludes_internal_calls() {
     let mut graph = shop(1, 100);
     // One collapsed node calls another, whose time is included in the caller's.
     let ends = ["op 0 98", "op 0 99"].map(|name| graph.find_identity(name).unwrap());
-    let mut inner = Arrow::new(ArrowKind::Call);
+    let mut inner = FlowEdge::new(EdgeKind::Call);
     inner.record(4_500);
     inner.record(4_500);
     let front = graph.find_identity("GET /").unwrap();
     let before: u128 =
-        graph.arrows_between(front, ends[1]).map(|edge| graph.arrow(edge).latency.sum_ns()).sum();
+        graph.edges_between(front, ends[1]).map(|edge| graph.edge(edge).latency.sum_ns()).sum();
     assert_eq!(before, 9_000);
-    graph.add_arrow(ends[0], ends[1], inner);
-    let folded = folded(&graph, FoldOptions { boxes_max: 10, ..FoldOptions::default() });
-    let [fold] = folded.folds() else { panic!("{:?}", folded.folds()) };
+    graph.add_edge(ends[0], ends[1], inner);
+    let folded = folded(&graph, CollapseOptions { boxes_max: 10, ..CollapseOptions::default() });
+    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
     let of_members: u64 = fold.members.iter().map(|member| member.total_ns).sum();
     assert_eq!(fold.total_ns, of_members - 9_000);
-    let note = folded.flow_box(fold.at).note.clone().unwrap();
+    let note = folded.node(fold.at).note.clone().unwrap();
     assert!(note.contains("together"), "{note}");
 }
 
@@ -95,17 +95,17 @@ fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("chain");
     let mut add = |name: String, ns: u64| {
         let mut flow_box =
-            FlowBox { identity: name.clone(), title: name, calls: 1, ..FlowBox::default() };
+            FlowNode { identity: name.clone(), title: name, calls: 1, ..FlowNode::default() };
         flow_box.latency.record(ns);
-        graph.add_box(flow_box)
+        graph.add_node(flow_box)
     };
-    let chain: Vec<BoxId> =
+    let chain: Vec<NodeId> =
         (0..length).map(|at| add(format!("f{at}"), 1_000_000 - at as u64 * 1_000)).collect();
-    let helpers: Vec<BoxId> = (0..helpers).map(|at| add(format!("helper {at}"), 10)).collect();
+    let helpers: Vec<NodeId> = (0..helpers).map(|at| add(format!("helper {at}"), 10)).collect();
     let mut call = |from, to, ns| {
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         arrow.record(ns);
-        graph.add_arrow(from, to, arrow);
+        graph.add_edge(from, to, arrow);
     };
     chain.windows(2).for_each(|pair| call(pair[0], pair[1], 990_000));
     for from in chain {
@@ -116,11 +116,11 @@ fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
 
 #[test]
 fn negligible_groups_are_detached() {
-    let folded = folded(&chain_with_helpers(10, 50), FoldOptions::default());
-    let [fold] = folded.folds() else { panic!("{:?}", folded.folds()) };
-    assert_eq!(fold.members.len(), 60 - (folded.box_count() - 1));
-    assert!(folded.arrows().all(|(_, from, to, _)| from != fold.at && to != fold.at));
-    let note = folded.flow_box(fold.at).note.as_deref().unwrap();
+    let folded = folded(&chain_with_helpers(10, 50), CollapseOptions::default());
+    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
+    assert_eq!(fold.members.len(), 60 - (folded.node_count() - 1));
+    assert!(folded.edges().all(|(_, from, to, _)| from != fold.at && to != fold.at));
+    let note = folded.node(fold.at).note.as_deref().unwrap();
     assert!(note.ends_with("together, arrows left out"), "{note}");
 }
 
@@ -128,76 +128,81 @@ fn negligible_groups_are_detached() {
 fn a_group_that_connects_other_nodes_keeps_its_edges() {
     let mut graph = chain_with_helpers(10, 50);
     let last = graph.find_identity("helper 49").unwrap();
-    let mut behind =
-        FlowBox { identity: "behind".to_owned(), title: "behind".to_owned(), ..FlowBox::default() };
+    let mut behind = FlowNode {
+        identity: "behind".to_owned(),
+        title: "behind".to_owned(),
+        ..FlowNode::default()
+    };
     behind.calls = 1;
     behind.latency.record(500_000);
-    let behind = graph.add_box(behind);
-    graph.add_arrow(last, behind, Arrow::new(ArrowKind::Data));
-    let folded = folded(&graph, FoldOptions::default());
+    let behind = graph.add_node(behind);
+    graph.add_edge(last, behind, FlowEdge::new(EdgeKind::Data));
+    let folded = folded(&graph, CollapseOptions::default());
     let behind = folded.find_identity("behind").unwrap();
-    assert_eq!(folded.arrows().filter(|(_, _, to, _)| *to == behind).count(), 1);
-    let fold = folded.folds()[0].at;
-    assert!(folded.arrows().filter(|(_, _, to, _)| *to == fold).count() >= 10);
+    assert_eq!(folded.edges().filter(|(_, _, to, _)| *to == behind).count(), 1);
+    let fold = folded.collapsed_groups()[0].at;
+    assert!(folded.edges().filter(|(_, _, to, _)| *to == fold).count() >= 10);
 }
 
 #[test]
 fn groups_expand_by_name() {
     let graph = shop(6, 50);
-    let closed = folded(&graph, FoldOptions::default());
+    let closed = folded(&graph, CollapseOptions::default());
     let last = "op 5 49";
     assert_eq!(closed.find_identity(last), None);
-    let name = closed.folds().iter().find(|it| it.members.iter().any(|it| it.identity == last));
+    let name =
+        closed.collapsed_groups().iter().find(|it| it.members.iter().any(|it| it.identity == last));
     let name = name.unwrap().name.clone();
-    let options = FoldOptions { open: vec![name.clone()], ..FoldOptions::default() };
+    let options = CollapseOptions { open: vec![name.clone()], ..CollapseOptions::default() };
     let opened = folded(&graph, options);
     let shown = |graph: &FlowGraph| {
         let boxes = graph
-            .boxes()
-            .filter(|(id, it)| it.owner == [name.clone()] && graph.fold(*id).is_none());
+            .nodes()
+            .filter(|(id, it)| it.owner == [name.clone()] && graph.collapsed_group(*id).is_none());
         boxes.count()
     };
     assert!(shown(&opened) > shown(&closed) && shown(&opened) >= 20, "{}", shown(&opened));
-    assert!(opened.box_count() <= BOXES_MAX);
-    let wrong = FoldOptions { open: vec!["servise 5".to_owned()], ..FoldOptions::default() };
-    let error = graph.folded(&wrong).unwrap_err().to_string();
+    assert!(opened.node_count() <= DEFAULT_MAX_NODES);
+    let wrong =
+        CollapseOptions { open: vec!["servise 5".to_owned()], ..CollapseOptions::default() };
+    let error = graph.collapsed(&wrong).unwrap_err().to_string();
     assert!(error.contains("service 5"), "{error}");
 }
 
 #[test]
 fn depth_limit_collapses_distant_nodes() {
     let mut graph = FlowGraph::new("");
-    let ids: Vec<BoxId> = (0..10)
+    let ids: Vec<NodeId> = (0..10)
         .map(|at| {
             let identity = format!("f{at}");
-            graph.add_box(FlowBox { title: identity.clone(), identity, ..FlowBox::default() })
+            graph.add_node(FlowNode { title: identity.clone(), identity, ..FlowNode::default() })
         })
         .collect();
     for pair in ids.windows(2) {
-        graph.add_arrow(pair[0], pair[1], Arrow::new(ArrowKind::Call));
+        graph.add_edge(pair[0], pair[1], FlowEdge::new(EdgeKind::Call));
     }
-    let options = FoldOptions { depth_max: Some(2), ..FoldOptions::default() };
+    let options = CollapseOptions { depth_max: Some(2), ..CollapseOptions::default() };
     let folded = folded(&graph, options);
-    assert_eq!(folded.box_count(), 4);
-    assert_eq!(folded.folds()[0].members.len(), 7);
+    assert_eq!(folded.node_count(), 4);
+    assert_eq!(folded.collapsed_groups()[0].members.len(), 7);
 }
 
 #[test]
 fn failures_stay_in_sight() {
     let mut graph = shop(4, 100);
     let failing = graph.find_identity("op 3 99").unwrap();
-    graph.count_failures(failing, 2);
-    let folded = folded(&graph, FoldOptions::default());
+    graph.add_failures(failing, 2);
+    let folded = folded(&graph, CollapseOptions::default());
     let shown = folded.find_identity("op 3 99").unwrap();
     assert_eq!(folded.failures(shown), 2);
 }
 
 #[test]
 fn folds_are_data_for_other_programs() {
-    let folded = folded(&shop(5, 200), FoldOptions::default());
-    let json = serde_json::to_value(folded.folds()).unwrap();
+    let folded = folded(&shop(5, 200), CollapseOptions::default());
+    let json = serde_json::to_value(folded.collapsed_groups()).unwrap();
     let first = &json[0];
-    assert_eq!(first["at"], folded.folds()[0].at.index());
+    assert_eq!(first["at"], folded.collapsed_groups()[0].at.index());
     assert!(first["members"][0]["identity"].is_string() && first["total_ns"].is_u64(), "{first}");
 }
 
@@ -207,32 +212,32 @@ fn densely_connected_services_stay_legible() {
     let mut graph = FlowGraph::new("knot");
     let mut add = |service: String, ns: u64| {
         let name = format!("GET /{service}");
-        let mut flow_box = FlowBox {
+        let mut flow_box = FlowNode {
             identity: name.clone(),
             title: name,
             owner: vec![service],
             calls: 1,
-            ..FlowBox::default()
+            ..FlowNode::default()
         };
         flow_box.latency.record(ns);
-        graph.add_box(flow_box)
+        graph.add_node(flow_box)
     };
     let front = add("front".to_owned(), 1_000_000);
-    let heavy: Vec<BoxId> = (0..10).map(|at| add(format!("heavy {at}"), 900_000 - at)).collect();
-    let light: Vec<BoxId> = (0..40).map(|at| add(format!("light {at}"), 30_000)).collect();
+    let heavy: Vec<NodeId> = (0..10).map(|at| add(format!("heavy {at}"), 900_000 - at)).collect();
+    let light: Vec<NodeId> = (0..40).map(|at| add(format!("light {at}"), 30_000)).collect();
     let mut call = |from, to| {
-        let mut arrow = Arrow::new(ArrowKind::Call);
+        let mut arrow = FlowEdge::new(EdgeKind::Call);
         arrow.record(3_000);
-        graph.add_arrow(from, to, arrow);
+        graph.add_edge(from, to, arrow);
     };
     for from in heavy {
         call(front, from);
         light.iter().for_each(|to| call(from, *to));
     }
-    let folded = folded(&graph, FoldOptions { boxes_max: 14, ..FoldOptions::default() });
-    let [fold] = folded.folds() else { panic!("{:?}", folded.folds()) };
-    let of_fold = folded.arrows().filter(|(_, from, to, _)| [from, to].contains(&&fold.at)).count();
+    let folded = folded(&graph, CollapseOptions { boxes_max: 14, ..CollapseOptions::default() });
+    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
+    let of_fold = folded.edges().filter(|(_, from, to, _)| [from, to].contains(&&fold.at)).count();
     assert_eq!(of_fold, 0);
-    assert!(folded.flow_box(fold.at).note.as_ref().unwrap().contains("arrows left out"));
-    assert_eq!(folded.arrow_count(), 10);
+    assert!(folded.node(fold.at).note.as_ref().unwrap().contains("arrows left out"));
+    assert_eq!(folded.edge_count(), 10);
 }

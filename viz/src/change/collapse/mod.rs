@@ -10,18 +10,18 @@ mod choose;
 
 use thiserror::Error;
 
+pub use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::FlowGraph;
-pub use crate::graph::folded_box::{Fold, Member};
 use crate::input::from_trace::near_names;
 
 /// Default node limit: the number of nodes that are legible on a laptop without zooming.
-pub const BOXES_MAX: usize = 40;
+pub const DEFAULT_MAX_NODES: usize = 40;
 
 /// Options for collapsing a graph.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-pub struct FoldOptions {
-    /// Maximum number of nodes, including collapsed groups; defaults to [`BOXES_MAX`].
+pub struct CollapseOptions {
+    /// Maximum number of nodes, including collapsed groups; defaults to [`DEFAULT_MAX_NODES`].
     pub boxes_max: usize,
     /// Maximum call depth of a retained node, from the chart's entry points.
     pub depth_max: Option<usize>,
@@ -29,16 +29,16 @@ pub struct FoldOptions {
     pub open: Vec<String>,
 }
 
-impl Default for FoldOptions {
+impl Default for CollapseOptions {
     fn default() -> Self {
-        FoldOptions { boxes_max: BOXES_MAX, depth_max: None, open: Vec::new() }
+        CollapseOptions { boxes_max: DEFAULT_MAX_NODES, depth_max: None, open: Vec::new() }
     }
 }
 
 /// Error: a name to expand matches nothing.
 #[derive(Debug, Error, PartialEq, Eq)]
 #[error("there is no collapsed group, service or node {name:?} to expand; nearest names: {}", near.join(", "))]
-pub struct NothingToOpen {
+pub struct ExpandError {
     /// The requested name.
     pub name: String,
     /// Similar names, best match first.
@@ -50,14 +50,14 @@ impl FlowGraph {
     ///
     /// # Errors
     /// Fails if a name to expand matches nothing.
-    pub fn folded(&self, options: &FoldOptions) -> Result<FlowGraph, NothingToOpen> {
+    pub fn collapsed(&self, options: &CollapseOptions) -> Result<FlowGraph, ExpandError> {
         let opened = choose::opened(self, &options.open).map_err(|name| {
-            let names = self.boxes().flat_map(|(_, it)| {
+            let names = self.nodes().flat_map(|(_, it)| {
                 it.owner.first().map(String::as_str).into_iter().chain([it.identity.as_str()])
             });
-            NothingToOpen { name: name.to_owned(), near: near_names(name, names) }
+            ExpandError { name: name.to_owned(), near: near_names(name, names) }
         })?;
-        if self.box_count() <= options.boxes_max && options.depth_max.is_none() {
+        if self.node_count() <= options.boxes_max && options.depth_max.is_none() {
             return Ok(self.clone());
         }
         Ok(build::build(self, &choose::groups(self, options, &opened)))

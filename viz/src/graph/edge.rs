@@ -1,13 +1,13 @@
 //! An edge of a `FlowGraph`, with its attributes and measurements.
 
-use crate::graph::authored::AuthoredArrow;
+use crate::graph::authored::AuthoredEdge;
 use crate::graph::flow_graph::Tone;
 use crate::graph::latency::Latency;
-use crate::graph::provenance::{Provenance, Seen};
+use crate::graph::provenance::{Presence, Provenance};
 
 /// The kind of an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum ArrowKind {
+pub enum EdgeKind {
     /// The tail calls the head.
     Call,
     /// Data or control passes from the tail to the head without a call.
@@ -16,15 +16,15 @@ pub enum ArrowKind {
 
 /// An edge. The graph stores its endpoints.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Arrow {
+pub struct FlowEdge {
     /// Call or data.
-    pub kind: ArrowKind,
+    pub kind: EdgeKind,
     /// Normal, or marked as an error.
     pub tone: Tone,
     /// Provenance or diff status.
     pub provenance: Provenance,
     /// The views that contain the edge, in a merged graph.
-    pub seen: Option<Seen>,
+    pub seen: Option<Presence>,
     /// Label lines, shown before the measurements.
     pub words: Vec<String>,
     /// The hand-off mechanism, e.g. `mailbox`.
@@ -38,13 +38,13 @@ pub struct Arrow {
     /// The callee's duration for a call; the hand-off's wait time for data.
     pub latency: Latency,
     /// Authored attributes, if the edge comes from a DOT file.
-    pub authored: Option<Box<AuthoredArrow>>,
+    pub authored: Option<Box<AuthoredEdge>>,
 }
 
-impl Arrow {
+impl FlowEdge {
     /// Creates an edge without ports or measurements.
-    pub fn new(kind: ArrowKind) -> Self {
-        Arrow {
+    pub fn new(kind: EdgeKind) -> Self {
+        FlowEdge {
             kind,
             tone: Tone::Plain,
             provenance: Provenance::Unsaid,
@@ -65,7 +65,7 @@ impl Arrow {
         self.latency.record(duration_ns);
     }
     /// Whether two edges between the same nodes are equal, ignoring measurements.
-    pub(super) fn is_same(&self, other: &Arrow) -> bool {
+    pub(super) fn is_same(&self, other: &FlowEdge) -> bool {
         self.kind == other.kind
             && self.tone == other.tone
             && self.provenance == other.provenance

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::FoldOptions;
+use super::CollapseOptions;
 use crate::graph::flow_graph::FlowGraph;
 
 /// Groups may use 1/N of the node limit.
@@ -45,19 +45,19 @@ pub(super) enum Named {
 
 /// Returns the nodes expanded by name, or the first name that matches nothing as the error.
 pub(super) fn opened<'a>(graph: &FlowGraph, names: &'a [String]) -> Result<Vec<bool>, &'a str> {
-    let mut opened = vec![false; graph.box_count()];
+    let mut opened = vec![false; graph.node_count()];
     for name in names {
         let mut is_found = name == OTHER_SERVICES;
-        let owned = graph.boxes().filter(|(_, it)| it.owner.iter().any(|owner| owner == name));
+        let owned = graph.nodes().filter(|(_, it)| it.owner.iter().any(|owner| owner == name));
         for (id, _) in owned {
             (opened[id.index()], is_found) = (true, true);
         }
         let named: HashSet<usize> = graph
-            .boxes()
+            .nodes()
             .filter(|(_, it)| it.identity == *name || it.title == *name)
             .map(|(id, _)| id.index())
             .collect();
-        for (_, from, to, _) in graph.arrows() {
+        for (_, from, to, _) in graph.edges() {
             if named.contains(&from.index()) {
                 opened[to.index()] = true;
             }
@@ -73,11 +73,11 @@ pub(super) fn opened<'a>(graph: &FlowGraph, names: &'a [String]) -> Result<Vec<b
 }
 
 /// Selects the nodes to retain, so that nodes plus groups stay within the limit.
-pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) -> Groups {
+pub(super) fn groups(graph: &FlowGraph, options: &CollapseOptions, opened: &[bool]) -> Groups {
     let depths = depths(graph);
     let weights = weights(graph, &depths);
     let is_deep = |at: usize| options.depth_max.is_some_and(|most| depths[at] > most);
-    let mut order: Vec<usize> = (0..graph.box_count()).collect();
+    let mut order: Vec<usize> = (0..graph.node_count()).collect();
     // Expanded nodes come first, but leave space for their context.
     order.order_by(|a, b| {
         let key = |at: usize| (opened[at], !is_deep(at));
@@ -96,7 +96,7 @@ pub(super) fn groups(graph: &FlowGraph, options: &FoldOptions, opened: &[bool]) 
     let mut kept = boxes_max.min(shallow);
     let mut folds_max = if opens_others { boxes_max - 1 } else { (boxes_max / FOLD_PARTS).max(1) };
     loop {
-        let mut stays = vec![false; graph.box_count()];
+        let mut stays = vec![false; graph.node_count()];
         order.iter().take(kept).for_each(|at| stays[*at] = true);
         let mut groups = group_collapsed(graph, &stays, &weights, folds_max);
         // A group of one node would only hide its name.
@@ -129,7 +129,7 @@ impl Groups {
     /// Returns the resulting edge count.
     fn arrows(&self, graph: &FlowGraph) -> usize {
         let place = |at: usize| self.of_box[at].map_or((true, at), |fold| (false, fold));
-        let ends = graph.arrows().map(|(_, from, to, _)| (place(from.index()), place(to.index())));
+        let ends = graph.edges().map(|(_, from, to, _)| (place(from.index()), place(to.index())));
         let drawn = ends.filter(|(from, to)| from != to || from.0);
         drawn.collect::<HashSet<_>>().len()
     }
@@ -159,19 +159,19 @@ impl Groups {
 fn group_collapsed(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max: usize) -> Groups {
     let folded = stays.iter().filter(|is_retained| !**is_retained).count();
     let mut sizes: HashMap<Option<&str>, usize> = HashMap::new();
-    for (_, flow_box) in graph.boxes().filter(|(id, _)| !stays[id.index()]) {
+    for (_, flow_box) in graph.nodes().filter(|(id, _)| !stays[id.index()]) {
         *sizes.entry(flow_box.owner.first().map(String::as_str)).or_default() += 1;
     }
     let is_divided = |service: Option<&str>| {
         sizes.get(&service).is_some_and(|size| size * DIVIDED_PARTS > folded * (DIVIDED_PARTS - 1))
     };
-    let above = match graph.boxes().any(|(_, it)| is_divided(it.owner.first().map(String::as_str)))
+    let above = match graph.nodes().any(|(_, it)| is_divided(it.owner.first().map(String::as_str)))
     {
         true => nearest_kept(graph, stays),
         false => Vec::new(),
     };
     let named: Vec<Option<Named>> = graph
-        .boxes()
+        .nodes()
         .map(|(id, flow_box)| {
             let service = flow_box.owner.first();
             let caller = above.get(id.index()).copied().flatten();
@@ -195,7 +195,7 @@ fn group_collapsed(graph: &FlowGraph, stays: &[bool], weights: &[f64], folds_max
     let mut largest: Vec<(usize, &Named)> = order.iter().copied().enumerate().collect();
     largest.order_by(|a, b| heavy[b.1].total_cmp(&heavy[a.1]).then(a.0.cmp(&b.0)));
     let mut others = if largest.len() > folds_max { folds_max - 1 } else { largest.len() };
-    if graph.boxes().any(|(_, it)| it.calls > 0) {
+    if graph.nodes().any(|(_, it)| it.calls > 0) {
         let is_heavy = |(_, named): &&(usize, &Named)| heavy[named] >= LIGHT;
         let heavy_count = largest.iter().take_while(is_heavy).count();
         // Merging a single group would only hide its name.
@@ -237,11 +237,11 @@ fn nearest_kept(graph: &FlowGraph, stays: &[bool]) -> Vec<Option<usize>> {
 
 /// Returns the weight of each node, from its share of total time and of failures.
 fn weights(graph: &FlowGraph, depths: &[usize]) -> Vec<f64> {
-    let all_ns = graph.boxes().map(|(_, it)| it.latency.sum_ns()).max().unwrap_or(0) as f64;
-    let calls = graph.boxes().map(|(_, it)| it.calls).max().unwrap_or(0) as f64;
+    let all_ns = graph.nodes().map(|(_, it)| it.latency.sum_ns()).max().unwrap_or(0) as f64;
+    let calls = graph.nodes().map(|(_, it)| it.calls).max().unwrap_or(0) as f64;
     if calls == 0.0 {
-        let mut arrows = vec![0_usize; graph.box_count()];
-        for (_, from, to, _) in graph.arrows() {
+        let mut arrows = vec![0_usize; graph.node_count()];
+        for (_, from, to, _) in graph.edges() {
             arrows[from.index()] += 1;
             arrows[to.index()] += 1;
         }
@@ -249,9 +249,9 @@ fn weights(graph: &FlowGraph, depths: &[usize]) -> Vec<f64> {
         let weight = |(depth, arrows): (&usize, usize)| arrows as f64 / most - *depth as f64;
         return depths.iter().zip(arrows).map(weight).collect();
     }
-    let failures = graph.boxes().map(|(id, _)| graph.failures(id)).max().unwrap_or(0);
+    let failures = graph.nodes().map(|(id, _)| graph.failures(id)).max().unwrap_or(0);
     graph
-        .boxes()
+        .nodes()
         .map(|(id, flow_box)| {
             let time = flow_box.latency.sum_ns() as f64 / all_ns.max(1.0);
             let failed = graph.failures(id) as f64 / failures.max(1) as f64;
@@ -265,7 +265,7 @@ fn weights(graph: &FlowGraph, depths: &[usize]) -> Vec<f64> {
 fn depths(graph: &FlowGraph) -> Vec<usize> {
     let next = followers(graph);
     let mut has_caller = vec![false; next.len()];
-    for (_, from, to, _) in graph.arrows().filter(|(_, from, to, _)| from != to) {
+    for (_, from, to, _) in graph.edges().filter(|(_, from, to, _)| from != to) {
         has_caller[to.index()] |= from != to;
     }
     let mut depths = vec![usize::MAX; next.len()];
@@ -292,8 +292,8 @@ fn depths(graph: &FlowGraph) -> Vec<usize> {
 
 /// Returns the successors of each node, by descending time.
 fn followers(graph: &FlowGraph) -> Vec<Vec<usize>> {
-    let mut next: Vec<Vec<(u128, usize)>> = vec![Vec::new(); graph.box_count()];
-    for (_, from, to, arrow) in graph.arrows().filter(|(_, from, to, _)| from != to) {
+    let mut next: Vec<Vec<(u128, usize)>> = vec![Vec::new(); graph.node_count()];
+    for (_, from, to, arrow) in graph.edges().filter(|(_, from, to, _)| from != to) {
         next[from.index()].push((arrow.latency.sum_ns(), to.index()));
     }
     next.into_iter()

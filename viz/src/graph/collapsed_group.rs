@@ -2,19 +2,19 @@
 
 use serde::Serialize;
 
-use crate::graph::flow_graph::BoxId;
+use crate::graph::flow_graph::NodeId;
 
 /// A collapsed group: one node that represents several.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Fold {
+pub struct CollapsedGroup {
     /// Its node in the collapsed graph.
     #[serde(serialize_with = "place")]
-    pub at: BoxId,
+    pub at: NodeId,
     /// The name used to expand it.
     pub name: String,
     /// Its members, by descending time.
-    pub members: Vec<Member>,
+    pub members: Vec<GroupMember>,
     /// Total call count of the members.
     pub calls: u64,
     /// Number of those calls that failed.
@@ -26,7 +26,7 @@ pub struct Fold {
 /// A member node of a collapsed group.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Member {
+pub struct GroupMember {
     /// Its original enclosing clusters, outermost first.
     pub owner: Vec<String>,
     /// Its identity.
@@ -37,6 +37,6 @@ pub struct Member {
     pub total_ns: u64,
 }
 
-fn place<S: serde::Serializer>(at: &BoxId, serializer: S) -> Result<S::Ok, S::Error> {
+fn place<S: serde::Serializer>(at: &NodeId, serializer: S) -> Result<S::Ok, S::Error> {
     serializer.serialize_u64(at.index() as u64)
 }

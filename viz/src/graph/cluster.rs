@@ -1,0 +1,84 @@
+//! The cluster tree of a `FlowGraph`, derived from the owner paths of its nodes.
+
+use std::collections::HashMap;
+
+use crate::graph::flow_graph::{FlowGraph, NodeId};
+
+/// A cluster: an owner path that contains a node or another cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Cluster {
+    /// Names from the outermost owner to this one; never empty.
+    pub path: Vec<String>,
+    /// Index of the enclosing cluster.
+    pub parent: Option<usize>,
+}
+
+/// The direct members of a cluster.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ClusterMembers {
+    pub(crate) boxes: Vec<NodeId>,
+    pub(crate) clusters: Vec<usize>,
+}
+
+impl FlowGraph {
+    /// Returns all clusters, parents before children, and the cluster of each node.
+    pub fn clusters(&self) -> (Vec<Cluster>, Vec<Option<usize>>) {
+        let mut clusters: Vec<Cluster> = Vec::new();
+        let mut by_path: HashMap<&[String], usize> = HashMap::new();
+        let mut of_box = Vec::with_capacity(self.node_count());
+        for owner in &self.first_owners {
+            let is_used = self.nodes().any(|(_, flow_box)| flow_box.owner.first() == Some(owner));
+            let path = std::slice::from_ref(owner);
+            if is_used && !by_path.contains_key(path) {
+                by_path.insert(path, clusters.len());
+                clusters.push(Cluster { path: path.to_vec(), parent: None });
+            }
+        }
+        for (_, flow_box) in self.nodes() {
+            let mut parent = None;
+            for depth in 1..=flow_box.owner.len() {
+                let path = &flow_box.owner[..depth];
+                let index = *by_path.entry(path).or_insert_with(|| {
+                    clusters.push(Cluster { path: path.to_vec(), parent });
+                    clusters.len() - 1
+                });
+                parent = Some(index);
+            }
+            of_box.push(parent);
+        }
+        (clusters, of_box)
+    }
+
+    /// Returns the nodes and clusters directly inside each of `clusters`; the last entry is the top
+    /// level. The arguments are those that [`FlowGraph::clusters`] returns.
+    pub(crate) fn cluster_members(
+        clusters: &[Cluster],
+        of_box: &[Option<usize>],
+    ) -> Vec<ClusterMembers> {
+        let top = clusters.len();
+        let mut members = vec![ClusterMembers::default(); top + 1];
+        for (index, cluster) in of_box.iter().enumerate() {
+            members[cluster.unwrap_or(top)].boxes.push(NodeId::new(index));
+        }
+        for (index, cluster) in clusters.iter().enumerate() {
+            members[cluster.parent.unwrap_or(top)].clusters.push(index);
+        }
+        members
+    }
+
+    /// Returns a cluster's title: the authored one, or else the owner's name.
+    pub(crate) fn cluster_title(&self, cluster: &Cluster) -> String {
+        let authored =
+            self.authored.as_ref().and_then(|authored| authored.clusters.get(&cluster.path));
+        match authored {
+            Some(authored) => {
+                let lines: Vec<&str> = authored.title.iter().map(|line| line.text.trim()).collect();
+                lines.join(" ").trim().to_owned()
+            }
+            None => {
+                let title = self.annotations.cluster_titles.get(&cluster.path);
+                title.or(cluster.path.last()).cloned().unwrap_or_default()
+            }
+        }
+    }
+}
