@@ -75,14 +75,14 @@ struct IdIndex {
     table: HashTable<u32>,
     hasher: RandomState,
     /// Pairs of a span with duplicate ids and the first span with those ids.
-    again: Vec<(u32, u32)>,
+    duplicates: Vec<(u32, u32)>,
 }
 
 impl IdIndex {
     fn new(spans: &impl SpanSet) -> Self {
         let hasher = RandomState::default();
         let mut table: HashTable<u32> = HashTable::with_capacity(spans.count());
-        let mut again = Vec::new();
+        let mut duplicates = Vec::new();
         let key_of =
             |at: u32| spans.view(at as usize).map(|span| (span.trace_id(), span.span_id()));
         for (at, span) in (0..u32::MAX).zip(spans.views()) {
@@ -92,10 +92,10 @@ impl IdIndex {
                 table.entry(hasher.hash_one(key), is_same, |index| hasher.hash_one(key_of(*index)));
             let first = *place.or_insert(at).get();
             if first != at {
-                again.push((at, first));
+                duplicates.push((at, first));
             }
         }
-        IdIndex { table, hasher, again }
+        IdIndex { table, hasher, duplicates }
     }
 
     fn find(&self, spans: &impl SpanSet, key: (TraceId, SpanId)) -> Option<usize> {
@@ -159,8 +159,8 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
             follows: AdjacencyLists::empty(),
         };
         assembly.places = traces.views().map(|span| assembly.place_by_parent(span)).collect();
-        if !assembly.by_id.again.is_empty() {
-            for Call { caller, span } in calls(traces, &assembly.by_id.again) {
+        if !assembly.by_id.duplicates.is_empty() {
+            for Call { caller, span } in calls(traces, &assembly.by_id.duplicates) {
                 assembly.places[span] = Place::Child(caller);
             }
         }
@@ -181,14 +181,14 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     /// cycle.
     fn break_cycles(&mut self) {
         const UNSEEN: u32 = 0;
-        let mut walk_of = vec![UNSEEN; self.places.len()];
+        let mut visited_by = vec![UNSEEN; self.places.len()];
         for start in 0..self.places.len() {
             let walk = start as u32 + 1;
             let mut at = start;
-            while walk_of[at] == UNSEEN {
-                walk_of[at] = walk;
+            while visited_by[at] == UNSEEN {
+                visited_by[at] = walk;
                 match self.places[at] {
-                    Place::Child(parent) if walk_of[parent] == walk => {
+                    Place::Child(parent) if visited_by[parent] == walk => {
                         // This walk has visited `parent`, so it is both an ancestor and a
                         // descendant of `at`.
                         self.places[parent] = Place::Ring;
@@ -202,15 +202,15 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     }
 
     fn index_children(&mut self) {
-        let mut called = Vec::with_capacity(self.places.len());
+        let mut edges = Vec::with_capacity(self.places.len());
         for (index, place) in self.places.iter().enumerate() {
             if let Place::Child(parent) = place {
-                called.push((*parent, index));
+                edges.push((*parent, index));
             }
         }
         let (traces, count) = (self.traces, self.places.len());
         let order = |index: &usize| (traces.view(*index).map(SpanView::start_ns), *index);
-        let lists = AdjacencyLists::new(count, &called, |(parent, _)| *parent);
+        let lists = AdjacencyLists::new(count, &edges, |(parent, _)| *parent);
         let items = lists.items.into_iter().map(|(_, child)| child).collect();
         self.children = AdjacencyLists { starts: lists.starts, items };
         for parent in 0..count {
@@ -222,16 +222,16 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     }
 
     fn index_links(&mut self) {
-        let mut hand_overs = Vec::new();
+        let mut handoffs = Vec::new();
         for (to, span) in self.traces.views().enumerate() {
             for LinkView { trace_id, span_id, kind } in span.links() {
                 let Some(from) = self.find(trace_id, span_id) else { continue };
-                hand_overs.push(HandOver { from, to, kind });
+                handoffs.push(HandOver { from, to, kind });
             }
         }
         let spans = self.places.len();
-        self.followers = AdjacencyLists::new(spans, &hand_overs, |link| link.from);
-        self.follows = AdjacencyLists::new(spans, &hand_overs, |link| link.to);
+        self.followers = AdjacencyLists::new(spans, &handoffs, |link| link.from);
+        self.follows = AdjacencyLists::new(spans, &handoffs, |link| link.to);
     }
 
     /// Returns the underlying span set.
@@ -251,7 +251,7 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     /// ends, so the spans of such a snapshot are redundant if a later version differs.
     #[doc(hidden)]
     pub fn sent_again(&self) -> impl Iterator<Item = usize> + '_ {
-        self.by_id.again.iter().filter_map(|(later, first)| {
+        self.by_id.duplicates.iter().filter_map(|(later, first)| {
             let (later, first) = (*later as usize, *first as usize);
             let (one, other) = self.traces.view(later).zip(self.traces.view(first))?;
             let is_copy = one.parent_span_id() == other.parent_span_id()
@@ -271,7 +271,9 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
         let resource = self.traces.view(span).map(SpanView::resource);
         let ancestors = std::iter::successors(Some(span), |at| self.parent(*at)).take(MAX_DEPTH);
         let spans = ancestors.filter_map(|at| self.traces.view(at));
-        spans.take_while(|it| Some(it.resource()) == resource).any(|it| it.has(Key::WaitsIn))
+        spans
+            .take_while(|span| Some(span.resource()) == resource)
+            .any(|span| span.has(Key::WaitsIn))
     }
 
     /// Returns the position of `span` in its trace.
@@ -321,9 +323,10 @@ impl<'a, S: SpanSet> Assembly<'a, S> {
     pub fn is_handed_over(&self, span: usize) -> bool {
         let trace_id = |index: usize| self.traces.view(index).map(SpanView::trace_id);
         self.places[span] == Place::Root
-            && self.follows(span).iter().any(|hand_over| {
-                trace_id(hand_over.from) == trace_id(span) && hand_over.from != span
-            })
+            && self
+                .follows(span)
+                .iter()
+                .any(|handoff| trace_id(handoff.from) == trace_id(span) && handoff.from != span)
     }
 
     /// Returns the handoffs from `span` to the spans that link to it.

@@ -9,14 +9,14 @@
 
 pub mod assemble;
 #[doc(hidden)]
-pub mod buckets;
-#[doc(hidden)]
-pub mod called_names;
+pub mod client_names;
 pub mod conventions;
 pub mod duration;
+#[doc(hidden)]
+pub mod fingerprint;
 mod happening;
 #[doc(hidden)]
-pub mod joined_sets;
+pub mod histogram;
 pub mod normalize;
 pub mod operation_names;
 #[doc(hidden)]
@@ -24,20 +24,20 @@ pub mod parents;
 #[cfg(feature = "redact")]
 pub mod redact;
 #[doc(hidden)]
-pub mod remembered;
-#[doc(hidden)]
 pub mod repair;
-#[doc(hidden)]
-pub mod resource_numbers;
 #[doc(hidden)]
 pub mod shared_ids;
 #[doc(hidden)]
 pub mod sorting;
 mod spans;
 #[doc(hidden)]
-pub mod static_texts;
+pub mod static_interner;
 mod store_step;
+#[doc(hidden)]
+pub mod stored_verdicts;
 pub mod threads;
+#[doc(hidden)]
+pub mod union_find;
 pub mod view;
 pub mod wait_state;
 

@@ -33,10 +33,14 @@ pub fn golden(traces: &TraceSet) -> String {
 /// The golden form of `traces` without the attributes named in `ignored`.
 pub fn golden_without(traces: &TraceSet, ignored: &[&str]) -> String {
     let assembly = Assembly::new(traces);
-    let mut form =
-        Form { assembly: &assembly, ignored, texts: Vec::new(), numbers: HashMap::new() };
-    form.describe();
-    let order = form.order();
+    let mut writer = GoldenWriter {
+        assembly: &assembly,
+        ignored,
+        sort_keys: Vec::new(),
+        numbers: HashMap::new(),
+    };
+    writer.compute_sort_keys();
+    let order = writer.order();
     let mut output = String::new();
     let mut trace_id = None;
     let mut trace_number = 0;
@@ -46,35 +50,35 @@ pub fn golden_without(traces: &TraceSet, ignored: &[&str]) -> String {
             trace_number += 1;
             let _ = writeln!(output, "trace {trace_number}");
         }
-        form.write_span(&mut output, span, depth);
+        writer.write_span(&mut output, span, depth);
     }
     output
 }
 
-struct Form<'a> {
+struct GoldenWriter<'a> {
     assembly: &'a Assembly<'a>,
     ignored: &'a [&'a str],
     /// The sort key of each span: its content and that of its descendants, without ids.
-    texts: Vec<String>,
+    sort_keys: Vec<String>,
     /// The number of each span in the output.
     numbers: HashMap<usize, usize>,
 }
 
-impl Form<'_> {
-    /// Fills `texts`, children before parents.
-    fn describe(&mut self) {
-        self.texts = vec![String::new(); self.assembly.traces().spans.len()];
+impl GoldenWriter<'_> {
+    /// Fills `sort_keys`, children before parents.
+    fn compute_sort_keys(&mut self) {
+        self.sort_keys = vec![String::new(); self.assembly.traces().spans.len()];
         for top in self.assembly.tops() {
             for span in self.assembly.descendants(*top).into_iter().rev() {
                 let mut text = self.line(span);
-                for hand_over in self.assembly.follows(span) {
-                    let name = &self.assembly.traces().spans[hand_over.from].name;
-                    let _ = write!(text, "~{}{name}", hand_over.kind.unwrap_or_default());
+                for handoff in self.assembly.follows(span) {
+                    let name = &self.assembly.traces().spans[handoff.from].name;
+                    let _ = write!(text, "~{}{name}", handoff.kind.unwrap_or_default());
                 }
                 for child in self.sorted(self.assembly.children(span)) {
-                    let _ = write!(text, "({})", self.texts[child]);
+                    let _ = write!(text, "({})", self.sort_keys[child]);
                 }
-                self.texts[span] = text;
+                self.sort_keys[span] = text;
             }
         }
     }
@@ -82,7 +86,7 @@ impl Form<'_> {
     fn sorted(&self, spans: &[usize]) -> Vec<usize> {
         let mut spans = spans.to_vec();
         // A stable sort: equal siblings stay in the order of their start.
-        spans.order_by(|one, other| self.texts[*one].cmp(&self.texts[*other]));
+        spans.order_by(|one, other| self.sort_keys[*one].cmp(&self.sort_keys[*other]));
         spans
     }
 
@@ -97,8 +101,8 @@ impl Form<'_> {
             by_trace.into_values().map(|tops| self.roots_first(&tops)).collect();
         // Break ties by start time, so that the output for one set is deterministic.
         groups.sort_by_cached_key(|tops| {
-            let texts: Vec<_> = tops.iter().map(|top| self.texts[*top].clone()).collect();
-            (texts, spans[tops[0]].start_ns, tops[0])
+            let sort_keys: Vec<_> = tops.iter().map(|top| self.sort_keys[*top].clone()).collect();
+            (sort_keys, spans[tops[0]].start_ns, tops[0])
         });
         let mut order = Vec::with_capacity(spans.len());
         for top in groups.concat() {
@@ -128,9 +132,9 @@ impl Form<'_> {
             let details = self.attributes(&event.attributes);
             let _ = writeln!(output, "{indent}  ! {}{details}", event.name);
         }
-        for hand_over in self.assembly.follows(span) {
-            let kind = hand_over.kind.unwrap_or("link");
-            let _ = writeln!(output, "{indent}  ~ {kind} from #{}", self.numbers[&hand_over.from]);
+        for handoff in self.assembly.follows(span) {
+            let kind = handoff.kind.unwrap_or("link");
+            let _ = writeln!(output, "{indent}  ~ {kind} from #{}", self.numbers[&handoff.from]);
         }
         let outside = data.links.len() - self.assembly.follows(span).len();
         if outside > 0 {
@@ -174,7 +178,7 @@ impl Form<'_> {
 fn text(value: &Value) -> String {
     match value {
         Value::Str(text) => text.to_string(),
-        Value::Bool(truth) => truth.to_string(),
+        Value::Bool(flag) => flag.to_string(),
         Value::Int(number) => number.to_string(),
         // Keep the decimal point, so that 2.0 differs from the integer.
         Value::Double(number) => format!("{number:?}"),

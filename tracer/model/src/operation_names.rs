@@ -136,7 +136,7 @@ fn ids(name: &str) -> Vec<Range<usize>> {
         let word = &bytes[start..start + length];
         let in_path =
             start.checked_sub(1).is_some_and(|at| matches!(bytes[at], b'/' | b'=' | b'#'));
-        if let Some(id) = id_of(word, in_path) {
+        if let Some(id) = id_range(word, in_path) {
             found.push(start + id.start..start + id.end);
         }
         start += length;
@@ -145,7 +145,7 @@ fn ids(name: &str) -> Vec<Range<usize>> {
 }
 
 /// The part of a word that is an id.
-fn id_of(word: &[u8], in_path: bool) -> Option<Range<usize>> {
+fn id_range(word: &[u8], in_path: bool) -> Option<Range<usize>> {
     let digits = word.iter().filter(|byte| byte.is_ascii_digit()).count();
     let characters = word.iter().filter(|byte| byte.is_ascii_alphabetic()).count();
     if digits == 0 {

@@ -4,11 +4,12 @@ use std::collections::HashMap;
 
 use foldhash::fast::RandomState;
 
+use crate::union_find::UnionFind;
 use crate::{Span, SpanId, TraceId, TraceSet};
 
 /// Truncates nanoseconds to microseconds, the resolution of viewers.
 #[doc(hidden)]
-pub fn seen_us(ns: u64) -> u64 {
+pub fn truncate_to_us(ns: u64) -> u64 {
     ns / 1_000
 }
 
@@ -67,9 +68,11 @@ impl Parents {
     /// Analyzes all traces of a set, in time linear in its spans and links.
     pub fn of(traces: &TraceSet) -> Parents {
         let mut parents = Parents::default();
+        // Each parent-child tree is one set. At most one link attaches a tree to another.
+        let mut trees = UnionFind::new(traces.spans.len());
         for trace in by_trace(traces) {
             let places = places(traces, &trace);
-            parents.add(traces, &trace, &places);
+            parents.add(traces, &trace, &places, &mut trees);
         }
         parents
     }
@@ -84,60 +87,32 @@ impl Parents {
         self.hidden.values().map(Vec::len).sum()
     }
 
-    fn add(&mut self, traces: &TraceSet, trace: &[usize], places: &Places) {
+    fn add(&mut self, traces: &TraceSet, trace: &[usize], places: &Places, trees: &mut UnionFind) {
         let spans = trace.iter().filter_map(|at| Some((*at, traces.spans.get(*at)?)));
-        let is_top = |span: &Span| span.parent_span_id.and_then(|id| places.get(&id)).is_none();
-        let tops: Vec<_> = spans.clone().filter(|(_, span)| is_top(span)).collect();
-        if tops.iter().all(|(_, span)| span.links.is_empty()) {
+        let is_root = |span: &Span| span.parent_span_id.and_then(|id| places.get(&id)).is_none();
+        let roots: Vec<_> = spans.clone().filter(|(_, span)| is_root(span)).collect();
+        if roots.iter().all(|(_, span)| span.links.is_empty()) {
             return;
         }
-        // Each parent-child tree is one set. At most one link attaches a tree to another.
-        let mut trees = UnionFind::default();
         for (at, span) in spans {
             if let Some(parent) = span.parent_span_id.and_then(|id| places.get(&id)) {
-                trees.join(at, *parent);
+                trees.join(at as u32, *parent as u32);
             }
         }
-        for (at, span) in tops {
+        for (at, span) in roots {
             for (number, link) in span.links.iter().enumerate() {
                 // Like the Jaeger UI, ignore the link's trace id in this lookup.
                 let Some(to) = places.get(&link.span_id) else { continue };
                 let is_earlier = traces
                     .spans
                     .get(*to)
-                    .is_some_and(|to| seen_us(to.start_ns) <= seen_us(span.start_ns));
-                if is_earlier && link.trace_id == span.trace_id && trees.join(at, *to) {
+                    .is_some_and(|to| truncate_to_us(to.start_ns) <= truncate_to_us(span.start_ns));
+                if is_earlier && link.trace_id == span.trace_id && trees.join(at as u32, *to as u32)
+                {
                     break;
                 }
                 self.hidden.entry(at).or_default().push(number);
             }
         }
-    }
-}
-
-/// A union-find structure over span indices.
-#[derive(Default)]
-struct UnionFind(HashMap<usize, usize, RandomState>);
-
-impl UnionFind {
-    fn top(&mut self, mut at: usize) -> usize {
-        while let Some(up) = self.0.get(&at).copied() {
-            // Shorten the path for later lookups.
-            if let Some(further) = self.0.get(&up).copied() {
-                self.0.insert(at, further);
-            }
-            at = up;
-        }
-        at
-    }
-
-    /// Merges two sets. Returns `false` if they were already connected.
-    fn join(&mut self, at: usize, on: usize) -> bool {
-        let (top, on) = (self.top(at), self.top(on));
-        if top == on {
-            return false;
-        }
-        self.0.insert(top, on);
-        true
     }
 }

@@ -7,7 +7,7 @@ use foldhash::fast::RandomState;
 
 use crate::assemble::{Assembly, Place};
 use crate::view::SpanView as _;
-use crate::{ArcStr, Span, SpanKind, TraceId, TraceSet};
+use crate::{ArcStr, Resource, Span, SpanKind, TraceId, TraceSet};
 
 /// The event that tower-http's `TraceLayer` logs when the response is ready.
 const RESPONSE_EVENT: &str = "finished processing request";
@@ -53,7 +53,7 @@ fn restore_trace_ids(traces: &mut TraceSet, repairs: &mut Repairs) {
     for span in &mut traces.spans {
         let Some(full) = full_ids.get(&span.trace_id) else { continue };
         span.trace_id = *full;
-        let service = traces.resources.get(span.resource as usize).and_then(|it| it.service_name());
+        let service = traces.resources.get(span.resource as usize).and_then(Resource::service_name);
         *repairs.truncated_ids.entry(service.unwrap_or("a service").to_owned()).or_default() += 1;
     }
 }
@@ -118,21 +118,22 @@ fn end_at_response(traces: &mut TraceSet, repairs: &mut Repairs) {
 /// traced, or a middleware invents a parent id.
 pub fn untraced_callers(traces: &TraceSet) -> Option<BTreeMap<&str, usize>> {
     let assembly = Assembly::new(traces);
-    let mut tops: HashMap<TraceId, usize, RandomState> = HashMap::default();
-    assembly.roots().for_each(|at| *tops.entry(traces.spans[at].trace_id).or_default() += 1);
+    let mut root_counts: HashMap<TraceId, usize, RandomState> = HashMap::default();
+    assembly.roots().for_each(|at| *root_counts.entry(traces.spans[at].trace_id).or_default() += 1);
     // By service: the number of orphans and of all requests.
     let mut services: BTreeMap<&str, (usize, usize)> = BTreeMap::new();
     for (at, span) in traces.spans.iter().enumerate() {
         let is_orphan = assembly.place(at) == Place::Orphan;
         // A flight recorder may have kept one side of a call only.
-        if is_orphan && (tops.get(&span.trace_id) != Some(&1) || span.sampling().is_some()) {
+        if is_orphan && (root_counts.get(&span.trace_id) != Some(&1) || span.sampling().is_some()) {
             return None;
         }
-        let is_nested =
-            assembly.parent(at).is_some_and(|it| traces.spans[it].resource == span.resource);
+        let is_nested = assembly
+            .parent(at)
+            .is_some_and(|parent| traces.spans[parent].resource == span.resource);
         if is_orphan || span.kind == SpanKind::Server && !is_nested {
             let service =
-                traces.resources.get(span.resource as usize).and_then(|it| it.service_name());
+                traces.resources.get(span.resource as usize).and_then(Resource::service_name);
             let (orphans, all) = services.entry(service.unwrap_or("the service")).or_default();
             (*orphans, *all) = (*orphans + usize::from(is_orphan), *all + 1);
         }

@@ -56,17 +56,17 @@ pub fn calls(spans: &impl SpanSet, duplicates: &[(u32, u32)]) -> Vec<Call> {
     let call = |span: usize| {
         let view = spans.view(span)?;
         if let (SpanKind::Server, Some(halves)) = (view.kind(), shared.get(&ids(view))) {
-            return Some(Call { caller: nearest(spans, &halves.clients, span)?, span });
+            return Some(Call { caller: best_caller(spans, &halves.clients, span)?, span });
         }
         let halves = shared.get(&(view.trace_id(), view.parent_span_id()?))?;
         // The caller of a server span is a client span, which is a child of the upstream server.
-        let is_of = |half: &[usize]| {
+        let is_in_service = |half: &[usize]| {
             view.kind() != SpanKind::Server
                 && half.iter().any(|index| is_same_service(spans, *index, span))
         };
-        let is_clients = is_of(&halves.clients) && !is_of(&halves.servers);
-        let half = if is_clients { &halves.clients } else { &halves.servers };
-        Some(Call { caller: nearest(spans, half, span)?, span })
+        let belongs_to_client = is_in_service(&halves.clients) && !is_in_service(&halves.servers);
+        let half = if belongs_to_client { &halves.clients } else { &halves.servers };
+        Some(Call { caller: best_caller(spans, half, span)?, span })
     };
     (0..spans.count()).filter_map(call).filter(|edge| edge.caller != edge.span).collect()
 }
@@ -76,14 +76,14 @@ fn ids<'a>(span: impl SpanView<'a>) -> (TraceId, SpanId) {
 }
 
 /// Picks a caller, preferring one in the span's service, then one that was running at its start.
-fn nearest(spans: &impl SpanSet, callers: &[usize], span: usize) -> Option<usize> {
+fn best_caller(spans: &impl SpanSet, callers: &[usize], span: usize) -> Option<usize> {
     let start_ns = spans.view(span)?.start_ns();
-    let ran = |at: usize| {
+    let was_running = |at: usize| {
         spans
             .view(at)
             .is_some_and(|caller| (caller.start_ns()..=caller.end_ns()).contains(&start_ns))
     };
-    let fit = |at: &&usize| (is_same_service(spans, **at, span), ran(**at));
+    let fit = |at: &&usize| (is_same_service(spans, **at, span), was_running(**at));
     // On a tie, the first wins.
     callers.iter().rev().max_by_key(fit).copied()
 }

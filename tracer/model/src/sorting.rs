@@ -26,27 +26,27 @@ pub trait Order<T> {
 
 impl<T> Order<T> for [T] {
     fn order_by(&mut self, mut compare: impl FnMut(&T, &T) -> Ordering) {
-        let wanted = argsort(self.len(), &mut |one, other| compare(&self[one], &self[other]));
-        permute(wanted, &mut |one, other| self.swap(one, other));
+        let permutation = argsort(self.len(), &mut |one, other| compare(&self[one], &self[other]));
+        permute(permutation, &mut |one, other| self.swap(one, other));
     }
 }
 
 /// Returns the permutation that sorts the items (argsort).
 #[inline(never)]
 fn argsort(count: usize, compare: &mut dyn FnMut(usize, usize) -> Ordering) -> Vec<usize> {
-    let mut places: Vec<usize> = (0..count).collect();
-    places.sort_by(|one, other| compare(*one, *other));
-    places
+    let mut indices: Vec<usize> = (0..count).collect();
+    indices.sort_by(|one, other| compare(*one, *other));
+    indices
 }
 
-/// Applies a permutation in place, cycle by cycle: index `i` receives the item at `wanted[i]`.
+/// Applies a permutation in place, cycle by cycle: index `i` receives the item at `permutation[i]`.
 #[inline(never)]
-pub fn permute(mut wanted: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
-    for first in 0..wanted.len() {
+pub fn permute(mut permutation: Vec<usize>, swap: &mut dyn FnMut(usize, usize)) {
+    for first in 0..permutation.len() {
         let mut at = first;
         // Swap the first item along its cycle until it is in position.
         loop {
-            let from = std::mem::replace(&mut wanted[at], at);
+            let from = std::mem::replace(&mut permutation[at], at);
             if from == first {
                 break;
             }

@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::thread::{self, JoinHandle};
 
 /// Maximum thread count. There is not enough parallel work for more.
-const THREADS_MAX: usize = 16;
+const MAX_THREADS: usize = 16;
 
 /// A limit on concurrent threads, including the caller's. Clones share it. The default is one.
 #[derive(Clone, Debug, Default)]
@@ -32,7 +32,7 @@ impl Drop for Permit {
 impl Threads {
     /// Creates a budget of `count` threads, capped at 16.
     pub fn new(count: NonZeroUsize) -> Self {
-        let others = count.get().min(THREADS_MAX) - 1;
+        let others = count.get().min(MAX_THREADS) - 1;
         Threads { idle: Arc::new(AtomicIsize::new(others as isize)), section_bytes: None }
     }
 
@@ -232,25 +232,25 @@ mod tests {
     #[test]
     fn map_uses_the_whole_budget_and_preserves_order() {
         for count in [1, 2, 5] {
-            let (threads, together) = (threads(count), Barrier::new(count));
+            let (threads, barrier) = (threads(count), Barrier::new(count));
             let items: Vec<usize> = (0..count * 20).collect();
-            let (working, most) = (AtomicUsize::new(0), AtomicUsize::new(0));
+            let (working, peak) = (AtomicUsize::new(0), AtomicUsize::new(0));
             let results = threads.map(&items, |item| {
-                most.fetch_max(working.fetch_add(1, Relaxed) + 1, Relaxed);
-                together.wait();
+                peak.fetch_max(working.fetch_add(1, Relaxed) + 1, Relaxed);
+                barrier.wait();
                 working.fetch_sub(1, Relaxed);
                 *item
             });
-            assert_eq!((results, most.into_inner()), (items, count));
+            assert_eq!((results, peak.into_inner()), (items, count));
             assert_eq!(threads.items_at_once(1), count, "all are idle again");
         }
     }
 
     #[test]
     fn jobs_run_once_and_in_parallel() {
-        let (together, mut one, mut other) = (Barrier::new(2), 0, 0);
+        let (barrier, mut one, mut other) = (Barrier::new(2), 0, 0);
         let job = |times: &mut u32| {
-            together.wait();
+            barrier.wait();
             *times += 1;
         };
         threads(2).side_by_side(&mut [&mut || job(&mut one), &mut || job(&mut other)]);

@@ -5,15 +5,15 @@
 //! is at most 1/128 (0.8%). Minimum, maximum and sum are exact. All arithmetic is on integers, so
 //! the result does not depend on insertion or merge order.
 
+use raftlens_tracer::model::histogram::{Histogram, nearest_rank};
+
 /// Log2 of the number of buckets per power of two.
 const PRECISION_BITS: u32 = 6;
-/// Maximum number of non-empty buckets in the sparse representation.
-const MAX_SPARSE_BUCKETS: usize = 128;
 
 /// A histogram of durations in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Latency {
-    buckets: Buckets,
+    histogram: Histogram<PRECISION_BITS>,
     count: u64,
     sum_ns: u128,
     min_ns: u64,
@@ -28,7 +28,7 @@ impl Latency {
 
     /// Records one duration.
     pub fn record(&mut self, duration_ns: u64) {
-        self.buckets.add(bucket_of(duration_ns), 1);
+        self.histogram.add(duration_ns, 1);
         self.min_ns = if self.count == 0 { duration_ns } else { self.min_ns.min(duration_ns) };
         self.max_ns = self.max_ns.max(duration_ns);
         self.count += 1;
@@ -40,9 +40,7 @@ impl Latency {
         if other.count == 0 {
             return;
         }
-        for (bucket, count) in other.buckets.counts() {
-            self.buckets.add(bucket, count);
-        }
+        self.histogram.merge(&other.histogram);
         let no_minimum = self.count == 0;
         self.min_ns = if no_minimum { other.min_ns } else { self.min_ns.min(other.min_ns) };
         self.max_ns = self.max_ns.max(other.max_ns);
@@ -62,7 +60,8 @@ impl Latency {
 
     /// Buckets with their counts, shortest durations first.
     pub(crate) fn counts(&self) -> impl Iterator<Item = (u16, u64)> {
-        self.buckets.counts()
+        // There are fewer than 4,096 buckets.
+        self.histogram.buckets().map(|(bucket, count)| (bucket as u16, count))
     }
 
     /// Returns the `quantile` (0 to 1) in nanoseconds, or `None` if the sketch is empty.
@@ -74,18 +73,12 @@ impl Latency {
             return None;
         }
         let share = if quantile.is_finite() { quantile.clamp(0.0, 1.0) } else { 1.0 };
-        let rank = ((share * self.count as f64).ceil() as u64).clamp(1, self.count);
+        let rank = nearest_rank(share, self.count);
         if rank == self.count {
             return Some(self.max_ns);
         }
-        let mut seen = 0;
-        for (bucket, count) in self.buckets.counts() {
-            seen += count;
-            if seen >= rank {
-                return Some(middle_of(bucket).clamp(self.min_ns, self.max_ns));
-            }
-        }
-        Some(self.max_ns)
+        let (low, high) = self.histogram.at_rank(rank)?.into_inner();
+        Some(low.midpoint(high).clamp(self.min_ns, self.max_ns))
     }
 
     /// The median, in nanoseconds.
@@ -97,75 +90,6 @@ impl Latency {
     pub fn p99_ns(&self) -> Option<u64> {
         self.quantile_ns(0.99)
     }
-}
-
-/// Bucket counts, sparse or dense. Most nodes of a large graph have few durations, so sparse
-/// storage saves memory; dense storage finds a bucket without a search. The representation depends
-/// only on the counts, so equal sketches compare equal.
-#[derive(Clone, Debug, PartialEq, Eq)]
-enum Buckets {
-    /// Sparse: the non-empty buckets, sorted.
-    Sparse(Vec<(u16, u64)>),
-    /// Dense: all buckets up to the last non-empty one.
-    Dense(Vec<u64>),
-}
-
-impl Default for Buckets {
-    fn default() -> Self {
-        Buckets::Sparse(Vec::new())
-    }
-}
-
-impl Buckets {
-    fn add(&mut self, bucket: u16, count: u64) {
-        let place = usize::from(bucket);
-        match self {
-            Buckets::Dense(counts) => {
-                if counts.len() <= place {
-                    counts.resize(place + 1, 0);
-                }
-                counts[place] += count;
-            }
-            Buckets::Sparse(counts) => {
-                match counts.binary_search_by_key(&bucket, |known| known.0) {
-                    Ok(place) => counts[place].1 += count,
-                    Err(place) => counts.insert(place, (bucket, count)),
-                }
-                if counts.len() > MAX_SPARSE_BUCKETS {
-                    let few = std::mem::replace(self, Buckets::Dense(Vec::new()));
-                    few.counts().for_each(|(bucket, count)| self.add(bucket, count));
-                }
-            }
-        }
-    }
-
-    /// Iterates over the non-empty buckets, shortest durations first.
-    fn counts(&self) -> impl Iterator<Item = (u16, u64)> {
-        let (few, many) = match self {
-            Buckets::Sparse(counts) => (counts.as_slice(), [].as_slice()),
-            Buckets::Dense(counts) => ([].as_slice(), counts.as_slice()),
-        };
-        let many = (0..=u16::MAX).zip(many.iter().copied()).filter(|(_, count)| *count > 0);
-        few.iter().copied().chain(many)
-    }
-}
-
-/// The bucket of a duration: its leading seven bits, and how far they were shifted.
-fn bucket_of(duration_ns: u64) -> u16 {
-    let bits = u64::BITS - duration_ns.leading_zeros();
-    let shift = bits.saturating_sub(PRECISION_BITS + 1);
-    // Below 128 the shift is zero and the bucket is the duration itself.
-    let leading = (duration_ns >> shift) as u16;
-    ((shift as u16) << PRECISION_BITS) + leading
-}
-
-/// The midpoint of a bucket, the inverse of [`bucket_of`].
-fn middle_of(bucket: u16) -> u64 {
-    let per_power = 1u16 << PRECISION_BITS;
-    let shift = (bucket >> PRECISION_BITS).saturating_sub(1);
-    let leading = bucket - (shift * per_power);
-    let low = u64::from(leading) << shift;
-    low + ((1u64 << shift) - 1) / 2
 }
 
 #[cfg(test)]
@@ -206,7 +130,6 @@ mod tests {
             whole.record(duration);
             right.record(1_000_000 / 1_234 * 1_234 - duration);
         }
-        assert!(matches!(whole.buckets, Buckets::Dense(_)));
         assert_eq!(right, whole);
         let mut fresh = Latency::new();
         fresh.merge(&whole);
@@ -220,7 +143,9 @@ mod tests {
         one.record(u64::MAX);
         assert_eq!((one.p50_ns(), one.p99_ns()), (Some(u64::MAX), Some(u64::MAX)));
         for duration in 0..128 {
-            assert_eq!(middle_of(bucket_of(duration)), duration);
+            let mut three = Latency::new();
+            [0, duration, 1_000].into_iter().for_each(|duration| three.record(duration));
+            assert_eq!(three.p50_ns(), Some(duration));
         }
     }
 }

@@ -6,7 +6,7 @@ use std::{mem, ptr};
 
 pub use raftlens_model::conventions::is_of_log;
 use raftlens_model::conventions::{SERVICE_NAME, SOURCE};
-use raftlens_model::static_texts::lasting;
+use raftlens_model::static_interner::intern_static;
 use raftlens_model::{ArcStr, Attribute, Resource, Span, TraceSet, Value, find};
 
 /// Resource attribute for the file name, as defined by OpenTelemetry.
@@ -41,7 +41,7 @@ pub(super) fn shared(text: &'static str) -> ArcStr {
     let place = (mixed >> (u64::BITS - PLACES_LOG2)) as usize;
     KNOWN.with_borrow_mut(|known| match known.get_mut(place) {
         Some(Some((known, shared))) if ptr::eq(*known, text) => shared.clone(),
-        Some(place) => place.insert((text, lasting(text.into()))).1.clone(),
+        Some(place) => place.insert((text, intern_static(text.into()))).1.clone(),
         None => text.into(),
     })
 }

@@ -183,12 +183,12 @@ impl Redactor {
 
     /// Redacts a list. In a command line, the argument after `--password` is a secret.
     fn array(&mut self, values: &mut [Value], content: Content) {
-        let mut of_option = None;
+        let mut option_secret = None;
         for value in values {
-            self.value(value, of_option.map_or(content, Content::Secret));
+            self.value(value, option_secret.map_or(content, Content::Secret));
             let option = value.as_str().and_then(|text| text.strip_prefix("--"));
             let option = option.filter(|name| self.redaction.secrets && !name.contains('='));
-            of_option = option.and_then(names::classify);
+            option_secret = option.and_then(names::classify);
         }
     }
 

@@ -3,17 +3,17 @@
 use std::net::{Ipv4Addr, SocketAddrV4};
 
 use crate::operation_names::ID;
-use crate::view::messages::without_numbers;
+use crate::view::gaps::without_numbers;
 use crate::{ArcStr, Attribute, Span, Status, Value, find};
 
 /// Messages are truncated to this many characters.
 const MAX_LENGTH: usize = 160;
 /// Attributes that describe an error, most readable first.
-const TEXTS: [&str; 5] =
+const MESSAGE_KEYS: [&str; 5] =
     ["error.message", "exception.message", "error.msg", "error.type", "exception.type"];
 
 /// The start of the ephemeral port range. Such ports differ per connection.
-const EPHEMERAL_PORT_MIN: u16 = 32_768;
+const MIN_EPHEMERAL_PORT: u16 = 32_768;
 
 /// Returns the first line of the span's status message, exception or error attributes, such as
 /// `KeyError: 'vat_id'`. Numbers other than IP addresses become `*`.
@@ -21,7 +21,8 @@ const EPHEMERAL_PORT_MIN: u16 = 32_768;
 pub fn failure_of(span: &Span) -> Option<ArcStr> {
     let raw = match &span.status {
         Status::Error(text) if !text.trim().is_empty() => text.to_string(),
-        _ => exception_of(span).or_else(|| text_of(&span.attributes, &TEXTS).map(str::to_owned))?,
+        _ => exception_message(span)
+            .or_else(|| first_text(&span.attributes, &MESSAGE_KEYS).map(str::to_owned))?,
     };
     let line = raw.trim().lines().next().unwrap_or_default();
     let cut = line.char_indices().nth(MAX_LENGTH).map_or(line, |(at, _)| &line[..at]);
@@ -42,7 +43,7 @@ fn mask_numbers(text: &str) -> String {
         plain.push_str(before);
         let end = number.find(|c| !is_part(c)).unwrap_or(number.len());
         let address = number[..end].trim_end_matches(['.', ':']);
-        let (masked, length) = match address_of(address) {
+        let (masked, length) = match mask_address(address) {
             Some(masked) => (masked, address.len()),
             None => {
                 let end = number.find(|c: char| !c.is_alphanumeric()).unwrap_or(number.len());
@@ -56,20 +57,20 @@ fn mask_numbers(text: &str) -> String {
 }
 
 /// Parses an IPv4 address with an optional port, and masks an ephemeral port.
-fn address_of(text: &str) -> Option<String> {
+fn mask_address(text: &str) -> Option<String> {
     if text.parse::<Ipv4Addr>().is_ok() {
         return Some(text.to_owned());
     }
     let address: SocketAddrV4 = text.parse().ok()?;
-    let is_client = address.port() >= EPHEMERAL_PORT_MIN;
+    let is_client = address.port() >= MIN_EPHEMERAL_PORT;
     Some(if is_client { format!("{}:{ID}", address.ip()) } else { text.to_owned() })
 }
 
 /// Returns the first recorded exception; later ones are its consequences.
-fn exception_of(span: &Span) -> Option<String> {
+fn exception_message(span: &Span) -> Option<String> {
     let event = span.events.iter().find(|event| &*event.name == "exception")?;
-    let kind = text_of(&event.attributes, &["exception.type"]);
-    let message = text_of(&event.attributes, &["exception.message"]);
+    let kind = first_text(&event.attributes, &["exception.type"]);
+    let message = first_text(&event.attributes, &["exception.message"]);
     match (kind, message) {
         (Some(kind), Some(message)) if !message.contains(kind) => {
             Some(format!("{kind}: {message}"))
@@ -78,7 +79,7 @@ fn exception_of(span: &Span) -> Option<String> {
     }
 }
 
-fn text_of<'a>(attributes: &'a [Attribute], keys: &[&str]) -> Option<&'a str> {
+fn first_text<'a>(attributes: &'a [Attribute], keys: &[&str]) -> Option<&'a str> {
     let texts = keys.iter().filter_map(|key| find(attributes, key)).filter_map(Value::as_str);
     texts.map(str::trim).find(|text| !text.is_empty())
 }

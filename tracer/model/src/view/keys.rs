@@ -141,6 +141,6 @@ mod tests {
             assert_eq!(Key::of(key.as_str()), Some(*key));
         }
         assert_eq!((Key::of("raft.store"), Key::of("")), (None, None));
-        assert!(Key::ALL.len() <= 64, "a set of keys is a number of 64 bits");
+        assert!(Key::ALL.len() <= 64, "a set of keys is a 64-bit mask");
     }
 }

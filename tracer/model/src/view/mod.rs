@@ -6,21 +6,21 @@
 //! generic over them.
 
 mod failure;
+mod gaps;
 mod keys;
-mod messages;
 #[doc(hidden)]
 pub mod recorded;
 
 #[doc(hidden)]
 pub use failure::failure_of;
-pub use keys::Key;
-pub use messages::Gap;
+pub use gaps::Gap;
 #[doc(hidden)]
-pub use messages::longest_gap;
+pub use gaps::longest_gap;
+pub use keys::Key;
 #[doc(hidden)]
 pub use recorded::Sampling;
 
-use crate::called_names::called_name;
+use crate::client_names::client_span_name;
 use crate::conventions::LINK_KIND;
 use crate::{ArcStr, Resource, Span, SpanId, SpanKind, Status, TraceId, TraceSet, Value, find};
 
@@ -170,7 +170,7 @@ impl<'a> SpanView<'a> for &'a Span {
     }
 
     fn operation(self) -> ArcStr {
-        called_name(self).map_or_else(|| self.name.clone(), Into::into)
+        client_span_name(self).map_or_else(|| self.name.clone(), Into::into)
     }
 
     fn kind(self) -> SpanKind {

@@ -9,18 +9,18 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use crate::recorder::callsites::{ByCallsite, MAX_CALLSITES};
 use crate::recorder::memory::thread::{OWN_NUMBERS, SHARED_NUMBER};
-use raftlens_model::buckets;
+use raftlens_model::histogram::{Histogram, nearest_rank};
 
-const STEPS_BITS: u32 = 4;
+const PRECISION_BITS: u32 = 4;
 /// The range is 2^44 ticks, which is hours. Longer durations go into the last bucket.
 const MAX_BITS: u32 = 44;
 /// The number of buckets.
-pub(super) const BUCKETS: usize = ((MAX_BITS - STEPS_BITS + 1) as usize) << STEPS_BITS;
+pub(super) const BUCKETS: usize = ((MAX_BITS - PRECISION_BITS + 1) as usize) << PRECISION_BITS;
 
 /// Returns the bucket of a duration in ticks.
 #[inline(always)]
 fn bucket(ticks: u64) -> usize {
-    buckets::bucket::<STEPS_BITS>(ticks.min((1 << MAX_BITS) - 1))
+    Histogram::<PRECISION_BITS>::bucket(ticks.min((1 << MAX_BITS) - 1))
 }
 
 struct Counts([AtomicU64; BUCKETS]);
@@ -80,8 +80,8 @@ impl Histograms {
         let mut total = Distribution::default();
         for of_thread in self.threads.iter().filter_map(OnceLock::get) {
             if let Some(counts) = of_thread.0.at(callsite).get() {
-                for (sum, count) in total.counts.iter_mut().zip(&counts.0) {
-                    *sum += count.load(Ordering::Relaxed);
+                for (bucket, count) in counts.0.iter().enumerate() {
+                    total.0.add_to_bucket(bucket, count.load(Ordering::Relaxed));
                 }
             }
         }
@@ -133,52 +133,39 @@ impl Counting<'_> {
 }
 
 /// The span durations of a callsite, in ticks.
-#[derive(Clone, Debug)]
-pub(super) struct Distribution {
-    counts: Vec<u64>,
-}
-
-impl Default for Distribution {
-    fn default() -> Self {
-        Distribution { counts: vec![0; BUCKETS] }
-    }
-}
+#[derive(Clone, Debug, Default)]
+pub(super) struct Distribution(Histogram<PRECISION_BITS>);
 
 impl Distribution {
     /// Returns the number of spans.
     pub(super) fn count(&self) -> u64 {
-        self.counts.iter().sum()
+        self.0.count()
     }
 
-    /// Returns the `share` quantile in ticks, or `None` if the histogram is empty. It is the upper
+    /// Returns a quantile (0 to 1) in ticks, or `None` if the histogram is empty. It is the upper
     /// bound of a bucket, so it overestimates by at most 1/16.
-    pub(super) fn quantile(&self, share: f64) -> Option<u64> {
-        let rank = (self.count() as f64 * share.clamp(0.0, 1.0)).ceil().max(1.0) as u64;
-        let mut below = 0;
-        let bucket = self.counts.iter().position(|count| {
-            below += count;
-            below >= rank
-        })?;
-        Some(buckets::most::<STEPS_BITS>(bucket))
+    pub(super) fn quantile(&self, quantile: f64) -> Option<u64> {
+        Some(*self.0.at_rank(nearest_rank(quantile, self.count()))?.end())
     }
 
     /// Returns the counts added since `earlier`.
     pub(super) fn since(&self, earlier: &Distribution) -> Distribution {
-        let counts = self.counts.iter().zip(&earlier.counts);
-        Distribution { counts: counts.map(|(now, then)| now.saturating_sub(*then)).collect() }
+        let mut before = [0; BUCKETS];
+        earlier.0.buckets().for_each(|(bucket, count)| before[bucket] = count);
+        let added = |(bucket, count): (usize, u64)| (bucket, count.saturating_sub(before[bucket]));
+        Distribution(self.0.buckets().map(added).collect())
     }
 
     /// Applies exponential decay: halves the counts, then adds `other`.
     pub(super) fn decay_and_add(&mut self, other: &Distribution) {
-        for (mine, new) in self.counts.iter_mut().zip(&other.counts) {
-            *mine = *mine / 2 + new;
-        }
+        let halved = self.0.buckets().map(|(bucket, count)| (bucket, count / 2));
+        self.0 = halved.chain(other.0.buckets()).collect();
     }
 
     /// Yields the lower bound in ticks and the count of each non-empty bucket.
     pub(super) fn buckets(&self) -> impl Iterator<Item = (u64, u64)> {
-        let filled = self.counts.iter().enumerate().filter(|(_, count)| **count > 0);
-        filled.map(|(bucket, count)| (buckets::least::<STEPS_BITS>(bucket), *count))
+        let lower_bound = |bucket| *Histogram::<PRECISION_BITS>::bounds(bucket).start();
+        self.0.buckets().map(move |(bucket, count)| (lower_bound(bucket), count))
     }
 }
 

@@ -21,7 +21,7 @@ use crate::explain::read::surroundings::Surroundings;
 use raftlens_model::WaitState;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::duration::write_duration;
-use raftlens_model::remembered::Remembered;
+use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
 
 /// The verdict on one read.
@@ -41,8 +41,8 @@ pub struct Verdict {
 
 impl Verdict {
     /// Replaces the verdict with one that was stored when more context was available.
-    pub(crate) fn replaced_by(self, stored: Remembered) -> Verdict {
-        let Remembered { cause, sentence, evidence, .. } = stored;
+    pub(crate) fn replaced_by(self, stored: StoredVerdict) -> Verdict {
+        let StoredVerdict { cause, sentence, evidence, .. } = stored;
         match Cause::ALL.iter().find(|known| known.as_str() == cause) {
             Some(cause) => Verdict { cause: *cause, sentence, evidence, ..self },
             // A later version wrote it.

@@ -11,7 +11,7 @@ use crate::explain::requests::Filter;
 use crate::explain::requests::attributes::{AttributeNumbering, FAILURE};
 use crate::explain::stream::key_cache::KnownKeys;
 use crate::explain::stream::trace_state::adjusted_count;
-use raftlens_model::called_names::CalledNames;
+use raftlens_model::client_names::ClientSpanNames;
 use raftlens_model::view::recorded::{self, Sampling};
 use raftlens_model::view::{Gap, Key, LinkView, SpanSet, SpanView, failure_of, longest_gap};
 use raftlens_model::{ArcStr, Attribute, Resource, Span, SpanId, SpanKind, TraceId, Value};
@@ -105,7 +105,7 @@ pub(crate) struct Briefs {
     /// Whether Raft reads or logged requests have arrived. Their analysis needs no attribute ids.
     has_reads: bool,
     keys: KnownKeys,
-    names: CalledNames,
+    names: ClientSpanNames,
     /// The resources that the spans refer to.
     pub(crate) resources: Vec<Resource>,
     pub(crate) filter: Filter,

@@ -21,7 +21,7 @@ use crate::explain::totals::walked::{Walked, walk};
 use raftlens_model::TraceSet;
 use raftlens_model::assemble::Assembly;
 use raftlens_model::conventions::is_of_log;
-use raftlens_model::remembered::Verdicts;
+use raftlens_model::stored_verdicts::Verdicts;
 use raftlens_model::threads::Threads;
 use raftlens_model::view::{Key, SpanSet, SpanView};
 

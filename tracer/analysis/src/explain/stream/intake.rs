@@ -8,7 +8,7 @@ use crate::explain::stream::findings::{Findings, Round};
 use crate::explain::stream::linked_traces::Parts;
 use crate::explain::stream::open_traces::OpenTraces;
 use raftlens_model::TraceSet;
-use raftlens_model::remembered::{self, Verdicts};
+use raftlens_model::stored_verdicts::{self, Verdicts};
 use raftlens_model::threads::{Background, Threads};
 
 /// The window and the batches queued for it.
@@ -39,7 +39,7 @@ impl Intake {
         while !self.is_due
             && let Some(mut batch) = self.batches.pop_front()
         {
-            remembered::take(&mut batch, &mut self.remembered);
+            stored_verdicts::take(&mut batch, &mut self.remembered);
             self.log_details.collect(&batch);
             self.open.add(batch);
             self.is_due = self.open.is_full();

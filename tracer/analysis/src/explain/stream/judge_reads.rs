@@ -22,7 +22,7 @@ use crate::explain::read::{Cause, SpanContext};
 use crate::explain::totals::histogram::Sketch;
 use crate::explain::totals::read_totals::{Limit, ReadTotals, Told};
 use raftlens_model::assemble::Assembly;
-use raftlens_model::remembered::Remembered;
+use raftlens_model::stored_verdicts::StoredVerdict;
 use raftlens_model::view::SpanSet;
 
 /// The size of a block of buffered reads, in bytes.
@@ -40,7 +40,7 @@ pub(crate) struct JudgeReads {
     block: Vec<Attribution>,
     block_bytes: usize,
     /// Verdicts that were stored with reads of the block, by index.
-    stored: HashMap<usize, Remembered, RandomState>,
+    stored: HashMap<usize, StoredVerdict, RandomState>,
     /// The baseline of the block.
     baseline: BaselineBuilder,
     usual: Option<Usual>,
@@ -101,7 +101,7 @@ impl JudgeReads {
     }
 
     /// Adds a read, with the verdict that was stored with it, if any.
-    pub(crate) fn add_told(&mut self, read: Attribution, told: Option<Remembered>) {
+    pub(crate) fn add_told(&mut self, read: Attribution, told: Option<StoredVerdict>) {
         if let Some(told) = told {
             self.stored.insert(self.block.len(), told);
         }

@@ -9,7 +9,7 @@ use crate::explain::requests::Filter;
 use crate::explain::stream::compact_spans::{BriefView, Briefs};
 use crate::explain::stream::open_traces::OpenTraces;
 use raftlens_model::Resource;
-use raftlens_model::joined_sets::JoinedSets;
+use raftlens_model::union_find::UnionFind;
 use raftlens_model::view::{LinkView, SpanSet, SpanView};
 
 /// The target number of spans per part. Linked traces are never split, so a part may be larger.
@@ -29,7 +29,7 @@ pub(crate) struct Parts {
 impl Parts {
     /// Partitions the traces that are due, and all traces transitively linked with them.
     pub(crate) fn of(open: &OpenTraces) -> Parts {
-        let mut sets = JoinedSets::new(open.places());
+        let mut sets = UnionFind::new(open.places());
         for (trace, linked) in open.links_between_traces() {
             sets.join(trace, linked);
         }

@@ -14,7 +14,7 @@ use foldhash::fast::RandomState;
 use crate::explain::requests::attributes::AttributeNumbering;
 use crate::explain::stream::closed_traces::Gone;
 use crate::explain::stream::compact_spans::{Briefs, push};
-use raftlens_model::resource_numbers::ResourceNumbers;
+use raftlens_model::fingerprint::Fingerprinter;
 use raftlens_model::{Attribute, Resource, Span, TraceId, TraceSet, Value};
 
 /// The approximate size of a compact record, in fifths of the size of its span.
@@ -70,7 +70,7 @@ pub(crate) struct OpenTraces {
     last: Option<u32>,
     /// The index of each resource, by fingerprint.
     resources: HashMap<u64, u32, RandomState>,
-    numbers: ResourceNumbers,
+    numbers: Fingerprinter,
     resource_bytes: usize,
     bytes: usize,
     arrived: u64,
@@ -99,7 +99,7 @@ impl OpenTraces {
             free_places: Vec::new(),
             last: None,
             resources: HashMap::default(),
-            numbers: ResourceNumbers::default(),
+            numbers: Fingerprinter::default(),
             resource_bytes: 0,
             bytes: 0,
             arrived: 0,

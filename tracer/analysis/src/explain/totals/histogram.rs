@@ -2,20 +2,18 @@
 //! buckets with a relative width of at most 1/32. Sketches are mergeable, so parts of an input can
 //! be counted separately.
 
-use raftlens_model::buckets;
+use raftlens_model::histogram::{Histogram, nearest_rank};
 
 /// Maximum number of values stored exactly.
 const FEW: usize = 64;
-const STEPS_BITS: u32 = 5;
+const PRECISION_BITS: u32 = 5;
 
 /// A distribution of durations in nanoseconds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Sketch {
     /// The values, while there are no more than [`FEW`]; empty afterwards.
     few: Vec<u64>,
-    /// The count of each bucket, starting at bucket `first`.
-    counts: Vec<u64>,
-    first: usize,
+    histogram: Histogram<PRECISION_BITS>,
     count: u64,
     sum_ns: u128,
     most_ns: u64,
@@ -35,51 +33,27 @@ impl Sketch {
         if self.count <= FEW as u64 {
             return self.few.extend(std::iter::repeat_n(ns, count as usize));
         }
-        if !self.few.is_empty() {
-            for few in std::mem::take(&mut self.few) {
-                self.put(buckets::bucket::<STEPS_BITS>(few), 1);
-            }
-        }
-        self.put(buckets::bucket::<STEPS_BITS>(ns), count);
+        self.spill();
+        self.histogram.add(ns, count);
     }
 
     /// Adds all durations recorded in `other`.
     pub fn merge(&mut self, other: &Sketch) {
-        let before = self.count;
         self.count += other.count;
         self.sum_ns += other.sum_ns;
         self.most_ns = self.most_ns.max(other.most_ns);
         if self.count <= FEW as u64 {
             return self.few.extend(&other.few);
         }
-        if before <= FEW as u64 {
-            for few in std::mem::take(&mut self.few) {
-                self.put(buckets::bucket::<STEPS_BITS>(few), 1);
-            }
-        }
-        for few in &other.few {
-            self.put(buckets::bucket::<STEPS_BITS>(*few), 1);
-        }
-        for (at, count) in other.counts.iter().enumerate().filter(|(_, count)| **count > 0) {
-            self.put(other.first + at, *count);
-        }
+        self.few.extend(&other.few);
+        self.spill();
+        self.histogram.merge(&other.histogram);
     }
 
-    fn put(&mut self, bucket: usize, count: u64) {
-        if self.counts.is_empty() {
-            self.first = bucket;
-        }
-        if bucket < self.first {
-            let missing = self.first - bucket;
-            self.counts.splice(0..0, std::iter::repeat_n(0, missing));
-            self.first = bucket;
-        }
-        let at = bucket - self.first;
-        if at >= self.counts.len() {
-            self.counts.resize(at + 1, 0);
-        }
-        if let Some(it) = self.counts.get_mut(at) {
-            *it += count;
+    /// Moves the exact values into the histogram.
+    fn spill(&mut self) {
+        if !self.few.is_empty() {
+            std::mem::take(&mut self.few).into_iter().for_each(|ns| self.histogram.add(ns, 1));
         }
     }
 
@@ -102,28 +76,21 @@ impl Sketch {
     /// that, it may omit durations that exceed `ns` by at most 1/32.
     pub(crate) fn count_above(&self, ns: u64) -> u64 {
         let few = self.few.iter().filter(|it| **it > ns).count() as u64;
-        let first = (buckets::bucket::<STEPS_BITS>(ns) + 1)
-            .saturating_sub(self.first)
-            .min(self.counts.len());
-        few + self.counts.get(first..).unwrap_or_default().iter().sum::<u64>()
+        let limit = Histogram::<PRECISION_BITS>::bucket(ns);
+        let above = self.histogram.buckets().filter(|(bucket, _)| *bucket > limit);
+        few + above.map(|(_, count)| count).sum::<u64>()
     }
 
     /// Returns the nearest-rank quantile `share` (0 to 1) in nanoseconds, or `None` if the sketch
     /// is empty. Exact for up to 64 values; beyond that, it overestimates by at most 1/32.
     pub fn quantile_ns(&self, share: f64) -> Option<u64> {
-        let rank = (self.count as f64 * share.clamp(0.0, 1.0)).ceil().max(1.0) as u64;
+        let rank = nearest_rank(share, self.count);
         if self.count <= FEW as u64 {
             let mut few = self.few.clone();
             few.sort_unstable();
             return few.get(rank as usize - 1).or(few.last()).copied();
         }
-        let mut below = 0;
-        let found = self.counts.iter().position(|count| {
-            below += count;
-            below >= rank
-        });
-        let found = found.map(|at| buckets::most::<STEPS_BITS>(self.first + at));
-        Some(found.unwrap_or(u64::MAX).min(self.most_ns))
+        self.histogram.at_rank(rank).map(|bounds| self.most_ns.min(*bounds.end()))
     }
 }
 
@@ -144,7 +111,10 @@ mod tests {
         (1..=10_000).for_each(|ns| sketch.add(ns));
         for (share, exact) in [(0.5, 5_000), (0.99, 9_900), (1.0, 10_000)] {
             let found = sketch.quantile_ns(share).unwrap();
-            assert!(found >= exact && found <= exact + (exact >> STEPS_BITS), "{share}: {found}");
+            assert!(
+                found >= exact && found <= exact + (exact >> PRECISION_BITS),
+                "{share}: {found}"
+            );
         }
         assert_eq!((sketch.count(), sketch.sum_ns()), (10_000, 50_005_000));
     }

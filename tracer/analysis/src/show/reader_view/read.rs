@@ -5,7 +5,7 @@ use super::sheet::{Bar, Sheet, US, text};
 use super::words;
 use crate::explain::{Attribution, Cause, Held, Share, Stay, Verdict, WaitState};
 use raftlens_model::duration::write_duration;
-use raftlens_model::remembered;
+use raftlens_model::stored_verdicts;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// The attribute that marks a bar whose duration is known but whose start time is not.
@@ -29,19 +29,19 @@ pub(super) fn root(
     let verdict = judged.map(|judged| &judged.verdict);
     if let Some(verdict) = verdict {
         // Viewers sort by key, so these come first.
-        attributes.push(text(remembered::CAUSE, verdict.cause.as_str()));
-        attributes.push(text(remembered::SENTENCE, verdict.sentence.as_str()));
+        attributes.push(text(stored_verdicts::CAUSE, verdict.cause.as_str()));
+        attributes.push(text(stored_verdicts::DETAIL, verdict.sentence.as_str()));
         // Pad with zeros, because `10` sorts before `2`.
         let digits = verdict.evidence.len().to_string().len();
         let evidence = (1..).zip(&verdict.evidence);
         attributes.extend(evidence.map(|(number, line)| {
-            text(format!("{}{number:0digits$}", remembered::EVIDENCE), line.as_str())
+            text(format!("{}{number:0digits$}", stored_verdicts::EVIDENCE), line.as_str())
         }));
         attributes.push(text("cause.next_step", verdict.cause.next_step()));
     }
     // A file with only slow reads has no baseline to derive this from.
     attributes.extend(judged.map(|judged| Attribute {
-        key: remembered::IS_SLOW.into(),
+        key: stored_verdicts::IS_SLOW.into(),
         value: Value::Bool(judged.is_slow),
     }));
     attributes.extend(words::readable(&recorded.attributes));

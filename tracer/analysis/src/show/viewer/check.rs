@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use raftlens_model::parents::{Places, by_trace, places, seen_us};
+use raftlens_model::parents::{Places, by_trace, places, truncate_to_us};
 use raftlens_model::{Span, SpanId, TraceId, TraceSet};
 
 /// The reason why a viewer cannot display a span correctly.
@@ -102,7 +102,10 @@ fn check_trace(traces: &TraceSet, trace: &[usize], found: &mut Vec<Unshown>) {
             continue;
         }
         let start_us = |number: usize| {
-            trace.get(number).and_then(|at| span(*at)).map_or(0, |span| seen_us(span.start_ns))
+            trace
+                .get(number)
+                .and_then(|at| span(*at))
+                .map_or(0, |span| truncate_to_us(span.start_ns))
         };
         if parent.is_some_and(|parent| start_us(parent) > start_us(number)) {
             found.extend(unshown(Fault::ParentAfterChild, number));

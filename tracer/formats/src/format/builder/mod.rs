@@ -23,7 +23,7 @@ use super::time::Unit;
 use logged_times::LoggedTimes;
 use open_spans::OpenSpans;
 use parent_references::ParentReferences;
-use raftlens_model::resource_numbers::ResourceNumbers;
+use raftlens_model::fingerprint::Fingerprinter;
 use raftlens_model::{Attribute, Resource, Span, TraceSet};
 use relative_clocks::RelativeClocks;
 use relative_starts::RelativeStarts;
@@ -40,7 +40,7 @@ pub struct Builder {
     scratch: Vec<Attribute>,
     /// Resource indices by content hash; files repeat resources for every batch, trace or span.
     resources: HashMap<u64, u32, RandomState>,
-    numbers: ResourceNumbers,
+    numbers: Fingerprinter,
     /// Number of dropped scope attributes, which the model cannot hold.
     pub(crate) lost_scope_attributes: usize,
     /// Number of server spans that shared their client's id.

@@ -10,7 +10,7 @@ use std::hash::BuildHasher as _;
 use foldhash::quality::FixedState;
 
 use super::event::Event;
-use raftlens_model::joined_sets::JoinedSets;
+use raftlens_model::union_find::UnionFind;
 
 /// Intervals are merged when their buffer is full, which then has room for at least this many more.
 const INTERVALS_MIN: usize = 4_096;
@@ -135,7 +135,7 @@ impl Grouping {
         }
         self.merge();
         let mut belonged = EventGroups { intervals: self.intervals };
-        let mut sets = JoinedSets::new(belonged.intervals.len());
+        let mut sets = UnionFind::new(belonged.intervals.len());
         let mut first_of_flow: HashMap<u64, u32, FixedState> = HashMap::default();
         // An interval may have no slice, so a flow that binds to the next slice also pulls in the
         // following intervals.

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, Hasher};
 use std::str;
 
 use foldhash::fast::FixedState;
-use raftlens_model::static_texts::lasting;
+use raftlens_model::static_interner::intern_static;
 use raftlens_model::{ArcStr, Attribute};
 
 use super::short_strings;
@@ -176,7 +176,7 @@ impl CacheSet {
         if std::mem::replace(&mut self.seen_once, hash) != hash {
             return Some(text);
         }
-        let text = lasting(text);
+        let text = intern_static(text);
         // Insert at the front and shift the older entries back.
         self.hashes.rotate_right(1);
         self.texts.rotate_right(1);

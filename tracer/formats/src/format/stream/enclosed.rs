@@ -17,7 +17,7 @@ use super::{ReadOptions, SpanStream};
 use crate::format::file_format::Format;
 use crate::format::write::write;
 use raftlens_model::{
-    ArcStr, Attribute, Resource, Span, SpanEvent, TraceSet, Value, find, remembered,
+    ArcStr, Attribute, Resource, Span, SpanEvent, TraceSet, Value, find, stored_verdicts,
 };
 
 /// Instrumentation scope of the display spans, which exist only for viewers.
@@ -98,14 +98,14 @@ pub fn open(traces: TraceSet) -> TraceSet {
         };
         match recorded {
             Some(recorded) => {
-                explanations.extend(remembered::told_by(&span));
+                explanations.extend(stored_verdicts::extract(&span));
                 recorded.into_iter().for_each(|set| opened.take(set));
             }
             None => opened.push(&resources, span),
         }
     }
     if !explanations.is_empty() {
-        opened.traces.resources.push(remembered::resource_of(explanations));
+        opened.traces.resources.push(stored_verdicts::to_resource(explanations));
     }
     opened.traces
 }

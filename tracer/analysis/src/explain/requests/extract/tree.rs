@@ -10,7 +10,7 @@ use crate::explain::critical_path::{CriticalPath, Doing};
 use raftlens_model::ArcStr;
 use raftlens_model::SpanKind;
 use raftlens_model::assemble::Assembly;
-use raftlens_model::called_names::is_method;
+use raftlens_model::client_names::is_method;
 use raftlens_model::view::{SpanSet, SpanView};
 
 /// A span of a request.

@@ -18,31 +18,31 @@ const METHODS: [&str; 9] =
     ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS", "QUERY", "REQUEST"];
 /// Attributes that hold the URL, most general first.
 const URL_KEYS: [&str; 5] = ["url.template", "url.full", "http.url", "url.path", "http.target"];
-const STATEMENTS: [&str; 2] = ["db.query.text", "db.statement"];
-const VERBS: [&str; 7] = ["SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "WITH"];
+const STATEMENT_KEYS: [&str; 2] = ["db.query.text", "db.statement"];
+const SQL_VERBS: [&str; 7] = ["SELECT", "INSERT", "UPDATE", "DELETE", "MERGE", "REPLACE", "WITH"];
 /// SQL keywords that precede a table name.
 const BEFORE_TABLE: [&str; 4] = ["FROM", "INTO", "UPDATE", "JOIN"];
 /// Maximum length of a URL or table name, in bytes. Anything longer is treated as payload.
-const LENGTH_MAX: usize = 100;
+const MAX_NAME_BYTES: usize = 100;
 /// Maximum number of words searched for a table name.
-const WORDS_MAX: usize = 200;
+const MAX_WORDS: usize = 200;
 /// Cardinality limit for derived names. Beyond it, spans with a new URL keep their own name.
-const NAMES_MAX: usize = 1_000;
+const MAX_NAMES: usize = 1_000;
 
 /// An interner of derived operation names.
 #[derive(Debug, Default)]
-pub struct CalledNames {
+pub struct ClientSpanNames {
     known: HashSet<ArcStr, RandomState>,
 }
 
-impl CalledNames {
+impl ClientSpanNames {
     /// Returns the operation name of a span.
     pub fn name(&mut self, span: &Span) -> ArcStr {
-        let Some(name) = called_name(span) else { return span.name.clone() };
+        let Some(name) = client_span_name(span) else { return span.name.clone() };
         if let Some(known) = self.known.get(&*name) {
             return known.clone();
         }
-        if self.known.len() >= NAMES_MAX {
+        if self.known.len() >= MAX_NAMES {
             return span.name.clone();
         }
         let name = ArcStr::from(name);
@@ -53,43 +53,43 @@ impl CalledNames {
 
 /// Whether a span name is only an HTTP method.
 pub fn is_method(name: &str) -> bool {
-    method_of(name).is_some()
+    http_method(name).is_some()
 }
 
 /// Derives a name from the target of a client span. Returns `None` if there is nothing to add.
-pub(crate) fn called_name(span: &Span) -> Option<String> {
+pub(crate) fn client_span_name(span: &Span) -> Option<String> {
     if span.kind != SpanKind::Client {
         return None;
     }
     let text = |key: &&str| find(&span.attributes, key).and_then(Value::as_str);
-    if let Some(method) = method_of(&span.name) {
-        let address = URL_KEYS.iter().find_map(text)?;
-        let name = format!("{method} {}", place_of(address)?);
+    if let Some(method) = http_method(&span.name) {
+        let url = URL_KEYS.iter().find_map(text)?;
+        let name = format!("{method} {}", host_and_path(url)?);
         return Some(shape(&name).unwrap_or(name));
     }
-    let verb = span.name.split(' ').next().filter(|word| is_among(&VERBS, word))?;
+    let verb = span.name.split(' ').next().filter(|word| contains_ignore_case(&SQL_VERBS, word))?;
     if let Some(summary) = text(&"db.query.summary") {
         return (summary != &*span.name).then(|| summary.to_owned());
     }
-    let table = table_of(STATEMENTS.iter().find_map(text)?)?;
+    let table = first_table(STATEMENT_KEYS.iter().find_map(text)?)?;
     let mut parts = span.name.as_bytes().windows(table.len());
     let is_named = parts.any(|part| part.eq_ignore_ascii_case(table.as_bytes()));
     (!is_named).then(|| format!("{} {table}", verb.to_ascii_uppercase()))
 }
 
-fn is_among(words: &[&str], word: &str) -> bool {
+fn contains_ignore_case(words: &[&str], word: &str) -> bool {
     words.iter().any(|known| known.eq_ignore_ascii_case(word))
 }
 
 /// Returns the HTTP method if `name` consists of nothing else.
-fn method_of(name: &str) -> Option<&'static str> {
+fn http_method(name: &str) -> Option<&'static str> {
     let name = name.strip_prefix("HTTP ").or(name.strip_prefix("http.")).unwrap_or(name);
     METHODS.iter().find(|method| method.eq_ignore_ascii_case(name)).copied()
 }
 
 /// Returns the host and path of a URL, without port, query string, IP address or `localhost`.
-fn place_of(address: &str) -> Option<String> {
-    let rest = address.split_once("://").map_or(address, |(_, rest)| rest);
+fn host_and_path(url: &str) -> Option<String> {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
     let rest = rest.split(['?', '#']).next().unwrap_or(rest);
     let (host, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     let host = host.rsplit('@').next().unwrap_or(host);
@@ -97,18 +97,18 @@ fn place_of(address: &str) -> Option<String> {
     let is_name = host.bytes().any(|byte| byte.is_ascii_alphabetic()) && host != "localhost";
     let host = if is_name { host } else { "" };
     let path = if path.is_empty() { "/" } else { path };
-    (host.len() + path.len() <= LENGTH_MAX).then(|| format!("{host}{path}"))
+    (host.len() + path.len() <= MAX_NAME_BYTES).then(|| format!("{host}{path}"))
 }
 
 /// The first table of a statement.
-fn table_of(statement: &str) -> Option<&str> {
+fn first_table(statement: &str) -> Option<&str> {
     let is_part =
         |character: char| character.is_alphanumeric() || matches!(character, '_' | '.' | '$');
     let words = statement.split(|character| !is_part(character)).filter(|word| !word.is_empty());
     let mut words = words.peekable();
-    words.peek().filter(|word| is_among(&VERBS, word))?;
-    words.by_ref().take(WORDS_MAX).find(|word| is_among(&BEFORE_TABLE, word))?;
-    words.next().filter(|table| table.len() <= LENGTH_MAX)
+    words.peek().filter(|word| contains_ignore_case(&SQL_VERBS, word))?;
+    words.by_ref().take(MAX_WORDS).find(|word| contains_ignore_case(&BEFORE_TABLE, word))?;
+    words.next().filter(|table| table.len() <= MAX_NAME_BYTES)
 }
 
 #[cfg(test)]
@@ -139,16 +139,16 @@ mod tests {
                 attributes: vec![Attribute { key: key.into(), value: Value::Str(value.into()) }],
                 ..Span::default()
             };
-            assert_eq!(called_name(&span).as_deref(), expected, "{name} {value}");
+            assert_eq!(client_span_name(&span).as_deref(), expected, "{name} {value}");
             span.kind = SpanKind::Server;
-            assert_eq!(called_name(&span), None);
+            assert_eq!(client_span_name(&span), None);
         }
     }
 
     #[test]
     fn derived_names_have_a_cardinality_limit() {
-        let mut names = CalledNames::default();
-        for number in 0..NAMES_MAX + 10 {
+        let mut names = ClientSpanNames::default();
+        for number in 0..MAX_NAMES + 10 {
             let word: String =
                 number.to_string().bytes().map(|digit| char::from(digit - b'0' + b'a')).collect();
             let url = Value::Str(format!("http://shop/{word}").into());
@@ -158,7 +158,7 @@ mod tests {
                 attributes: vec![Attribute { key: "url.full".into(), value: url }],
                 ..Span::default()
             };
-            assert_eq!(*names.name(&span) == *"GET", number >= NAMES_MAX);
+            assert_eq!(*names.name(&span) == *"GET", number >= MAX_NAMES);
         }
     }
 }

@@ -6,13 +6,13 @@ use crate::{ArcStr, Span, SpanEvent, Value, find};
 
 /// Maximum message length. The start of a message is the informative part.
 const MAX_LENGTH: usize = 300;
-/// Generic event names. Such an event has its message in one of the [`TEXTS`] attributes.
-const UNNAMED: [&str; 4] = ["log", "event", "message", ""];
+/// Generic event names. Such an event has its message in one of the [`MESSAGE_KEYS`] attributes.
+const GENERIC_NAMES: [&str; 4] = ["log", "event", "message", ""];
 /// Events that SDKs add automatically, such as exceptions and Zipkin's send and receive
 /// annotations. They do not delimit a wait.
-const NO_MESSAGES: [&str; 11] =
+const AUTOMATIC_EVENTS: [&str; 11] =
     ["exception", "cs", "cr", "sr", "ss", "ms", "mr", "ws", "wr", "profiler", "profile"];
-const TEXTS: [&str; 3] = ["message", "event", "log.message"];
+const MESSAGE_KEYS: [&str; 3] = ["message", "event", "log.message"];
 
 /// The longest interval between two log events of a span, or between one and the span's start or
 /// end.
@@ -89,7 +89,7 @@ pub(super) fn without_numbers(text: &str) -> String {
 pub fn longest_gap(span: &Span) -> Option<Gap> {
     let is_message = |event: &&SpanEvent| {
         ![EVENT_CASE, EVENT_VARIABLE, EVENT_STRUCT].contains(&&*event.name)
-            && !NO_MESSAGES.contains(&&*event.name)
+            && !AUTOMATIC_EVENTS.contains(&&*event.name)
     };
     // Most spans have none.
     span.events.iter().find(is_message)?;
@@ -109,23 +109,26 @@ pub fn longest_gap(span: &Span) -> Option<Gap> {
     };
     let at = (0..=messages.len()).max_by_key(length)?;
     let (from_ns, to_ns) = between(at);
-    let text = |event: Option<&&SpanEvent>| event.map_or_else(ArcStr::new, |event| text_of(event));
+    let text =
+        |event: Option<&&SpanEvent>| event.map_or_else(ArcStr::new, |event| message_text(event));
     let before = at.checked_sub(1).and_then(|at| messages.get(at));
     Some(Gap { from_ns, to_ns, before: text(before), after: text(messages.get(at)) })
 }
 
 /// Returns the text of a message, without the logger's source location and tag prefix.
-fn text_of(event: &SpanEvent) -> ArcStr {
+fn message_text(event: &SpanEvent) -> ArcStr {
     let mut text: &str = &event.name;
-    if UNNAMED.contains(&text) {
-        let summary =
-            TEXTS.iter().find_map(|key| find(&event.attributes, key)).and_then(Value::as_str);
+    if GENERIC_NAMES.contains(&text) {
+        let summary = MESSAGE_KEYS
+            .iter()
+            .find_map(|key| find(&event.attributes, key))
+            .and_then(Value::as_str);
         text = summary.unwrap_or(text);
     }
     let mut summary = text.trim();
     // `kv/kvserver/replica_read.go:298 [n3,s3] executing read-only batch`
-    if let Some((place, rest)) = summary.split_once(' ')
-        && let Some((file, line)) = place.rsplit_once(':')
+    if let Some((location, rest)) = summary.split_once(' ')
+        && let Some((file, line)) = location.rsplit_once(':')
         && file.contains('.')
         && !line.is_empty()
         && line.bytes().all(|byte| byte.is_ascii_digit())
@@ -185,7 +188,7 @@ mod tests {
     }
 
     #[test]
-    fn places_in_the_code_are_left_out_and_holders_named() {
+    fn source_locations_are_stripped_and_lock_holders_extracted() {
         let gap = longest_gap(&span(&[
             (
                 110,

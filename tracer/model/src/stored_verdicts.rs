@@ -14,9 +14,9 @@ use foldhash::fast::RandomState;
 use super::{Attribute, Resource, Span, SpanId, TraceId, TraceSet, Value, find};
 use crate::sorting::Order as _;
 
-/// Attribute of a displayed read: the label of its cause. [`SENTENCE`] holds the description.
+/// Attribute of a displayed read: the label of its cause. [`DETAIL`] holds the description.
 pub const CAUSE: &str = "cause";
-pub const SENTENCE: &str = "cause.detail";
+pub const DETAIL: &str = "cause.detail";
 /// Prefix of the numbered attributes that hold the evidence.
 pub const EVIDENCE: &str = "cause.evidence.";
 /// Attribute: whether the read was slow compared with reads of its kind.
@@ -29,7 +29,7 @@ const SPAN: &str = "span";
 
 /// The stored verdict of a read.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Remembered {
+pub struct StoredVerdict {
     pub cause: String,
     pub sentence: String,
     pub evidence: Vec<String>,
@@ -37,35 +37,36 @@ pub struct Remembered {
 }
 
 /// Verdicts by the ids of the read's span.
-pub type Verdicts = HashMap<(TraceId, SpanId), Remembered, RandomState>;
+pub type Verdicts = HashMap<(TraceId, SpanId), StoredVerdict, RandomState>;
 
 /// Extracts the verdict from a displayed span. Returns `None` for older files, which have none.
-pub fn told_by(shown: &Span) -> Option<Value> {
-    shown.attribute(IS_SLOW)?;
+pub fn extract(displayed: &Span) -> Option<Value> {
+    displayed.attribute(IS_SLOW)?;
     let text = |key: &'static str, value: String| Attribute {
         key: key.into(),
         value: Value::Str(value.into()),
     };
-    let stored = shown.attributes.iter().filter(|attribute| {
-        [CAUSE, SENTENCE, IS_SLOW].contains(&&*attribute.key) || attribute.key.starts_with(EVIDENCE)
+    let stored = displayed.attributes.iter().filter(|attribute| {
+        [CAUSE, DETAIL, IS_SLOW].contains(&&*attribute.key) || attribute.key.starts_with(EVIDENCE)
     });
-    let ids = [text(TRACE, shown.trace_id.to_string()), text(SPAN, shown.span_id.to_string())];
+    let ids =
+        [text(TRACE, displayed.trace_id.to_string()), text(SPAN, displayed.span_id.to_string())];
     Some(Value::Map(Box::new(ids.into_iter().chain(stored.cloned()).collect())))
 }
 
 /// Builds the resource that carries the verdicts.
-pub fn resource_of(stored: Vec<Value>) -> Resource {
+pub fn to_resource(stored: Vec<Value>) -> Resource {
     let value = Value::Array(Box::new(stored));
     Resource { attributes: vec![Attribute { key: VERDICTS.into(), value }] }
 }
 
 /// Moves the stored verdicts out of `traces`.
 pub fn take(traces: &mut TraceSet, into: &mut Verdicts) {
-    let is_one = |resource: &Resource| {
+    let holds_verdicts = |resource: &Resource| {
         resource.attributes.first().is_some_and(|first| &*first.key == VERDICTS)
     };
     // It is the last resource, so removing it changes no other index.
-    let Some(resource) = traces.resources.pop_if(|last| is_one(last)) else { return };
+    let Some(resource) = traces.resources.pop_if(|last| holds_verdicts(last)) else { return };
     let stored = resource.attributes.into_iter().filter_map(|attribute| match attribute.value {
         Value::Array(stored) => Some(stored),
         _ => None,
@@ -76,7 +77,7 @@ pub fn take(traces: &mut TraceSet, into: &mut Verdicts) {
     }));
 }
 
-fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), Remembered)> {
+fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), StoredVerdict)> {
     let text = |key: &str| find(stored, key).and_then(Value::as_str);
     let trace = u128::from_str_radix(text(TRACE)?, 16).ok()?;
     let span = u64::from_str_radix(text(SPAN)?, 16).ok()?;
@@ -92,11 +93,11 @@ fn read(stored: &[Attribute]) -> Option<((TraceId, SpanId), Remembered)> {
         })
         .collect();
     evidence.order();
-    let remembered = Remembered {
+    let verdict = StoredVerdict {
         cause: text(CAUSE)?.to_owned(),
-        sentence: text(SENTENCE)?.to_owned(),
+        sentence: text(DETAIL)?.to_owned(),
         evidence: evidence.into_iter().map(|(_, line)| line.to_owned()).collect(),
         is_slow,
     };
-    Some(((TraceId(trace), SpanId(span)), remembered))
+    Some(((TraceId(trace), SpanId(span)), verdict))
 }

@@ -10,13 +10,13 @@ use std::sync::{LazyLock, Mutex, PoisonError};
 use crate::ArcStr;
 
 /// Limits on the number and length of interned strings: less than 1 MB in total.
-const MAX_TEXTS: usize = 4_096;
+const MAX_STRINGS: usize = 4_096;
 const MAX_BYTES: usize = 128;
 
 static INTERNER: LazyLock<Interner> = LazyLock::new(Interner::default);
 
 /// Interns `text`. Returns it unchanged if it is too long or the interner is full.
-pub fn lasting(text: ArcStr) -> ArcStr {
+pub fn intern_static(text: ArcStr) -> ArcStr {
     INTERNER.intern(text)
 }
 
@@ -30,7 +30,7 @@ impl Interner {
         if let Some(known) = known.get(&text) {
             return known.clone();
         }
-        if known.len() < MAX_TEXTS && text.len() <= MAX_BYTES {
+        if known.len() < MAX_STRINGS && text.len() <= MAX_BYTES {
             text.leak();
             known.insert(text.clone());
         }
@@ -44,16 +44,16 @@ mod tests {
 
     #[test]
     fn equal_strings_share_one_static_allocation() {
-        let lasting = Interner::default();
-        let (first, second) = (lasting.intern("GET".into()), lasting.intern("GET".into()));
+        let interner = Interner::default();
+        let (first, second) = (interner.intern("GET".into()), interner.intern("GET".into()));
         assert!(ArcStr::ptr_eq(&first, &second) && ArcStr::is_static(&first));
     }
 
     #[test]
     fn interning_is_limited_by_count_and_length() {
-        let lasting = Interner::default();
-        assert!(!ArcStr::is_static(&lasting.intern("x".repeat(MAX_BYTES + 1).into())));
-        let texts = (0..2 * MAX_TEXTS).map(|it| lasting.intern(format!("/orders/{it}").into()));
-        assert_eq!(texts.filter(ArcStr::is_static).count(), MAX_TEXTS);
+        let interner = Interner::default();
+        assert!(!ArcStr::is_static(&interner.intern("x".repeat(MAX_BYTES + 1).into())));
+        let texts = (0..2 * MAX_STRINGS).map(|id| interner.intern(format!("/orders/{id}").into()));
+        assert_eq!(texts.filter(ArcStr::is_static).count(), MAX_STRINGS);
     }
 }

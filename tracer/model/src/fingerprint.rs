@@ -9,9 +9,9 @@ use crate::{Attribute, Resource, Value};
 
 /// Hashes resources to 64 bits. Equal resources get the same fingerprint from one instance.
 #[derive(Clone, Debug, Default)]
-pub struct ResourceNumbers(RandomState);
+pub struct Fingerprinter(RandomState);
 
-impl ResourceNumbers {
+impl Fingerprinter {
     pub fn of(&self, resource: &Resource) -> u64 {
         self.of_attributes(&resource.attributes)
     }
@@ -36,7 +36,7 @@ fn hash_value(value: &Value, hasher: &mut impl Hasher) {
     discriminant(value).hash(hasher);
     match value {
         Value::Str(text) => text.hash(hasher),
-        Value::Bool(is_so) => is_so.hash(hasher),
+        Value::Bool(flag) => flag.hash(hasher),
         Value::Int(number) => number.hash(hasher),
         Value::Double(number) => number.to_bits().hash(hasher),
         Value::Bytes(bytes) => bytes.hash(hasher),
@@ -56,9 +56,9 @@ mod tests {
     fn fingerprints_match_only_for_equal_resources() {
         let resource =
             |value: Value| Resource { attributes: vec![Attribute { key: "pod".into(), value }] };
-        let numbers = ResourceNumbers::default();
+        let fingerprints = Fingerprinter::default();
         let text = |text: &str| Value::Str(text.into());
-        let of = |value: Value| numbers.of(&resource(value));
+        let of = |value: Value| fingerprints.of(&resource(value));
         assert_eq!(of(text("a")), of(text("a")));
         assert_eq!(of(Value::Double(f64::NAN)), of(Value::Double(f64::NAN)));
         let all = [
@@ -70,7 +70,7 @@ mod tests {
             Value::Array(Box::new(vec![text("a1")])),
             Value::Map(Box::default()),
         ];
-        let numbers: std::collections::BTreeSet<u64> = all.iter().cloned().map(of).collect();
-        assert_eq!(numbers.len(), all.len());
+        let fingerprints: std::collections::BTreeSet<u64> = all.iter().cloned().map(of).collect();
+        assert_eq!(fingerprints.len(), all.len());
     }
 }
