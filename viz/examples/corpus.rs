@@ -9,14 +9,14 @@ use std::fs;
 use std::path::PathBuf;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    let folder = PathBuf::from(std::env::args_os().nth(1).ok_or("usage: corpus FOLDER")?);
-    fs::create_dir_all(&folder)?;
+    let dir = PathBuf::from(std::env::args_os().nth(1).ok_or("usage: corpus FOLDER")?);
+    fs::create_dir_all(&dir)?;
     let mut charts = corpus::charts(corpus::CHARTS);
-    for boxes in corpus::layered::SIZES {
-        charts.extend([false, true].map(|clustered| corpus::layered::chart(boxes, clustered)));
+    for nodes in corpus::layered::SIZES {
+        charts.extend([false, true].map(|clustered| corpus::layered::chart(nodes, clustered)));
     }
     for chart in &charts {
-        fs::write(folder.join(format!("{}.dot", chart.name)), corpus::dot::write(chart))?;
+        fs::write(dir.join(format!("{}.dot", chart.name)), corpus::dot::write(chart))?;
     }
     Ok(())
 }

@@ -10,7 +10,7 @@ use raftlens_viz::from_source::{ScipIndex, SourceGraph};
 fn main() -> Result<(), Box<dyn std::error::Error>> {
     let named = std::env::args().skip(1).map(PathBuf::from);
     let (indexes, paths): (Vec<PathBuf>, Vec<PathBuf>) =
-        named.partition(|path| path.extension().is_some_and(|ending| ending == "scip"));
+        named.partition(|path| path.extension().is_some_and(|extension| extension == "scip"));
     let mut graph = SourceGraph::read(&paths)?;
     for index in indexes {
         println!("{:?}", graph.correct(&ScipIndex::read(&index)?));

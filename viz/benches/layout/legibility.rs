@@ -67,7 +67,7 @@ const SYSTEMS: [System; 6] = [
 ];
 
 pub(crate) fn measure(_: &Options, table: &mut Table) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary folder");
     for system in &SYSTEMS {
         let traces = traces(system);
         let graph = FlowGraph::from_trace(&traces, &TraceOptions::default()).expect("spans");
@@ -76,7 +76,7 @@ pub(crate) fn measure(_: &Options, table: &mut Table) {
         let ours = fitted_font_size(&folded).expect("a layout");
         let options = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
         let text = draw(&folded, &options).expect("a file");
-        let file = peers::dot::file(folder.path(), system.name, &text);
+        let file = peers::dot::file(dir.path(), system.name, &text);
         let peer =
             peers::dot::run(&file, "json", false).output.and_then(|it| peers::dot::size(&it));
         let peer = peer.map_or(f64::NAN, |(width, height)| {

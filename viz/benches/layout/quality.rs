@@ -35,7 +35,7 @@ const FIGURES: [Figure; 12] = [
 ];
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let charts = corpus::charts(options.charts);
     let mut sums = [(Quality::default(), Quality::default(), 0); PEERS.len()];
     let (mut failures, mut wrong, mut peer_failures) = (0, 0, [0; PEERS.len()]);
@@ -57,7 +57,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
         wrong += usize::from(!found.is_empty());
         found.iter().for_each(|fault| eprintln!("{}: {fault}", chart.name));
         for (index, peer) in PEERS.iter().enumerate() {
-            let answer = place(peer, chart, &graph, folder.path());
+            let answer = place(peer, chart, &graph, dir.path());
             dump(options, chart, peer, answer.as_ref().map(|(graph, placed)| (graph, placed)));
             peer_failures[index] += usize::from(answer.is_none());
             // Only charts that both could place are compared.
@@ -90,22 +90,22 @@ fn place(
     peer: &str,
     chart: &Chart,
     graph: &SizedGraph,
-    folder: &Path,
+    dir: &Path,
 ) -> Option<(SizedGraph, Placed)> {
     let text = match peer {
         "elkrs" => return Some((graph.clone(), peers::elkrs(graph)?)),
         "dot" => dot::write(chart),
         _ => dot::write_sized(chart, graph),
     };
-    let file = peers::dot::file(folder, &chart.name, &text);
+    let file = peers::dot::file(dir, &chart.name, &text);
     let output = peers::dot::run(&file, "json", false).output?;
     peers::dot::read(chart, graph, &output)
 }
 
 /// Writes a layout and a line of its figures, for looking at single charts.
 fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGraph, &Placed)>) {
-    let (Some(folder), Some((graph, placed))) = (&options.dump, layout) else { return };
-    let names: Vec<String> = chart.boxes.iter().map(|it| it.title.clone()).collect();
+    let (Some(dir), Some((graph, placed))) = (&options.dump, layout) else { return };
+    let names: Vec<String> = chart.nodes.iter().map(|it| it.title.clone()).collect();
     let text = layout_json(graph, placed, &names);
     // The neutral form says "LR" whatever the chart says.
     let text = match chart.direction {
@@ -116,11 +116,11 @@ fn dump(options: &Options, chart: &Chart, engine: &str, layout: Option<(&SizedGr
     let counted = quality(graph, placed);
     let figures: Vec<String> =
         FIGURES.iter().map(|(.., figure)| format!("{:.3}", figure(&counted))).collect();
-    let line = format!("{},{},{}\n", chart.name, chart.boxes.len(), figures.join(","));
-    let place = folder.join(&engine);
+    let line = format!("{},{},{}\n", chart.name, chart.nodes.len(), figures.join(","));
+    let place = dir.join(&engine);
     let written = fs::create_dir_all(&place)
         .and_then(|()| fs::write(place.join(format!("{}.json", chart.name)), text))
-        .and_then(|()| append(&folder.join(format!("{engine}.csv")), &line));
+        .and_then(|()| append(&dir.join(format!("{engine}.csv")), &line));
     written.expect("a folder to write layouts to");
 }
 

@@ -16,9 +16,9 @@ const ROUNDS: usize = 3;
 pub(crate) fn measure(options: &Options, table: &mut Table) {
     let charts = corpus::charts(options.charts);
     group(table, "all charts", &charts, ROUNDS);
-    let mut medium: Vec<Chart> = charts.into_iter().filter(|it| it.boxes.len() >= 20).collect();
-    for boxes in [100, 300] {
-        medium.extend([false, true].map(|clustered| layered::chart(boxes, clustered)));
+    let mut medium: Vec<Chart> = charts.into_iter().filter(|it| it.nodes.len() >= 20).collect();
+    for nodes in [100, 300] {
+        medium.extend([false, true].map(|clustered| layered::chart(nodes, clustered)));
     }
     group(table, "20 to 300 boxes", &medium, 2);
     for (name, clustered) in [("1000 boxes, flat", false), ("1000 boxes, clustered", true)] {
@@ -27,13 +27,13 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
 }
 
 fn group(table: &mut Table, name: &str, charts: &[Chart], rounds: usize) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let (mut ours, mut theirs, mut layout, mut elkrs) = (vec![], vec![], vec![], vec![]);
     let millis = |start: Instant| start.elapsed().as_secs_f64() * 1e3;
     for _ in 0..rounds {
         for chart in charts {
             let text = dot::write(chart);
-            let file = peers::dot::file(folder.path(), &chart.name, &text);
+            let file = peers::dot::file(dir.path(), &chart.name, &text);
             let start = Instant::now();
             let graph = FlowGraph::from_dot(text.as_bytes(), &DotOptions::default());
             let drawn = graph.is_ok_and(|graph| draw(&graph, &DrawOptions::default()).is_ok());

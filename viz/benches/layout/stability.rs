@@ -15,18 +15,18 @@ const CHARTS: usize = 200;
 pub(crate) const SEED: u64 = 7;
 
 pub(crate) fn measure(options: &Options, table: &mut Table) {
-    let folder = tempfile::tempdir().expect("a temporary folder");
+    let dir = tempfile::tempdir().expect("a temporary folder");
     let mut random = Random::new(options.seed);
     let (mut alone, mut with_previous, mut theirs) = (vec![], vec![], vec![]);
     for (index, whole) in corpus::charts(options.charts.min(CHARTS)).into_iter().enumerate() {
-        let gone = random.below(whole.boxes.len());
+        let gone = random.below(whole.nodes.len());
         let part = whole.without(gone);
         // Every other chart grows instead of shrinking.
         let is_removal = index % 2 == 0;
         let (before, after) = if is_removal { (&whole, &part) } else { (&part, &whole) };
         let middles_of_stayed = |placed: &Placed, chart: &Chart| {
             let mut middles: Vec<Point> = placed.boxes.iter().map(|it| it.center()).collect();
-            if chart.boxes.len() == whole.boxes.len() {
+            if chart.nodes.len() == whole.nodes.len() {
                 middles.remove(gone);
             }
             middles
@@ -40,7 +40,7 @@ pub(crate) fn measure(options: &Options, table: &mut Table) {
             ))
         };
         let by_dot = |chart: &Chart, graph: &SizedGraph| {
-            let file = peers::dot::file(folder.path(), "chart", &dot::write_sized(chart, graph));
+            let file = peers::dot::file(dir.path(), "chart", &dot::write_sized(chart, graph));
             let output = peers::dot::run(&file, "json", false).output?;
             Some(peers::dot::read(chart, graph, &output)?.1)
         };

@@ -45,9 +45,9 @@ fn main() {
     let precision = right as f64 / found.len() as f64;
     let recall = right as f64 / truth.calls.len() as f64;
     let mut lines = vec![(graph.lines, seconds)];
-    if let Some(folder) = value("--lines") {
+    if let Some(dir) = value("--lines") {
         let begun = Instant::now();
-        let large = SourceGraph::read(&[folder]).unwrap();
+        let large = SourceGraph::read(&[dir]).unwrap();
         lines.push((large.lines, begun.elapsed().as_secs_f64()));
     }
     if is_json {

@@ -19,8 +19,8 @@ const CRATES: [&str; 10] = [
     "reqwest",
 ];
 
-/// Source folders that hold `least` lines in which code may stand.
-pub(crate) fn with_lines(least: usize) -> Vec<PathBuf> {
+/// Source folders that hold `min` lines in which code may stand.
+pub(crate) fn with_lines(min: usize) -> Vec<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
     let output = Command::new(std::env::var_os("CARGO").unwrap_or("cargo".into()))
         .args(["metadata", "--format-version", "1", "--locked", "--all-features"])
@@ -36,7 +36,7 @@ pub(crate) fn with_lines(least: usize) -> Vec<PathBuf> {
     };
     let (mut found, mut lines) = (Vec::new(), 0);
     for manifest in CRATES.iter().filter_map(|name| manifest(name)) {
-        if lines >= least {
+        if lines >= min {
             break;
         }
         let source = manifest.with_file_name("src");
@@ -45,6 +45,6 @@ pub(crate) fn with_lines(least: usize) -> Vec<PathBuf> {
             .map_or(0, |graph| graph.lines);
         found.push(source);
     }
-    assert!(lines >= least, "cargo has {lines} lines of {CRATES:?}, which is too little");
+    assert!(lines >= min, "cargo has {lines} lines of {CRATES:?}, which is too little");
     found
 }

@@ -45,9 +45,9 @@ fn main() {
     let (spans, rounds) = if has("--quick") { (SPANS / 10, 1) } else { (SPANS, 7) };
     let source = crates::with_lines(LINES);
     let program = Program::new(&SourceGraph::read(&source).unwrap());
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let runs = [1, 2].map(|number| {
-        let path = folder.path().join(format!("run-{number}.jsonl"));
+        let path = dir.path().join(format!("run-{number}.jsonl"));
         program.run(number, spans / 2, &path);
         path
     });
@@ -75,7 +75,7 @@ fn main() {
     for (number, (case, part)) in cases.into_iter().enumerate() {
         let mut seconds: Vec<f64> = all.iter().map(part).collect();
         seconds.sort_by(f64::total_cmp);
-        let [least, median, most] =
+        let [min, median, max] =
             [0, seconds.len() / 2, seconds.len() - 1].map(|place| seconds[place]);
         let budget = (number == 0).then_some(BUDGET_S);
         if has("--json") {
@@ -83,11 +83,11 @@ fn main() {
                 "bench": "views", "case": case, "ours": median, "peer": budget,
                 "peer_name": budget.map_or("none", |_| "budget"),
                 "ratio": budget.map(|budget| median / budget),
-                "unit": "s", "runs": rounds, "least": least, "most": most,
+                "unit": "s", "runs": rounds, "least": min, "most": max,
             });
             println!("{row}");
         } else {
-            println!("{case:<56} {median:>6.2} s ({least:.2} to {most:.2})");
+            println!("{case:<56} {median:>6.2} s ({min:.2} to {max:.2})");
         }
     }
 }

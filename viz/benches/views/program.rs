@@ -18,7 +18,7 @@ use rand::{Rng, SeedableRng};
 /// As many charts as `dot/` has.
 const CHARTS: usize = 13;
 /// Boxes of a chart.
-const BOXES: std::ops::RangeInclusive<usize> = 12..=30;
+const NODES: std::ops::RangeInclusive<usize> = 12..=30;
 /// Calls between the entry of a chart and the farthest box of it.
 const DEPTH: usize = 4;
 /// Most spans of one trace.
@@ -60,11 +60,11 @@ impl Program {
                     root: Some(title.clone()),
                     title,
                     depth: DEPTH,
-                    most: *BOXES.end(),
+                    most: *NODES.end(),
                 };
                 let graph = flow_graph(source, &options).unwrap();
                 let dot = DrawOptions { format: Format::Dot, ..DrawOptions::default() };
-                BOXES.contains(&graph.node_count()).then(|| (index, draw(&graph, &dot).unwrap()))
+                NODES.contains(&graph.node_count()).then(|| (index, draw(&graph, &dot).unwrap()))
             });
             entries.extend(found);
         }
@@ -111,20 +111,20 @@ struct Run<'a> {
 }
 
 impl Run<'_> {
-    fn trace(&mut self, most: usize) -> Vec<Span> {
+    fn trace(&mut self, max: usize) -> Vec<Span> {
         let entries = &self.program.entries;
         let entry = entries[self.random.random_range(0..entries.len())];
         let trace_id = TraceId(self.random.random());
-        self.span(trace_id, None, (entry, most));
+        self.span(trace_id, None, (entry, max));
         std::mem::take(&mut self.trace)
     }
 
-    /// A span of `function` and of what it calls, while there is room for `most` in the trace.
+    /// A span of `function` and of what it calls, while there is room for `max` in the trace.
     fn span(
         &mut self,
         trace_id: TraceId,
         parent_span_id: Option<SpanId>,
-        (function, most): (usize, usize),
+        (function, max): (usize, usize),
     ) {
         let (name, attributes) = &self.program.names[function];
         let span_id = SpanId(self.random.random_range(1..u64::MAX));
@@ -156,8 +156,8 @@ impl Run<'_> {
         for callee in &self.program.calls[function] {
             // Each run has branches that it never takes.
             let is_never = callee % 11 == self.number as usize;
-            if !is_never && self.trace.len() < most && self.random.random_ratio(2, 3) {
-                self.span(trace_id, Some(span_id), (*callee, most));
+            if !is_never && self.trace.len() < max && self.random.random_ratio(2, 3) {
+                self.span(trace_id, Some(span_id), (*callee, max));
             }
         }
         self.trace[place].end_ns = self.clock_ns;

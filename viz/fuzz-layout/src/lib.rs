@@ -8,7 +8,7 @@ use raftlens_viz::{
 };
 
 /// The most boxes of a graph: checking a picture takes the square of it.
-const MAX_BOXES: usize = 40;
+const MAX_NODES: usize = 40;
 
 /// Makes a graph of the bytes, places it, and panics when the layout breaks its promise.
 pub fn run(bytes: &[u8]) {
@@ -39,28 +39,28 @@ pub fn check(graph: &SizedGraph, outcome: Result<Placed, LayoutError>) -> bool {
 pub fn graph(bytes: &[u8]) -> SizedGraph {
     let mut source = Source { bytes, is_wild: false };
     source.is_wild = source.byte() % 4 == 3;
-    let boxes = source.below(MAX_BOXES + 1);
+    let nodes = source.below(MAX_NODES + 1);
     // Clusters of nothing at all are no picture.
-    let clusters = if boxes == 0 { 0 } else { source.below(9) };
+    let clusters = if nodes == 0 { 0 } else { source.below(9) };
     let mut graph = SizedGraph::default();
     for index in 0..clusters {
         let parent = source.chance(3).then(|| source.reference(index)).flatten();
         let title = Size { width: source.side(), height: source.side() / 4.0 };
         graph.clusters.push(SizedCluster { parent, title });
     }
-    for _ in 0..boxes {
-        let sized = sized_box(&mut source, clusters);
+    for _ in 0..nodes {
+        let sized = sized_node(&mut source, clusters);
         graph.boxes.push(sized);
     }
-    for _ in 0..source.below(2 * MAX_BOXES) {
-        let arrow = sized_arrow(&mut source, &graph);
-        graph.arrows.extend(arrow);
+    for _ in 0..source.below(2 * MAX_NODES) {
+        let edge = sized_edge(&mut source, &graph);
+        graph.arrows.extend(edge);
     }
-    graph.hints = hints(&mut source, boxes);
+    graph.hints = hints(&mut source, nodes);
     graph
 }
 
-fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedNode {
+fn sized_node(source: &mut Source<'_>, clusters: usize) -> SizedNode {
     let size = Size { width: source.side(), height: source.side() };
     let rows = if source.chance(4) { source.below(6) } else { 0 };
     let height = size.height / rows.max(1) as f64;
@@ -80,7 +80,7 @@ fn sized_box(source: &mut Source<'_>, clusters: usize) -> SizedNode {
     }
 }
 
-fn sized_arrow(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedEdge> {
+fn sized_edge(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedEdge> {
     let from = source.reference(graph.boxes.len())?;
     let to = source.reference(graph.boxes.len())?;
     let ports = |end: usize| graph.boxes.get(end).map_or(0, |sized| sized.ports.len());
@@ -102,17 +102,17 @@ fn sized_arrow(source: &mut Source<'_>, graph: &SizedGraph) -> Option<SizedEdge>
     })
 }
 
-fn hints(source: &mut Source<'_>, boxes: usize) -> Hints {
+fn hints(source: &mut Source<'_>, nodes: usize) -> Hints {
     use Direction::{BottomUp, LeftRight, RightLeft, TopDown};
     let kinds = [RankKind::Same, RankKind::First, RankKind::Last];
     let count = if source.chance(4) { source.below(3) } else { 0 };
     let ranks = (0..count)
         .map(|_| {
-            let members = (0..source.below(5)).filter_map(|_| source.reference(boxes)).collect();
+            let members = (0..source.below(5)).filter_map(|_| source.reference(nodes)).collect();
             (kinds[source.below(3)], members)
         })
         .collect();
-    let known = if source.chance(4) { source.below(boxes + 2) } else { 0 };
+    let known = if source.chance(4) { source.below(nodes + 2) } else { 0 };
     let middle = |source: &mut Source<'_>| Point { x: source.side(), y: source.side() };
     Hints {
         direction: [LeftRight, TopDown, RightLeft, BottomUp][source.below(4)],

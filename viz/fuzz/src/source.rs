@@ -11,8 +11,8 @@ pub const TARGET: &str = "source";
 
 /// Reads `bytes` as a crate of one file, and panics when the reader breaks a promise. What it read.
 pub fn read(bytes: &[u8]) -> SourceGraph {
-    let Ok(folder) = tempfile::tempdir() else { panic!("there is no room for files") };
-    let file = folder.path().join("lib.rs");
+    let Ok(dir) = tempfile::tempdir() else { panic!("there is no room for files") };
+    let file = dir.path().join("lib.rs");
     assert!(std::fs::write(&file, bytes).is_ok(), "there is no room for files");
     let graph = match SourceGraph::read(std::slice::from_ref(&file)) {
         Ok(graph) => graph,

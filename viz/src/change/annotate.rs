@@ -6,7 +6,7 @@ use crate::graph::authored::DotAttribute;
 use crate::graph::flow_graph::{FlowGraph, NodeId, NodeKind};
 
 /// Gap between annotated nodes, in points: smaller than usual, to make up for the height of notes.
-const BOX_GAP: f64 = 6.0;
+const NODE_GAP: f64 = 6.0;
 
 impl FlowGraph {
     /// Takes notes (`xlabel`), record fields and call numbers (`headlabel`) from `reference`, a graph
@@ -22,30 +22,29 @@ impl FlowGraph {
         let documented: HashMap<&str, NodeId> =
             reference.nodes().map(|(id, _)| (identity(id), id)).collect();
         for id in (0..self.node_count()).map(NodeId::new) {
-            let node = self.flow_box_mut(id);
-            let Some(known) = documented.get(node.identity.as_str()).map(|id| reference.node(*id))
+            let node = self.node_mut(id);
+            let Some(documented_node) =
+                documented.get(node.identity.as_str()).map(|id| reference.node(*id))
             else {
                 continue;
             };
-            node.note = node.note.take().or_else(|| known.note.clone());
+            node.note = node.note.take().or_else(|| documented_node.note.clone());
             if let (NodeKind::Struct { fields }, NodeKind::Struct { fields: declared }) =
-                (&mut node.kind, &known.kind)
+                (&mut node.kind, &documented_node.kind)
                 && fields.is_empty()
             {
                 fields.clone_from(declared);
             }
         }
-        for (_, from, to, arrow) in reference.edges() {
-            if let Some(label) = arrow
-                .authored
-                .as_ref()
-                .and_then(|authored| value(&authored.attributes, "headlabel"))
+        for (_, from, to, edge) in reference.edges() {
+            if let Some(label) =
+                edge.authored.as_ref().and_then(|authored| value(&authored.attributes, "headlabel"))
             {
                 let ends = (identity(from).to_owned(), identity(to).to_owned());
                 self.annotations.head_labels.insert(ends, label.to_owned());
             }
         }
-        self.annotations.box_gap = Some(BOX_GAP);
+        self.annotations.node_gap = Some(NODE_GAP);
         if !self.annotations.head_labels.is_empty() {
             self.annotations.legend.push("1, 2, 3: call order".to_owned());
         }

@@ -13,7 +13,7 @@
 //! absent what it cannot observe: a variable has no known calls, and a run has no spans for
 //! external functions.
 
-mod place;
+mod node_index;
 
 use std::collections::HashMap;
 
@@ -22,7 +22,7 @@ use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, FlowNode, 
 use crate::graph::provenance::{Presence, Provenance};
 use crate::input::chart::{Chart, ChartEdge, ChartNode};
 use crate::input::from_source::SourceGraph;
-use place::{Places, arrows};
+use node_index::{NodeIndex, sorted_edges_between};
 
 /// The views to merge.
 #[derive(Clone, Copy, Debug)]
@@ -37,30 +37,30 @@ pub struct Views<'a> {
 
 /// Merges the views into one graph titled `title`.
 pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
-    let mut merged = Merged {
+    let mut merger = Merger {
         graph: FlowGraph::new(title),
-        places: Places::default(),
+        index: NodeIndex::default(),
         has_source: views.source.is_some(),
         has_run: views.run.is_some(),
     };
-    let arrows: Vec<Vec<EdgeId>> =
-        views.documented.iter().map(|chart| merged.document(chart)).collect();
+    let edges: Vec<Vec<EdgeId>> =
+        views.documented.iter().map(|chart| merger.add_chart(chart)).collect();
     if let Some(source) = views.source {
         // Add undocumented calls last, once all edges are known.
         let options = CheckOptions::default();
-        let checked: Vec<CheckReport> =
+        let report: Vec<CheckReport> =
             views.documented.iter().map(|chart| check(chart, source, None, options)).collect();
-        for ((chart, arrows), checked) in views.documented.iter().zip(&arrows).zip(&checked) {
-            merged.deny(chart, arrows, checked);
+        for ((chart, edges), report) in views.documented.iter().zip(&edges).zip(&report) {
+            merger.mark_missing_from_code(chart, edges, report);
         }
-        for (chart, checked) in views.documented.iter().zip(&checked) {
-            merged.add_calls(chart, checked);
+        for (chart, report) in views.documented.iter().zip(&report) {
+            merger.add_calls(chart, report);
         }
     }
     if let Some(run) = views.run {
-        merged.measure(run);
+        merger.add_run(run);
     }
-    merged.finish()
+    merger.finish()
 }
 
 /// Merges a graph derived from a log with documented charts. A log covers little of what ran, so a
@@ -68,19 +68,20 @@ pub fn merge(title: &str, views: &Views<'_>) -> FlowGraph {
 pub fn merge_log(title: &str, documented: &[Chart], logged: &FlowGraph) -> FlowGraph {
     let views = Views { documented, source: None, run: Some(logged) };
     let mut graph = merge(title, &views);
-    let provenance = |seen: Option<Presence>| match seen.and_then(|seen| seen.measured) {
-        Some(true) => Provenance::Unsaid,
-        _ => Provenance::Silent,
-    };
-    let boxes: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
-    for id in boxes {
-        let flow_box = graph.flow_box_mut(id);
-        flow_box.provenance = provenance(flow_box.seen);
+    let provenance =
+        |presence: Option<Presence>| match presence.and_then(|presence| presence.measured) {
+            Some(true) => Provenance::Unsaid,
+            _ => Provenance::Silent,
+        };
+    let nodes: Vec<NodeId> = graph.nodes().map(|(id, _)| id).collect();
+    for id in nodes {
+        let node = graph.node_mut(id);
+        node.provenance = provenance(node.seen);
     }
-    let arrows: Vec<EdgeId> = graph.edges().map(|(id, ..)| id).collect();
-    for id in arrows {
-        let arrow = graph.arrow_mut(id);
-        arrow.provenance = provenance(arrow.seen);
+    let edges: Vec<EdgeId> = graph.edges().map(|(id, ..)| id).collect();
+    for id in edges {
+        let edge = graph.edge_mut(id);
+        edge.provenance = provenance(edge.seen);
     }
     graph
 }
@@ -90,156 +91,158 @@ pub fn merge_log(title: &str, documented: &[Chart], logged: &FlowGraph) -> FlowG
 pub fn annotate(graph: &mut FlowGraph, identity: &str, note: &str) -> bool {
     let found = graph.nodes().find(|(_, node)| node.identity == identity).map(|(id, _)| id);
     let Some(id) = found else { return false };
-    let node = graph.flow_box_mut(id);
+    let node = graph.node_mut(id);
     (node.provenance, node.note) = (Provenance::Unsaid, Some(note.to_owned()));
     true
 }
 
 /// The merged graph under construction.
-struct Merged {
+struct Merger {
     graph: FlowGraph,
-    places: Places,
+    index: NodeIndex,
     has_source: bool,
     has_run: bool,
 }
 
-impl Merged {
+impl Merger {
     /// Adds a documented chart; returns the merged ID of each of its edges.
-    fn document(&mut self, chart: &Chart) -> Vec<EdgeId> {
-        let boxes: Vec<NodeId> = chart.boxes.iter().map(|of| self.document_box(of)).collect();
-        let arrow = |of: &ChartEdge| {
-            let (from, to) = (boxes[of.from], boxes[of.to]);
-            let is_checkable = can_call(&chart.boxes[of.from], &chart.boxes[of.to], of.kind);
-            let seen = Presence {
+    fn add_chart(&mut self, chart: &Chart) -> Vec<EdgeId> {
+        let nodes: Vec<NodeId> =
+            chart.boxes.iter().map(|source| self.add_chart_node(source)).collect();
+        let edge = |source: &ChartEdge| {
+            let (from, to) = (nodes[source.from], nodes[source.to]);
+            let is_checkable =
+                is_verifiable(&chart.boxes[source.from], &chart.boxes[source.to], source.kind);
+            let presence = Presence {
                 documented: Some(true),
                 coded: (self.has_source && is_checkable).then_some(true),
                 measured: (self.has_run && is_checkable).then_some(false),
             };
-            let drawn = FlowEdge {
-                from_port: of.from_port.clone(),
-                to_port: of.to_port.clone(),
-                seen: Some(seen),
-                ..FlowEdge::new(of.kind)
+            let merged_edge = FlowEdge {
+                from_port: source.from_port.clone(),
+                to_port: source.to_port.clone(),
+                seen: Some(presence),
+                ..FlowEdge::new(source.kind)
             };
-            self.graph.add_edge(from, to, drawn)
+            self.graph.add_edge(from, to, merged_edge)
         };
-        chart.arrows.iter().map(arrow).collect()
+        chart.arrows.iter().map(edge).collect()
     }
 
-    fn document_box(&mut self, of: &ChartNode) -> NodeId {
-        let is_inside = !of.is_external();
-        let runs = is_inside && matches!(of.kind, NodeKind::Function | NodeKind::Case);
-        let seen = Presence {
+    fn add_chart_node(&mut self, chart_node: &ChartNode) -> NodeId {
+        let is_internal = !chart_node.is_external();
+        let runs = is_internal && matches!(chart_node.kind, NodeKind::Function | NodeKind::Case);
+        let presence = Presence {
             documented: Some(true),
-            coded: (self.has_source && is_inside).then_some(true),
+            coded: (self.has_source && is_internal).then_some(true),
             measured: (self.has_run && runs).then_some(false),
         };
-        let flow_box = FlowNode { seen: Some(seen), ..FlowNode::from(of) };
-        self.places.get_or(&of.id, || self.graph.add_node(flow_box))
+        let node = FlowNode { seen: Some(presence), ..FlowNode::from(chart_node) };
+        self.index.get_or_insert_with(&chart_node.id, || self.graph.add_node(node))
     }
 
     /// Marks the elements that the code lacks.
-    fn deny(&mut self, chart: &Chart, arrows: &[EdgeId], checked: &CheckReport) {
-        for fault in &checked.faults {
-            match fault {
-                Mismatch::NoCode { of, .. } => {
-                    if let Some(id) = self.places.get(&chart.boxes[*of].id) {
-                        let seen = self.graph.flow_box_mut(id).seen.get_or_insert_default();
-                        seen.coded = Some(false);
+    fn mark_missing_from_code(&mut self, chart: &Chart, edges: &[EdgeId], report: &CheckReport) {
+        for mismatch in &report.faults {
+            match mismatch {
+                Mismatch::NoCode { of: item, .. } => {
+                    if let Some(id) = self.index.get(&chart.boxes[*item].id) {
+                        let presence = self.graph.node_mut(id).seen.get_or_insert_default();
+                        presence.coded = Some(false);
                     }
                 }
-                Mismatch::NoCall { of, .. } => {
-                    let seen = self.graph.arrow_mut(arrows[*of]).seen.get_or_insert_default();
-                    seen.coded = Some(false);
+                Mismatch::NoCall { of: item, .. } => {
+                    let presence = self.graph.edge_mut(edges[*item]).seen.get_or_insert_default();
+                    presence.coded = Some(false);
                 }
                 Mismatch::Moved { .. } | Mismatch::NotDrawn { .. } | Mismatch::Taken { .. } => {}
             }
         }
         // The edges of a missing node are missing too.
-        for (arrow, id) in chart.arrows.iter().zip(arrows) {
-            let ends = [arrow.from, arrow.to].map(|of| self.places.get(&chart.boxes[of].id));
-            let is_gone = |end: &NodeId| {
-                self.graph.node(*end).seen.is_some_and(|seen| seen.coded == Some(false))
+        for (edge, id) in chart.arrows.iter().zip(edges) {
+            let ends = [edge.from, edge.to].map(|item| self.index.get(&chart.boxes[item].id));
+            let is_missing = |end: &NodeId| {
+                self.graph.node(*end).seen.is_some_and(|presence| presence.coded == Some(false))
             };
-            if ends.iter().flatten().any(is_gone) {
-                self.graph.arrow_mut(*id).seen.get_or_insert_default().coded = Some(false);
+            if ends.iter().flatten().any(is_missing) {
+                self.graph.edge_mut(*id).seen.get_or_insert_default().coded = Some(false);
             }
         }
     }
 
     /// Adds undocumented calls between charted nodes.
-    fn add_calls(&mut self, chart: &Chart, checked: &CheckReport) {
-        for fault in &checked.faults {
-            let Mismatch::NotDrawn { of: (from, to), .. } = fault else { continue };
-            let ends = [from, to].map(|of| self.places.get(&chart.boxes[*of].id));
+    fn add_calls(&mut self, chart: &Chart, report: &CheckReport) {
+        for mismatch in &report.faults {
+            let Mismatch::NotDrawn { of: (from, to), .. } = mismatch else { continue };
+            let ends = [from, to].map(|item| self.index.get(&chart.boxes[*item].id));
             let [Some(from), Some(to)] = ends else { continue };
             if self.between(from, to).is_none() {
-                let seen = Presence {
+                let presence = Presence {
                     documented: Some(false),
                     coded: Some(true),
                     measured: self.has_run.then_some(false),
                 };
-                let arrow = FlowEdge { seen: Some(seen), ..FlowEdge::new(EdgeKind::Call) };
-                self.graph.add_edge(from, to, arrow);
+                let edge = FlowEdge { seen: Some(presence), ..FlowEdge::new(EdgeKind::Call) };
+                self.graph.add_edge(from, to, edge);
             }
         }
     }
 
     /// Adds the measurements of a run.
-    fn measure(&mut self, run: &FlowGraph) {
+    fn add_run(&mut self, run: &FlowGraph) {
         let mut known: HashMap<NodeId, NodeId> = HashMap::new();
         for (id, measured) in run.nodes() {
-            let Some(place) = self.places.get(&measured.identity) else { continue };
-            known.insert(id, place);
-            let flow_box = self.graph.flow_box_mut(place);
-            flow_box.calls += measured.calls;
-            flow_box.latency.merge(&measured.latency);
-            flow_box.line = flow_box.line.or(measured.line);
-            flow_box.seen.get_or_insert_default().measured = Some(true);
-            self.graph.timings.merge_box(place, &run.timings, id);
+            let Some(merged_id) = self.index.get(&measured.identity) else { continue };
+            known.insert(id, merged_id);
+            let node = self.graph.node_mut(merged_id);
+            node.calls += measured.calls;
+            node.latency.merge(&measured.latency);
+            node.line = node.line.or(measured.line);
+            node.seen.get_or_insert_default().measured = Some(true);
+            self.graph.timings.merge_node(merged_id, &run.timings, id);
         }
         for (_, from, to, measured) in run.edges() {
             let (Some(from), Some(to)) = (known.get(&from), known.get(&to)) else { continue };
-            let id = self.arrow_for(*from, *to, measured);
-            let arrow = self.graph.arrow_mut(id);
-            arrow.count += measured.count;
-            arrow.latency.merge(&measured.latency);
-            arrow.seen.get_or_insert_default().measured = Some(true);
+            let id = self.edge_for(*from, *to, measured);
+            let edge = self.graph.edge_mut(id);
+            edge.count += measured.count;
+            edge.latency.merge(&measured.latency);
+            edge.seen.get_or_insert_default().measured = Some(true);
         }
     }
 
     /// Finds the edge for a measured one: one of the same kind, else any between the same nodes,
     /// else a new undocumented edge. This includes self-calls, which charts do not draw.
-    fn arrow_for(&mut self, from: NodeId, to: NodeId, measured: &FlowEdge) -> EdgeId {
-        let same = arrows(&self.graph, from, to);
-        let of_kind = same.iter().find(|id| self.graph.edge(**id).kind == measured.kind);
-        if let Some(id) = of_kind.or(same.first()) {
+    fn edge_for(&mut self, from: NodeId, to: NodeId, measured: &FlowEdge) -> EdgeId {
+        let same = sorted_edges_between(&self.graph, from, to);
+        let same_kind = same.iter().find(|id| self.graph.edge(**id).kind == measured.kind);
+        if let Some(id) = same_kind.or(same.first()) {
             return *id;
         }
-        let seen = Presence { documented: Some(false), coded: None, measured: Some(true) };
-        let arrow = FlowEdge {
-            seen: Some(seen),
+        let presence = Presence { documented: Some(false), coded: None, measured: Some(true) };
+        let edge = FlowEdge {
+            seen: Some(presence),
             via: measured.via.clone(),
             ..FlowEdge::new(measured.kind)
         };
-        self.graph.add_edge(from, to, arrow)
+        self.graph.add_edge(from, to, edge)
     }
 
     fn between(&self, from: NodeId, to: NodeId) -> Option<EdgeId> {
-        arrows(&self.graph, from, to).first().copied()
+        sorted_edges_between(&self.graph, from, to).first().copied()
     }
 
     /// Sets the provenance of every element.
     fn finish(mut self) -> FlowGraph {
-        let boxes: Vec<NodeId> = self.graph.nodes().map(|(id, _)| id).collect();
-        for id in boxes {
-            let flow_box = self.graph.flow_box_mut(id);
-            flow_box.provenance = flow_box.seen.unwrap_or_default().provenance();
+        let nodes: Vec<NodeId> = self.graph.nodes().map(|(id, _)| id).collect();
+        for id in nodes {
+            let node = self.graph.node_mut(id);
+            node.provenance = node.seen.unwrap_or_default().provenance();
         }
-        let arrows: Vec<EdgeId> = self.graph.edges().map(|(id, ..)| id).collect();
-        for id in arrows {
-            let arrow = self.graph.arrow_mut(id);
-            arrow.provenance = arrow.seen.unwrap_or_default().provenance();
+        let edges: Vec<EdgeId> = self.graph.edges().map(|(id, ..)| id).collect();
+        for id in edges {
+            let edge = self.graph.edge_mut(id);
+            edge.provenance = edge.seen.unwrap_or_default().provenance();
         }
         self.graph
     }
@@ -247,11 +250,11 @@ impl Merged {
 
 /// Whether code and runs can verify an edge: a call between functions, or a branch taken by a
 /// function.
-fn can_call(from: &ChartNode, to: &ChartNode, kind: EdgeKind) -> bool {
-    let is_inside = !from.is_external() && !to.is_external();
+fn is_verifiable(from: &ChartNode, to: &ChartNode, kind: EdgeKind) -> bool {
+    let is_internal = !from.is_external() && !to.is_external();
     let is_function = from.kind == NodeKind::Function;
     match (&to.kind, kind) {
-        (NodeKind::Function, EdgeKind::Call) | (NodeKind::Case, _) => is_inside && is_function,
+        (NodeKind::Function, EdgeKind::Call) | (NodeKind::Case, _) => is_internal && is_function,
         _ => false,
     }
 }

@@ -9,7 +9,7 @@ use crate::graph::flow_graph::{
     ChartKind, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind, Tone,
 };
 use crate::graph::source_link::source_link;
-use crate::graph::style::{self, ARROW_LABEL_SIZE, CLUSTER_SIZE, FONT, TITLE_SIZE};
+use crate::graph::style::{self, CLUSTER_SIZE, EDGE_LABEL_SIZE, FONT, TITLE_SIZE};
 
 /// Graph-level default attributes.
 pub(super) fn for_graph(graph: &FlowGraph) -> Attributes {
@@ -43,7 +43,7 @@ pub(super) fn node_defaults() -> Attributes {
         ("shape", quoted("box")),
         ("margin", quoted("0.12,0.06")),
         ("height", quoted("0.3")),
-        ("fontcolor", quoted(style::INK.light)),
+        ("fontcolor", quoted(style::TEXT.light)),
     ]
 }
 
@@ -51,8 +51,8 @@ pub(super) fn node_defaults() -> Attributes {
 pub(super) fn edge_defaults() -> Attributes {
     vec![
         ("fontname", quoted(FONT)),
-        ("fontsize", quoted(&ARROW_LABEL_SIZE.to_string())),
-        ("fontcolor", quoted(style::QUIET.light)),
+        ("fontsize", quoted(&EDGE_LABEL_SIZE.to_string())),
+        ("fontcolor", quoted(style::SECONDARY_TEXT.light)),
         ("arrowsize", quoted("0.7")),
     ]
 }
@@ -67,21 +67,17 @@ pub(super) fn for_cluster(title: &str, path: &[String]) -> Attributes {
         ("labeljust", quoted("l")),
         ("style", quoted("rounded,filled")),
         ("fontsize", quoted(&CLUSTER_SIZE.to_string())),
-        ("fontcolor", quoted(style::QUIET.light)),
+        ("fontcolor", quoted(style::SECONDARY_TEXT.light)),
         ("color", quoted(style::CLUSTER_LINE.light)),
         ("fillcolor", quoted(style::cluster_fill(depth).light)),
     ]
 }
 
 /// A node's attributes: identity, link, and style by kind.
-pub(super) fn for_node(
-    graph: &FlowGraph,
-    flow_box: &FlowNode,
-    source_url: Option<&str>,
-) -> Attributes {
-    let mark = graph.annotations.mark(&flow_box.identity);
-    let look = mark.map_or(style::look_of(flow_box), style::mark_style);
-    let (class, shape, style) = match &flow_box.kind {
+pub(super) fn for_node(graph: &FlowGraph, node: &FlowNode, source_url: Option<&str>) -> Attributes {
+    let mark = graph.annotations.mark(&node.identity);
+    let appearance = mark.map_or(style::effective_node_style(node), style::mark_style);
+    let (class, shape, style) = match &node.kind {
         _ if mark == Some(Mark::Target) => ("function target", "box", "rounded,bold,filled"),
         _ if mark == Some(Mark::External) => ("function external", "box", "rounded,dashed,filled"),
         _ if mark == Some(Mark::Wait) => ("function wait", "box", "rounded,filled"),
@@ -91,58 +87,58 @@ pub(super) fn for_node(
         NodeKind::Case => ("case", "box", "rounded,dashed,filled"),
     };
     let mut attributes = vec![
-        ("id", quoted(&flow_box.identity)),
-        ("label", label(flow_box)),
+        ("id", quoted(&node.identity)),
+        ("label", label(node)),
         ("class", quoted(class)),
         ("shape", quoted(shape)),
         ("style", quoted(style)),
-        ("color", quoted(look.line.light)),
-        ("fillcolor", quoted(look.fill.light)),
-        ("tooltip", quoted_lines(&describe::flow_box(flow_box))),
+        ("color", quoted(appearance.stroke.light)),
+        ("fillcolor", quoted(appearance.fill.light)),
+        ("tooltip", quoted_lines(&describe::node_tooltip(node))),
     ];
     // Graphviz makes `URL` a link in its SVG, as our own SVG has it.
-    if let Some(link) = source_link(flow_box, source_url) {
+    if let Some(link) = source_link(node, source_url) {
         attributes.push(("URL", quoted(&link)));
     }
     attributes
 }
 
 /// Title and measurements, or for a record its title and a row with a port for each field.
-fn label(flow_box: &FlowNode) -> String {
-    let NodeKind::Struct { fields } = &flow_box.kind else {
-        let mut lines = vec![flow_box.title.clone()];
-        lines.extend(describe::notes(flow_box));
+fn label(node: &FlowNode) -> String {
+    let NodeKind::Struct { fields } = &node.kind else {
+        let mut lines = vec![node.title.clone()];
+        lines.extend(describe::subtitle_lines(node));
         return quoted_lines(&lines);
     };
     // In a left-to-right chart, record fields are stacked vertically.
-    let rows = port_names(flow_box).into_iter().zip(fields);
+    let rows = port_names(node).into_iter().zip(fields);
     let rows = rows.map(|(port, field)| format!("<{port}> {}", record_field(field)));
-    let all: Vec<String> = std::iter::once(record_field(&flow_box.title)).chain(rows).collect();
+    let all: Vec<String> = std::iter::once(record_field(&node.title)).chain(rows).collect();
     format!("\"{}\"", all.join("|"))
 }
 
 /// An edge's attributes: grey for calls, dashed green for data, thicker for more time.
-pub(super) fn for_edge(arrow: &FlowEdge, ends: (&FlowNode, &FlowNode), share: f64) -> Attributes {
-    let (class, style) = match (arrow.kind, arrow.tone) {
+pub(super) fn for_edge(edge: &FlowEdge, ends: (&FlowNode, &FlowNode), share: f64) -> Attributes {
+    let (class, style) = match (edge.kind, edge.tone) {
         (EdgeKind::Call, Tone::Plain) => ("call", "solid"),
         (EdgeKind::Data, Tone::Plain) => ("data", "dashed"),
         (EdgeKind::Call, Tone::Wrong) => ("call wrong", "bold"),
         (EdgeKind::Data, Tone::Wrong) => ("data wrong", "bold"),
     };
     // DOT has one palette: the light one, which Graphviz draws on white.
-    let color = style::color_of(arrow.kind, arrow.tone).light;
+    let color = style::tone_color(edge.kind, edge.tone).light;
     let mut attributes = vec![
         ("class", quoted(class)),
         ("style", quoted(style)),
         ("color", quoted(color)),
-        ("penwidth", quoted(&format!("{:.1}", style::width_of(arrow, share)))),
-        ("tooltip", quoted_lines(&describe::arrow(arrow, ends))),
+        ("penwidth", quoted(&format!("{:.1}", style::effective_edge_width(edge, share)))),
+        ("tooltip", quoted_lines(&describe::edge_tooltip(edge, ends))),
     ];
-    let lines = describe::arrow_label(arrow);
+    let lines = describe::edge_label(edge);
     if !lines.is_empty() {
         attributes.push(("label", quoted_lines(&lines)));
     }
-    if arrow.tone == Tone::Wrong {
+    if edge.tone == Tone::Wrong {
         attributes.push(("fontcolor", quoted(color)));
         attributes.push(("constraint", "false".to_owned()));
     }

@@ -12,68 +12,73 @@ use crate::graph::flow_graph::{Cluster, FlowGraph};
 /// Serializes `graph` as DOT; `names` are its node names.
 pub(super) fn write(graph: &FlowGraph, authored: &AuthoredGraph, names: &[String]) -> String {
     let strict = if authored.is_strict { "strict " } else { "" };
-    let (word, sign) = if authored.is_undirected { ("graph", "--") } else { ("digraph", "->") };
+    let (keyword, operator) =
+        if authored.is_undirected { ("graph", "--") } else { ("digraph", "->") };
     let name = match authored.name.as_str() {
         "" => String::new(),
         name => format!("{} ", raw(name)),
     };
-    let mut out = format!("{strict}{word} {name}{{\n");
-    for (id, flow_box) in graph.nodes() {
-        let list = match &flow_box.authored {
+    let mut out = format!("{strict}{keyword} {name}{{\n");
+    for (id, node) in graph.nodes() {
+        let list = match &node.authored {
             Some(authored) => attributes(&authored.attributes),
-            None => format!(" [label={}]", super::escape::quoted(&flow_box.title)),
+            None => format!(" [label={}]", super::escape::quoted(&node.title)),
         };
         out.push_str(&format!("  {}{list}\n", raw(&names[id.index()])));
     }
-    let (clusters, for_node) = graph.clusters();
-    Groups::new(authored, &clusters, &for_node).write(None, 1, names, &mut out);
-    for (_, from, to, arrow) in graph.edges() {
-        let author = arrow.authored.as_deref();
+    let (clusters, node_clusters) = graph.clusters();
+    ClusterTree::new(authored, &clusters, &node_clusters).write(None, 1, names, &mut out);
+    for (_, from, to, edge) in graph.edges() {
+        let authored = edge.authored.as_deref();
         let end = |name: &str, port: Option<&String>| {
             let port = port.map(|port| format!(":{}", raw(port))).unwrap_or_default();
             format!("{}{port}", raw(name))
         };
-        let tail = end(&names[from.index()], author.and_then(|author| author.from_port.as_ref()));
-        let head = end(&names[to.index()], author.and_then(|author| author.to_port.as_ref()));
-        let list = author.map(|author| attributes(&author.attributes)).unwrap_or_default();
-        out.push_str(&format!("  {tail} {sign} {head}{list}\n"));
+        let tail =
+            end(&names[from.index()], authored.and_then(|authored| authored.from_port.as_ref()));
+        let head = end(&names[to.index()], authored.and_then(|authored| authored.to_port.as_ref()));
+        let list = authored.map(|authored| attributes(&authored.attributes)).unwrap_or_default();
+        out.push_str(&format!("  {tail} {operator} {head}{list}\n"));
     }
     out.push_str(&format!("  graph{}\n}}\n", bracketed(&authored.attributes)));
     out
 }
 
 /// The direct members of each cluster; the last entry is the root graph.
-struct Groups<'a> {
+struct ClusterTree<'a> {
     authored: &'a AuthoredGraph,
     clusters: &'a [Cluster],
-    boxes: Vec<Vec<usize>>,
-    inner: Vec<Vec<usize>>,
+    nodes: Vec<Vec<usize>>,
+    children: Vec<Vec<usize>>,
     ranks: Vec<Vec<usize>>,
 }
 
-impl<'a> Groups<'a> {
+impl<'a> ClusterTree<'a> {
     fn new(
         authored: &'a AuthoredGraph,
         clusters: &'a [Cluster],
-        for_node: &[Option<usize>],
-    ) -> Groups<'a> {
+        node_clusters: &[Option<usize>],
+    ) -> ClusterTree<'a> {
         let top = clusters.len();
         let empty = || vec![Vec::new(); top + 1];
-        let mut groups =
-            Groups { authored, clusters, boxes: empty(), inner: empty(), ranks: empty() };
-        for (index, cluster) in for_node.iter().enumerate() {
-            groups.boxes[cluster.unwrap_or(top)].push(index);
+        let mut tree =
+            ClusterTree { authored, clusters, nodes: empty(), children: empty(), ranks: empty() };
+        for (index, cluster) in node_clusters.iter().enumerate() {
+            tree.nodes[cluster.unwrap_or(top)].push(index);
         }
         for (index, cluster) in clusters.iter().enumerate() {
-            groups.inner[cluster.parent.unwrap_or(top)].push(index);
+            tree.children[cluster.parent.unwrap_or(top)].push(index);
         }
-        let by_path: HashMap<&[String], usize> =
-            clusters.iter().enumerate().map(|(at, it)| (it.path.as_slice(), at)).collect();
+        let by_path: HashMap<&[String], usize> = clusters
+            .iter()
+            .enumerate()
+            .map(|(at, cluster)| (cluster.path.as_slice(), at))
+            .collect();
         for (index, rank) in authored.ranks.iter().enumerate() {
             let owner = by_path.get(rank.owner.as_slice()).copied().unwrap_or(top);
-            groups.ranks[owner].push(index);
+            tree.ranks[owner].push(index);
         }
-        groups
+        tree
     }
 
     /// Writes a cluster and its contents. Recursion depth is bounded by the parser's nesting limit.
@@ -81,22 +86,22 @@ impl<'a> Groups<'a> {
         let indent = "  ".repeat(depth);
         let index = cluster.unwrap_or(self.clusters.len());
         for rank in self.ranks[index].iter().map(|rank| &self.authored.ranks[*rank]) {
-            let boxes: Vec<String> = rank.boxes.iter().map(|id| raw(&names[id.index()])).collect();
-            let (word, boxes) = (raw(&rank.word), boxes.join(" "));
-            out.push_str(&format!("{indent}{{ rank={word} {boxes} }}\n"));
+            let nodes: Vec<String> = rank.boxes.iter().map(|id| raw(&names[id.index()])).collect();
+            let (keyword, nodes) = (raw(&rank.word), nodes.join(" "));
+            out.push_str(&format!("{indent}{{ rank={keyword} {nodes} }}\n"));
         }
-        for inner in &self.inner[index] {
+        for inner in &self.children[index] {
             let path = &self.clusters[*inner].path;
             let name = path.last().map_or("", String::as_str);
             out.push_str(&format!("{indent}subgraph {} {{\n", raw(name)));
-            let boxes: Vec<String> =
-                self.boxes[*inner].iter().map(|index| raw(&names[*index])).collect();
-            if !boxes.is_empty() {
-                out.push_str(&format!("{indent}  {}\n", boxes.join(" ")));
+            let nodes: Vec<String> =
+                self.nodes[*inner].iter().map(|index| raw(&names[*index])).collect();
+            if !nodes.is_empty() {
+                out.push_str(&format!("{indent}  {}\n", nodes.join(" ")));
             }
             self.write(Some(*inner), depth + 1, names, out);
-            let said = self.authored.clusters.get(path);
-            let list = said.map(|said| bracketed(&said.attributes)).unwrap_or_default();
+            let authored = self.authored.clusters.get(path);
+            let list = authored.map(|authored| bracketed(&authored.attributes)).unwrap_or_default();
             if !list.is_empty() {
                 out.push_str(&format!("{indent}  graph{list}\n"));
             }
@@ -111,13 +116,13 @@ fn attributes(list: &[DotAttribute]) -> String {
 }
 
 fn bracketed(list: &[DotAttribute]) -> String {
-    let one = |attribute: &DotAttribute| {
+    let format_attribute = |attribute: &DotAttribute| {
         let value = match attribute.is_html {
             true => format!("<{}>", attribute.value),
             false => raw(&attribute.value),
         };
         format!("{}={value}", raw(&attribute.name))
     };
-    let all: Vec<String> = list.iter().map(one).collect();
+    let all: Vec<String> = list.iter().map(format_attribute).collect();
     format!(" [{}]", all.join(", "))
 }

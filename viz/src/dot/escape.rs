@@ -7,7 +7,7 @@ use crate::graph::text::printable;
 
 /// Escapes and quotes an attribute value.
 pub(crate) fn quoted(text: &str) -> String {
-    format!("\"{}\"", plain(text))
+    format!("\"{}\"", escape_text(text))
 }
 
 /// Quotes text that is already DOT-escaped, preserving its backslashes.
@@ -29,14 +29,14 @@ pub(super) fn raw(text: &str) -> String {
 
 /// Lines for a label, with its quotes; Graphviz centres them.
 pub(super) fn quoted_lines(lines: &[String]) -> String {
-    let lines: Vec<String> = lines.iter().map(|line| plain(line)).collect();
+    let lines: Vec<String> = lines.iter().map(|line| escape_text(line)).collect();
     format!("\"{}\"", lines.join("\\n"))
 }
 
 /// Escapes one record field, without quotes.
 pub(super) fn record_field(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
-    for character in entities(&printable(text)).chars() {
+    for character in escape_entities(&printable(text)).chars() {
         match character {
             '\\' => out.push_str("\\\\"),
             '"' => out.push_str("\\\""),
@@ -50,12 +50,12 @@ pub(super) fn record_field(text: &str) -> String {
     out
 }
 
-fn plain(text: &str) -> String {
-    entities(&printable(text)).replace('\\', "\\\\").replace('"', "\\\"")
+fn escape_text(text: &str) -> String {
+    escape_entities(&printable(text)).replace('\\', "\\\\").replace('"', "\\\"")
 }
 
 /// Escapes text that looks like an HTML entity.
-fn entities(text: &str) -> String {
+fn escape_entities(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for (at, character) in text.char_indices() {
         out.push(character);
@@ -77,9 +77,9 @@ fn is_entity(after: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::dot::parse;
     use crate::dot::preprocess::Source;
-    use crate::dot::read;
-    use crate::input::from_dot::label::{Names, joined, lines};
+    use crate::input::from_dot::label::{Substitutions, joined, lines};
     use crate::input::from_dot::record;
 
     const HOSTILE: &[&str] =
@@ -88,7 +88,7 @@ mod tests {
     /// Returns the parsed label of a node written with this value.
     fn label_of(written: &str) -> String {
         let source = Source::plain(format!("digraph {{ a [label={written}] }}"), None);
-        let document = read::document(&source).unwrap();
+        let document = parse::document(&source).unwrap();
         document.nodes[0].attributes.get("label").unwrap().text.to_string()
     }
 
@@ -96,7 +96,7 @@ mod tests {
     fn quoted_text_round_trips() {
         for text in HOSTILE {
             let raw = label_of(&quoted(text));
-            assert_eq!(joined(&lines(&raw, &Names::default()), " "), *text);
+            assert_eq!(joined(&lines(&raw, &Substitutions::default()), " "), *text);
         }
     }
 
@@ -104,7 +104,7 @@ mod tests {
     fn record_fields_round_trip() {
         for text in HOSTILE {
             let raw = label_of(&format!("\"{}|<p> {}\"", record_field(text), record_field("x")));
-            let cell = record::cells(&raw, &Names::default(), true, &[]);
+            let cell = record::cells(&raw, &Substitutions::default(), true, &[]);
             let [first, second] = &cell.grid[..] else { panic!("{text}: {cell:?}") };
             assert_eq!(joined(&first.cell.lines, " "), *text);
             assert_eq!(second.cell.port.as_deref(), Some("p"));

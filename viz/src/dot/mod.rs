@@ -6,32 +6,32 @@ mod attributes;
 mod authored;
 pub(crate) mod escape;
 mod names;
+pub(crate) mod parse;
 pub(crate) mod preprocess;
-pub(crate) mod read;
 pub(crate) mod syntax;
 
 use crate::graph::flow_graph::{Cluster, ClusterMembers, EdgeId, FlowEdge, FlowGraph, NodeId};
 use crate::graph::style;
 
-pub(crate) use names::box_names;
-pub use read::{DotError, DotErrorKind};
+pub(crate) use names::node_names;
+pub use parse::{DotError, DotErrorKind};
 
 /// Serializes `graph` as DOT; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
-    if let Some(said) = &graph.authored {
-        return authored::write(graph, said, &box_names(graph));
+    if let Some(authored) = &graph.authored {
+        return authored::write(graph, authored, &node_names(graph));
     }
-    let (clusters, for_node) = graph.clusters();
-    let members = FlowGraph::cluster_members(&clusters, &for_node);
+    let (clusters, node_clusters) = graph.clusters();
+    let members = FlowGraph::cluster_members(&clusters, &node_clusters);
     let cluster_names = names::cluster_names(&clusters);
-    let writer = Writer { graph, source_url, names: box_names(graph), cluster_names };
+    let writer = Writer { graph, source_url, names: node_names(graph), cluster_names };
     let mut stmts = vec![
         syntax::graph_defaults(attributes::for_graph(graph)),
         syntax::node_defaults(attributes::node_defaults()),
         syntax::edge_defaults(attributes::edge_defaults()),
     ];
-    stmts.extend(writer.inside(clusters.len(), &clusters, &members));
-    stmts.extend(writer.arrows());
+    stmts.extend(writer.statements_in(clusters.len(), &clusters, &members));
+    stmts.extend(writer.edges());
     let name = if graph.title.is_empty() { "flow" } else { &graph.title };
     syntax::print(name, stmts)
 }
@@ -46,14 +46,14 @@ struct Writer<'a> {
 
 impl Writer<'_> {
     /// Returns the nodes and clusters directly inside `parent`.
-    fn inside(
+    fn statements_in(
         &self,
         parent: usize,
         clusters: &[Cluster],
         members: &[ClusterMembers],
     ) -> Vec<syntax::tree::Stmt> {
         let mut stmts = Vec::new();
-        for id in &members[parent].boxes {
+        for id in &members[parent].nodes {
             let attributes =
                 attributes::for_node(self.graph, self.graph.node(*id), self.source_url);
             stmts.push(syntax::node(&self.names[id.index()], attributes));
@@ -62,7 +62,7 @@ impl Writer<'_> {
             let path = &clusters[*index].path;
             let attributes =
                 attributes::for_cluster(&self.graph.cluster_title(&clusters[*index]), path);
-            let inner = self.inside(*index, clusters, members);
+            let inner = self.statements_in(*index, clusters, members);
             stmts.push(syntax::cluster(&self.cluster_names[*index], attributes, inner));
         }
         stmts
@@ -70,14 +70,14 @@ impl Writer<'_> {
 
     /// Returns all edges. They follow the nodes, because an earlier edge would implicitly declare
     /// its endpoints.
-    fn arrows(&self) -> Vec<syntax::tree::Stmt> {
+    fn edges(&self) -> Vec<syntax::tree::Stmt> {
         let shares = style::time_shares(self.graph);
-        let arrow = |(id, from, to, arrow): (EdgeId, NodeId, NodeId, &FlowEdge)| {
+        let edge = |(id, from, to, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| {
             let (tail, head) = (self.graph.node(from), self.graph.node(to));
-            let from_port = names::port_name(tail, arrow.from_port.as_deref());
-            let to_port = names::port_name(head, arrow.to_port.as_deref());
-            let mut attributes = attributes::for_edge(arrow, (tail, head), shares[id.index()]);
-            let head_label = self.graph.head_label(from, to, arrow);
+            let from_port = names::port_name(tail, edge.from_port.as_deref());
+            let to_port = names::port_name(head, edge.to_port.as_deref());
+            let mut attributes = attributes::for_edge(edge, (tail, head), shares[id.index()]);
+            let head_label = self.graph.head_label(from, to, edge);
             attributes.extend(head_label.map(|label| ("headlabel", escape::quoted(label))));
             syntax::edge(
                 (&self.names[from.index()], from_port.as_deref()),
@@ -85,6 +85,6 @@ impl Writer<'_> {
                 attributes,
             )
         };
-        self.graph.edges().map(arrow).collect()
+        self.graph.edges().map(edge).collect()
     }
 }

@@ -8,20 +8,20 @@ use crate::graph::flow_graph::{Cluster, FlowGraph, FlowNode, NodeKind};
 const COMPASS: &[&str] = &["n", "ne", "e", "se", "s", "sw", "w", "nw", "c", "_"];
 
 /// Returns a unique name for each node: its identity, prefixed with its owner on a collision.
-pub(crate) fn box_names(graph: &FlowGraph) -> Vec<String> {
+pub(crate) fn node_names(graph: &FlowGraph) -> Vec<String> {
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(graph.node_count());
-    for (_, flow_box) in graph.nodes() {
+    for (_, node) in graph.nodes() {
         // A name from a DOT file is preserved, even if empty.
-        let is_unnamed = flow_box.identity.is_empty() && flow_box.authored.is_none();
-        let identity = if is_unnamed { "unnamed" } else { &flow_box.identity };
-        let owner = flow_box.owner.join("/");
+        let is_unnamed = node.identity.is_empty() && node.authored.is_none();
+        let identity = if is_unnamed { "unnamed" } else { &node.identity };
+        let owner = node.owner.join("/");
         let mut name = identity.to_owned();
-        let mut tries = 1;
+        let mut attempt = 1;
         while taken.contains(&name) {
-            let number = if tries == 1 { String::new() } else { format!(" {tries}") };
+            let number = if attempt == 1 { String::new() } else { format!(" {attempt}") };
             name = format!("{owner}/{identity}{number}");
-            tries += 1;
+            attempt += 1;
         }
         taken.insert(name.clone());
         names.push(name);
@@ -45,14 +45,15 @@ pub(super) fn cluster_names(clusters: &[Cluster]) -> Vec<String> {
 }
 
 /// The port names of a record's fields, in their order.
-pub(crate) fn port_names(flow_box: &FlowNode) -> Vec<String> {
-    let NodeKind::Struct { fields } = &flow_box.kind else { return Vec::new() };
+pub(crate) fn port_names(node: &FlowNode) -> Vec<String> {
+    let NodeKind::Struct { fields } = &node.kind else { return Vec::new() };
     let mut taken = HashSet::new();
     let mut names = Vec::with_capacity(fields.len());
     for (index, field) in fields.iter().enumerate() {
-        let word = |c: char| c.is_ascii_alphanumeric() || c == '_';
-        let usable =
-            !field.is_empty() && field.chars().all(word) && !COMPASS.contains(&field.as_str());
+        let is_identifier_char = |c: char| c.is_ascii_alphanumeric() || c == '_';
+        let usable = !field.is_empty()
+            && field.chars().all(is_identifier_char)
+            && !COMPASS.contains(&field.as_str());
         let mut name = if usable { field.clone() } else { format!("field_{index}") };
         while !taken.insert(name.clone()) {
             name.push('_');
@@ -63,10 +64,10 @@ pub(crate) fn port_names(flow_box: &FlowNode) -> Vec<String> {
 }
 
 /// Returns the DOT name of the port that an edge refers to.
-pub(super) fn port_name(flow_box: &FlowNode, field: Option<&str>) -> Option<String> {
-    let NodeKind::Struct { fields } = &flow_box.kind else { return None };
+pub(super) fn port_name(node: &FlowNode, field: Option<&str>) -> Option<String> {
+    let NodeKind::Struct { fields } = &node.kind else { return None };
     let at = fields.iter().position(|name| Some(name.as_str()) == field)?;
-    port_names(flow_box).into_iter().nth(at)
+    port_names(node).into_iter().nth(at)
 }
 
 #[cfg(test)]
@@ -74,7 +75,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_unique_whatever_the_owners_are_called() {
+    fn names_are_unique_for_any_owner_names() {
         let cluster = |path: &[&str]| Cluster {
             path: path.iter().map(|part| (*part).to_owned()).collect(),
             parent: None,
@@ -86,11 +87,11 @@ mod tests {
             let owner = vec![owner.to_owned()];
             graph.add_node(FlowNode { identity: "f".to_owned(), owner, ..FlowNode::default() });
         }
-        assert_eq!(box_names(&graph), ["f", "y/f", "y /f"]);
+        assert_eq!(node_names(&graph), ["f", "y/f", "y /f"]);
     }
 
     #[test]
-    fn ports_are_words_and_no_compass_points() {
+    fn ports_are_identifiers_and_not_compass_points() {
         let fields = ["term", "n", "a b", "term", ""].map(str::to_owned).to_vec();
         let record = FlowNode { kind: NodeKind::Struct { fields }, ..FlowNode::default() };
         assert_eq!(port_names(&record), ["term", "field_1", "field_2", "term_", "field_4"]);

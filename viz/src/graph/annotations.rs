@@ -15,7 +15,7 @@ pub(crate) struct Annotations {
     /// must keep their order.
     pub(crate) is_call_tree: bool,
     /// Node separation in points, overriding the layout's default.
-    pub(crate) box_gap: Option<f64>,
+    pub(crate) node_gap: Option<f64>,
     /// Additional entries of the legend.
     pub(crate) legend: Vec<String>,
     /// Problems in the input that did not prevent drawing it.

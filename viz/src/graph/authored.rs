@@ -264,7 +264,7 @@ pub struct AuthoredGraph {
 
 impl AuthoredGraph {
     /// Sets the rank direction, including in the raw attributes.
-    pub(crate) fn turn(&mut self, direction: Direction) {
+    pub(crate) fn set_direction(&mut self, direction: Direction) {
         self.direction = direction;
         let value = direction.rankdir().to_owned();
         match self.attributes.iter_mut().find(|attribute| attribute.name == "rankdir") {

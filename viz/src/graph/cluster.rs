@@ -16,7 +16,7 @@ pub struct Cluster {
 /// The direct members of a cluster.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct ClusterMembers {
-    pub(crate) boxes: Vec<NodeId>,
+    pub(crate) nodes: Vec<NodeId>,
     pub(crate) clusters: Vec<usize>,
 }
 
@@ -25,40 +25,40 @@ impl FlowGraph {
     pub fn clusters(&self) -> (Vec<Cluster>, Vec<Option<usize>>) {
         let mut clusters: Vec<Cluster> = Vec::new();
         let mut by_path: HashMap<&[String], usize> = HashMap::new();
-        let mut of_box = Vec::with_capacity(self.node_count());
+        let mut node_clusters = Vec::with_capacity(self.node_count());
         for owner in &self.first_owners {
-            let is_used = self.nodes().any(|(_, flow_box)| flow_box.owner.first() == Some(owner));
+            let is_used = self.nodes().any(|(_, node)| node.owner.first() == Some(owner));
             let path = std::slice::from_ref(owner);
             if is_used && !by_path.contains_key(path) {
                 by_path.insert(path, clusters.len());
                 clusters.push(Cluster { path: path.to_vec(), parent: None });
             }
         }
-        for (_, flow_box) in self.nodes() {
+        for (_, node) in self.nodes() {
             let mut parent = None;
-            for depth in 1..=flow_box.owner.len() {
-                let path = &flow_box.owner[..depth];
+            for depth in 1..=node.owner.len() {
+                let path = &node.owner[..depth];
                 let index = *by_path.entry(path).or_insert_with(|| {
                     clusters.push(Cluster { path: path.to_vec(), parent });
                     clusters.len() - 1
                 });
                 parent = Some(index);
             }
-            of_box.push(parent);
+            node_clusters.push(parent);
         }
-        (clusters, of_box)
+        (clusters, node_clusters)
     }
 
     /// Returns the nodes and clusters directly inside each of `clusters`; the last entry is the top
     /// level. The arguments are those that [`FlowGraph::clusters`] returns.
     pub(crate) fn cluster_members(
         clusters: &[Cluster],
-        of_box: &[Option<usize>],
+        node_clusters: &[Option<usize>],
     ) -> Vec<ClusterMembers> {
         let top = clusters.len();
         let mut members = vec![ClusterMembers::default(); top + 1];
-        for (index, cluster) in of_box.iter().enumerate() {
-            members[cluster.unwrap_or(top)].boxes.push(NodeId::new(index));
+        for (index, cluster) in node_clusters.iter().enumerate() {
+            members[cluster.unwrap_or(top)].nodes.push(NodeId::new(index));
         }
         for (index, cluster) in clusters.iter().enumerate() {
             members[cluster.parent.unwrap_or(top)].clusters.push(index);

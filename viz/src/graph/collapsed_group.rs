@@ -9,7 +9,7 @@ use crate::graph::flow_graph::NodeId;
 #[non_exhaustive]
 pub struct CollapsedGroup {
     /// Its node in the collapsed graph.
-    #[serde(serialize_with = "place")]
+    #[serde(serialize_with = "serialize_node_id")]
     pub at: NodeId,
     /// The name used to expand it.
     pub name: String,
@@ -37,6 +37,6 @@ pub struct GroupMember {
     pub total_ns: u64,
 }
 
-fn place<S: serde::Serializer>(at: &NodeId, serializer: S) -> Result<S::Ok, S::Error> {
-    serializer.serialize_u64(at.index() as u64)
+fn serialize_node_id<S: serde::Serializer>(id: &NodeId, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.serialize_u64(id.index() as u64)
 }

@@ -65,7 +65,7 @@ impl FlowEdge {
         self.latency.record(duration_ns);
     }
     /// Whether two edges between the same nodes are equal, ignoring measurements.
-    pub(super) fn is_same(&self, other: &FlowEdge) -> bool {
+    pub(super) fn is_mergeable_with(&self, other: &FlowEdge) -> bool {
         self.kind == other.kind
             && self.tone == other.tone
             && self.provenance == other.provenance

@@ -7,47 +7,47 @@ const FAILED: &str = " failed";
 
 /// Whether `line` is the failure line of an element with this failure count. User notes may have
 /// the same suffix.
-pub(crate) fn is_told_by(line: &str, failures: u64) -> bool {
+pub(crate) fn is_failure_line(line: &str, failures: u64) -> bool {
     failures > 0 && line.ends_with(FAILED)
 }
 
 /// Returns the graph with failure rates added to its labels; `None` if it has no failures.
-pub(crate) fn written(graph: &FlowGraph) -> Option<FlowGraph> {
+pub(crate) fn with_error_rates(graph: &FlowGraph) -> Option<FlowGraph> {
     if !graph.has_failures() {
         return None;
     }
-    let mut written = graph.clone();
-    for (id, flow_box) in graph.nodes() {
-        if let Some(words) = words(graph.failures(id), flow_box.calls) {
-            let note = &mut written.flow_box_mut(id).note;
+    let mut labelled = graph.clone();
+    for (id, node) in graph.nodes() {
+        if let Some(line) = format_error_rate(graph.failures(id), node.calls) {
+            let note = &mut labelled.node_mut(id).note;
             *note = Some(match note.take() {
-                Some(note) => format!("{note}\n{words}"),
-                None => words,
+                Some(note) => format!("{note}\n{line}"),
+                None => line,
             });
         }
     }
-    for (id, .., arrow) in graph.edges() {
-        if let Some(words) = words(graph.edge_failures(id), arrow.count) {
-            written.arrow_mut(id).words.push(words);
+    for (id, .., edge) in graph.edges() {
+        if let Some(line) = format_error_rate(graph.edge_failures(id), edge.count) {
+            labelled.edge_mut(id).words.push(line);
         }
     }
-    Some(written)
+    Some(labelled)
 }
 
 /// Formats an error rate such as `3 % failed`. A small nonzero rate is not rounded to zero.
-fn words(failures: u64, all: u64) -> Option<String> {
+fn format_error_rate(failures: u64, total: u64) -> Option<String> {
     if failures == 0 {
         return None;
     }
-    let percent = failures as f64 / all.max(failures) as f64 * 100.0;
-    let share = match percent {
+    let percent = failures as f64 / total.max(failures) as f64 * 100.0;
+    let rate = match percent {
         0.0..0.1 => "under 0.1".to_owned(),
         // Report 100% only if everything failed.
         99.5..100.0 => "over 99".to_owned(),
         0.1..9.95 => format!("{percent:.1}").trim_end_matches(".0").to_owned(),
         _ => format!("{percent:.0}"),
     };
-    Some(format!("{share} %{FAILED}"))
+    Some(format!("{rate} %{FAILED}"))
 }
 
 #[cfg(test)]
@@ -55,7 +55,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn shares_are_short_and_never_round_to_none_or_all() {
+    fn error_rates_never_round_to_0_or_100_percent() {
         let table = [
             (0, 10, None),
             (1, 1, Some("100 % failed")),
@@ -66,8 +66,12 @@ mod tests {
             (999, 1_000, Some("over 99 % failed")),
             (2, 0, Some("100 % failed")),
         ];
-        for (failures, all, expected) in table {
-            assert_eq!(words(failures, all).as_deref(), expected, "{failures} of {all}");
+        for (failures, total, expected) in table {
+            assert_eq!(
+                format_error_rate(failures, total).as_deref(),
+                expected,
+                "{failures} of {total}"
+            );
         }
     }
 }

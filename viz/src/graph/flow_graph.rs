@@ -63,7 +63,7 @@ pub struct FlowGraph {
     /// Reading mode.
     pub reading: ChartKind,
     /// The noun for nodes, if they are not functions.
-    pub(crate) boxes_are: Option<&'static str>,
+    pub(crate) node_noun: Option<&'static str>,
     /// Outermost clusters that come before all others, in this order.
     pub first_owners: Vec<String>,
     /// Counts of input that could not be drawn.
@@ -82,10 +82,10 @@ pub struct FlowGraph {
     older_parallel: Vec<Option<EdgeId>>,
     // Stored outside nodes and edges, because callers construct those field by field.
     failures: HashMap<NodeId, u64>,
-    arrow_failures: HashMap<EdgeId, u64>,
+    edge_failures: HashMap<EdgeId, u64>,
     pub(crate) timings: Timings,
-    folds: Vec<CollapsedGroup>,
-    fold_index: HashMap<NodeId, usize>,
+    collapsed_groups: Vec<CollapsedGroup>,
+    group_index: HashMap<NodeId, usize>,
 }
 
 impl FlowGraph {
@@ -99,7 +99,7 @@ impl FlowGraph {
     pub fn set_direction(&mut self, direction: Direction) {
         self.direction = Some(direction);
         if let Some(authored) = &mut self.authored {
-            authored.turn(direction);
+            authored.set_direction(direction);
         }
     }
 
@@ -117,17 +117,17 @@ impl FlowGraph {
     /// Returns, for each edge, whether it calls a node that a call tree draws below another caller.
     pub(crate) fn repeated_calls(&self) -> Vec<bool> {
         let mut is_called = vec![false; self.node_count()];
-        let is_repeated = |(_, from, to, arrow): (EdgeId, NodeId, NodeId, &FlowEdge)| {
+        let is_repeated = |(_, from, to, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| {
             let is_first = from < to && !std::mem::replace(&mut is_called[to.index()], true);
-            self.annotations.is_call_tree && !is_first && arrow.kind == EdgeKind::Call
+            self.annotations.is_call_tree && !is_first && edge.kind == EdgeKind::Call
         };
         self.edges().map(is_repeated).collect()
     }
 
     /// Returns the head label of a call edge without authored attributes.
-    pub(crate) fn head_label(&self, from: NodeId, to: NodeId, arrow: &FlowEdge) -> Option<&str> {
+    pub(crate) fn head_label(&self, from: NodeId, to: NodeId, edge: &FlowEdge) -> Option<&str> {
         let labels = &self.annotations.head_labels;
-        if labels.is_empty() || arrow.kind != EdgeKind::Call {
+        if labels.is_empty() || edge.kind != EdgeKind::Call {
             return None;
         }
         let ends = (self.graph[from].identity.clone(), self.graph[to].identity.clone());
@@ -138,34 +138,35 @@ impl FlowGraph {
     ///
     /// Merging fills in a missing file, line and fields from `node` and adds up calls and
     /// latencies. A function stays a function, so an event that names a function points to it.
-    pub fn add_node(&mut self, flow_box: FlowNode) -> NodeId {
-        let key = (flow_box.owner.clone(), flow_box.identity.clone());
+    pub fn add_node(&mut self, node: FlowNode) -> NodeId {
+        let key = (node.owner.clone(), node.identity.clone());
         if let Some(id) = self.by_key.get(&key) {
-            let known = &mut self.graph[*id];
-            known.absorb(flow_box);
+            let existing = &mut self.graph[*id];
+            existing.merge(node);
             return *id;
         }
-        let id = self.graph.add_node(flow_box);
+        let id = self.graph.add_node(node);
         self.by_key.insert(key, id);
         id
     }
 
     /// Adds an edge, or adds its counts to the one with the same endpoints, kind, hand-off and
     /// ports.
-    pub fn add_edge(&mut self, from: NodeId, to: NodeId, arrow: FlowEdge) -> EdgeId {
-        let same = self.edges_between(from, to).find(|id| self.graph[*id].is_same(&arrow));
-        if let Some(id) = same {
-            let known = &mut self.graph[id];
-            known.count += arrow.count;
-            known.latency.merge(&arrow.latency);
+    pub fn add_edge(&mut self, from: NodeId, to: NodeId, edge: FlowEdge) -> EdgeId {
+        let existing =
+            self.edges_between(from, to).find(|id| self.graph[*id].is_mergeable_with(&edge));
+        if let Some(id) = existing {
+            let existing = &mut self.graph[id];
+            existing.count += edge.count;
+            existing.latency.merge(&edge.latency);
             return id;
         }
-        self.add_parallel_edge(from, to, arrow)
+        self.add_parallel_edge(from, to, edge)
     }
 
     /// Adds a parallel edge without merging, so that every edge of a file is drawn.
-    pub fn add_parallel_edge(&mut self, from: NodeId, to: NodeId, arrow: FlowEdge) -> EdgeId {
-        let id = self.graph.add_edge(from, to, arrow);
+    pub fn add_parallel_edge(&mut self, from: NodeId, to: NodeId, edge: FlowEdge) -> EdgeId {
+        let id = self.graph.add_edge(from, to, edge);
         self.older_parallel.push(self.newest_between.insert((from, to), id));
         id
     }
@@ -197,7 +198,7 @@ impl FlowGraph {
     }
 
     /// Returns a node for updating its counts.
-    pub(crate) fn flow_box_mut(&mut self, id: NodeId) -> &mut FlowNode {
+    pub(crate) fn node_mut(&mut self, id: NodeId) -> &mut FlowNode {
         &mut self.graph[id]
     }
 
@@ -208,12 +209,12 @@ impl FlowGraph {
 
     /// Returns the number of traversals of an edge that led to a failed execution.
     pub fn edge_failures(&self, id: EdgeId) -> u64 {
-        self.arrow_failures.get(&id).copied().unwrap_or(0)
+        self.edge_failures.get(&id).copied().unwrap_or(0)
     }
 
     /// Whether the graph records any failure.
     pub fn has_failures(&self) -> bool {
-        !self.failures.is_empty() || !self.arrow_failures.is_empty()
+        !self.failures.is_empty() || !self.edge_failures.is_empty()
     }
 
     /// Adds `count` failed executions to a node.
@@ -226,7 +227,7 @@ impl FlowGraph {
     /// Adds `count` traversals that led to a failed execution to an edge.
     pub fn add_edge_failures(&mut self, id: EdgeId, count: u64) {
         if count > 0 {
-            *self.arrow_failures.entry(id).or_default() += count;
+            *self.edge_failures.entry(id).or_default() += count;
         }
     }
 
@@ -237,17 +238,17 @@ impl FlowGraph {
 
     /// Returns the collapsed groups.
     pub fn collapsed_groups(&self) -> &[CollapsedGroup] {
-        &self.folds
+        &self.collapsed_groups
     }
 
     /// Returns the collapsed group that a node represents, if any.
     pub fn collapsed_group(&self, id: NodeId) -> Option<&CollapsedGroup> {
-        self.fold_index.get(&id).map(|index| &self.folds[*index])
+        self.group_index.get(&id).map(|index| &self.collapsed_groups[*index])
     }
 
-    pub(crate) fn add_fold(&mut self, fold: CollapsedGroup) {
-        self.fold_index.insert(fold.at, self.folds.len());
-        self.folds.push(fold);
+    pub(crate) fn add_collapsed_group(&mut self, group: CollapsedGroup) {
+        self.group_index.insert(group.at, self.collapsed_groups.len());
+        self.collapsed_groups.push(group);
     }
 
     /// Returns the edge `id`.
@@ -262,7 +263,7 @@ impl FlowGraph {
     }
 
     /// Returns an edge for updating its counts.
-    pub(crate) fn arrow_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
+    pub(crate) fn edge_mut(&mut self, id: EdgeId) -> &mut FlowEdge {
         &mut self.graph[id]
     }
 
@@ -278,47 +279,47 @@ impl FlowGraph {
 
     /// Whether the graph was merged from several views.
     pub fn is_merged(&self) -> bool {
-        self.nodes().any(|(_, flow_box)| flow_box.seen.is_some())
-            || self.edges().any(|(.., arrow)| arrow.seen.is_some())
+        self.nodes().any(|(_, node)| node.seen.is_some())
+            || self.edges().any(|(.., edge)| edge.seen.is_some())
     }
 
     /// Whether any element is marked as an error.
     pub fn has_errors(&self) -> bool {
-        let mut boxes = self.nodes().map(|(_, flow_box)| flow_box.tone);
-        boxes.any(|tone| tone == Tone::Wrong)
-            || self.edges().any(|(.., arrow)| arrow.tone == Tone::Wrong)
+        let mut nodes = self.nodes().map(|(_, node)| node.tone);
+        nodes.any(|tone| tone == Tone::Wrong)
+            || self.edges().any(|(.., edge)| edge.tone == Tone::Wrong)
     }
 
     /// Returns the subgraph induced by the nodes that `keep` accepts, in the same order.
     pub fn select(&self, mut keep: impl FnMut(&FlowNode) -> bool) -> FlowGraph {
-        let mut selected = self.without_parts();
-        let mut places = vec![None; self.node_count()];
-        for (id, flow_box) in self.nodes() {
-            if keep(flow_box) {
-                let place = selected.add_node(flow_box.clone());
-                selected.add_failures(place, self.failures(id));
-                selected.timings.merge_box(place, &self.timings, id);
-                places[id.index()] = Some(place);
+        let mut selected = self.empty_copy();
+        let mut new_ids = vec![None; self.node_count()];
+        for (id, node) in self.nodes() {
+            if keep(node) {
+                let new_id = selected.add_node(node.clone());
+                selected.add_failures(new_id, self.failures(id));
+                selected.timings.merge_node(new_id, &self.timings, id);
+                new_ids[id.index()] = Some(new_id);
             }
         }
-        for (id, from, to, arrow) in self.edges() {
-            if let (Some(from), Some(to)) = (places[from.index()], places[to.index()]) {
-                let place = selected.add_parallel_edge(from, to, arrow.clone());
-                selected.add_edge_failures(place, self.edge_failures(id));
-                selected.timings.merge_arrow(place, &self.timings, id);
+        for (id, from, to, edge) in self.edges() {
+            if let (Some(from), Some(to)) = (new_ids[from.index()], new_ids[to.index()]) {
+                let new_id = selected.add_parallel_edge(from, to, edge.clone());
+                selected.add_edge_failures(new_id, self.edge_failures(id));
+                selected.timings.merge_edge(new_id, &self.timings, id);
             }
         }
-        for fold in &self.folds {
-            if let Some(at) = places[fold.at.index()] {
-                selected.add_fold(CollapsedGroup { at, ..fold.clone() });
+        for group in &self.collapsed_groups {
+            if let Some(at) = new_ids[group.at.index()] {
+                selected.add_collapsed_group(CollapsedGroup { at, ..group.clone() });
             }
         }
-        selected.keep_ranks(&places);
+        selected.remap_ranks(&new_ids);
         selected
     }
 
     /// Returns a copy with the graph-level data but no nodes or edges.
-    pub(crate) fn without_parts(&self) -> FlowGraph {
+    pub(crate) fn empty_copy(&self) -> FlowGraph {
         FlowGraph {
             title: self.title.clone(),
             reading: self.reading,
@@ -332,9 +333,9 @@ impl FlowGraph {
     }
 
     /// Remaps the node indices of authored rank constraints, dropping removed nodes.
-    pub(crate) fn keep_ranks(&mut self, places: &[Option<NodeId>]) {
+    pub(crate) fn remap_ranks(&mut self, new_ids: &[Option<NodeId>]) {
         for rank in self.authored.iter_mut().flat_map(|authored| &mut authored.ranks) {
-            rank.boxes = rank.boxes.iter().filter_map(|id| places[id.index()]).collect();
+            rank.boxes = rank.boxes.iter().filter_map(|id| new_ids[id.index()]).collect();
         }
     }
 }

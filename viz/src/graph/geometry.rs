@@ -23,11 +23,11 @@ pub struct Size {
 }
 
 impl Size {
-    /// Returns the largest scale, at most 1, at which this fits into `room`.
-    pub(crate) fn scale_into(self, room: Size) -> f64 {
-        let (along, across) =
-            (room.width / self.width.max(1.0), room.height / self.height.max(1.0));
-        along.min(across).min(1.0)
+    /// Returns the largest scale, at most 1, at which this fits into `viewport`.
+    pub(crate) fn scale_to_fit(self, viewport: Size) -> f64 {
+        let (x_scale, y_scale) =
+            (viewport.width / self.width.max(1.0), viewport.height / self.height.max(1.0));
+        x_scale.min(y_scale).min(1.0)
     }
 }
 
@@ -60,20 +60,20 @@ impl Rect {
         Point { x: self.x + self.width / 2.0, y: self.y + self.height / 2.0 }
     }
 
-    /// Whether the rectangles overlap by more than `slack` points.
-    pub fn overlaps(&self, other: &Rect, slack: f64) -> bool {
-        self.x + slack < other.right()
-            && other.x + slack < self.right()
-            && self.y + slack < other.bottom()
-            && other.y + slack < self.bottom()
+    /// Whether the rectangles overlap by more than `tolerance` points.
+    pub fn overlaps(&self, other: &Rect, tolerance: f64) -> bool {
+        self.x + tolerance < other.right()
+            && other.x + tolerance < self.right()
+            && self.y + tolerance < other.bottom()
+            && other.y + tolerance < self.bottom()
     }
 
-    /// Whether `inner` lies inside, within a tolerance of `slack` points.
-    pub fn contains(&self, inner: &Rect, slack: f64) -> bool {
-        inner.x >= self.x - slack
-            && inner.y >= self.y - slack
-            && inner.right() <= self.right() + slack
-            && inner.bottom() <= self.bottom() + slack
+    /// Whether `inner` lies inside, within a tolerance of `tolerance` points.
+    pub fn contains(&self, inner: &Rect, tolerance: f64) -> bool {
+        inner.x >= self.x - tolerance
+            && inner.y >= self.y - tolerance
+            && inner.right() <= self.right() + tolerance
+            && inner.bottom() <= self.bottom() + tolerance
     }
 
     /// The rectangle translated by `dx` and `dy`.
@@ -294,27 +294,27 @@ pub struct Placed {
 impl SizedGraph {
     /// Returns the clusters that enclose a node, innermost first.
     pub fn clusters_of(&self, index: usize) -> Vec<usize> {
-        let mut around = Vec::new();
+        let mut ancestors = Vec::new();
         let mut next = self.boxes[index].cluster;
         while let Some(cluster) = next {
-            around.push(cluster);
+            ancestors.push(cluster);
             next = self.clusters[cluster].parent;
         }
-        around
+        ancestors
     }
 }
 
 impl Placed {
     /// Translates the layout to the origin and sets its size.
-    pub(crate) fn fit(&mut self) {
+    pub(crate) fn normalize(&mut self) {
         let (mut left, mut top) = (f64::INFINITY, f64::INFINITY);
         let (mut right, mut bottom) = (f64::NEG_INFINITY, f64::NEG_INFINITY);
-        let labels = self.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
+        let labels = self.arrows.iter().filter_map(|edge| edge.label.as_ref());
         for rect in self.boxes.iter().chain(&self.clusters).chain(labels) {
             (left, top) = (left.min(rect.x), top.min(rect.y));
             (right, bottom) = (right.max(rect.right()), bottom.max(rect.bottom()));
         }
-        for point in self.arrows.iter().flat_map(|arrow| &arrow.points) {
+        for point in self.arrows.iter().flat_map(|edge| &edge.points) {
             (left, top) = (left.min(point.x), top.min(point.y));
             (right, bottom) = (right.max(point.x), bottom.max(point.y));
         }
@@ -324,9 +324,9 @@ impl Placed {
         for rect in self.boxes.iter_mut().chain(&mut self.clusters) {
             *rect = rect.moved(-left, -top);
         }
-        for arrow in &mut self.arrows {
-            arrow.label = arrow.label.map(|rect| rect.moved(-left, -top));
-            for point in &mut arrow.points {
+        for edge in &mut self.arrows {
+            edge.label = edge.label.map(|rect| rect.moved(-left, -top));
+            for point in &mut edge.points {
                 *point = Point { x: point.x - left, y: point.y - top };
             }
         }

@@ -23,7 +23,7 @@ pub enum Heat {
 }
 
 /// Minimum ratio between the hottest value and the bottom of the scale.
-const MIN_SPAN: f64 = 10.0;
+const MIN_DYNAMIC_RANGE: f64 = 10.0;
 /// Steps of the scale.
 pub(crate) const STEPS: usize = 5;
 
@@ -45,59 +45,59 @@ pub(crate) const SCALE: [(Color, Color); STEPS] = [
 ];
 
 /// The heat step of every node and edge; `None` if not measured.
-pub(crate) struct Heated {
+pub(crate) struct HeatMap {
     heat: Heat,
     is_self_time: bool,
-    boxes: Vec<f64>,
-    arrows: Vec<f64>,
-    least: f64,
-    most: f64,
+    nodes: Vec<f64>,
+    edges: Vec<f64>,
+    min: f64,
+    max: f64,
 }
 
-impl Heated {
-    pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> Heated {
+impl HeatMap {
+    pub(crate) fn new(graph: &FlowGraph, heat: Heat) -> HeatMap {
         let is_self_time = heat != Heat::Count && !graph.timings.self_times.is_empty();
-        let of_box = |(id, node): (NodeId, &FlowNode)| {
+        let node_value = |(id, node): (NodeId, &FlowNode)| {
             value(heat, node.calls, graph.self_time(id).unwrap_or(&node.latency))
         };
         // The callee's colour already shows a call's time, so the edge shows transit time.
-        let of_arrow = |(id, _, _, arrow): (EdgeId, NodeId, NodeId, &FlowEdge)| match arrow.kind {
+        let edge_value = |(id, _, _, edge): (EdgeId, NodeId, NodeId, &FlowEdge)| match edge.kind {
             EdgeKind::Call if is_self_time => {
-                graph.transit_time(id).map_or(0.0, |transit| value(heat, arrow.count, transit))
+                graph.transit_time(id).map_or(0.0, |transit| value(heat, edge.count, transit))
             }
-            EdgeKind::Call | EdgeKind::Data => value(heat, arrow.count, &arrow.latency),
+            EdgeKind::Call | EdgeKind::Data => value(heat, edge.count, &edge.latency),
         };
-        let boxes: Vec<f64> = graph.nodes().map(of_box).collect();
-        let arrows: Vec<f64> = graph.edges().map(of_arrow).collect();
-        let most = boxes.iter().chain(&arrows).copied().fold(0.0, f64::max);
-        let measured = boxes.iter().chain(&arrows).copied().filter(|value| *value > 0.0);
+        let nodes: Vec<f64> = graph.nodes().map(node_value).collect();
+        let edges: Vec<f64> = graph.edges().map(edge_value).collect();
+        let max = nodes.iter().chain(&edges).copied().fold(0.0, f64::max);
+        let measured = nodes.iter().chain(&edges).copied().filter(|value| *value > 0.0);
         // Keep small differences small: the coolest step is well below the hottest value.
-        let least = measured.fold(most / MIN_SPAN, f64::min);
-        Heated { heat, is_self_time, boxes, arrows, least, most }
+        let min = measured.fold(max / MIN_DYNAMIC_RANGE, f64::min);
+        HeatMap { heat, is_self_time, nodes, edges, min, max }
     }
 
-    pub(crate) fn of_box(&self, index: usize) -> Option<usize> {
-        self.step(self.boxes[index])
+    pub(crate) fn node_step(&self, index: usize) -> Option<usize> {
+        self.step(self.nodes[index])
     }
 
-    pub(crate) fn of_arrow(&self, index: usize) -> Option<usize> {
-        self.step(self.arrows[index])
+    pub(crate) fn edge_step(&self, index: usize) -> Option<usize> {
+        self.step(self.edges[index])
     }
 
     /// Returns the legend text for the scale, if there is one.
-    pub(crate) fn words(&self) -> Option<String> {
-        let (least, most) = (self.least as u64, self.most as u64);
-        let words = match self.heat {
+    pub(crate) fn legend_text(&self) -> Option<String> {
+        let (min, max) = (self.min as u64, self.max as u64);
+        let text = match self.heat {
             Heat::None => return None,
             Heat::Count => {
-                format!("how often, {}× to {}×", units::count(least.max(1)), units::count(most))
+                format!("how often, {}× to {}×", units::count(min.max(1)), units::count(max))
             }
-            Heat::P50 => format!("p50, {} to {}", units::duration(least), units::duration(most)),
-            Heat::P99 => format!("p99, {} to {}", units::duration(least), units::duration(most)),
+            Heat::P50 => format!("p50, {} to {}", units::duration(min), units::duration(max)),
+            Heat::P99 => format!("p99, {} to {}", units::duration(min), units::duration(max)),
             Heat::Share => "share of the time, darkest: most".to_owned(),
         };
-        let words = if self.is_self_time { format!("self time: {words}") } else { words };
-        (self.most > 0.0).then_some(words)
+        let text = if self.is_self_time { format!("self time: {text}") } else { text };
+        (self.max > 0.0).then_some(text)
     }
 
     fn step(&self, value: f64) -> Option<usize> {
@@ -106,10 +106,10 @@ impl Heated {
         }
         let share = match self.heat {
             Heat::None => return None,
-            Heat::Share => value / self.most,
+            Heat::Share => value / self.max,
             // Latencies and counts in one chart often differ by orders of magnitude.
             Heat::Count | Heat::P50 | Heat::P99 => {
-                (value / self.least).ln() / (self.most / self.least).ln()
+                (value / self.min).ln() / (self.max / self.min).ln()
             }
         };
         Some(((share * STEPS as f64).ceil() as usize).clamp(1, STEPS) - 1)
@@ -136,12 +136,12 @@ mod tests {
             let identity = index.to_string();
             graph.add_node(FlowNode { identity, calls: *calls, ..FlowNode::default() });
         }
-        let heated = Heated::new(&graph, Heat::Count);
-        (0..calls.len()).map(|index| heated.of_box(index)).collect()
+        let heat_map = HeatMap::new(&graph, Heat::Count);
+        (0..calls.len()).map(|index| heat_map.node_step(index)).collect()
     }
 
     #[test]
-    fn the_scale_spans_what_was_measured() {
+    fn the_scale_spans_the_measured_range() {
         assert_eq!(steps(&[10_000, 100_000, 0]), [Some(0), Some(4), None]);
         assert_eq!(steps(&[10, 1_000, 100_000]), [Some(0), Some(2), Some(4)]);
         // A 10% difference keeps the colour, and a single value is the hottest.

@@ -57,22 +57,22 @@ impl Presence {
     }
 
     /// Formats each view's status for tooltips: `documented · in the code · never taken`.
-    pub(crate) fn words(self) -> String {
-        let word = |view, yes, no| match view {
+    pub(crate) fn description(self) -> String {
+        let describe = |view, yes, no| match view {
             Some(true) => Some(yes),
             Some(false) => Some(no),
             None => None,
         };
-        let words = [
-            word(self.documented, "documented", "not documented"),
-            word(self.coded, "in the code", "not in the code"),
-            word(self.measured, "taken", "never taken"),
+        let parts = [
+            describe(self.documented, "documented", "not documented"),
+            describe(self.coded, "in the code", "not in the code"),
+            describe(self.measured, "taken", "never taken"),
         ];
-        words.into_iter().flatten().collect::<Vec<_>>().join(" · ")
+        parts.into_iter().flatten().collect::<Vec<_>>().join(" · ")
     }
 
     /// Lists the views that contain it, for scripts: `documented code run`.
-    pub(crate) fn told(self) -> String {
+    pub(crate) fn view_names(self) -> String {
         let views = [(self.documented, "documented"), (self.coded, "code"), (self.measured, "run")];
         let has = views.into_iter().filter(|(view, _)| *view == Some(true)).map(|(_, name)| name);
         has.collect::<Vec<_>>().join(" ")
@@ -81,7 +81,7 @@ impl Presence {
 
 impl Provenance {
     /// All variants except `Unsaid`, in legend order.
-    pub(crate) const SAID: [Provenance; 9] = [
+    pub(crate) const ALL_SET: [Provenance; 9] = [
         Provenance::NeverTaken,
         Provenance::Gone,
         Provenance::Undocumented,
@@ -121,7 +121,7 @@ impl Provenance {
     }
 
     /// Returns the text for the legend and tooltips.
-    pub(crate) fn words(self) -> &'static str {
+    pub(crate) fn description(self) -> &'static str {
         match self {
             Provenance::Unsaid => "",
             Provenance::NeverTaken => "documented, never taken",
@@ -139,45 +139,45 @@ impl Provenance {
 
 /// Elements that a measured run did not execute: neither counted nor reached by a traversed edge.
 pub(crate) struct NotExecuted {
-    boxes: Vec<bool>,
-    arrows: Vec<bool>,
+    nodes: Vec<bool>,
+    edges: Vec<bool>,
 }
 
 impl NotExecuted {
     pub(crate) fn new(graph: &FlowGraph) -> NotExecuted {
-        let mut boxes: Vec<bool> = graph.nodes().map(|(_, it)| it.calls == 0).collect();
-        let mut arrows: Vec<bool> = graph.edges().map(|(.., it)| it.count == 0).collect();
+        let mut nodes: Vec<bool> = graph.nodes().map(|(_, it)| it.calls == 0).collect();
+        let mut edges: Vec<bool> = graph.edges().map(|(.., it)| it.count == 0).collect();
         for (id, from, to, _) in graph.edges() {
-            if !arrows[id.index()] {
-                boxes[from.index()] = false;
-                boxes[to.index()] = false;
+            if !edges[id.index()] {
+                nodes[from.index()] = false;
+                nodes[to.index()] = false;
             }
         }
         // In a merged graph, the provenance determines what was never executed.
         let never = |provenance: Provenance| provenance.is_dashed();
         if graph.is_merged() {
-            boxes = graph.nodes().map(|(_, it)| never(it.provenance)).collect();
-            arrows = graph.edges().map(|(.., it)| never(it.provenance)).collect();
-            return NotExecuted { boxes, arrows };
+            nodes = graph.nodes().map(|(_, it)| never(it.provenance)).collect();
+            edges = graph.edges().map(|(.., it)| never(it.provenance)).collect();
+            return NotExecuted { nodes, edges };
         }
         // A chart without measurements is not a run that executed nothing.
-        let is_measured = arrows.iter().any(|not_executed| !not_executed);
+        let is_measured = edges.iter().any(|not_executed| !not_executed);
         if !is_measured || graph.reading == ChartKind::Time {
-            boxes.fill(false);
-            arrows.fill(false);
+            nodes.fill(false);
+            edges.fill(false);
         }
-        NotExecuted { boxes, arrows }
+        NotExecuted { nodes, edges }
     }
 
-    pub(crate) fn has_box(&self, id: NodeId) -> bool {
-        self.boxes[id.index()]
+    pub(crate) fn has_node(&self, id: NodeId) -> bool {
+        self.nodes[id.index()]
     }
 
-    pub(crate) fn has_arrow(&self, id: EdgeId) -> bool {
-        self.arrows[id.index()]
+    pub(crate) fn has_edge(&self, id: EdgeId) -> bool {
+        self.edges[id.index()]
     }
 
     pub(crate) fn any(&self) -> bool {
-        self.boxes.iter().chain(&self.arrows).any(|not_executed| *not_executed)
+        self.nodes.iter().chain(&self.edges).any(|not_executed| *not_executed)
     }
 }

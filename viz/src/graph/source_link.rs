@@ -10,28 +10,28 @@ const SCHEMES: &[&str] =
 /// Maximum path length in bytes; no system has longer file paths.
 const MAX_LENGTH: usize = 4_096;
 
-/// The link of `flow_box`: its file put into `template`, or the plain file without one.
+/// The link of `node`: its file put into `template`, or the plain file without one.
 ///
 /// `None` without a file, and when the result would not be a plain link.
-pub(crate) fn source_link(flow_box: &FlowNode, template: Option<&str>) -> Option<String> {
+pub(crate) fn source_link(node: &FlowNode, template: Option<&str>) -> Option<String> {
     let is_path = |file: &&str| !file.is_empty() && file.len() <= MAX_LENGTH;
-    let file = flow_box.file.as_deref().filter(is_path)?;
-    let line = flow_box.line.map(|line| line.to_string()).unwrap_or_default();
+    let file = node.file.as_deref().filter(is_path)?;
+    let line = node.line.map(|line| line.to_string()).unwrap_or_default();
     let link = match template {
         Some(template) => template.replace("{file}", file).replace("{line}", &line),
         None => file.to_owned(),
     };
-    plain_link(&link)
+    sanitize_link(&link)
 }
 
 /// Sanitizes a link; returns `None` if a browser would execute it.
-pub(crate) fn plain_link(link: &str) -> Option<String> {
-    let link: String = link.chars().map(encoded).collect();
-    (link.len() <= MAX_LENGTH && is_plain(&link)).then_some(link)
+pub(crate) fn sanitize_link(link: &str) -> Option<String> {
+    let link: String = link.chars().map(percent_encode).collect();
+    (link.len() <= MAX_LENGTH && has_safe_scheme(&link)).then_some(link)
 }
 
 /// Percent-encodes characters that would end or break a link.
-fn encoded(character: char) -> String {
+fn percent_encode(character: char) -> String {
     match character {
         ' ' | '"' | '<' | '>' | '\\' | '`' | '{' | '}' | '|' | '^' => {
             format!("%{:02X}", u32::from(character))
@@ -42,7 +42,7 @@ fn encoded(character: char) -> String {
 }
 
 /// Whether a link is relative or has one of the known schemes.
-fn is_plain(link: &str) -> bool {
+fn has_safe_scheme(link: &str) -> bool {
     match link.find([':', '/', '?', '#']) {
         Some(at) if link[at..].starts_with(':') => {
             SCHEMES.iter().any(|scheme| scheme.eq_ignore_ascii_case(&link[..at]))
@@ -56,9 +56,8 @@ mod tests {
     use super::*;
 
     fn link(file: &str, template: Option<&str>) -> Option<String> {
-        let flow_box =
-            FlowNode { file: Some(file.to_owned()), line: Some(7), ..FlowNode::default() };
-        source_link(&flow_box, template)
+        let node = FlowNode { file: Some(file.to_owned()), line: Some(7), ..FlowNode::default() };
+        source_link(&node, template)
     }
 
     #[test]

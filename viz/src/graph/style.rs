@@ -12,7 +12,7 @@ use crate::graph::provenance::Provenance;
 pub(crate) const FONT: &str = "Arial";
 /// The first name of [`FONT_STACK`].
 #[cfg(feature = "png")]
-pub(crate) const ASKED_FAMILY: &str = "Liberation Sans";
+pub(crate) const PRIMARY_FAMILY: &str = "Liberation Sans";
 /// The fonts that a viewer may use, best first; all but the last few are as wide as [`FONT`].
 pub(crate) const FONT_STACK: &str = "'Liberation Sans', Arial, Helvetica, Arimo, 'Noto Sans', \
      'Noto Sans CJK SC', 'PingFang SC', 'Microsoft YaHei', 'WenQuanYi Micro Hei', sans-serif";
@@ -21,7 +21,7 @@ pub(crate) const TITLE_SIZE: f64 = 12.0;
 /// Font size of node measurements and record fields, in points.
 pub(crate) const NOTE_SIZE: f64 = 9.5;
 /// Font size of an edge label, in points.
-pub(crate) const ARROW_LABEL_SIZE: f64 = 9.0;
+pub(crate) const EDGE_LABEL_SIZE: f64 = 9.0;
 /// Font size of a cluster title, in points.
 pub(crate) const CLUSTER_SIZE: f64 = 11.5;
 /// Font size of the chart title, in points.
@@ -39,11 +39,11 @@ const fn color(light: &'static str, dark: &'static str) -> Color {
 }
 
 /// Background.
-pub(crate) const GROUND: Color = color("#ffffff", "#14181d");
+pub(crate) const BACKGROUND: Color = color("#ffffff", "#14181d");
 /// Primary text.
-pub(crate) const INK: Color = color("#1f2933", "#e4e9ee");
+pub(crate) const TEXT: Color = color("#1f2933", "#e4e9ee");
 /// Secondary text.
-pub(crate) const QUIET: Color = color("#55636f", "#9fb0bd");
+pub(crate) const SECONDARY_TEXT: Color = color("#55636f", "#9fb0bd");
 /// Border of a cluster.
 pub(crate) const CLUSTER_LINE: Color = color("#cdd6de", "#37424d");
 /// Clusters, by depth; deeper ones repeat.
@@ -52,7 +52,7 @@ pub(crate) const CLUSTER_FILLS: [Color; 3] =
 
 /// The style of one node kind.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct BoxStyle {
+pub(crate) struct NodeStyle {
     /// CSS class and variable prefix.
     pub(crate) class: &'static str,
     /// Name in the legend.
@@ -60,73 +60,75 @@ pub(crate) struct BoxStyle {
     /// Fill colour.
     pub(crate) fill: Color,
     /// Border.
-    pub(crate) line: Color,
+    pub(crate) stroke: Color,
 }
 
-const FUNCTION: BoxStyle = BoxStyle {
+const FUNCTION: NodeStyle = NodeStyle {
     class: "function",
     name: "function",
     fill: color("#ffffff", "#232c36"),
-    line: color("#7c93a8", "#6b8299"),
+    stroke: color("#7c93a8", "#6b8299"),
 };
-const CASE: BoxStyle = BoxStyle {
+const CASE: NodeStyle = NodeStyle {
     class: "case",
     name: "branch taken",
     fill: color("#fff6dd", "#3a321b"),
-    line: color("#c79a2b", "#b8912f"),
+    stroke: color("#c79a2b", "#b8912f"),
 };
-const VARIABLE: BoxStyle = BoxStyle {
+const VARIABLE: NodeStyle = NodeStyle {
     class: "variable",
     name: "value",
     fill: color("#eef7ee", "#1f3024"),
-    line: color("#6fa377", "#5f9268"),
+    stroke: color("#6fa377", "#5f9268"),
 };
-const STRUCT: BoxStyle = BoxStyle {
+const STRUCT: NodeStyle = NodeStyle {
     class: "struct",
     name: "record",
     fill: color("#f1effa", "#2a2740"),
-    line: color("#8a7fc0", "#8379b8"),
+    stroke: color("#8a7fc0", "#8379b8"),
 };
 
 /// Style of a node marked as an error, of any kind.
-pub(crate) const WRONG: BoxStyle = BoxStyle {
+pub(crate) const ERROR: NodeStyle = NodeStyle {
     class: "wrong",
     name: "must not be",
     fill: color("#fde8e6", "#43211f"),
-    line: color("#c62828", "#ef6b62"),
+    stroke: color("#c62828", "#ef6b62"),
 };
 
 /// Style of an undocumented node.
-pub(crate) const UNDOCUMENTED: BoxStyle = BoxStyle {
+pub(crate) const UNDOCUMENTED: NodeStyle = NodeStyle {
     class: "undocumented",
     name: "not documented",
     fill: color("#e3f0ff", "#16304d"),
-    line: color("#1565c0", "#64a8f0"),
+    stroke: color("#1565c0", "#64a8f0"),
 };
 
 /// Style of a node added in a diff.
-pub(crate) const ADDED: BoxStyle = BoxStyle {
+pub(crate) const ADDED: NodeStyle = NodeStyle {
     class: "added",
     name: "new",
     fill: color("#f4e9fb", "#33203f"),
-    line: color("#7b1fa2", "#c58be0"),
+    stroke: color("#7b1fa2", "#c58be0"),
 };
 
 /// Style of a node that became slower.
-pub(crate) const SLOWER: BoxStyle = BoxStyle {
+pub(crate) const SLOWER: NodeStyle = NodeStyle {
     class: "slower",
     name: "slower than before",
     fill: color("#fff0e0", "#42290f"),
-    line: color("#d95f02", "#f09a4a"),
+    stroke: color("#d95f02", "#f09a4a"),
 };
 
 /// Returns the style of a marked node. Its colours are those of existing CSS variables, named by
 /// [`mark_variable`].
-pub(crate) fn mark_style(mark: Mark) -> BoxStyle {
+pub(crate) fn mark_style(mark: Mark) -> NodeStyle {
     match mark {
-        Mark::Target => BoxStyle { class: "target", name: "target", ..UNDOCUMENTED },
-        Mark::External => BoxStyle { class: "external", name: "outside the source", ..FUNCTION },
-        Mark::Wait => BoxStyle { class: "wait", name: "wait", fill: SCALE[2].0, line: SCALE[2].1 },
+        Mark::Target => NodeStyle { class: "target", name: "target", ..UNDOCUMENTED },
+        Mark::External => NodeStyle { class: "external", name: "outside the source", ..FUNCTION },
+        Mark::Wait => {
+            NodeStyle { class: "wait", name: "wait", fill: SCALE[2].0, stroke: SCALE[2].1 }
+        }
     }
 }
 
@@ -149,12 +151,12 @@ pub(crate) fn mark_stroke(mark: Mark) -> (&'static str, &'static str) {
 }
 
 /// The provenance-specific styles.
-pub(crate) const PROVENANCE_STYLES: [BoxStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];
+pub(crate) const PROVENANCE_STYLES: [NodeStyle; 3] = [UNDOCUMENTED, ADDED, SLOWER];
 
 /// Returns the style with which a provenance overrides that of the node kind, if any.
-pub(crate) fn provenance_style(provenance: Provenance) -> Option<BoxStyle> {
+pub(crate) fn provenance_style(provenance: Provenance) -> Option<NodeStyle> {
     match provenance {
-        Provenance::Gone | Provenance::Removed => Some(WRONG),
+        Provenance::Gone | Provenance::Removed => Some(ERROR),
         Provenance::Undocumented | Provenance::Faster => Some(UNDOCUMENTED),
         Provenance::Added => Some(ADDED),
         Provenance::Slower => Some(SLOWER),
@@ -165,23 +167,23 @@ pub(crate) fn provenance_style(provenance: Provenance) -> Option<BoxStyle> {
 }
 
 /// All kinds, in the order of the legend.
-pub(crate) const BOX_STYLES: [BoxStyle; 4] = [FUNCTION, CASE, VARIABLE, STRUCT];
+pub(crate) const NODE_STYLES: [NodeStyle; 4] = [FUNCTION, CASE, VARIABLE, STRUCT];
 
 /// Returns a node's style: that of its kind, or red if it is marked as an error.
-pub(crate) fn look_of(flow_box: &FlowNode) -> BoxStyle {
-    let look = box_style(&flow_box.kind);
-    let special = match flow_box.tone {
-        Tone::Wrong => Some(WRONG),
-        Tone::Plain => provenance_style(flow_box.provenance),
+pub(crate) fn effective_node_style(node: &FlowNode) -> NodeStyle {
+    let style = node_style(&node.kind);
+    let overriding = match node.tone {
+        Tone::Wrong => Some(ERROR),
+        Tone::Plain => provenance_style(node.provenance),
     };
-    match special {
-        Some(special) => BoxStyle { fill: special.fill, line: special.line, ..look },
-        None => look,
+    match overriding {
+        Some(overriding) => NodeStyle { fill: overriding.fill, stroke: overriding.stroke, ..style },
+        None => style,
     }
 }
 
 /// Returns the style of a node kind.
-pub(crate) fn box_style(kind: &NodeKind) -> BoxStyle {
+pub(crate) fn node_style(kind: &NodeKind) -> NodeStyle {
     match kind {
         NodeKind::Function => FUNCTION,
         NodeKind::Case => CASE,
@@ -196,7 +198,7 @@ pub(crate) fn cluster_fill(depth: usize) -> Color {
 }
 
 /// Calls are grey, data is green.
-pub(crate) fn arrow_color(kind: EdgeKind) -> Color {
+pub(crate) fn edge_color(kind: EdgeKind) -> Color {
     match kind {
         EdgeKind::Call => color("#8796a3", "#7f8e9b"),
         EdgeKind::Data => color("#3d9955", "#4fae68"),
@@ -204,38 +206,38 @@ pub(crate) fn arrow_color(kind: EdgeKind) -> Color {
 }
 
 /// Returns an edge's colour: that of its kind, or red.
-pub(crate) fn color_of(kind: EdgeKind, tone: Tone) -> Color {
+pub(crate) fn tone_color(kind: EdgeKind, tone: Tone) -> Color {
     match tone {
-        Tone::Plain => arrow_color(kind),
-        Tone::Wrong => WRONG.line,
+        Tone::Plain => edge_color(kind),
+        Tone::Wrong => ERROR.stroke,
     }
 }
 
-/// Like [`color_of`], but takes provenance into account.
-pub(crate) fn color_of_arrow(arrow: &FlowEdge) -> Color {
-    match provenance_style(arrow.provenance) {
-        Some(special) => special.line,
-        None => color_of(arrow.kind, arrow.tone),
+/// Like [`tone_color`], but takes provenance into account.
+pub(crate) fn effective_edge_color(edge: &FlowEdge) -> Color {
+    match provenance_style(edge.provenance) {
+        Some(overriding) => overriding.stroke,
+        None => tone_color(edge.kind, edge.tone),
     }
 }
 
 /// Returns an edge's stroke width, emphasizing edges marked as errors.
-pub(crate) fn width_of(arrow: &FlowEdge, share: f64) -> f64 {
-    match arrow.tone {
-        Tone::Plain => arrow_width(share),
+pub(crate) fn effective_edge_width(edge: &FlowEdge, share: f64) -> f64 {
+    match edge.tone {
+        Tone::Plain => edge_width(share),
         Tone::Wrong => 2.6,
     }
 }
 
 /// Returns the stroke width for a share of time: 1.1 to 3.2 points, so that hot edges stand out
 /// without hiding others.
-pub(crate) fn arrow_width(share: f64) -> f64 {
+pub(crate) fn edge_width(share: f64) -> f64 {
     1.1 + 2.1 * share.clamp(0.0, 1.0).sqrt()
 }
 
 /// Returns each edge's time as a fraction of the longest edge's; zero if not measured.
 pub(crate) fn time_shares(graph: &FlowGraph) -> Vec<f64> {
-    let sums: Vec<u128> = graph.edges().map(|(.., arrow)| arrow.latency.sum_ns()).collect();
-    let most = sums.iter().copied().max().unwrap_or(0).max(1);
-    sums.into_iter().map(|sum| sum as f64 / most as f64).collect()
+    let sums: Vec<u128> = graph.edges().map(|(.., edge)| edge.latency.sum_ns()).collect();
+    let max = sums.iter().copied().max().unwrap_or(0).max(1);
+    sums.into_iter().map(|sum| sum as f64 / max as f64).collect()
 }

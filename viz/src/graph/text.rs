@@ -20,7 +20,7 @@ const MAX_LENGTH: usize = 600;
 /// The same limit in `char`s, for clusters with very many combining marks.
 const MAX_CHARACTERS: usize = 8 * MAX_LENGTH;
 /// Maximum combining marks per character; taller stacks overflow the line.
-const MARKS: usize = 4;
+const MAX_COMBINING_MARKS: usize = 4;
 /// The zero-width joiner and the emoji presentation selector.
 const JOINER: char = '\u{200d}';
 const AS_EMOJI: char = '\u{fe0f}';
@@ -36,35 +36,35 @@ pub(crate) struct Line {
     /// Width in the requested font.
     pub(crate) width: f64,
     /// Width in the widest font that may be used.
-    pub(crate) room: f64,
+    pub(crate) max_width: f64,
 }
 
 impl Line {
     /// Measures `text` at `size` points, after removing unprintable characters.
     pub(crate) fn new(text: &str, size: f64) -> Line {
-        let text = tamed(&printable(text));
-        let (mut width, mut room) = (0u64, 0u64);
+        let text = limit_combining_marks(&printable(text));
+        let (mut width, mut max_width) = (0u64, 0u64);
         for cluster in text.graphemes(true) {
-            let (drawn, widest) = width_of_cluster(cluster);
-            width += drawn;
-            room += widest;
+            let (rendered, widest) = grapheme_width(cluster);
+            width += rendered;
+            max_width += widest;
         }
         let points = |thousandths: u64| thousandths as f64 * size / 1000.0;
-        Line { width: points(width), room: points(room), text }
+        Line { width: points(width), max_width: points(max_width), text }
     }
 
     /// Returns the longest prefix of `text` that fits, with an ellipsis if truncated.
-    pub(crate) fn shortened(text: &str, size: f64, room: f64) -> Line {
-        let head = head(text);
-        let whole = Line::new(head, size);
-        if whole.room <= room && head.len() == text.len() {
+    pub(crate) fn truncated(text: &str, size: f64, max_width: f64) -> Line {
+        let prefix = bounded_prefix(text);
+        let whole = Line::new(prefix, size);
+        if whole.max_width <= max_width && prefix.len() == text.len() {
             return whole;
         }
-        let mut used = Line::new("…", size).room;
+        let mut used = Line::new("…", size).max_width;
         let mut kept = 0;
         for (at, cluster) in whole.text.grapheme_indices(true) {
-            used += width_of_cluster(cluster).1 as f64 * size / 1000.0;
-            if used > room {
+            used += grapheme_width(cluster).1 as f64 * size / 1000.0;
+            if used > max_width {
                 break;
             }
             kept = at + cluster.len();
@@ -79,7 +79,7 @@ impl Line {
     }
 
     /// Whether any part is right to left.
-    pub(crate) fn turns(&self) -> bool {
+    pub(crate) fn has_right_to_left(&self) -> bool {
         has_right_to_left(&self.text)
     }
 }
@@ -112,18 +112,18 @@ fn direction(character: char) -> Option<Direction> {
     }
 }
 
-/// Wraps `text` into at most `most` lines of width `room`, truncating the last if needed.
-pub(crate) fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<Line> {
+/// Wraps `text` into at most `max_lines` lines of width `max_width`, truncating the last if needed.
+pub(crate) fn wrap(text: &str, size: f64, max_width: f64, max_lines: usize) -> Vec<Line> {
     let mut lines: Vec<Line> = Vec::new();
     let mut current = String::new();
-    let clean = printable(head(text));
+    let clean = printable(bounded_prefix(text));
     let mut rest = clean.as_str();
     while !rest.is_empty() {
-        let (piece, after) = rest.split_at(piece_len(rest));
-        let longer = format!("{current}{piece}");
-        let fits = Line::new(longer.trim_end(), size).room <= room;
+        let (word, after) = rest.split_at(next_break(rest));
+        let longer = format!("{current}{word}");
+        let fits = Line::new(longer.trim_end(), size).max_width <= max_width;
         if !fits && !current.is_empty() {
-            if lines.len() + 1 == most {
+            if lines.len() + 1 == max_lines {
                 break;
             }
             lines.push(Line::new(current.trim(), size));
@@ -138,9 +138,9 @@ pub(crate) fn wrap(text: &str, size: f64, room: f64, most: usize) -> Vec<Line> {
         }
     }
     let last = format!("{current}{rest}");
-    let cut = head(text).len() < text.len();
+    let cut = bounded_prefix(text).len() < text.len();
     let last = if cut { format!("{last}…") } else { last };
-    lines.push(Line::shortened(last.trim(), size, room));
+    lines.push(Line::truncated(last.trim(), size, max_width));
     lines
 }
 
@@ -151,37 +151,37 @@ pub(crate) fn printable(text: &str) -> String {
             !matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{200e}'
                 | '\u{200f}' | '\u{61c}' | '\u{feff}' | '\u{fffe}' | '\u{ffff}')
         })
-        .map(|character| if is_blank(character) { ' ' } else { character })
+        .map(|character| if renders_as_space(character) { ' ' } else { character })
         .collect()
 }
 
-fn is_blank(character: char) -> bool {
+fn renders_as_space(character: char) -> bool {
     character.is_control() || matches!(character, '\u{2028}' | '\u{2029}')
 }
 
 /// Limits the combining marks per character, so that they fit the line height.
-fn tamed(text: &str) -> String {
+fn limit_combining_marks(text: &str) -> String {
     let mut marks = 0;
     let keep = |character: &char| {
         let joins = matches!(*character, JOINER | AS_EMOJI | AS_TEXT | '\u{e0020}'..='\u{e007f}');
         let is_mark = !joins && character.width() == Some(0);
         marks = if is_mark { marks + 1 } else { 0 };
-        marks <= MARKS
+        marks <= MAX_COMBINING_MARKS
     };
     text.chars().filter(keep).collect()
 }
 
 /// Returns the prefix of `text` within the length limit, in whole grapheme clusters.
-fn head(text: &str) -> &str {
-    let few = text.char_indices().nth(MAX_CHARACTERS).map_or(text, |(at, _)| &text[..at]);
-    few.grapheme_indices(true).nth(MAX_LENGTH).map_or(few, |(at, _)| &few[..at])
+fn bounded_prefix(text: &str) -> &str {
+    let prefix = text.char_indices().nth(MAX_CHARACTERS).map_or(text, |(at, _)| &text[..at]);
+    prefix.grapheme_indices(true).nth(MAX_LENGTH).map_or(prefix, |(at, _)| &prefix[..at])
 }
 
 /// Returns the length in bytes of `text` up to the first line break opportunity.
 ///
 /// Lines may break after spaces and word separators in names, and between ideographs, but never
 /// before closing or after opening punctuation.
-fn piece_len(text: &str) -> usize {
+fn next_break(text: &str) -> usize {
     let mut clusters = text.grapheme_indices(true).peekable();
     while let Some((at, cluster)) = clusters.next() {
         let end = at + cluster.len();
@@ -189,7 +189,9 @@ fn piece_len(text: &str) -> usize {
         let joins = matches!(cluster, " " | "_" | "." | "/" | "," | "-" | ":" | "(" | "|");
         let both_marks = cluster == *next;
         let is_wide = |cluster: &str| cluster.chars().next().and_then(UnicodeWidthChar::width);
-        let between = is_wide(cluster) == Some(2) && !opens(cluster) && !closes(next);
+        let between = is_wide(cluster) == Some(2)
+            && !is_opening_punctuation(cluster)
+            && !is_closing_punctuation(next);
         let before_wide = is_wide(next) == Some(2) && cluster == " ";
         if (joins && !both_marks) || between || before_wide {
             return end;
@@ -199,12 +201,12 @@ fn piece_len(text: &str) -> usize {
 }
 
 /// Whether this is full-width opening punctuation.
-fn opens(cluster: &str) -> bool {
+fn is_opening_punctuation(cluster: &str) -> bool {
     matches!(cluster, "（" | "「" | "『" | "【" | "《" | "〈" | "［" | "｛" | "〔" | "“" | "‘")
 }
 
 /// Whether this is closing punctuation.
-fn closes(cluster: &str) -> bool {
+fn is_closing_punctuation(cluster: &str) -> bool {
     matches!(
         cluster,
         "）" | "」"
@@ -238,22 +240,22 @@ fn closes(cluster: &str) -> bool {
 }
 
 /// Returns the rendered and maximum width of a grapheme cluster, in thousandths of the font size.
-fn width_of_cluster(cluster: &str) -> (u64, u64) {
+fn grapheme_width(cluster: &str) -> (u64, u64) {
     let mut characters = cluster.chars();
     let (Some(first), None) = (characters.next(), characters.next()) else {
-        return width_of_several(cluster);
+        return sequence_width(cluster);
     };
-    let (drawn, widest) = width_of(first);
-    (drawn.into(), widest.into())
+    let (rendered, widest) = char_width(first);
+    (rendered.into(), widest.into())
 }
 
 /// The same for a cluster of several characters.
-fn width_of_several(cluster: &str) -> (u64, u64) {
-    let each = |character: char| width_of(character);
+fn sequence_width(cluster: &str) -> (u64, u64) {
+    let each = |character: char| char_width(character);
     let widest: u64 = cluster.chars().map(|character| u64::from(each(character).1)).sum();
     let is_flag = cluster.chars().all(|character| matches!(character, '\u{1f1e6}'..='\u{1f1ff}'));
     let is_toned = cluster.chars().any(|character| matches!(character, '\u{1f3fb}'..='\u{1f3ff}'));
-    let is_emoji = is_flag || is_toned || cluster.contains(JOINER) && each_is_wide(cluster);
+    let is_emoji = is_flag || is_toned || cluster.contains(JOINER) && has_emoji_code_point(cluster);
     if is_emoji || cluster.contains(AS_EMOJI) {
         // A font that supports the sequence draws one glyph; others draw its parts side by side.
         return (EMOJI.0.into(), widest.max(EMOJI.1.into()));
@@ -261,12 +263,12 @@ fn width_of_several(cluster: &str) -> (u64, u64) {
     (cluster.chars().map(|character| u64::from(each(character).0)).sum(), widest)
 }
 
-fn each_is_wide(cluster: &str) -> bool {
+fn has_emoji_code_point(cluster: &str) -> bool {
     cluster.chars().any(|character| u32::from(character) >= 0x1f000)
 }
 
 /// Returns the rendered and maximum width of a character, in thousandths of the font size.
-fn width_of(character: char) -> (u16, u16) {
+fn char_width(character: char) -> (u16, u16) {
     let code = u32::from(character);
     for (first, widths) in WIDTHS {
         if let Some(found) = code.checked_sub(*first).and_then(|at| widths.get(at as usize)) {

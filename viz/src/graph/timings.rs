@@ -9,7 +9,7 @@ use crate::graph::units;
 
 /// A wait is drawn if it is at least 1/10 of its node's longest wait, and a transit time if it is
 /// at least 1/10 of the callee's duration. Smaller ones would add a label to nearly every edge.
-const SIGNIFICANT_PARTS: u128 = 10;
+const SIGNIFICANCE_DIVISOR: u128 = 10;
 
 /// The additional times of a graph made from spans.
 #[derive(Clone, Debug, Default)]
@@ -23,7 +23,7 @@ pub(crate) struct Timings {
 
 impl Timings {
     /// Adds the times of node `from` in `other` to node `to`.
-    pub(crate) fn merge_box(&mut self, to: NodeId, other: &Timings, from: NodeId) {
+    pub(crate) fn merge_node(&mut self, to: NodeId, other: &Timings, from: NodeId) {
         if let Some(times) = other.self_times.get(&from) {
             self.self_times.entry(to).or_default().merge(times);
         }
@@ -33,7 +33,7 @@ impl Timings {
     }
 
     /// Adds the times of edge `from` in `other` to edge `to`.
-    pub(crate) fn merge_arrow(&mut self, to: EdgeId, other: &Timings, from: EdgeId) {
+    pub(crate) fn merge_edge(&mut self, to: EdgeId, other: &Timings, from: EdgeId) {
         if let Some(times) = other.transits.get(&from) {
             self.transits.entry(to).or_default().merge(times);
         }
@@ -61,8 +61,9 @@ impl FlowGraph {
         all.sort_unstable_by_key(|(id, _)| *id);
         for (id, waits) in all {
             let longest_ns = waits.values().map(Latency::sum_ns).max().unwrap_or(0);
-            let is_significant =
-                |(_, times): &(String, Latency)| times.sum_ns() * SIGNIFICANT_PARTS >= longest_ns;
+            let is_significant = |(_, times): &(String, Latency)| {
+                times.sum_ns() * SIGNIFICANCE_DIVISOR >= longest_ns
+            };
             for (name, latency) in waits.into_iter().filter(is_significant) {
                 let waiting = self.node(id);
                 let title = format!("{} wait", name.replace('_', " "));
@@ -93,10 +94,10 @@ impl FlowGraph {
         let mut labelled = None;
         for (id, transit) in &self.timings.transits {
             let is_significant =
-                transit.sum_ns() * SIGNIFICANT_PARTS >= self.edge(*id).latency.sum_ns().max(1);
+                transit.sum_ns() * SIGNIFICANCE_DIVISOR >= self.edge(*id).latency.sum_ns().max(1);
             if let Some(times) = units::p50_p99(transit).filter(|_| is_significant) {
                 let graph = labelled.get_or_insert_with(|| self.clone());
-                graph.arrow_mut(*id).words.push(format!("transit {times}"));
+                graph.edge_mut(*id).words.push(format!("transit {times}"));
             }
         }
         labelled

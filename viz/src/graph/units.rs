@@ -5,15 +5,17 @@ use crate::graph::latency::Latency;
 /// A count with separators; from ten million on, in millions.
 pub(crate) fn count(number: u64) -> String {
     match number {
-        0..10_000_000 => separated(number),
-        10_000_000..10_000_000_000 => format!("{} M", separated(number / 1_000_000)),
-        10_000_000_000.. => format!("{} G", separated(number / 1_000_000_000)),
+        0..10_000_000 => with_thousands_separators(number),
+        10_000_000..10_000_000_000 => {
+            format!("{} M", with_thousands_separators(number / 1_000_000))
+        }
+        10_000_000_000.. => format!("{} G", with_thousands_separators(number / 1_000_000_000)),
     }
 }
 
 /// Formats a duration with three significant digits and a suitable unit.
 pub fn duration(nanoseconds: u64) -> String {
-    let unit = Unit::of(nanoseconds);
+    let unit = Unit::for_duration(nanoseconds);
     format!("{} {}", unit.digits(nanoseconds), unit.name)
 }
 
@@ -21,10 +23,10 @@ pub fn duration(nanoseconds: u64) -> String {
 pub(crate) fn p50_p99(latency: &Latency) -> Option<String> {
     let (p50, p99) = (latency.p50_ns()?, latency.p99_ns()?);
     // Zero takes the unit of the other value.
-    if Unit::of(p50).name != Unit::of(p99).name && p50 != 0 {
+    if Unit::for_duration(p50).name != Unit::for_duration(p99).name && p50 != 0 {
         return Some(format!("{} / {}", duration(p50), duration(p99)));
     }
-    let unit = Unit::of(p99);
+    let unit = Unit::for_duration(p99);
     Some(format!("{} / {} {}", unit.digits(p50), unit.digits(p99), unit.name))
 }
 
@@ -36,7 +38,7 @@ struct Unit {
 
 impl Unit {
     /// The largest unit in which `nanoseconds`, once rounded to three digits, is at least one.
-    fn of(nanoseconds: u64) -> Unit {
+    fn for_duration(nanoseconds: u64) -> Unit {
         const UNITS: [(&str, f64); 4] = [("s", 1e9), ("ms", 1e6), ("µs", 1e3), ("ns", 1.0)];
         let fits = |scale: f64| nanoseconds as f64 >= scale * 0.9995;
         let (name, nanoseconds) =
@@ -48,7 +50,7 @@ impl Unit {
     fn digits(&self, nanoseconds: u64) -> String {
         let value = nanoseconds as f64 / self.nanoseconds;
         if self.nanoseconds == 1.0 || value >= 99.95 {
-            separated(value.round() as u64)
+            with_thousands_separators(value.round() as u64)
         } else if value >= 9.995 {
             format!("{value:.1}")
         } else {
@@ -58,11 +60,11 @@ impl Unit {
 }
 
 /// Digits in groups of three.
-fn separated(number: u64) -> String {
+fn with_thousands_separators(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (position, digit) in digits.chars().enumerate() {
+        if position > 0 && (digits.len() - position).is_multiple_of(3) {
             out.push(',');
         }
         out.push(digit);
@@ -71,8 +73,8 @@ fn separated(number: u64) -> String {
 }
 
 /// Formats a count with a singular or plural noun: `1 box`, `2 boxes`.
-pub(crate) fn counted(number: usize, one: &str, many: &str) -> String {
-    format!("{number} {}", if number == 1 { one } else { many })
+pub(crate) fn pluralize(number: usize, singular: &str, plural: &str) -> String {
+    format!("{number} {}", if number == 1 { singular } else { plural })
 }
 
 #[cfg(test)]

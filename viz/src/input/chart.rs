@@ -7,11 +7,11 @@
 //! is `data` if it has `class="data"` or is dashed. Any DOT file is accepted; to draw one as
 //! authored, use [`FlowGraph::from_dot`].
 
-mod walk;
+mod convert;
 
 use thiserror::Error;
 
-use crate::dot::read::{self, DotError};
+use crate::dot::parse::{self, DotError};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeKind};
 use crate::input::from_dot::{self, DotOptions};
 
@@ -104,11 +104,11 @@ impl Chart {
     /// # Errors
     /// As [`Chart::parse`].
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<Chart, ChartError> {
-        let document = read::document(&from_dot::source(bytes, options)?)?;
+        let document = parse::document(&from_dot::source(bytes, options)?)?;
         if !document.is_directed {
             return Err(ChartError::Undirected);
         }
-        walk::chart(&document)
+        convert::chart(&document)
     }
 }
 
@@ -116,14 +116,15 @@ impl From<&Chart> for FlowGraph {
     /// The chart as a graph without measurements.
     fn from(chart: &Chart) -> FlowGraph {
         let mut graph = FlowGraph::new(chart.title.clone());
-        let places: Vec<_> = chart.boxes.iter().map(|of| graph.add_node(flow_box(of))).collect();
-        for arrow in &chart.arrows {
-            let drawn = FlowEdge {
-                from_port: arrow.from_port.clone(),
-                to_port: arrow.to_port.clone(),
-                ..FlowEdge::new(arrow.kind)
+        let ids: Vec<_> =
+            chart.boxes.iter().map(|chart_node| graph.add_node(flow_node(chart_node))).collect();
+        for edge in &chart.arrows {
+            let flow_edge = FlowEdge {
+                from_port: edge.from_port.clone(),
+                to_port: edge.to_port.clone(),
+                ..FlowEdge::new(edge.kind)
             };
-            graph.add_edge(places[arrow.from], places[arrow.to], drawn);
+            graph.add_edge(ids[edge.from], ids[edge.to], flow_edge);
         }
         graph
     }
@@ -131,22 +132,22 @@ impl From<&Chart> for FlowGraph {
 
 impl From<&ChartNode> for FlowNode {
     /// Converts to a node without measurements.
-    fn from(of: &ChartNode) -> FlowNode {
-        flow_box(of)
+    fn from(chart_node: &ChartNode) -> FlowNode {
+        flow_node(chart_node)
     }
 }
 
-fn flow_box(of: &ChartNode) -> FlowNode {
-    let (file, line) = match of.url.as_deref().map(|url| url.split_once("#L").unwrap_or((url, "")))
-    {
-        Some((file, line)) => (Some(file.to_owned()), line.parse().ok()),
-        None => (None, None),
-    };
+fn flow_node(chart_node: &ChartNode) -> FlowNode {
+    let (file, line) =
+        match chart_node.url.as_deref().map(|url| url.split_once("#L").unwrap_or((url, ""))) {
+            Some((file, line)) => (Some(file.to_owned()), line.parse().ok()),
+            None => (None, None),
+        };
     FlowNode {
-        identity: of.id.clone(),
-        title: of.title.clone(),
-        kind: of.kind.clone(),
-        owner: of.owner.clone(),
+        identity: chart_node.id.clone(),
+        title: chart_node.title.clone(),
+        kind: chart_node.kind.clone(),
+        owner: chart_node.owner.clone(),
         file,
         line,
         ..FlowNode::default()

@@ -15,9 +15,9 @@ use crate::layout::{Direction, Point};
 /// Node positions from a previous layout.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Previous {
-    is_upright: bool,
+    is_vertical: bool,
     // Node centres by name, in points from the top left.
-    places: HashMap<String, Point>,
+    positions: HashMap<String, Point>,
 }
 
 /// A failure to parse a previous layout.
@@ -61,7 +61,7 @@ impl Previous {
             column: error.column(),
             reason: error.to_string(),
         })?;
-        let is_upright = match json["rankdir"].as_str() {
+        let is_vertical = match json["rankdir"].as_str() {
             Some("LR" | "RL") => false,
             Some("TB" | "BT") => true,
             _ => return Err(PreviousError::NoLayout { missing: "`rankdir` of LR, RL, TB or BT" }),
@@ -69,7 +69,7 @@ impl Previous {
         let Some(nodes) = json["nodes"].as_array() else {
             return Err(PreviousError::NoLayout { missing: "list `nodes`" });
         };
-        let mut places = HashMap::with_capacity(nodes.len());
+        let mut positions = HashMap::with_capacity(nodes.len());
         for (index, node) in nodes.iter().enumerate() {
             let bad = |missing| PreviousError::BadBox { index, missing };
             let name = node["name"].as_str().or_else(|| node["id"].as_str());
@@ -78,42 +78,42 @@ impl Previous {
             let x = number("x").ok_or_else(|| bad("number `x`"))?;
             let y = number("y").ok_or_else(|| bad("number `y`"))?;
             // For duplicate names, the first node wins.
-            places.entry(name.to_owned()).or_insert(Point { x, y });
+            positions.entry(name.to_owned()).or_insert(Point { x, y });
         }
-        Ok(Previous { is_upright, places })
+        Ok(Previous { is_vertical, positions })
     }
 
     /// Returns the rank direction to use when none is specified, to match the previous layout.
     pub(crate) fn direction(&self) -> Direction {
-        if self.is_upright { Direction::TopDown } else { Direction::LeftRight }
+        if self.is_vertical { Direction::TopDown } else { Direction::LeftRight }
     }
 
     /// Returns the number of nodes.
     pub fn len(&self) -> usize {
-        self.places.len()
+        self.positions.len()
     }
 
     /// Whether there are no nodes.
     pub fn is_empty(&self) -> bool {
-        self.places.is_empty()
+        self.positions.is_empty()
     }
 
     /// Returns the number of nodes of `graph` that the previous layout contains.
     pub fn shared_node_count(&self, graph: &FlowGraph) -> usize {
-        dot::box_names(graph).iter().filter(|name| self.places.contains_key(*name)).count()
+        dot::node_names(graph).iter().filter(|name| self.positions.contains_key(*name)).count()
     }
 
     /// Returns the previous centres of the nodes of `graph`, in node order, for a layout in
     /// `direction`.
-    pub(crate) fn places(&self, graph: &FlowGraph, direction: Direction) -> Vec<Option<Point>> {
-        let is_upright = matches!(direction, Direction::TopDown | Direction::BottomUp);
-        let names = dot::box_names(graph);
-        let places = names.iter().map(|name| self.places.get(name).copied());
-        if is_upright == self.is_upright {
-            return places.collect();
+    pub(crate) fn positions(&self, graph: &FlowGraph, direction: Direction) -> Vec<Option<Point>> {
+        let is_vertical = matches!(direction, Direction::TopDown | Direction::BottomUp);
+        let names = dot::node_names(graph);
+        let positions = names.iter().map(|name| self.positions.get(name).copied());
+        if is_vertical == self.is_vertical {
+            return positions.collect();
         }
         // The rank direction changed, so transpose the coordinates.
-        places.map(|place| place.map(|Point { x, y }| Point { x: y, y: x })).collect()
+        positions.map(|position| position.map(|Point { x, y }| Point { x: y, y: x })).collect()
     }
 }
 
@@ -135,10 +135,10 @@ mod tests {
         let previous = Previous::parse(TWO).unwrap();
         assert_eq!((previous.len(), previous.shared_node_count(&graph)), (2, 2));
         let at = |x, y| Some(Point { x, y });
-        let places = previous.places(&graph, Direction::RightLeft);
-        assert_eq!(places, [None, at(1.0, 2.5), at(3.0, 4.0)]);
-        let turned = previous.places(&graph, Direction::TopDown);
-        assert_eq!(turned, [None, at(2.5, 1.0), at(4.0, 3.0)]);
+        let positions = previous.positions(&graph, Direction::RightLeft);
+        assert_eq!(positions, [None, at(1.0, 2.5), at(3.0, 4.0)]);
+        let transposed = previous.positions(&graph, Direction::TopDown);
+        assert_eq!(transposed, [None, at(2.5, 1.0), at(4.0, 3.0)]);
     }
 
     #[test]
@@ -153,9 +153,9 @@ mod tests {
             (r#"{"rankdir":"LR","nodes":[{"id":"a","x":1,"y":1},{"name":"b","x":"1"}]}"#, "`x`"),
             (r#"{"rankdir":"LR","nodes":[{"name":"b","x":1,"y":1e999}]}"#, "JSON"),
         ];
-        for (text, says) in rows {
+        for (text, expected) in rows {
             let error = Previous::parse(text).unwrap_err().to_string();
-            assert!(error.contains(says) && error.contains("layout"), "{text}: {error}");
+            assert!(error.contains(expected) && error.contains("layout"), "{text}: {error}");
         }
     }
 }

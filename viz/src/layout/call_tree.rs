@@ -45,8 +45,8 @@ impl Layout for CallTree {
         let routes = tree.cross_routes(&mut lanes);
         let gutters = tree.spread_columns(&trunks, &lanes);
         let mut placed = tree.route(&trunks, &routes, &gutters);
-        labels::settle(graph, &mut placed);
-        placed.fit();
+        labels::place_labels(graph, &mut placed);
+        placed.normalize();
         Ok(placed)
     }
 }
@@ -54,7 +54,7 @@ impl Layout for CallTree {
 /// The children of one node, or the roots, with everything stacked below them.
 struct Group {
     parent: Option<usize>,
-    boxes: Vec<usize>,
+    nodes: Vec<usize>,
     clusters: Vec<usize>,
     height: f64,
     top: f64,
@@ -73,7 +73,7 @@ struct Tree<'a> {
     children: Vec<Vec<usize>>,
     column_of: Vec<usize>,
     columns: Vec<Vec<Group>>,
-    boxes: Vec<Rect>,
+    nodes: Vec<Rect>,
     clusters: Vec<Rect>,
 }
 
@@ -81,13 +81,13 @@ impl<'a> Tree<'a> {
     fn new(graph: &'a SizedGraph) -> Tree<'a> {
         let count = graph.boxes.len();
         let (mut edge_in, mut children) = (vec![None; count], vec![Vec::new(); count]);
-        for (index, arrow) in graph.arrows.iter().enumerate() {
-            if arrow.from < arrow.to && edge_in[arrow.to].is_none() {
-                edge_in[arrow.to] = Some(index);
-                children[arrow.from].push(arrow.to);
+        for (index, edge) in graph.arrows.iter().enumerate() {
+            if edge.from < edge.to && edge_in[edge.to].is_none() {
+                edge_in[edge.to] = Some(index);
+                children[edge.from].push(edge.to);
             }
         }
-        let (boxes, clusters) =
+        let (nodes, clusters) =
             (vec![Rect::default(); count], vec![Rect::default(); graph.clusters.len()]);
         Tree {
             graph,
@@ -95,7 +95,7 @@ impl<'a> Tree<'a> {
             children,
             column_of: vec![0; count],
             columns: Vec::new(),
-            boxes,
+            nodes,
             clusters,
         }
     }
@@ -109,26 +109,28 @@ impl<'a> Tree<'a> {
 
     /// Returns the height at which edges attach to a node.
     fn port_y(&self, index: usize) -> f64 {
-        let rect = &self.boxes[index];
+        let rect = &self.nodes[index];
         rect.y + self.graph.boxes[index].anchor.unwrap_or(rect.height / 2.0)
     }
 
     /// Sets all heights, and the horizontal positions relative to each column.
     fn place_columns(&mut self) {
         let roots: Vec<usize> =
-            (0..self.boxes.len()).filter(|index| self.edge_in[*index].is_none()).collect();
-        let mut families = vec![(None, roots)];
+            (0..self.nodes.len()).filter(|index| self.edge_in[*index].is_none()).collect();
+        let mut sibling_groups = vec![(None, roots)];
         let mut extent = (0.0, 0.0);
-        while !families.is_empty() {
-            let mut groups: Vec<Group> =
-                families.iter().map(|(parent, members)| self.stack(*parent, members)).collect();
-            self.settle(&mut groups, &mut extent);
-            let column: Vec<usize> = groups.iter().flat_map(|group| group.boxes.clone()).collect();
+        while !sibling_groups.is_empty() {
+            let mut groups: Vec<Group> = sibling_groups
+                .iter()
+                .map(|(parent, members)| self.stack(*parent, members))
+                .collect();
+            self.align_groups(&mut groups, &mut extent);
+            let column: Vec<usize> = groups.iter().flat_map(|group| group.nodes.clone()).collect();
             column.iter().for_each(|index| self.column_of[*index] = self.columns.len());
             let parents = column.into_iter().filter(|index| {
                 !self.children[*index].is_empty() && self.stacked_child(*index).is_none()
             });
-            families =
+            sibling_groups =
                 parents.map(|parent| (Some(parent), self.children[parent].clone())).collect();
             self.columns.push(groups);
         }
@@ -137,36 +139,36 @@ impl<'a> Tree<'a> {
     /// Stacks `members` and their clusters from height 0 downwards.
     fn stack(&mut self, parent: Option<usize>, members: &[usize]) -> Group {
         let mut group =
-            Group { parent, boxes: Vec::new(), clusters: Vec::new(), height: 0.0, top: 0.0 };
-        let mut open: Vec<usize> = Vec::new();
+            Group { parent, nodes: Vec::new(), clusters: Vec::new(), height: 0.0, top: 0.0 };
+        let mut open_clusters: Vec<usize> = Vec::new();
         let mut y = -SIBLING_GAP;
         for member in members {
-            let mut around = self.graph.clusters_of(*member);
-            around.reverse();
-            let shared = open.iter().zip(&around).take_while(|(a, b)| a == b).count();
-            self.close(&mut open, shared, &mut y);
+            let mut ancestors = self.graph.clusters_of(*member);
+            ancestors.reverse();
+            let shared = open_clusters.iter().zip(&ancestors).take_while(|(a, b)| a == b).count();
+            self.close(&mut open_clusters, shared, &mut y);
             y += SIBLING_GAP;
-            for cluster in &around[shared..] {
+            for cluster in &ancestors[shared..] {
                 let title = self.graph.clusters[*cluster].title;
-                let x = PADDING * open.len() as f64;
+                let x = PADDING * open_clusters.len() as f64;
                 self.clusters[*cluster] =
                     Rect { x, y, width: title.width + 2.0 * PADDING, height: 0.0 };
                 y += title.height + PADDING + 1.0;
-                open.push(*cluster);
+                open_clusters.push(*cluster);
                 group.clusters.push(*cluster);
             }
             let mut next = Some(*member);
             while let Some(index) = next {
                 let size = self.graph.boxes[index].size;
                 let rect = Rect {
-                    x: PADDING * open.len() as f64,
+                    x: PADDING * open_clusters.len() as f64,
                     y,
                     width: size.width,
                     height: size.height,
                 };
-                self.boxes[index] = rect;
-                group.boxes.push(index);
-                if let Some(inner) = open.last() {
+                self.nodes[index] = rect;
+                group.nodes.push(index);
+                if let Some(inner) = open_clusters.last() {
                     self.widen(*inner, rect.right());
                 }
                 next = self.stacked_child(index);
@@ -177,17 +179,19 @@ impl<'a> Tree<'a> {
                     });
             }
         }
-        self.close(&mut open, 0, &mut y);
+        self.close(&mut open_clusters, 0, &mut y);
         group.height = y.max(0.0);
         group
     }
 
     /// Closes the open clusters until `keep` remain.
-    fn close(&mut self, open: &mut Vec<usize>, keep: usize, y: &mut f64) {
-        while let Some(cluster) = (open.len() > keep).then(|| open.pop()).flatten() {
+    fn close(&mut self, open_clusters: &mut Vec<usize>, keep: usize, y: &mut f64) {
+        while let Some(cluster) =
+            (open_clusters.len() > keep).then(|| open_clusters.pop()).flatten()
+        {
             *y += PADDING;
             self.clusters[cluster].height = *y - self.clusters[cluster].y;
-            if let Some(outer) = open.last() {
+            if let Some(outer) = open_clusters.last() {
                 self.widen(*outer, self.clusters[cluster].right());
             }
         }
@@ -199,14 +203,14 @@ impl<'a> Tree<'a> {
     }
 
     /// Moves each group of a column near its parent, within the `extent` of the picture if possible.
-    fn settle(&mut self, groups: &mut [Group], extent: &mut (f64, f64)) {
+    fn align_groups(&mut self, groups: &mut [Group], extent: &mut (f64, f64)) {
         let needed = groups.iter().map(|group| group.height + GROUP_GAP).sum::<f64>() - GROUP_GAP;
         let growth = (needed - (extent.1 - extent.0)).max(0.0) / 2.0;
         *extent = (extent.0 - growth, extent.1 + growth);
         let mut cursor = extent.0;
         for group in groups.iter_mut() {
             let ports =
-                [group.boxes.first(), group.parent.and_then(|parent| self.children[parent].last())];
+                [group.nodes.first(), group.parent.and_then(|parent| self.children[parent].last())];
             let middle =
                 ports.iter().flatten().map(|index| self.port_y(**index)).sum::<f64>() / 2.0;
             group.top =
@@ -217,14 +221,14 @@ impl<'a> Tree<'a> {
         for group in groups.iter_mut().rev() {
             group.top = group.top.min(cursor - group.height);
             cursor = group.top - GROUP_GAP;
-            group.boxes.iter().for_each(|index| self.boxes[*index].y += group.top);
+            group.nodes.iter().for_each(|index| self.nodes[*index].y += group.top);
             group.clusters.iter().for_each(|index| self.clusters[*index].y += group.top);
         }
     }
 
     /// Returns the lane of each parent's trunk, counted from the left, such that no trunks cross.
     fn trunk_lanes(&self) -> Vec<usize> {
-        let mut lanes = vec![0; self.boxes.len()];
+        let mut lanes = vec![0; self.nodes.len()];
         for groups in &self.columns {
             let trunks: Vec<(usize, &Group)> =
                 groups.iter().filter_map(|group| Some((group.parent?, group))).collect();
@@ -248,9 +252,9 @@ impl<'a> Tree<'a> {
 
     /// Returns the heights at which a non-tree edge attaches to its endpoints: slightly below the
     /// tree edges.
-    fn cross_ends(&self, arrow: usize) -> (f64, f64) {
-        let end = |index: usize| (self.port_y(index) + LANE + 1.0).min(self.boxes[index].bottom());
-        (end(self.graph.arrows[arrow].from), end(self.graph.arrows[arrow].to))
+    fn cross_ends(&self, edge: usize) -> (f64, f64) {
+        let end = |index: usize| (self.port_y(index) + LANE + 1.0).min(self.nodes[index].bottom());
+        (end(self.graph.arrows[edge].from), end(self.graph.arrows[edge].to))
     }
 
     /// Routes the non-tree edges. Gutter `g` lies to the left of column `g`.
@@ -262,12 +266,12 @@ impl<'a> Tree<'a> {
             passages.iter().map(|ys| vec![None; ys.len()]).collect();
         let mut known: HashMap<(usize, usize), usize> = HashMap::new();
         let mut routes = vec![Route::new(); self.graph.arrows.len()];
-        for (index, arrow) in self.graph.arrows.iter().enumerate() {
-            if self.edge_in[arrow.to] == Some(index) {
+        for (index, edge) in self.graph.arrows.iter().enumerate() {
+            if self.edge_in[edge.to] == Some(index) {
                 continue;
             }
             let (mut y, goal) = self.cross_ends(index);
-            let (mut gutter, last) = (self.column_of[arrow.from] + 1, self.column_of[arrow.to]);
+            let (mut gutter, last) = (self.column_of[edge.from] + 1, self.column_of[edge.to]);
             loop {
                 let column = if gutter < last { gutter } else { gutter.saturating_sub(1) };
                 let next_y = if gutter == last {
@@ -275,7 +279,7 @@ impl<'a> Tree<'a> {
                 } else {
                     let cost = |at: &usize| {
                         let (passage, head) = (passages[column][*at], passage_heads[column][*at]);
-                        let is_taken = head.is_some_and(|head| head != arrow.to);
+                        let is_taken = head.is_some_and(|head| head != edge.to);
                         1.1 * (passage - y).abs()
                             + (passage - goal).abs()
                             + if is_taken { DETOUR } else { 0.0 }
@@ -283,17 +287,17 @@ impl<'a> Tree<'a> {
                     let best = (0..passages[column].len())
                         .min_by(|a, b| cost(a).total_cmp(&cost(b)))
                         .unwrap_or(0);
-                    passage_heads[column][best] = Some(arrow.to);
+                    passage_heads[column][best] = Some(edge.to);
                     passages[column][best]
                 };
                 let range = (y.min(next_y) - LANE, y.max(next_y) + LANE);
                 let lane = take_lane(
                     &mut lanes[gutter],
                     range,
-                    known.get(&(gutter, arrow.to)).copied(),
-                    arrow.to,
+                    known.get(&(gutter, edge.to)).copied(),
+                    edge.to,
                 );
-                known.insert((gutter, arrow.to), lane);
+                known.insert((gutter, edge.to), lane);
                 routes[index].push((gutter, lane, next_y));
                 if gutter == last {
                     break;
@@ -306,22 +310,22 @@ impl<'a> Tree<'a> {
 
     /// Returns the heights at which a line can cross a column without touching a node or a cluster.
     fn passages(&self, groups: &[Group]) -> Vec<f64> {
-        let mut taken: Vec<(f64, f64)> = Vec::new();
+        let mut occupied: Vec<(f64, f64)> = Vec::new();
         for group in groups {
-            for index in &group.boxes {
+            for index in &group.nodes {
                 let outermost = self.graph.clusters_of(*index).pop();
-                let rect = outermost.map_or(self.boxes[*index], |cluster| self.clusters[cluster]);
+                let rect = outermost.map_or(self.nodes[*index], |cluster| self.clusters[cluster]);
                 let below =
-                    self.stacked_child(*index).map_or(rect.bottom(), |child| self.boxes[child].y);
-                match taken.last_mut().filter(|last| last.1 >= rect.y) {
+                    self.stacked_child(*index).map_or(rect.bottom(), |child| self.nodes[child].y);
+                match occupied.last_mut().filter(|last| last.1 >= rect.y) {
                     Some(last) => last.1 = last.1.max(below),
-                    None => taken.push((rect.y, below)),
+                    None => occupied.push((rect.y, below)),
                 }
             }
         }
         let margin = SIBLING_GAP / 2.0;
-        let around = |(top, bottom): &(f64, f64)| [top - margin, bottom + margin];
-        let mut heights: Vec<f64> = taken.iter().flat_map(around).collect();
+        let ancestors = |(top, bottom): &(f64, f64)| [top - margin, bottom + margin];
+        let mut heights: Vec<f64> = occupied.iter().flat_map(ancestors).collect();
         heights.dedup_by(|a, b| (*a - *b).abs() < margin);
         heights
     }
@@ -338,16 +342,16 @@ impl<'a> Tree<'a> {
             let children = parents().flat_map(|parent| &self.children[parent]);
             let labels =
                 children.filter_map(|child| self.graph.arrows[self.edge_in[*child]?].label);
-            let label_room = labels.map(|label| label.width).fold(0.0, f64::max);
+            let label_width = labels.map(|label| label.width).fold(0.0, f64::max);
             let cross = x + STUB.0;
             let trunk = cross + LANE * lanes.len() as f64;
             gutters.push((trunk, cross));
-            let left = trunk + LANE * trunk_count.saturating_sub(1) as f64 + label_room + STUB.1;
+            let left = trunk + LANE * trunk_count.saturating_sub(1) as f64 + label_width + STUB.1;
             x = left;
             for group in groups {
-                for index in &group.boxes {
-                    self.boxes[*index].x += left;
-                    x = f64::max(x, self.boxes[*index].right());
+                for index in &group.nodes {
+                    self.nodes[*index].x += left;
+                    x = f64::max(x, self.nodes[*index].right());
                 }
                 for index in &group.clusters {
                     self.clusters[*index].x += left;
@@ -360,9 +364,9 @@ impl<'a> Tree<'a> {
 
     fn route(self, trunks: &[usize], routes: &[Route], gutters: &[(f64, f64)]) -> Placed {
         let point = |x, y| Point { x, y };
-        let arrow = |(index, route): (usize, &Route)| {
+        let edge = |(index, route): (usize, &Route)| {
             let sized = &self.graph.arrows[index];
-            let (tail, head) = (&self.boxes[sized.from], &self.boxes[sized.to]);
+            let (tail, head) = (&self.nodes[sized.from], &self.nodes[sized.to]);
             let label_at = |x: f64, y: f64| {
                 sized.label.map(|size| Rect {
                     x,
@@ -410,8 +414,8 @@ impl<'a> Tree<'a> {
             );
             PlacedEdge { points, label }
         };
-        let arrows = routes.iter().enumerate().map(arrow).collect();
-        Placed { boxes: self.boxes, clusters: self.clusters, arrows, ..Placed::default() }
+        let edges = routes.iter().enumerate().map(edge).collect();
+        Placed { boxes: self.nodes, clusters: self.clusters, arrows: edges, ..Placed::default() }
     }
 }
 

@@ -20,8 +20,8 @@ impl Layout for Embedded {
             return Ok(Placed::default());
         }
         let mut placed = layered::place(graph);
-        labels::settle(graph, &mut placed);
-        placed.fit();
+        labels::place_labels(graph, &mut placed);
+        placed.normalize();
         Ok(placed)
     }
 }

@@ -9,7 +9,7 @@ use std::process::{Command, Stdio};
 use serde_json::Value;
 
 use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode};
-use super::order::{Child, ReadingOrder, reading_order};
+use super::reading_order::{Child, ReadingOrder, reading_order};
 use super::{Layout, LayoutError, labels, validate};
 use crate::dot::escape::quoted;
 use crate::dot::syntax::{self, Attributes};
@@ -73,16 +73,16 @@ impl Layout for Graphviz {
         if graph.boxes.is_empty() {
             return Ok(Placed::default());
         }
-        let answer = self.run(&write(graph, &reading_order(graph)))?;
+        let output = self.run(&write(graph, &reading_order(graph)))?;
         let unreadable = || LayoutError::DotFailed {
             reason: "its answer lacks a place for some box or arrow".to_owned(),
         };
         // Labels come with stray bytes in some versions; numbers and ids are plain ASCII.
-        let text = String::from_utf8_lossy(&answer);
-        let answer: Value = serde_json::from_str(&text).map_err(|_| unreadable())?;
-        let mut placed = read(graph, &answer).ok_or_else(unreadable)?;
-        labels::settle(graph, &mut placed);
-        placed.fit();
+        let text = String::from_utf8_lossy(&output);
+        let output: Value = serde_json::from_str(&text).map_err(|_| unreadable())?;
+        let mut placed = read(graph, &output).ok_or_else(unreadable)?;
+        labels::place_labels(graph, &mut placed);
+        placed.normalize();
         Ok(placed)
     }
 }
@@ -99,17 +99,17 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
         syntax::node_defaults(vec![("fixedsize", quoted("true"))]),
         syntax::edge_defaults(vec![("arrowhead", quoted("none"))]),
     ];
-    stmts.extend(inside(graph, order, 0));
-    for (index, arrow) in graph.arrows.iter().enumerate() {
+    stmts.extend(level_statements(graph, order, 0));
+    for (index, edge) in graph.arrows.iter().enumerate() {
         let mut attributes: Attributes = vec![("id", quoted(&format!("a{index}")))];
-        if let Some(label) = arrow.label {
-            attributes.push(("label", blank(label)));
+        if let Some(label) = edge.label {
+            attributes.push(("label", spacer(label)));
         }
-        let tail = port(&graph.boxes[arrow.from], arrow.from_port);
-        let head = port(&graph.boxes[arrow.to], arrow.to_port);
+        let tail = port(&graph.boxes[edge.from], edge.from_port);
+        let head = port(&graph.boxes[edge.to], edge.to_port);
         stmts.push(syntax::edge(
-            (&format!("b{}", arrow.from), tail.as_deref()),
-            (&format!("b{}", arrow.to), head.as_deref()),
+            (&format!("b{}", edge.from), tail.as_deref()),
+            (&format!("b{}", edge.to), head.as_deref()),
             attributes,
         ));
     }
@@ -117,21 +117,32 @@ fn write(graph: &SizedGraph, order: &ReadingOrder) -> String {
 }
 
 /// Writes one level's nodes and clusters in reading order, because `dot` breaks ties by file order.
-fn inside(graph: &SizedGraph, order: &ReadingOrder, level: usize) -> Vec<syntax::tree::Stmt> {
+fn level_statements(
+    graph: &SizedGraph,
+    order: &ReadingOrder,
+    level: usize,
+) -> Vec<syntax::tree::Stmt> {
     let stmt = |child: &Child| match child {
-        Child::Box(index) => syntax::node(&format!("b{index}"), sized_box(&graph.boxes[*index])),
+        Child::Node(index) => syntax::node(&format!("b{index}"), sized_node(&graph.boxes[*index])),
         Child::Cluster(index) => {
             let title = graph.clusters[*index].title;
-            let attributes =
-                vec![("label", blank(title)), ("labeljust", quoted("l")), ("margin", quoted("12"))];
-            syntax::cluster(&index.to_string(), attributes, inside(graph, order, index + 1))
+            let attributes = vec![
+                ("label", spacer(title)),
+                ("labeljust", quoted("l")),
+                ("margin", quoted("12")),
+            ];
+            syntax::cluster(
+                &index.to_string(),
+                attributes,
+                level_statements(graph, order, index + 1),
+            )
         }
     };
     order.levels[level].iter().map(stmt).collect()
 }
 
 /// A node of exactly the measured size. An empty label keeps `dot` from measuring any font.
-fn sized_box(sized: &SizedNode) -> Attributes {
+fn sized_node(sized: &SizedNode) -> Attributes {
     let Size { width, height } = sized.size;
     let mut attributes = vec![
         ("width", quoted(&format!("{:.4}", width / INCH))),
@@ -153,7 +164,7 @@ fn sized_box(sized: &SizedNode) -> Attributes {
 fn rows(sized: &SizedNode) -> String {
     let mut cells = Vec::new();
     // Split cells at row boundaries: a header without a port, then one cell per row.
-    let mut down = 0.0;
+    let mut cursor = 0.0;
     let mut cell = |from: f64, to: f64, port: String| {
         let (width, height) = (sized.size.width.floor(), (to - from).floor().max(1.0));
         cells.push(format!(
@@ -162,14 +173,14 @@ fn rows(sized: &SizedNode) -> String {
     };
     for (index, row) in sized.ports.iter().enumerate() {
         let (top, bottom) = (row.area.y, row.area.bottom());
-        if top > down + 0.5 {
-            cell(down, top, " PORT=\"anchor\"".to_owned());
+        if top > cursor + 0.5 {
+            cell(cursor, top, " PORT=\"anchor\"".to_owned());
         }
-        cell(top.max(down), bottom, format!(" PORT=\"p{index}\""));
-        down = bottom;
+        cell(top.max(cursor), bottom, format!(" PORT=\"p{index}\""));
+        cursor = bottom;
     }
-    if sized.size.height > down + 0.5 {
-        cell(down, sized.size.height, String::new());
+    if sized.size.height > cursor + 0.5 {
+        cell(cursor, sized.size.height, String::new());
     }
     table(&cells.concat())
 }
@@ -182,7 +193,7 @@ fn port(sized: &SizedNode, port: Option<usize>) -> Option<String> {
 }
 
 /// A blank of a given size, in place of text.
-fn blank(size: Size) -> String {
+fn spacer(size: Size) -> String {
     let (width, height) = (size.width.ceil(), size.height.ceil());
     table(&format!("<TR><TD FIXEDSIZE=\"TRUE\" WIDTH=\"{width}\" HEIGHT=\"{height}\"></TD></TR>"))
 }
@@ -195,54 +206,54 @@ fn table(rows: &str) -> String {
 }
 
 /// Parses coordinates; `None` if a node, cluster or edge has none.
-fn read(graph: &SizedGraph, answer: &Value) -> Option<Placed> {
-    let top = *numbers(answer.get("bb")?.as_str()?)?.get(3)?;
-    let mut boxes = vec![None; graph.boxes.len()];
+fn read(graph: &SizedGraph, output: &Value) -> Option<Placed> {
+    let top = *numbers(output.get("bb")?.as_str()?)?.get(3)?;
+    let mut nodes = vec![None; graph.boxes.len()];
     let mut clusters = vec![None; graph.clusters.len()];
-    for object in list(answer, "objects") {
+    for object in list(output, "objects") {
         let name = object.get("name")?.as_str()?;
-        if let Some(index) = index_behind(name, "cluster_") {
+        if let Some(index) = index_after_prefix(name, "cluster_") {
             let corners = numbers(object.get("bb")?.as_str()?)?;
             let [left, low, right, high] = corners[..] else { return None };
             let rect = Rect { x: left, y: top - high, width: right - left, height: high - low };
             *clusters.get_mut(index)? = Some(rect);
-        } else if let Some(index) = index_behind(name, "b") {
+        } else if let Some(index) = index_after_prefix(name, "b") {
             let at = numbers(object.get("pos")?.as_str()?)?;
             let Size { width, height } = graph.boxes.get(index)?.size;
             let (x, y) = (at.first()? - width / 2.0, top - at.get(1)? - height / 2.0);
-            *boxes.get_mut(index)? = Some(Rect { x, y, width, height });
+            *nodes.get_mut(index)? = Some(Rect { x, y, width, height });
         }
     }
-    let mut arrows = vec![None; graph.arrows.len()];
-    for edge in list(answer, "edges") {
-        let index = index_behind(edge.get("id")?.as_str()?, "a")?;
+    let mut edges = vec![None; graph.arrows.len()];
+    for bound in list(output, "edges") {
+        let index = index_after_prefix(bound.get("id")?.as_str()?, "a")?;
         let size = graph.arrows.get(index)?.label;
-        *arrows.get_mut(index)? = Some(read_arrow(edge, top, size)?);
+        *edges.get_mut(index)? = Some(read_edge(bound, top, size)?);
     }
     Some(Placed {
         size: Size::default(),
-        boxes: boxes.into_iter().collect::<Option<_>>()?,
+        boxes: nodes.into_iter().collect::<Option<_>>()?,
         clusters: clusters.into_iter().collect::<Option<_>>()?,
-        arrows: arrows.into_iter().collect::<Option<_>>()?,
+        arrows: edges.into_iter().collect::<Option<_>>()?,
     })
 }
 
 /// Parses one edge's route. Its label is centred on `lp`, with our size rather than the rounded
 /// one.
-fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedEdge> {
+fn read_edge(bound: &Value, top: f64, label: Option<Size>) -> Option<PlacedEdge> {
     let at = |pair: &str| {
         let numbers = numbers(pair)?;
         Some(Point { x: *numbers.first()?, y: top - *numbers.get(1)? })
     };
     let mut curve = Vec::new();
-    for pair in edge.get("pos")?.as_str()?.split_whitespace() {
+    for pair in bound.get("pos")?.as_str()?.split_whitespace() {
         // `s,x,y` and `e,x,y` are arrowhead tips, which we draw ourselves.
         if !pair.starts_with(['s', 'e']) {
             curve.push(at(pair)?);
         }
     }
     // Without `lp` the label is placed later, as if it had none.
-    let label = match (edge.get("lp").and_then(Value::as_str), label) {
+    let label = match (bound.get("lp").and_then(Value::as_str), label) {
         (Some(middle), Some(size)) => {
             let middle = at(middle)?;
             let (x, y) = (middle.x - size.width / 2.0, middle.y - size.height / 2.0);
@@ -256,7 +267,7 @@ fn read_arrow(edge: &Value, top: f64, label: Option<Size>) -> Option<PlacedEdge>
 /// Flattens a chain of cubic Bézier curves.
 fn flattened(curve: &[Point]) -> Option<Vec<Point>> {
     let mut points = vec![*curve.first()?];
-    for [a, b, c, d] in curve.windows(4).step_by(3).filter_map(|piece| piece.first_chunk()) {
+    for [a, b, c, d] in curve.windows(4).step_by(3).filter_map(|segment| segment.first_chunk()) {
         for step in 1..=CURVE_STEPS {
             let t = step as f64 / CURVE_STEPS as f64;
             let u = 1.0 - t;
@@ -277,12 +288,12 @@ fn numbers(text: &str) -> Option<Vec<f64>> {
 }
 
 /// Parses the index in a generated name such as `b12`.
-fn index_behind(name: &str, prefix: &str) -> Option<usize> {
+fn index_after_prefix(name: &str, prefix: &str) -> Option<usize> {
     name.strip_prefix(prefix)?.parse().ok()
 }
 
-fn list<'a>(of: &'a Value, key: &str) -> &'a [Value] {
-    of.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
+fn list<'a>(object: &'a Value, key: &str) -> &'a [Value] {
+    object.get(key).and_then(Value::as_array).map_or(&[], Vec::as_slice)
 }
 
 #[cfg(test)]

@@ -34,9 +34,9 @@ pub fn layout_json(graph: &SizedGraph, placed: &Placed, names: &[String]) -> Str
             "parent": graph.clusters[index].parent.map(|parent| format!("cluster {parent}")),
         })
     });
-    let edges = graph.arrows.iter().zip(&placed.arrows).map(|(sized, arrow)| {
+    let edges = graph.arrows.iter().zip(&placed.arrows).map(|(sized, edge)| {
         let points: Vec<Value> =
-            arrow.flattened().iter().map(|Point { x, y }| json!([round(*x), round(*y)])).collect();
+            edge.flattened().iter().map(|Point { x, y }| json!([round(*x), round(*y)])).collect();
         json!({ "tail": sized.from, "head": sized.to, "pts": points })
     });
     json!({

@@ -14,49 +14,49 @@ const RINGS: usize = 200;
 const LOOP_GAP: f64 = 2.0;
 
 /// Gives every label of `graph` a non-overlapping position.
-pub(crate) fn settle(graph: &SizedGraph, placed: &mut Placed) {
-    let mut taken = Taken::new(graph, placed);
-    let wanted: Vec<Option<Size>> = graph.arrows.iter().map(|arrow| arrow.label).collect();
+pub(crate) fn place_labels(graph: &SizedGraph, placed: &mut Placed) {
+    let mut occupied = OccupiedSpace::new(graph, placed);
+    let wanted: Vec<Option<Size>> = graph.arrows.iter().map(|edge| edge.label).collect();
     // Well-placed labels go first, so that they are not displaced.
-    let mut homeless = Vec::new();
+    let mut unplaced = Vec::new();
     for (index, size) in wanted.iter().enumerate() {
         let Some(size) = size else {
             placed.arrows[index].label = None;
             continue;
         };
-        match placed.arrows[index].label.filter(|rect| taken.is_free(rect)) {
-            Some(rect) => taken.add(rect),
-            None => homeless.push((index, *size)),
+        match placed.arrows[index].label.filter(|rect| occupied.is_free(rect)) {
+            Some(rect) => occupied.add(rect),
+            None => unplaced.push((index, *size)),
         }
     }
-    for (index, size) in homeless {
-        let arrow = &placed.arrows[index];
+    for (index, size) in unplaced {
+        let edge = &placed.arrows[index];
         let is_loop = graph.arrows[index].from == graph.arrows[index].to;
-        let beside = if is_loop { beside_loop(arrow, size, &taken) } else { None };
-        let rect = beside.unwrap_or_else(|| free_place(arrow, size, &taken));
-        taken.add(rect);
+        let beside = if is_loop { beside_loop(edge, size, &occupied) } else { None };
+        let rect = beside.unwrap_or_else(|| nearest_free_position(edge, size, &occupied));
+        occupied.add(rect);
         placed.arrows[index].label = Some(rect);
     }
 }
 
 /// Spatial index of the rectangles that labels must avoid.
-struct Taken {
+struct OccupiedSpace {
     cells: std::collections::HashMap<(i64, i64), Vec<Rect>>,
 }
 
 /// Side of a grid cell in points; about the size of a node.
 const CELL: f64 = 120.0;
 
-impl Taken {
-    fn new(graph: &SizedGraph, placed: &Placed) -> Taken {
-        let mut taken = Taken { cells: std::collections::HashMap::new() };
+impl OccupiedSpace {
+    fn new(graph: &SizedGraph, placed: &Placed) -> OccupiedSpace {
+        let mut occupied = OccupiedSpace { cells: std::collections::HashMap::new() };
         for rect in &placed.boxes {
-            taken.add(*rect);
+            occupied.add(*rect);
         }
         for (cluster, rect) in graph.clusters.iter().zip(&placed.clusters) {
-            taken.add(title_rect(rect, cluster.title));
+            occupied.add(title_rect(rect, cluster.title));
         }
-        taken
+        occupied
     }
 
     fn is_free(&self, rect: &Rect) -> bool {
@@ -85,72 +85,75 @@ pub(crate) fn title_rect(cluster: &Rect, title: Size) -> Rect {
 }
 
 /// Finds a free position beside a self-loop, which is so short that a label on it would hide it.
-fn beside_loop(arrow: &PlacedEdge, size: Size, taken: &Taken) -> Option<Rect> {
-    let (first, others) = arrow.points.split_first()?;
+fn beside_loop(edge: &PlacedEdge, size: Size, occupied: &OccupiedSpace) -> Option<Rect> {
+    let (first, others) = edge.points.split_first()?;
     let (mut low, mut high) = (*first, *first);
     for point in others {
         (low.x, low.y) = (low.x.min(point.x), low.y.min(point.y));
         (high.x, high.y) = (high.x.max(point.x), high.y.max(point.y));
     }
     let (x, y) = ((low.x + high.x) / 2.0, (low.y + high.y) / 2.0);
-    let (wide, tall) = (size.width / 2.0 + LOOP_GAP, size.height / 2.0 + LOOP_GAP);
-    let places = [
-        Point { x, y: high.y + tall },
-        Point { x: high.x + wide, y },
-        Point { x, y: low.y - tall },
-        Point { x: low.x - wide, y },
+    let (dx, dy) = (size.width / 2.0 + LOOP_GAP, size.height / 2.0 + LOOP_GAP);
+    let positions = [
+        Point { x, y: high.y + dy },
+        Point { x: high.x + dx, y },
+        Point { x, y: low.y - dy },
+        Point { x: low.x - dx, y },
     ];
-    places.into_iter().map(|center| around(center, size)).find(|rect| taken.is_free(rect))
+    positions
+        .into_iter()
+        .map(|center| centered_rect(center, size))
+        .find(|rect| occupied.is_free(rect))
 }
 
 /// Finds the free position nearest to the edge's midpoint.
-fn free_place(arrow: &PlacedEdge, size: Size, taken: &Taken) -> Rect {
+fn nearest_free_position(edge: &PlacedEdge, size: Size, occupied: &OccupiedSpace) -> Rect {
     for step in 0..STEPS_ALONG {
         // 0, +1, -1, +2, -2 and so on, as shares of half the length.
         let side = if step % 2 == 0 { -1.0 } else { 1.0 };
-        let share = 0.5 + side * step.div_ceil(2) as f64 / STEPS_ALONG as f64;
-        let rect = around(along(&arrow.points, share), size);
-        if taken.is_free(&rect) {
+        let fraction = 0.5 + side * step.div_ceil(2) as f64 / STEPS_ALONG as f64;
+        let rect = centered_rect(point_at_fraction(&edge.points, fraction), size);
+        if occupied.is_free(&rect) {
             return rect;
         }
     }
     // No space on the edge: search outwards, ring by ring.
-    let middle = along(&arrow.points, 0.5);
+    let middle = point_at_fraction(&edge.points, 0.5);
     for ring in 1..=RINGS {
-        let far = ring as f64 * 6.0;
+        let radius = ring as f64 * 6.0;
         for (dx, dy) in [(0.0, -1.0), (0.0, 1.0), (1.0, 0.0), (-1.0, 0.0), (1.0, 1.0), (-1.0, -1.0)]
         {
-            let at = Point { x: middle.x + dx * far, y: middle.y + dy * far };
-            let rect = around(at, size);
-            if taken.is_free(&rect) {
+            let at = Point { x: middle.x + dx * radius, y: middle.y + dy * radius };
+            let rect = centered_rect(at, size);
+            if occupied.is_free(&rect) {
                 return rect;
             }
         }
     }
-    around(middle, size)
+    centered_rect(middle, size)
 }
 
 /// Returns a rectangle of this size and centre.
-fn around(center: Point, size: Size) -> Rect {
+fn centered_rect(center: Point, size: Size) -> Rect {
     let (x, y) = (center.x - size.width / 2.0, center.y - size.height / 2.0);
     Rect { x, y, width: size.width, height: size.height }
 }
 
-/// The point at `share` of the length of a polyline.
-pub(crate) fn along(points: &[Point], share: f64) -> Point {
+/// The point at `fraction` of the length of a polyline.
+pub(crate) fn point_at_fraction(points: &[Point], fraction: f64) -> Point {
     let length = |a: &Point, b: &Point| (b.x - a.x).hypot(b.y - a.y);
     let total: f64 = points.windows(2).map(|pair| length(&pair[0], &pair[1])).sum();
-    let mut left = total * share.clamp(0.0, 1.0);
+    let mut remaining = total * fraction.clamp(0.0, 1.0);
     for pair in points.windows(2) {
         let step = length(&pair[0], &pair[1]);
-        if left <= step && step > 0.0 {
-            let part = left / step;
+        if remaining <= step && step > 0.0 {
+            let part = remaining / step;
             return Point {
                 x: pair[0].x + (pair[1].x - pair[0].x) * part,
                 y: pair[0].y + (pair[1].y - pair[0].y) * part,
             };
         }
-        left -= step;
+        remaining -= step;
     }
     points.last().copied().unwrap_or_default()
 }

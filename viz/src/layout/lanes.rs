@@ -23,7 +23,7 @@ const TRACK: f64 = 10.0;
 /// Minimum gap between columns, in points.
 const MIN_GUTTER: f64 = 26.0;
 /// Spacing between two edges on the same side of a node, in points.
-const ENDS_APART: f64 = 7.0;
+const ENDPOINT_SPACING: f64 = 7.0;
 
 /// The swimlane layout engine, for timelines.
 #[derive(Clone, Copy, Debug, Default)]
@@ -43,8 +43,8 @@ impl Layout for Lanes {
             return Ok(Placed::default());
         }
         let mut placed = Plan::new(graph).place();
-        labels::settle(graph, &mut placed);
-        placed.fit();
+        labels::place_labels(graph, &mut placed);
+        placed.normalize();
         Ok(placed)
     }
 }
@@ -57,11 +57,11 @@ enum Side {
 
 /// The route shape of an edge.
 #[derive(Clone, Copy, Debug)]
-enum Way {
+enum RouteShape {
     /// Straight down to the next node in the same column, without a label.
     Down,
-    /// Out of `leaves`, down on a track beside the head's column, into `meets`.
-    Around { leaves: Side, meets: Side, track: usize },
+    /// Out of `exit`, down on a track beside the head's column, into `entry`.
+    Around { exit: Side, entry: Side, track: usize },
 }
 
 /// The routing plan, computed before any coordinates. Gutter `n` is left of column `n`, and one
@@ -70,72 +70,74 @@ struct Plan<'a> {
     graph: &'a SizedGraph,
     /// The column of each node; nodes without a cluster share the first.
     column: Vec<usize>,
-    has_loose: bool,
-    ways: Vec<Way>,
+    has_unclustered: bool,
+    routes: Vec<RouteShape>,
     /// Number of tracks to the left and right of each column.
     tracks: Vec<[usize; 2]>,
     /// Space that labels need in each gutter.
-    label_room: Vec<f64>,
+    label_widths: Vec<f64>,
 }
 
 impl<'a> Plan<'a> {
     fn new(graph: &'a SizedGraph) -> Self {
-        let has_loose = graph.boxes.iter().any(|sized| sized.cluster.is_none());
-        let column = |cluster: Option<usize>| cluster.map_or(0, |at| at + usize::from(has_loose));
-        let columns = graph.clusters.len() + usize::from(has_loose);
+        let has_unclustered = graph.boxes.iter().any(|sized| sized.cluster.is_none());
+        let column =
+            |cluster: Option<usize>| cluster.map_or(0, |at| at + usize::from(has_unclustered));
+        let columns = graph.clusters.len() + usize::from(has_unclustered);
         let mut plan = Plan {
             graph,
             column: graph.boxes.iter().map(|sized| column(sized.cluster)).collect(),
-            has_loose,
-            ways: Vec::with_capacity(graph.arrows.len()),
+            has_unclustered,
+            routes: Vec::with_capacity(graph.arrows.len()),
             tracks: vec![[0, 0]; columns],
-            label_room: vec![0.0; columns + 1],
+            label_widths: vec![0.0; columns + 1],
         };
-        for arrow in &graph.arrows {
-            let way = plan.way(arrow.from, arrow.to, arrow.label.is_some());
-            if let (Some(label), Way::Around { leaves, .. }) = (arrow.label, way) {
-                let gutter = plan.column[arrow.from] + usize::from(leaves == Side::Right);
-                plan.label_room[gutter] = plan.label_room[gutter].max(label.width + TRACK);
+        for edge in &graph.arrows {
+            let route = plan.plan_route(edge.from, edge.to, edge.label.is_some());
+            if let (Some(label), RouteShape::Around { exit, .. }) = (edge.label, route) {
+                let gutter = plan.column[edge.from] + usize::from(exit == Side::Right);
+                plan.label_widths[gutter] = plan.label_widths[gutter].max(label.width + TRACK);
             }
-            plan.ways.push(way);
+            plan.routes.push(route);
         }
         plan
     }
 
-    fn way(&mut self, from: usize, to: usize, has_label: bool) -> Way {
-        let (here, there) = (self.column[from], self.column[to]);
-        let (leaves, meets) = match here.cmp(&there) {
+    fn plan_route(&mut self, from: usize, to: usize, has_label: bool) -> RouteShape {
+        let (tail_column, head_column) = (self.column[from], self.column[to]);
+        let (exit, entry) = match tail_column.cmp(&head_column) {
             std::cmp::Ordering::Less => (Side::Right, Side::Left),
             std::cmp::Ordering::Greater => (Side::Left, Side::Right),
             std::cmp::Ordering::Equal => {
-                let between = (from.min(to) + 1..from.max(to)).any(|at| self.column[at] == here);
+                let between =
+                    (from.min(to) + 1..from.max(to)).any(|at| self.column[at] == tail_column);
                 // A label does not fit between two rows.
                 if from < to && !between && !has_label {
-                    return Way::Down;
+                    return RouteShape::Down;
                 }
                 (Side::Right, Side::Right)
             }
         };
-        let tracks = &mut self.tracks[there][usize::from(meets == Side::Right)];
+        let tracks = &mut self.tracks[head_column][usize::from(entry == Side::Right)];
         *tracks += 1;
-        Way::Around { leaves, meets, track: *tracks }
+        RouteShape::Around { exit, entry, track: *tracks }
     }
 
     fn place(&self) -> Placed {
         let columns = self.columns();
         let rows = self.rows();
-        let boxes = self.graph.boxes.iter().enumerate().map(|(at, sized)| {
+        let nodes = self.graph.boxes.iter().enumerate().map(|(at, sized)| {
             let (left, width) = columns[self.column[at]];
             let x = left + (width - sized.size.width) / 2.0;
             Rect { x, y: rows[at], width: sized.size.width, height: sized.size.height }
         });
-        let boxes: Vec<Rect> = boxes.collect();
-        let bottom = boxes.last().map_or(0.0, Rect::bottom) + PAD;
-        let clusters = columns.iter().skip(usize::from(self.has_loose));
+        let nodes: Vec<Rect> = nodes.collect();
+        let bottom = nodes.last().map_or(0.0, Rect::bottom) + PAD;
+        let clusters = columns.iter().skip(usize::from(self.has_unclustered));
         Placed {
             size: Size::default(),
-            arrows: self.arrows(&columns, &boxes),
-            boxes,
+            arrows: self.edges(&columns, &nodes),
+            boxes: nodes,
             clusters: clusters
                 .map(|(x, width)| Rect { x: *x, y: 0.0, width: *width, height: bottom })
                 .collect(),
@@ -147,15 +149,15 @@ impl<'a> Plan<'a> {
         let mut left = 0.0;
         let mut columns = Vec::with_capacity(self.tracks.len());
         for column in 0..self.tracks.len() {
-            let behind = column.checked_sub(1).map_or(0, |before| self.tracks[before][1]);
-            let tracks = (behind + self.tracks[column][0]) as f64 * TRACK;
-            let gutter = self.label_room[column] + tracks + 2.0 * TRACK;
+            let previous_tracks = column.checked_sub(1).map_or(0, |before| self.tracks[before][1]);
+            let tracks = (previous_tracks + self.tracks[column][0]) as f64 * TRACK;
+            let gutter = self.label_widths[column] + tracks + 2.0 * TRACK;
             left += if column == 0 { tracks } else { gutter.max(MIN_GUTTER) };
             let own = |at: &usize| self.column[*at] == column;
-            let boxes = (0..self.graph.boxes.len()).filter(own);
-            let widest = boxes.map(|at| self.graph.boxes[at].size.width).fold(0.0, f64::max);
+            let nodes = (0..self.graph.boxes.len()).filter(own);
+            let widest = nodes.map(|at| self.graph.boxes[at].size.width).fold(0.0, f64::max);
             let title = column
-                .checked_sub(usize::from(self.has_loose))
+                .checked_sub(usize::from(self.has_unclustered))
                 .map_or(0.0, |cluster| self.graph.clusters[cluster].title.width);
             let width = (widest + 2.0 * PAD).max(title + 2.0 * PAD);
             columns.push((left, width));
@@ -176,28 +178,29 @@ impl<'a> Plan<'a> {
         self.graph.boxes.iter().map(row).collect()
     }
 
-    fn arrows(&self, columns: &[(f64, f64)], boxes: &[Rect]) -> Vec<PlacedEdge> {
-        let mut ends = Ends::new(self, boxes);
-        let mut placed = Vec::with_capacity(self.ways.len());
-        for (arrow, way) in self.graph.arrows.iter().zip(&self.ways) {
-            let (tail, head) = (&boxes[arrow.from], &boxes[arrow.to]);
-            placed.push(match way {
-                Way::Down => {
+    fn edges(&self, columns: &[(f64, f64)], nodes: &[Rect]) -> Vec<PlacedEdge> {
+        let mut ends = EndpointAllocator::new(self, nodes);
+        let mut placed = Vec::with_capacity(self.routes.len());
+        for (edge, route) in self.graph.arrows.iter().zip(&self.routes) {
+            let (tail, head) = (&nodes[edge.from], &nodes[edge.to]);
+            placed.push(match route {
+                RouteShape::Down => {
                     let (x, from, to) = (tail.center().x, tail.bottom(), head.y);
                     let points = vec![Point { x, y: from }, Point { x, y: to }];
                     PlacedEdge { points, label: None }
                 }
-                Way::Around { leaves, meets, track } => {
-                    let from = ends.next(arrow.from, *leaves);
-                    let to = ends.next(arrow.to, *meets);
-                    let (left, width) = columns[self.column[arrow.to]];
-                    let far = *track as f64 * TRACK;
-                    let x = if *meets == Side::Left { left - far } else { left + width + far };
+                RouteShape::Around { exit, entry, track } => {
+                    let from = ends.next(edge.from, *exit);
+                    let to = ends.next(edge.to, *entry);
+                    let (left, width) = columns[self.column[edge.to]];
+                    let offset = *track as f64 * TRACK;
+                    let x =
+                        if *entry == Side::Left { left - offset } else { left + width + offset };
                     let points = vec![from, Point { x, y: from.y }, Point { x, y: to.y }, to];
-                    let column = self.column[arrow.from];
-                    let label = arrow
+                    let column = self.column[edge.from];
+                    let label = edge
                         .label
-                        .map(|size| self.label(column, columns[column], from, *leaves, size));
+                        .map(|size| self.label(column, columns[column], from, *exit, size));
                     PlacedEdge { points, label }
                 }
             });
@@ -211,12 +214,12 @@ impl<'a> Plan<'a> {
         column: usize,
         (left, width): (f64, f64),
         at: Point,
-        leaves: Side,
+        exit: Side,
         size: Size,
     ) -> Rect {
         let tracks =
             |side: Side| TRACK * (1 + self.tracks[column][usize::from(side == Side::Right)]) as f64;
-        let x = match leaves {
+        let x = match exit {
             Side::Right => left + width + tracks(Side::Right),
             Side::Left => left - tracks(Side::Left) - size.width,
         };
@@ -225,32 +228,32 @@ impl<'a> Plan<'a> {
 }
 
 /// Assigns each edge endpoint its own position on the side of its node.
-struct Ends<'a> {
-    boxes: &'a [Rect],
+struct EndpointAllocator<'a> {
+    nodes: &'a [Rect],
     /// Endpoint counts on the left and right of each node: total, and assigned so far.
-    all: Vec<[usize; 2]>,
-    given: Vec<[usize; 2]>,
+    total: Vec<[usize; 2]>,
+    assigned: Vec<[usize; 2]>,
 }
 
-impl<'a> Ends<'a> {
-    fn new(plan: &Plan<'_>, boxes: &'a [Rect]) -> Self {
-        let mut all = vec![[0, 0]; boxes.len()];
-        for (arrow, way) in plan.graph.arrows.iter().zip(&plan.ways) {
-            if let Way::Around { leaves, meets, .. } = way {
-                all[arrow.from][usize::from(*leaves == Side::Right)] += 1;
-                all[arrow.to][usize::from(*meets == Side::Right)] += 1;
+impl<'a> EndpointAllocator<'a> {
+    fn new(plan: &Plan<'_>, nodes: &'a [Rect]) -> Self {
+        let mut all = vec![[0, 0]; nodes.len()];
+        for (edge, route) in plan.graph.arrows.iter().zip(&plan.routes) {
+            if let RouteShape::Around { exit, entry, .. } = route {
+                all[edge.from][usize::from(*exit == Side::Right)] += 1;
+                all[edge.to][usize::from(*entry == Side::Right)] += 1;
             }
         }
-        Ends { boxes, given: vec![[0, 0]; all.len()], all }
+        EndpointAllocator { nodes, assigned: vec![[0, 0]; all.len()], total: all }
     }
 
-    fn next(&mut self, of_box: usize, side: Side) -> Point {
-        let place = usize::from(side == Side::Right);
-        let (all, given) = (self.all[of_box][place], self.given[of_box][place]);
-        self.given[of_box][place] += 1;
-        let rect = &self.boxes[of_box];
-        let apart = ENDS_APART.min(rect.height / (all + 1) as f64);
-        let y = rect.center().y + (given as f64 - (all as f64 - 1.0) / 2.0) * apart;
+    fn next(&mut self, node: usize, side: Side) -> Point {
+        let side_index = usize::from(side == Side::Right);
+        let (all, assigned) = (self.total[node][side_index], self.assigned[node][side_index]);
+        self.assigned[node][side_index] += 1;
+        let rect = &self.nodes[node];
+        let spacing = ENDPOINT_SPACING.min(rect.height / (all + 1) as f64);
+        let y = rect.center().y + (assigned as f64 - (all as f64 - 1.0) / 2.0) * spacing;
         let x = if side == Side::Left { rect.x } else { rect.right() };
         Point { x, y }
     }
@@ -261,7 +264,7 @@ mod tests {
     use super::super::{SizedCluster, SizedEdge, SizedNode};
     use super::*;
 
-    fn graph(columns: &[usize], arrows: &[(usize, usize)]) -> SizedGraph {
+    fn graph(columns: &[usize], edges: &[(usize, usize)]) -> SizedGraph {
         let title = Size { width: 30.0, height: 12.0 };
         let label = Some(Size { width: 60.0, height: 14.0 });
         let sized = |column: &usize| SizedNode {
@@ -272,7 +275,7 @@ mod tests {
         SizedGraph {
             boxes: columns.iter().map(sized).collect(),
             clusters: vec![SizedCluster { parent: None, title }; 3],
-            arrows: arrows
+            arrows: edges
                 .iter()
                 .map(|(from, to)| SizedEdge { from: *from, to: *to, label, ..Default::default() })
                 .collect(),
@@ -283,7 +286,7 @@ mod tests {
     #[test]
     fn rows_follow_graph_order_and_edges_avoid_other_nodes() {
         let columns = [0, 1, 2, 1, 0, 2, 1, 0];
-        let arrows = [
+        let edges = [
             (0, 1),
             (1, 2),
             (2, 3),
@@ -296,14 +299,14 @@ mod tests {
             (2, 5),
             (7, 2),
         ];
-        let graph = graph(&columns, &arrows);
+        let graph = graph(&columns, &edges);
         let placed = Lanes.place(&graph).unwrap();
         assert!(placed.boxes.windows(2).all(|pair| pair[0].bottom() < pair[1].y));
-        for (index, (from, to)) in arrows.iter().enumerate() {
+        for (index, (from, to)) in edges.iter().enumerate() {
             let points = &placed.arrows[index].points;
             for pair in points.windows(2) {
                 let (one, two) = (pair[0], pair[1]);
-                let piece = Rect {
+                let segment = Rect {
                     x: one.x.min(two.x),
                     y: one.y.min(two.y),
                     width: (one.x - two.x).abs(),
@@ -311,10 +314,13 @@ mod tests {
                 };
                 for (other, rect) in placed.boxes.iter().enumerate() {
                     // A line has no area, so give it a tiny width.
-                    let hair =
-                        Rect { width: piece.width + 0.1, height: piece.height + 0.1, ..piece };
-                    let met = other != *from && other != *to && rect.overlaps(&hair, 0.0);
-                    assert!(!met, "arrow {from} -> {to} meets box {other}");
+                    let epsilon = Rect {
+                        width: segment.width + 0.1,
+                        height: segment.height + 0.1,
+                        ..segment
+                    };
+                    let overlaps = other != *from && other != *to && rect.overlaps(&epsilon, 0.0);
+                    assert!(!overlaps, "arrow {from} -> {to} meets box {other}");
                 }
             }
             if let Some(label) = placed.arrows[index].label {
@@ -334,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn columns_inside_columns_are_refused() {
+    fn nested_columns_are_rejected() {
         let mut graph = graph(&[0], &[]);
         graph.clusters[1].parent = Some(0);
         let error = Lanes.place(&graph).unwrap_err();

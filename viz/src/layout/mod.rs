@@ -12,8 +12,8 @@ mod json;
 mod labels;
 mod lanes;
 mod layered;
-mod order;
 mod quality;
+mod reading_order;
 mod rounding;
 mod verify;
 
@@ -23,7 +23,7 @@ use crate::graph::geometry;
 
 pub(crate) use call_tree::CallTree;
 pub use embedded::Embedded;
-pub(crate) use fit::{place_to_fit, place_to_fit_room};
+pub(crate) use fit::{place_to_fit, place_to_fit_viewport};
 pub use geometry::{
     Direction, EdgeHints, Hints, Outline, Placed, PlacedEdge, Point, RankKind, Rect, Side, Size,
     SizedCluster, SizedEdge, SizedGraph, SizedNode, SizedPort, Splines,
@@ -51,8 +51,8 @@ pub trait Layout {
 }
 
 /// Maximum number of nodes and edges passed to an engine.
-const MAX_BOXES: usize = 250_000;
-const MAX_ARROWS: usize = 500_000;
+const MAX_NODES: usize = 250_000;
+const MAX_EDGES: usize = 500_000;
 
 /// A layout failure.
 #[derive(Debug, Error)]
@@ -73,8 +73,8 @@ pub enum LayoutError {
     },
     /// The graph is too large to lay out within minutes.
     #[error(
-        "{boxes} nodes and {arrows} edges are more than can be placed ({MAX_BOXES} and \
-         {MAX_ARROWS}): draw a part of the graph, or write it as DOT"
+        "{boxes} nodes and {arrows} edges are more than can be placed ({MAX_NODES} and \
+         {MAX_EDGES}): draw a part of the graph, or write it as DOT"
     )]
     TooLarge {
         /// Number of nodes.
@@ -125,9 +125,9 @@ pub enum LayoutError {
 
 /// Rejects graphs that no engine could lay out.
 pub(crate) fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
-    let (boxes, arrows) = (graph.boxes.len(), graph.arrows.len());
-    if boxes > MAX_BOXES || arrows > MAX_ARROWS {
-        return Err(LayoutError::TooLarge { boxes, arrows });
+    let (nodes, edges) = (graph.boxes.len(), graph.arrows.len());
+    if nodes > MAX_NODES || edges > MAX_EDGES {
+        return Err(LayoutError::TooLarge { boxes: nodes, arrows: edges });
     }
     for (index, cluster) in graph.clusters.iter().enumerate() {
         check_size("cluster title", index, cluster.title)?;
@@ -145,12 +145,12 @@ pub(crate) fn validate(graph: &SizedGraph) -> Result<(), LayoutError> {
             check_size("port of box", index, Size { width: area.width, height: area.height })?;
         }
     }
-    for (index, arrow) in graph.arrows.iter().enumerate() {
-        check_size("label of arrow", index, arrow.label.unwrap_or_default())?;
-        for cluster in [arrow.hints.from_cluster, arrow.hints.to_cluster] {
+    for (index, edge) in graph.arrows.iter().enumerate() {
+        check_size("label of arrow", index, edge.label.unwrap_or_default())?;
+        for cluster in [edge.hints.from_cluster, edge.hints.to_cluster] {
             check_reference("arrow", index, "cluster", cluster, graph.clusters.len())?;
         }
-        for (end, port) in [(arrow.from, arrow.from_port), (arrow.to, arrow.to_port)] {
+        for (end, port) in [(edge.from, edge.from_port), (edge.to, edge.to_port)] {
             check_reference("arrow", index, "box", Some(end), graph.boxes.len())?;
             check_reference("arrow", index, "port", port, graph.boxes[end].ports.len())?;
         }

@@ -14,19 +14,19 @@ use std::ops::Add;
 
 use super::geometry::{Direction, Placed, Point, Rect, SizedGraph};
 use grid::Grid;
-use shapes::{Corners, bend, distance, has_place, length, meeting, way_in};
+use shapes::{Bounds, bend, distance, intersection, is_finite, length, length_inside};
 
 /// Minimum length inside an unrelated node, in points, for an edge to count as passing through it.
-const THROUGH_BOX: f64 = 2.0;
+const MIN_LENGTH_IN_NODE: f64 = 2.0;
 /// The same for an unrelated cluster.
-const THROUGH_CLUSTER: f64 = 4.0;
+const MIN_LENGTH_IN_CLUSTER: f64 = 4.0;
 /// Inset applied to nodes and clusters before testing edges against them, in points.
-const SKIN: f64 = 1.0;
+const INSET: f64 = 1.0;
 /// Crossings of two edges closer than this many points count once.
-const SAME_CROSSING: f64 = 3.0;
+const CROSSING_MERGE_DISTANCE: f64 = 3.0;
 /// Distance from a shared node, in points, within which two edges converge and crossings are not
 /// counted.
-const NEAR_SHARED_BOX: f64 = 14.0;
+const NEAR_SHARED_NODE: f64 = 14.0;
 /// Minimum grid cell size, in points.
 const MIN_CELL: f64 = 60.0;
 /// Maximum grid cells per axis, for any layout size.
@@ -102,71 +102,70 @@ impl Sum for Quality {
 /// `graph.hints.direction`. For an inconsistent graph, the metrics cover its valid part.
 pub fn quality(graph: &SizedGraph, placed: &Placed) -> Quality {
     let Placed { size, .. } = placed;
-    let picture = Picture::new(graph, placed);
-    let drawn = picture.ways.len();
+    let drawing = Drawing::new(graph, placed);
+    let drawn = drawing.routes.len();
     let expected = graph.boxes.len() + graph.clusters.len() + graph.arrows.len();
-    let (boxes, clusters) =
-        (picture.boxes.iter().flatten().count(), picture.clusters.iter().flatten().count());
+    let (nodes, clusters) =
+        (drawing.nodes.iter().flatten().count(), drawing.clusters.iter().flatten().count());
     let mut quality = Quality {
-        boxes,
+        boxes: nodes,
         arrows: drawn,
         clusters,
         area: size.width * size.height / 1e6,
-        lost: expected.saturating_sub(boxes + clusters + drawn),
+        lost: expected.saturating_sub(nodes + clusters + drawn),
         ..Quality::default()
     };
-    for way in &picture.ways {
-        quality.length += length(&way.points);
-        quality.bend += bend(&way.points);
-        quality.against += usize::from(picture.is_against(way, graph.hints.direction));
+    for route in &drawing.routes {
+        quality.length += length(&route.points);
+        quality.bend += bend(&route.points);
+        quality.against += usize::from(drawing.is_back_edge(route, graph.hints.direction));
     }
     quality.bend /= drawn.max(1) as f64;
-    let cell = picture.cell(size.width * size.height);
-    (quality.crossings, quality.independent_crossings) = picture.crossings(cell);
-    let grid = picture.grid_of_boxes(cell);
-    quality.through_boxes = picture.through_boxes(&grid);
-    quality.box_overlaps = picture.box_overlaps(&grid);
-    quality.through_clusters = picture.through_clusters();
-    quality.cluster_overlaps = picture.cluster_overlaps();
-    quality.containment = picture.containment();
+    let cell = drawing.cell_size(size.width * size.height);
+    (quality.crossings, quality.independent_crossings) = drawing.crossings(cell);
+    let grid = drawing.grid_of_nodes(cell);
+    quality.through_boxes = drawing.through_nodes(&grid);
+    quality.box_overlaps = drawing.node_overlaps(&grid);
+    quality.through_clusters = drawing.through_clusters();
+    quality.cluster_overlaps = drawing.cluster_overlaps();
+    quality.containment = drawing.containment();
     quality
 }
 
 /// A routed edge.
-struct Way {
+struct Route {
     from: usize,
     to: usize,
     points: Vec<Point>,
     /// Its bounding box.
-    around: Corners,
+    bounds: Bounds,
 }
 
 /// The positioned elements and their cluster membership.
-struct Picture {
-    boxes: Vec<Option<Rect>>,
+struct Drawing {
+    nodes: Vec<Option<Rect>>,
     clusters: Vec<Option<Rect>>,
-    ways: Vec<Way>,
+    routes: Vec<Route>,
     /// The enclosing clusters of each node.
-    around: Vec<Vec<usize>>,
+    node_clusters: Vec<Vec<usize>>,
     parents: Vec<Option<usize>>,
 }
 
-impl Picture {
+impl Drawing {
     fn new(graph: &SizedGraph, placed: &Placed) -> Self {
-        let rects = |places: &[Rect], count: usize| -> Vec<Option<Rect>> {
-            let place = |index: usize| places.get(index).copied().filter(has_place);
-            (0..count).map(place).collect()
+        let rects = |positions: &[Rect], count: usize| -> Vec<Option<Rect>> {
+            let position = |index: usize| positions.get(index).copied().filter(is_finite);
+            (0..count).map(position).collect()
         };
         let ends = |index: usize| graph.boxes.get(index).map(|_| index);
-        let ways = graph.arrows.iter().zip(&placed.arrows).filter_map(|(sized, arrow)| {
-            let finite =
-                arrow.points.iter().all(|point| point.x.is_finite() && point.y.is_finite());
-            (finite && arrow.points.len() > 1).then_some(())?;
+        let routes = graph.arrows.iter().zip(&placed.arrows).filter_map(|(sized, edge)| {
+            let finite = edge.points.iter().all(|point| point.x.is_finite() && point.y.is_finite());
+            (finite && edge.points.len() > 1).then_some(())?;
             // Round corners, as they are drawn.
-            let points = arrow.flattened();
+            let points = edge.flattened();
             let (from, to) = (ends(sized.from)?, ends(sized.to)?);
-            let around = Corners::around(&points);
-            Some(Way { from, to, points, around })
+            let bounds = Bounds::from_points(&points);
+            Some(Route { from, to, points, bounds })
         });
         // Follow only smaller indices, so that a cluster inside itself cannot loop forever.
         let parent = |index: usize| graph.clusters[index].parent.filter(|parent| *parent < index);
@@ -175,26 +174,26 @@ impl Picture {
             let first = innermost.filter(|cluster| *cluster < parents.len());
             std::iter::successors(first, |cluster| parents[*cluster]).collect()
         };
-        Picture {
-            boxes: rects(&placed.boxes, graph.boxes.len()),
+        Drawing {
+            nodes: rects(&placed.boxes, graph.boxes.len()),
             clusters: rects(&placed.clusters, graph.clusters.len()),
-            ways: ways.collect(),
-            around: graph.boxes.iter().map(|sized| chain(sized.cluster)).collect(),
+            routes: routes.collect(),
+            node_clusters: graph.boxes.iter().map(|sized| chain(sized.cluster)).collect(),
             parents,
         }
     }
 
-    fn all_boxes(&self) -> impl Iterator<Item = (usize, &Rect)> {
-        self.boxes.iter().enumerate().filter_map(|(index, rect)| Some((index, rect.as_ref()?)))
+    fn all_nodes(&self) -> impl Iterator<Item = (usize, &Rect)> {
+        self.nodes.iter().enumerate().filter_map(|(index, rect)| Some((index, rect.as_ref()?)))
     }
 
-    fn all_clusters(&self) -> impl Iterator<Item = (usize, Corners)> {
-        let known = self.clusters.iter().enumerate();
-        known.filter_map(|(index, rect)| Some((index, Corners::of(rect.as_ref()?))))
+    fn all_clusters(&self) -> impl Iterator<Item = (usize, Bounds)> {
+        let entries = self.clusters.iter().enumerate();
+        entries.filter_map(|(index, rect)| Some((index, Bounds::from_rect(rect.as_ref()?))))
     }
 
-    fn is_against(&self, way: &Way, direction: Direction) -> bool {
-        let (Some(tail), Some(head)) = (&self.boxes[way.from], &self.boxes[way.to]) else {
+    fn is_back_edge(&self, route: &Route, direction: Direction) -> bool {
+        let (Some(tail), Some(head)) = (&self.nodes[route.from], &self.nodes[route.to]) else {
             return false;
         };
         let (tail, head) = (tail.center(), head.center());
@@ -205,55 +204,57 @@ impl Picture {
             Direction::TopDown => down,
             Direction::BottomUp => -down,
         };
-        way.from != way.to && forward < -1.0
+        route.from != route.to && forward < -1.0
     }
 
     /// Returns the cell size that gives about four cells per node.
-    fn cell(&self, area: f64) -> f64 {
-        let wanted = ((area.max(1.0) / self.boxes.len().max(1) as f64).sqrt() / 2.0).max(MIN_CELL);
-        let boxes = self.all_boxes().map(|(_, rect)| Corners::of(rect));
-        let reach = |edges: Corners| {
-            [edges.left, edges.top, edges.right, edges.bottom].map(f64::abs).into_iter()
+    fn cell_size(&self, area: f64) -> f64 {
+        let wanted = ((area.max(1.0) / self.nodes.len().max(1) as f64).sqrt() / 2.0).max(MIN_CELL);
+        let nodes = self.all_nodes().map(|(_, rect)| Bounds::from_rect(rect));
+        let reach = |bounds: Bounds| {
+            [bounds.left, bounds.top, bounds.right, bounds.bottom].map(f64::abs).into_iter()
         };
-        let farthest = boxes.chain(self.ways.iter().map(|way| way.around)).flat_map(reach);
+        let farthest = nodes.chain(self.routes.iter().map(|route| route.bounds)).flat_map(reach);
         wanted.max(farthest.fold(0.0, f64::max) / MAX_CELLS)
     }
 
     /// Counts all edge crossings, and those between edges without a shared node.
     fn crossings(&self, cell: f64) -> (usize, usize) {
         let mut grid = Grid::new(cell);
-        let mut pieces = Vec::new();
-        for (index, way) in self.ways.iter().enumerate() {
-            for piece in way.points.windows(2) {
-                grid.add_piece(piece[0], piece[1], pieces.len());
-                pieces.push((index, piece[0], piece[1]));
+        let mut segments = Vec::new();
+        for (index, route) in self.routes.iter().enumerate() {
+            for segment in route.points.windows(2) {
+                grid.add_segment(segment[0], segment[1], segments.len());
+                segments.push((index, segment[0], segment[1]));
             }
         }
         let mut seen = HashSet::new();
         let mut found: HashMap<(usize, usize), Vec<Point>> = HashMap::new();
         let mut independent = 0;
-        for inhabitants in &grid.cells {
-            for (place, first) in inhabitants.iter().enumerate() {
-                let (one, from, to) = pieces[*first];
-                for second in &inhabitants[place + 1..] {
-                    let (other, other_from, other_to) = pieces[*second];
+        for contents in &grid.cells {
+            for (position, first) in contents.iter().enumerate() {
+                let (one, from, to) = segments[*first];
+                for second in &contents[position + 1..] {
+                    let (other, other_from, other_to) = segments[*second];
                     if one == other {
                         continue;
                     }
-                    let Some(at) = meeting((from, to), (other_from, other_to)) else { continue };
+                    let Some(at) = intersection((from, to), (other_from, other_to)) else {
+                        continue;
+                    };
                     // Two long segments share several cells but intersect once.
                     if !seen.insert((*first, *second)) {
                         continue;
                     }
-                    let shared = self.shared_boxes(one, other);
+                    let shared = self.shared_nodes(one, other);
                     if shared.iter().flatten().any(|index| self.is_near(*index, at)) {
                         continue;
                     }
-                    let known = found.entry((one.min(other), one.max(other))).or_default();
-                    if known.iter().any(|point| distance(*point, at) < SAME_CROSSING) {
+                    let entries = found.entry((one.min(other), one.max(other))).or_default();
+                    if entries.iter().any(|point| distance(*point, at) < CROSSING_MERGE_DISTANCE) {
                         continue;
                     }
-                    known.push(at);
+                    entries.push(at);
                     independent += usize::from(shared == [None, None]);
                 }
             }
@@ -261,79 +262,87 @@ impl Picture {
         (found.values().map(Vec::len).sum(), independent)
     }
 
-    fn shared_boxes(&self, one: usize, other: usize) -> [Option<usize>; 2] {
-        let (one, other) = (&self.ways[one], &self.ways[other]);
+    fn shared_nodes(&self, one: usize, other: usize) -> [Option<usize>; 2] {
+        let (one, other) = (&self.routes[one], &self.routes[other]);
         [one.from, one.to].map(|end| (end == other.from || end == other.to).then_some(end))
     }
 
     fn is_near(&self, index: usize, at: Point) -> bool {
-        self.boxes[index].is_some_and(|rect| {
+        self.nodes[index].is_some_and(|rect| {
             let middle = rect.center();
-            (at.x - middle.x).abs() <= rect.width / 2.0 + NEAR_SHARED_BOX
-                && (at.y - middle.y).abs() <= rect.height / 2.0 + NEAR_SHARED_BOX
+            (at.x - middle.x).abs() <= rect.width / 2.0 + NEAR_SHARED_NODE
+                && (at.y - middle.y).abs() <= rect.height / 2.0 + NEAR_SHARED_NODE
         })
     }
 
-    fn grid_of_boxes(&self, cell: f64) -> Grid {
+    fn grid_of_nodes(&self, cell: f64) -> Grid {
         let mut grid = Grid::new(cell);
-        for (index, rect) in self.all_boxes() {
-            grid.add_area(Corners::of(rect), index);
+        for (index, rect) in self.all_nodes() {
+            grid.add_area(Bounds::from_rect(rect), index);
         }
         grid
     }
 
-    fn through_boxes(&self, grid: &Grid) -> usize {
+    fn through_nodes(&self, grid: &Grid) -> usize {
         let mut hits = 0;
-        let mut way_inside: HashMap<usize, f64> = HashMap::new();
+        let mut lengths_by_node: HashMap<usize, f64> = HashMap::new();
         let mut near = Vec::new();
-        for way in &self.ways {
-            way_inside.clear();
-            for piece in way.points.windows(2) {
+        for route in &self.routes {
+            lengths_by_node.clear();
+            for segment in route.points.windows(2) {
                 near.clear();
-                grid.along(piece[0], piece[1], |inhabitants| near.extend_from_slice(inhabitants));
+                grid.visit_segment(segment[0], segment[1], |contents| {
+                    near.extend_from_slice(contents)
+                });
                 near.sort_unstable();
                 near.dedup();
-                for index in near.iter().filter(|index| **index != way.from && **index != way.to) {
-                    let Some(rect) = &self.boxes[*index] else { continue };
-                    let inside = way_in(piece[0], piece[1], Corners::of(rect).shrunk(SKIN));
+                for index in
+                    near.iter().filter(|index| **index != route.from && **index != route.to)
+                {
+                    let Some(rect) = &self.nodes[*index] else { continue };
+                    let inside =
+                        length_inside(segment[0], segment[1], Bounds::from_rect(rect).inset(INSET));
                     if inside > 0.0 {
-                        *way_inside.entry(*index).or_default() += inside;
+                        *lengths_by_node.entry(*index).or_default() += inside;
                     }
                 }
             }
-            hits += way_inside.values().filter(|inside| **inside > THROUGH_BOX).count();
+            hits += lengths_by_node.values().filter(|inside| **inside > MIN_LENGTH_IN_NODE).count();
         }
         hits
     }
 
     fn through_clusters(&self) -> usize {
         let mut hits = 0;
-        for (cluster, edges) in self.all_clusters() {
-            let edges = edges.shrunk(SKIN);
-            let foreign = self.ways.iter().filter(|way| {
-                way.around.shrunk(-SKIN).overlaps(edges)
-                    && !self.around[way.from].contains(&cluster)
-                    && !self.around[way.to].contains(&cluster)
+        for (cluster, bounds) in self.all_clusters() {
+            let bounds = bounds.inset(INSET);
+            let foreign = self.routes.iter().filter(|route| {
+                route.bounds.inset(-INSET).overlaps(bounds)
+                    && !self.node_clusters[route.from].contains(&cluster)
+                    && !self.node_clusters[route.to].contains(&cluster)
             });
             hits += foreign
-                .filter(|way| {
-                    let pieces = way.points.windows(2);
-                    pieces.map(|piece| way_in(piece[0], piece[1], edges)).sum::<f64>()
-                        > THROUGH_CLUSTER
+                .filter(|route| {
+                    let segments = route.points.windows(2);
+                    segments
+                        .map(|segment| length_inside(segment[0], segment[1], bounds))
+                        .sum::<f64>()
+                        > MIN_LENGTH_IN_CLUSTER
                 })
                 .count();
         }
         hits
     }
 
-    fn box_overlaps(&self, grid: &Grid) -> usize {
+    fn node_overlaps(&self, grid: &Grid) -> usize {
         let mut pairs = HashSet::new();
-        let edges =
-            |index: usize| self.boxes[index].as_ref().map(|rect| Corners::of(rect).shrunk(0.5));
-        for inhabitants in &grid.cells {
-            for (place, one) in inhabitants.iter().enumerate() {
-                for other in &inhabitants[place + 1..] {
-                    let (Some(a), Some(b)) = (edges(*one), edges(*other)) else { continue };
+        let bounds = |index: usize| {
+            self.nodes[index].as_ref().map(|rect| Bounds::from_rect(rect).inset(0.5))
+        };
+        for contents in &grid.cells {
+            for (position, one) in contents.iter().enumerate() {
+                for other in &contents[position + 1..] {
+                    let (Some(a), Some(b)) = (bounds(*one), bounds(*other)) else { continue };
                     if a.overlaps(b) {
                         pairs.insert((*one, *other));
                     }
@@ -345,7 +354,7 @@ impl Picture {
 
     fn cluster_overlaps(&self) -> usize {
         let mut is_used = vec![false; self.parents.len()];
-        for cluster in self.around.iter().flatten() {
+        for cluster in self.node_clusters.iter().flatten() {
             is_used[*cluster] = true;
         }
         let nested = |inner: usize, outer: usize| {
@@ -355,9 +364,9 @@ impl Picture {
         let clusters: Vec<_> =
             self.all_clusters().filter(|(cluster, _)| is_used[*cluster]).collect();
         let mut pairs = 0;
-        for (place, (one, edges)) in clusters.iter().enumerate() {
-            for (other, others) in &clusters[place + 1..] {
-                let apart = !edges.shrunk(0.5).overlaps(others.shrunk(0.5));
+        for (position, (one, bounds)) in clusters.iter().enumerate() {
+            for (other, others) in &clusters[position + 1..] {
+                let apart = !bounds.inset(0.5).overlaps(others.inset(0.5));
                 pairs += usize::from(!apart && !nested(*other, *one) && !nested(*one, *other));
             }
         }
@@ -365,19 +374,19 @@ impl Picture {
     }
 
     fn containment(&self) -> usize {
-        let mut faults = 0;
-        for (cluster, edges) in self.all_clusters() {
-            let (wider, narrower) = (edges.shrunk(-SKIN), edges.shrunk(SKIN));
-            for (index, rect) in self.all_boxes() {
-                let of_box = Corners::of(rect);
-                let wrong = match self.around[index].contains(&cluster) {
-                    true => !wider.holds(of_box),
-                    false => of_box.overlaps(narrower),
+        let mut violations = 0;
+        for (cluster, bounds) in self.all_clusters() {
+            let (wider, narrower) = (bounds.inset(-INSET), bounds.inset(INSET));
+            for (index, rect) in self.all_nodes() {
+                let node_bounds = Bounds::from_rect(rect);
+                let is_violation = match self.node_clusters[index].contains(&cluster) {
+                    true => !wider.contains(node_bounds),
+                    false => node_bounds.overlaps(narrower),
                 };
-                faults += usize::from(wrong);
+                violations += usize::from(is_violation);
             }
         }
-        faults
+        violations
     }
 }
 

@@ -3,7 +3,7 @@
 use super::geometry::{Placed, Point, Rect, SizedGraph};
 
 /// Tolerance for rounding errors, in points.
-const SLACK: f64 = 0.5;
+const TOLERANCE: f64 = 0.5;
 
 /// Returns the violations in `placed` as a layout of `graph`; empty if it is valid.
 ///
@@ -12,67 +12,67 @@ const SLACK: f64 = 0.5;
 /// through no other node and no cluster that contains neither endpoint; and labels touch no node or
 /// other label.
 pub fn layout_violations(graph: &SizedGraph, placed: &Placed) -> Vec<String> {
-    let mut faults = Vec::new();
+    let mut violations = Vec::new();
     // With lists of other lengths, the comparisons below would silently skip some.
     let counts = (placed.boxes.len(), placed.clusters.len(), placed.arrows.len());
     if counts != (graph.boxes.len(), graph.clusters.len(), graph.arrows.len()) {
         return vec!["boxes, clusters or arrows were lost".to_owned()];
     }
-    frame(placed, &mut faults);
-    boxes(graph, placed, &mut faults);
-    clusters(graph, placed, &mut faults);
-    arrows(graph, placed, &mut faults);
-    labels(graph, placed, &mut faults);
-    faults
+    check_bounds(placed, &mut violations);
+    check_nodes(graph, placed, &mut violations);
+    check_clusters(graph, placed, &mut violations);
+    check_edges(graph, placed, &mut violations);
+    check_labels(graph, placed, &mut violations);
+    violations
 }
 
 /// Checks that everything has finite coordinates inside the drawing.
-fn frame(placed: &Placed, faults: &mut Vec<String>) {
+fn check_bounds(placed: &Placed, violations: &mut Vec<String>) {
     let whole = Rect { x: 0.0, y: 0.0, width: placed.size.width, height: placed.size.height };
-    let labels = placed.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
+    let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
     for rect in placed.boxes.iter().chain(&placed.clusters).chain(labels) {
         // NaN fails every comparison, so it is caught here as well.
-        if !whole.contains(rect, SLACK) {
-            faults.push(format!("{rect:?} is outside the picture"));
+        if !whole.contains(rect, TOLERANCE) {
+            violations.push(format!("{rect:?} is outside the picture"));
         }
     }
-    for point in placed.arrows.iter().flat_map(|arrow| &arrow.points) {
+    for point in placed.arrows.iter().flat_map(|edge| &edge.points) {
         let at = Rect { x: point.x, y: point.y, width: 0.0, height: 0.0 };
-        if !whole.contains(&at, SLACK) {
-            faults.push(format!("{point:?} is outside the picture"));
+        if !whole.contains(&at, TOLERANCE) {
+            violations.push(format!("{point:?} is outside the picture"));
         }
     }
 }
 
 /// Checks that nodes keep their sizes, do not overlap, and are inside exactly their own clusters.
-fn boxes(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
+fn check_nodes(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
     for (index, (sized, rect)) in graph.boxes.iter().zip(&placed.boxes).enumerate() {
-        let same = (sized.size.width - rect.width).abs() < SLACK
-            && (sized.size.height - rect.height).abs() < SLACK;
+        let same = (sized.size.width - rect.width).abs() < TOLERANCE
+            && (sized.size.height - rect.height).abs() < TOLERANCE;
         if !same {
-            faults.push(format!("box {index} was given another size"));
+            violations.push(format!("box {index} was given another size"));
         }
         for (other, other_rect) in placed.boxes.iter().enumerate().skip(index + 1) {
-            if rect.overlaps(other_rect, SLACK) {
-                faults.push(format!("boxes {index} and {other} overlap"));
+            if rect.overlaps(other_rect, TOLERANCE) {
+                violations.push(format!("boxes {index} and {other} overlap"));
             }
         }
-        let around = graph.clusters_of(index);
+        let ancestors = graph.clusters_of(index);
         for (cluster, cluster_rect) in placed.clusters.iter().enumerate() {
-            let inside = around.contains(&cluster);
-            if inside && !cluster_rect.contains(rect, SLACK) {
-                faults.push(format!("box {index} sticks out of cluster {cluster}"));
+            let inside = ancestors.contains(&cluster);
+            if inside && !cluster_rect.contains(rect, TOLERANCE) {
+                violations.push(format!("box {index} sticks out of cluster {cluster}"));
             }
-            if !inside && cluster_rect.overlaps(rect, SLACK) {
-                faults.push(format!("box {index} lies in foreign cluster {cluster}"));
+            if !inside && cluster_rect.overlaps(rect, TOLERANCE) {
+                violations.push(format!("box {index} lies in foreign cluster {cluster}"));
             }
         }
     }
 }
 
 /// Checks that clusters fit their titles and are either nested or disjoint.
-fn clusters(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
-    let holds = |outer: usize, inner: usize| {
+fn check_clusters(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
+    let is_ancestor = |outer: usize, inner: usize| {
         let mut next = Some(inner);
         while let Some(cluster) = next {
             if cluster == outer {
@@ -84,26 +84,26 @@ fn clusters(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
     };
     for (outer, rect) in placed.clusters.iter().enumerate() {
         let title = graph.clusters[outer].title;
-        if rect.width + SLACK < title.width || rect.height + SLACK < title.height {
-            faults.push(format!("cluster {outer} has no room for its title"));
+        if rect.width + TOLERANCE < title.width || rect.height + TOLERANCE < title.height {
+            violations.push(format!("cluster {outer} has no room for its title"));
         }
         for (inner, inner_rect) in placed.clusters.iter().enumerate().skip(outer + 1) {
-            if holds(outer, inner) {
-                if !rect.contains(inner_rect, SLACK) {
-                    faults.push(format!("cluster {inner} sticks out of cluster {outer}"));
+            if is_ancestor(outer, inner) {
+                if !rect.contains(inner_rect, TOLERANCE) {
+                    violations.push(format!("cluster {inner} sticks out of cluster {outer}"));
                 }
-            } else if rect.overlaps(inner_rect, SLACK) {
-                faults.push(format!("clusters {outer} and {inner} overlap"));
+            } else if rect.overlaps(inner_rect, TOLERANCE) {
+                violations.push(format!("clusters {outer} and {inner} overlap"));
             }
         }
     }
 }
 
 /// Checks that edges attach to their endpoints and avoid unrelated nodes and clusters.
-fn arrows(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
-    for (index, (sized, arrow)) in graph.arrows.iter().zip(&placed.arrows).enumerate() {
-        let (Some(first), Some(last)) = (arrow.points.first(), arrow.points.last()) else {
-            faults.push(format!("arrow {index} was not drawn"));
+fn check_edges(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
+    for (index, (sized, edge)) in graph.arrows.iter().zip(&placed.arrows).enumerate() {
+        let (Some(first), Some(last)) = (edge.points.first(), edge.points.last()) else {
+            violations.push(format!("arrow {index} was not drawn"));
             continue;
         };
         let ends = [
@@ -113,43 +113,43 @@ fn arrows(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
         for (point, end, border) in ends {
             // An edge may be clipped to the border of a cluster around its endpoint.
             let border = border.and_then(|cluster| placed.clusters.get(cluster));
-            let meets_border = border.is_some_and(|cluster| distance(point, cluster) < 2.0);
-            if distance(point, &placed.boxes[end]) > 2.0 && !meets_border {
-                faults.push(format!("arrow {index} does not meet box {end}"));
+            let ends_at_border = border.is_some_and(|cluster| distance(point, cluster) < 2.0);
+            if distance(point, &placed.boxes[end]) > 2.0 && !ends_at_border {
+                violations.push(format!("arrow {index} does not meet box {end}"));
             }
         }
-        let meets =
-            |rect: &Rect| arrow.points.windows(2).any(|pair| crosses(&pair[0], &pair[1], rect));
+        let intersects =
+            |rect: &Rect| edge.points.windows(2).any(|pair| crosses(&pair[0], &pair[1], rect));
         for (other, rect) in placed.boxes.iter().enumerate() {
-            if other != sized.from && other != sized.to && meets(rect) {
-                faults.push(format!("arrow {index} passes through box {other}"));
+            if other != sized.from && other != sized.to && intersects(rect) {
+                violations.push(format!("arrow {index} passes through box {other}"));
             }
         }
-        let mut at_home = graph.clusters_of(sized.from);
-        at_home.extend(graph.clusters_of(sized.to));
+        let mut own_clusters = graph.clusters_of(sized.from);
+        own_clusters.extend(graph.clusters_of(sized.to));
         for (cluster, rect) in placed.clusters.iter().enumerate() {
-            if !at_home.contains(&cluster) && meets(rect) {
-                faults.push(format!("arrow {index} passes through foreign cluster {cluster}"));
+            if !own_clusters.contains(&cluster) && intersects(rect) {
+                violations.push(format!("arrow {index} passes through foreign cluster {cluster}"));
             }
         }
     }
 }
 
 /// Checks that all labels are placed and overlap neither nodes nor each other.
-fn labels(graph: &SizedGraph, placed: &Placed, faults: &mut Vec<String>) {
+fn check_labels(graph: &SizedGraph, placed: &Placed, violations: &mut Vec<String>) {
     let labels: Vec<(usize, &Rect)> = (placed.arrows.iter().enumerate())
-        .filter_map(|(index, arrow)| arrow.label.as_ref().map(|rect| (index, rect)))
+        .filter_map(|(index, edge)| edge.label.as_ref().map(|rect| (index, rect)))
         .collect();
-    if labels.len() != graph.arrows.iter().filter(|arrow| arrow.label.is_some()).count() {
-        faults.push("labels were lost".to_owned());
+    if labels.len() != graph.arrows.iter().filter(|edge| edge.label.is_some()).count() {
+        violations.push("labels were lost".to_owned());
     }
-    for (place, (index, rect)) in labels.iter().enumerate() {
-        if let Some(other) = placed.boxes.iter().position(|other| other.overlaps(rect, SLACK)) {
-            faults.push(format!("label of arrow {index} lies on box {other}"));
+    for (position, (index, rect)) in labels.iter().enumerate() {
+        if let Some(other) = placed.boxes.iter().position(|other| other.overlaps(rect, TOLERANCE)) {
+            violations.push(format!("label of arrow {index} lies on box {other}"));
         }
-        for (other, other_rect) in &labels[place + 1..] {
-            if rect.overlaps(other_rect, SLACK) {
-                faults.push(format!("labels of arrows {index} and {other} overlap"));
+        for (other, other_rect) in &labels[position + 1..] {
+            if rect.overlaps(other_rect, TOLERANCE) {
+                violations.push(format!("labels of arrows {index} and {other} overlap"));
             }
         }
     }
@@ -168,19 +168,19 @@ pub(crate) fn crosses(a: &Point, b: &Point, rect: &Rect) -> bool {
     let (dx, dy) = (b.x - a.x, b.y - a.y);
     let (mut from, mut to) = (0.0f64, 1.0f64);
     let sides = [
-        (-dx, a.x - rect.x - SLACK),
-        (dx, rect.right() - SLACK - a.x),
-        (-dy, a.y - rect.y - SLACK),
-        (dy, rect.bottom() - SLACK - a.y),
+        (-dx, a.x - rect.x - TOLERANCE),
+        (dx, rect.right() - TOLERANCE - a.x),
+        (-dy, a.y - rect.y - TOLERANCE),
+        (dy, rect.bottom() - TOLERANCE - a.y),
     ];
-    for (slope, room) in sides {
+    for (slope, space) in sides {
         if slope == 0.0 {
-            if room < 0.0 {
+            if space < 0.0 {
                 return false;
             }
             continue;
         }
-        let at = room / slope;
+        let at = space / slope;
         if slope < 0.0 { from = from.max(at) } else { to = to.min(at) }
     }
     (to - from) * dx.hypot(dy) > 2.0
@@ -191,9 +191,9 @@ mod tests {
     use super::super::geometry::{PlacedEdge, Size, SizedEdge, SizedNode};
     use super::*;
 
-    /// Returns the faults of two adjacent nodes and an edge between them, after `spoil` corrupts
+    /// Returns the faults of two adjacent nodes and an edge between them, after `corrupt` corrupts
     /// the layout.
-    fn spoilt(spoil: impl FnOnce(&mut Placed)) -> Vec<String> {
+    fn violations_after(corrupt: impl FnOnce(&mut Placed)) -> Vec<String> {
         let size = Size { width: 10.0, height: 10.0 };
         let sized = SizedNode { size, ..SizedNode::default() };
         let label = Some(Size { width: 4.0, height: 4.0 });
@@ -213,24 +213,27 @@ mod tests {
                 label: Some(Rect { x: 18.0, y: 3.0, width: 4.0, height: 4.0 }),
             }],
         };
-        spoil(&mut placed);
+        corrupt(&mut placed);
         layout_violations(&graph, &placed)
     }
 
     #[test]
-    fn a_valid_layout_has_no_faults() {
-        assert_eq!(spoilt(|_| {}), Vec::<String>::new());
+    fn a_valid_layout_has_no_violations() {
+        assert_eq!(violations_after(|_| {}), Vec::<String>::new());
     }
 
     #[test]
-    fn every_kind_of_fault_is_found() {
-        assert!(spoilt(|placed| placed.boxes[1].x = 5.0)[0].contains("overlap"));
-        assert!(spoilt(|placed| placed.boxes[1].x = f64::NAN)[0].contains("outside"));
-        assert!(spoilt(|placed| placed.boxes[1].width = 7.0)[0].contains("another size"));
-        assert!(spoilt(|placed| placed.arrows[0].points[0].x = 15.0)[0].contains("meet"));
-        assert!(spoilt(|placed| placed.arrows[0].label = None)[0].contains("lost"));
-        let on_box = Rect { x: 8.0, y: 3.0, width: 4.0, height: 4.0 };
-        assert!(spoilt(|placed| placed.arrows[0].label = Some(on_box))[0].contains("lies on"));
-        assert!(spoilt(|placed| placed.arrows.clear())[0].contains("lost"));
+    fn every_kind_of_violation_is_found() {
+        assert!(violations_after(|placed| placed.boxes[1].x = 5.0)[0].contains("overlap"));
+        assert!(violations_after(|placed| placed.boxes[1].x = f64::NAN)[0].contains("outside"));
+        assert!(violations_after(|placed| placed.boxes[1].width = 7.0)[0].contains("another size"));
+        assert!(violations_after(|placed| placed.arrows[0].points[0].x = 15.0)[0].contains("meet"));
+        assert!(violations_after(|placed| placed.arrows[0].label = None)[0].contains("lost"));
+        let on_node = Rect { x: 8.0, y: 3.0, width: 4.0, height: 4.0 };
+        assert!(
+            violations_after(|placed| placed.arrows[0].label = Some(on_node))[0]
+                .contains("lies on")
+        );
+        assert!(violations_after(|placed| placed.arrows.clear())[0].contains("lost"));
     }
 }

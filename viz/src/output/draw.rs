@@ -60,11 +60,11 @@ pub fn draw_with(
 fn draw_placed(
     graph: &FlowGraph,
     options: &DrawOptions,
-    place: &dyn Fn(&mut SizedGraph) -> Result<Placed, LayoutError>,
+    layout: &dyn Fn(&mut SizedGraph) -> Result<Placed, LayoutError>,
 ) -> Result<String, DrawError> {
     let source_url = options.source_url.as_deref();
-    let written = failures::written(graph);
-    let graph = written.as_ref().unwrap_or(graph);
+    let with_errors = failures::with_error_rates(graph);
+    let graph = with_errors.as_ref().unwrap_or(graph);
     let labelled = graph.with_transit_labels();
     let graph = labelled.as_ref().unwrap_or(graph);
     if options.format == Format::Dot {
@@ -80,11 +80,11 @@ fn draw_placed(
         if graph.direction().is_none() && options.engine == Engine::Embedded {
             hints.direction = previous.direction();
         }
-        hints.previous = previous.places(graph, hints.direction);
+        hints.previous = previous.positions(graph, hints.direction);
     }
-    let placed = place(&mut scene.sized)?;
+    let placed = layout(&mut scene.sized)?;
     Ok(match options.format {
-        Format::LayoutJson => layout::layout_json(&scene.sized, &placed, &dot::box_names(graph)),
+        Format::LayoutJson => layout::layout_json(&scene.sized, &placed, &dot::node_names(graph)),
         Format::Svg | Format::Dot | Format::Mermaid => svg::write(graph, &scene, &placed, options),
     })
 }

@@ -9,13 +9,13 @@ use crate::graph::describe;
 use crate::graph::flow_graph::{
     ChartKind, Cluster, EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind, Tone,
 };
-use crate::graph::style::{ARROW_LABEL_SIZE, CLUSTER_SIZE, NOTE_SIZE, TITLE_SIZE};
+use crate::graph::style::{CLUSTER_SIZE, EDGE_LABEL_SIZE, NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
     Direction, EdgeHints, Hints, Rect, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode,
     SizedPort,
 };
-use cells::DrawnCells;
+use cells::PlacedCells;
 use hints::Ports;
 
 /// Horizontal text padding in a node, in points.
@@ -34,104 +34,102 @@ pub(crate) const LABEL_LINE: f64 = 11.0;
 pub(crate) const CLUSTER_LINE: f64 = 16.0;
 
 /// Maximum line width in a node; longer titles wrap.
-const BOX_ROOM: f64 = 250.0;
+const NODE_TEXT_WIDTH: f64 = 250.0;
 /// The same in a call tree, whose titles are qualified names and whose height is the limit.
-const TREE_ROOM: f64 = 340.0;
+const TREE_TEXT_WIDTH: f64 = 340.0;
 /// The same in a swimlane layout, where several columns share the width.
-const LANE_ROOM: f64 = 176.0;
+const LANE_TEXT_WIDTH: f64 = 176.0;
 /// Maximum width of a cluster title.
-const CLUSTER_ROOM: f64 = 400.0;
+const CLUSTER_TITLE_WIDTH: f64 = 400.0;
 /// Maximum lines in a title.
-const TITLE_LINES: usize = 4;
+const MAX_TITLE_LINES: usize = 4;
 /// Maximum lines in a note.
-const NOTE_LINES: usize = 3;
+const MAX_NOTE_LINES: usize = 3;
 /// Maximum record fields shown; the tooltip lists all.
-const FIELDS: usize = 40;
+const MAX_FIELDS: usize = 40;
 /// Extra width for a value's folded corner or a branch's round ends.
-const SHAPE_ROOM: f64 = 5.0;
+const SHAPE_PADDING: f64 = 5.0;
 /// Minimum rank separation when edges have endpoint labels: the layout's default.
 const END_LABEL_GAP: f64 = 36.0;
 const MIN_WIDTH: f64 = 46.0;
 
 /// The text of a node.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct BoxText {
+pub(crate) struct NodeText {
     pub(crate) title: Vec<Line>,
     /// Measurements and notes.
     pub(crate) notes: Vec<Line>,
     /// Rows of a record.
     pub(crate) fields: Vec<Line>,
     /// The content of an authored node, which replaces title and fields.
-    pub(crate) cells: Option<DrawnCells>,
+    pub(crate) cells: Option<PlacedCells>,
 }
 
 /// All texts with the graph of their sizes.
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct Scene {
     pub(crate) sized: SizedGraph,
-    pub(crate) boxes: Vec<BoxText>,
+    pub(crate) nodes: Vec<NodeText>,
     pub(crate) clusters: Vec<Line>,
-    pub(crate) arrows: Vec<Vec<Line>>,
+    pub(crate) edges: Vec<Vec<Line>>,
     /// The tail and head labels of each edge.
     pub(crate) end_labels: Vec<[Vec<Line>; 2]>,
 }
 
 /// Measures all text in the chart of `graph`.
 pub(crate) fn measure(graph: &FlowGraph) -> Scene {
-    let (clusters, of_box) = graph.clusters();
+    let (clusters, node_clusters) = graph.clusters();
     let mut scene = Scene {
         sized: SizedGraph::default(),
-        boxes: Vec::with_capacity(graph.node_count()),
+        nodes: Vec::with_capacity(graph.node_count()),
         clusters: Vec::with_capacity(clusters.len()),
-        arrows: Vec::with_capacity(graph.edge_count()),
+        edges: Vec::with_capacity(graph.edge_count()),
         end_labels: Vec::with_capacity(graph.edge_count()),
     };
     for cluster in &clusters {
-        let title = Line::shortened(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_ROOM);
+        let title =
+            Line::truncated(&graph.cluster_title(cluster), CLUSTER_SIZE, CLUSTER_TITLE_WIDTH);
         // Reserve no title space for an untitled cluster.
         let height = if title.text.is_empty() { 0.0 } else { CLUSTER_LINE };
-        let size = Size { width: title.room, height };
+        let size = Size { width: title.max_width, height };
         scene.sized.clusters.push(SizedCluster { parent: cluster.parent, title: size });
         scene.clusters.push(title);
     }
-    let room = match graph.reading {
-        ChartKind::Flow if graph.is_call_tree() => TREE_ROOM,
-        ChartKind::Flow => BOX_ROOM,
-        ChartKind::Time => LANE_ROOM,
+    let max_width = match graph.reading {
+        ChartKind::Flow if graph.is_call_tree() => TREE_TEXT_WIDTH,
+        ChartKind::Flow => NODE_TEXT_WIDTH,
+        ChartKind::Time => LANE_TEXT_WIDTH,
     };
-    for ((_, flow_box), cluster) in graph.nodes().zip(of_box) {
-        let (sized, text) = match &flow_box.authored {
+    for ((_, node), cluster) in graph.nodes().zip(node_clusters) {
+        let (sized, text) = match &node.authored {
             Some(authored) => {
-                let notes = notes(flow_box, room);
+                let notes = notes(node, max_width);
                 let (sized, cells) = cells::authored(authored, &notes);
                 let text =
-                    BoxText { title: Vec::new(), notes, fields: Vec::new(), cells: Some(cells) };
+                    NodeText { title: Vec::new(), notes, fields: Vec::new(), cells: Some(cells) };
                 (sized, text)
             }
             None => {
-                let text = box_text(flow_box, room);
-                (size_of(&text, &flow_box.kind), text)
+                let text = node_text(node, max_width);
+                (sized_node(&text, &node.kind), text)
             }
         };
         scene.sized.boxes.push(SizedNode { cluster, ..sized });
-        scene.boxes.push(text);
+        scene.nodes.push(text);
     }
     scene.sized.hints = hints::for_graph(graph);
     let mut ports: Vec<Ports> = Vec::new();
     ports.resize_with(graph.node_count(), Ports::default);
-    for (_, from, to, arrow) in graph.edges() {
-        let lines = if duplicates_head_label(graph.node(to), arrow) {
-            Vec::new()
-        } else {
-            arrow_lines(arrow)
-        };
-        let (ends, lines) = end_labels::split(graph, (from, to), arrow, lines);
+    for (_, from, to, edge) in graph.edges() {
+        let lines =
+            if duplicates_head_label(graph.node(to), edge) { Vec::new() } else { edge_lines(edge) };
+        let (ends, lines) = end_labels::split(graph, (from, to), edge, lines);
         widen_ranks(&mut scene.sized.hints, &ends);
         scene.end_labels.push(ends);
-        let sized = sized_arrow(graph, (from, to), arrow, &lines);
+        let sized = sized_edge(graph, (from, to), edge, &lines);
         scene.sized.arrows.push(sized);
-        authored_ends(&mut scene, &mut ports, (from, to), arrow, &clusters);
-        scene.arrows.push(lines);
+        authored_ends(&mut scene, &mut ports, (from, to), edge, &clusters);
+        scene.edges.push(lines);
     }
     scene
 }
@@ -151,7 +149,7 @@ fn widen_ranks(hints: &mut Hints, ends: &[Vec<Line>; 2]) {
 }
 
 /// Returns the height of a node's header, above its fields.
-pub(crate) fn head_height(text: &BoxText) -> f64 {
+pub(crate) fn header_height(text: &NodeText) -> f64 {
     2.0 * PAD_Y + TITLE_LINE * text.title.len() as f64 + NOTE_LINE * text.notes.len() as f64
 }
 
@@ -160,60 +158,60 @@ fn authored_ends(
     scene: &mut Scene,
     ports: &mut [Ports],
     (from, to): (NodeId, NodeId),
-    arrow: &FlowEdge,
+    edge: &FlowEdge,
     clusters: &[Cluster],
 ) {
-    let Some(authored) = &arrow.authored else { return };
+    let Some(authored) = &edge.authored else { return };
     let mut index = |end: NodeId, name: Option<&str>, side| {
-        let cells = scene.boxes[end.index()].cells.as_ref()?;
+        let cells = scene.nodes[end.index()].cells.as_ref()?;
         ports[end.index()].index(&mut scene.sized.boxes[end.index()], cells, name, side)
     };
-    let from_port = index(from, arrow.from_port.as_deref(), authored.from_side);
-    let to_port = index(to, arrow.to_port.as_deref(), authored.to_side);
+    let from_port = index(from, edge.from_port.as_deref(), authored.from_side);
+    let to_port = index(to, edge.to_port.as_deref(), authored.to_side);
     if let Some(sized) = scene.sized.arrows.last_mut() {
         sized.from_port = from_port.or(sized.from_port);
         sized.to_port = to_port.or(sized.to_port);
-        sized.hints = hints::of_arrow(arrow, clusters);
+        sized.hints = hints::for_edge(edge, clusters);
     }
 }
 
 /// Returns the measurement and note lines below a node's title.
-fn notes(flow_box: &FlowNode, room: f64) -> Vec<Line> {
+fn notes(node: &FlowNode, max_width: f64) -> Vec<Line> {
     // Measurements always fit one line; notes may wrap.
-    let measured = describe::measured(flow_box);
+    let measured = describe::measurement_line(node);
     let mut lines: Vec<Line> =
-        measured.iter().map(|line| Line::shortened(line, NOTE_SIZE, room)).collect();
-    for note in flow_box.note.iter().flat_map(|note| note.split('\n')) {
-        lines.extend(wrap(note, NOTE_SIZE, room, NOTE_LINES));
+        measured.iter().map(|line| Line::truncated(line, NOTE_SIZE, max_width)).collect();
+    for note in node.note.iter().flat_map(|note| note.split('\n')) {
+        lines.extend(wrap(note, NOTE_SIZE, max_width, MAX_NOTE_LINES));
     }
     lines
 }
 
-fn box_text(flow_box: &FlowNode, room: f64) -> BoxText {
-    let fields = match &flow_box.kind {
+fn node_text(node: &FlowNode, max_width: f64) -> NodeText {
+    let fields = match &node.kind {
         NodeKind::Struct { fields } => fields.as_slice(),
         NodeKind::Function | NodeKind::Variable | NodeKind::Case => &[],
     };
-    BoxText {
-        title: wrap(&flow_box.title, TITLE_SIZE, room, TITLE_LINES),
-        notes: notes(flow_box, room),
+    NodeText {
+        title: wrap(&node.title, TITLE_SIZE, max_width, MAX_TITLE_LINES),
+        notes: notes(node, max_width),
         cells: None,
         fields: fields
             .iter()
-            .take(FIELDS)
-            .map(|field| Line::shortened(field, NOTE_SIZE, BOX_ROOM))
+            .take(MAX_FIELDS)
+            .map(|field| Line::truncated(field, NOTE_SIZE, NODE_TEXT_WIDTH))
             .collect(),
     }
 }
 
-fn size_of(text: &BoxText, kind: &NodeKind) -> SizedNode {
+fn sized_node(text: &NodeText, kind: &NodeKind) -> SizedNode {
     let lines = text.title.iter().chain(&text.notes).chain(&text.fields);
-    let widest = lines.map(|line| line.room).fold(0.0, f64::max);
+    let widest = lines.map(|line| line.max_width).fold(0.0, f64::max);
     let shape = match kind {
         NodeKind::Function | NodeKind::Struct { .. } => 0.0,
-        NodeKind::Variable | NodeKind::Case => 2.0 * SHAPE_ROOM,
+        NodeKind::Variable | NodeKind::Case => 2.0 * SHAPE_PADDING,
     };
-    let head = head_height(text);
+    let head = header_height(text);
     // Whole points keep the output small and borders sharp.
     let width = (widest + 2.0 * PAD_X + shape).ceil().max(MIN_WIDTH);
     let port = |index: usize| {
@@ -230,23 +228,23 @@ fn size_of(text: &BoxText, kind: &NodeKind) -> SizedNode {
 }
 
 /// Whether an edge's label would duplicate its head's, because all calls came by this edge.
-fn duplicates_head_label(called: &FlowNode, arrow: &FlowEdge) -> bool {
-    let is_call = arrow.kind == EdgeKind::Call && arrow.words.is_empty();
-    is_call && arrow.count > 0 && arrow.count == called.calls
+fn duplicates_head_label(callee: &FlowNode, edge: &FlowEdge) -> bool {
+    let is_call = edge.kind == EdgeKind::Call && edge.words.is_empty();
+    is_call && edge.count > 0 && edge.count == callee.calls
 }
 
-fn arrow_lines(arrow: &FlowEdge) -> Vec<Line> {
-    let label = describe::arrow_label(arrow);
-    label.iter().map(|line| Line::shortened(line, ARROW_LABEL_SIZE, BOX_ROOM)).collect()
+fn edge_lines(edge: &FlowEdge) -> Vec<Line> {
+    let label = describe::edge_label(edge);
+    label.iter().map(|line| Line::truncated(line, EDGE_LABEL_SIZE, NODE_TEXT_WIDTH)).collect()
 }
 
-fn sized_arrow(
+fn sized_edge(
     graph: &FlowGraph,
     (from, to): (NodeId, NodeId),
-    arrow: &FlowEdge,
+    edge: &FlowEdge,
     lines: &[Line],
 ) -> SizedEdge {
-    let widest = lines.iter().map(|line| line.room).fold(0.0, f64::max);
+    let widest = lines.iter().map(|line| line.max_width).fold(0.0, f64::max);
     let label = (!lines.is_empty()).then(|| Size {
         width: (widest + 6.0).ceil(),
         height: (LABEL_LINE * lines.len() as f64 + 3.0).ceil(),
@@ -254,20 +252,20 @@ fn sized_arrow(
     SizedEdge {
         from: from.index(),
         to: to.index(),
-        from_port: port_of(graph.node(from), arrow.from_port.as_deref()),
-        to_port: port_of(graph.node(to), arrow.to_port.as_deref()),
+        from_port: field_port(graph.node(from), edge.from_port.as_deref()),
+        to_port: field_port(graph.node(to), edge.to_port.as_deref()),
         label,
         // An edge marked as an error is a back edge, so it must not constrain ranks.
-        hints: EdgeHints { constraint: arrow.tone == Tone::Plain, ..EdgeHints::default() },
+        hints: EdgeHints { constraint: edge.tone == Tone::Plain, ..EdgeHints::default() },
     }
 }
 
 /// Returns the row of a named field. An edge with no field, or a hidden one, attaches to the
 /// header.
-fn port_of(flow_box: &FlowNode, field: Option<&str>) -> Option<usize> {
-    if flow_box.authored.is_some() {
+fn field_port(node: &FlowNode, field: Option<&str>) -> Option<usize> {
+    if node.authored.is_some() {
         return None;
     }
-    let NodeKind::Struct { fields } = &flow_box.kind else { return None };
-    fields.iter().take(FIELDS).position(|name| Some(name.as_str()) == field)
+    let NodeKind::Struct { fields } = &node.kind else { return None };
+    fields.iter().take(MAX_FIELDS).position(|name| Some(name.as_str()) == field)
 }

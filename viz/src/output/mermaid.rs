@@ -11,12 +11,12 @@ use crate::graph::flow_graph::{
 };
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
-use crate::graph::style::{self, BOX_STYLES, BoxStyle};
+use crate::graph::style::{self, NODE_STYLES, NodeStyle};
 use crate::graph::text::printable;
 
 /// Serializes `graph` as a Mermaid flowchart; `source_url` is the template for source links.
 pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
-    let (clusters, of_box) = graph.clusters();
+    let (clusters, node_clusters) = graph.clusters();
     let mut out = String::new();
     if !graph.title.trim().is_empty() {
         // A JSON string is valid YAML.
@@ -24,20 +24,22 @@ pub(crate) fn write(graph: &FlowGraph, source_url: Option<&str>) -> String {
         out.push_str(&format!("---\ntitle: {title}\n---\n"));
     }
     out.push_str(&format!("flowchart {}\n", direction(graph)));
-    let members = FlowGraph::cluster_members(&clusters, &of_box);
-    inside(graph, clusters.len(), 1, &clusters, &members, &mut out);
-    for (_, from, to, arrow) in graph.edges() {
-        out.push_str(&format!("  {}\n", line(from, to, arrow)));
+    let members = FlowGraph::cluster_members(&clusters, &node_clusters);
+    write_members(graph, clusters.len(), 1, &clusters, &members, &mut out);
+    for (_, from, to, edge) in graph.edges() {
+        out.push_str(&format!("  {}\n", edge_statement(from, to, edge)));
     }
-    looks(graph, &mut out);
-    for (id, flow_box) in graph.nodes() {
-        if let Some(link) = source_link(flow_box, source_url) {
-            let tooltip = quoted(&describe::flow_box(flow_box).join(", "));
+    write_styles(graph, &mut out);
+    for (id, node) in graph.nodes() {
+        if let Some(link) = source_link(node, source_url) {
+            let tooltip = quoted(&describe::node_tooltip(node).join(", "));
             out.push_str(&format!("  click b{} href \"{link}\" {tooltip}\n", id.index()));
         }
     }
-    let fields =
-        graph.edges().filter(|(.., it)| it.from_port.is_some() || it.to_port.is_some()).count();
+    let fields = graph
+        .edges()
+        .filter(|(.., edge)| edge.from_port.is_some() || edge.to_port.is_some())
+        .count();
     if fields > 0 {
         out.push_str(&format!("  %% {fields} arrows meet a field of their record\n"));
     }
@@ -52,7 +54,7 @@ fn direction(graph: &FlowGraph) -> &'static str {
 }
 
 /// Writes the nodes and clusters directly inside `parent`, at indentation `depth`.
-fn inside(
+fn write_members(
     graph: &FlowGraph,
     parent: usize,
     depth: usize,
@@ -62,16 +64,16 @@ fn inside(
 ) {
     // Owner paths can nest arbitrarily deep, so cap the indentation.
     let indent = " ".repeat(2 * depth.min(20));
-    for id in &members[parent].boxes {
-        let flow_box = graph.node(*id);
-        let (open, close) = shape(&flow_box.kind);
-        let label = label(flow_box);
+    for id in &members[parent].nodes {
+        let node = graph.node(*id);
+        let (open, close) = shape(&node.kind);
+        let label = label(node);
         out.push_str(&format!("{indent}b{}{open}{label}{close}\n", id.index()));
     }
     for index in &members[parent].clusters {
         let title = quoted(&graph.cluster_title(&clusters[*index]));
         out.push_str(&format!("{indent}subgraph c{index}[{title}]\n"));
-        inside(graph, *index, depth + 1, clusters, members, out);
+        write_members(graph, *index, depth + 1, clusters, members, out);
         out.push_str(&format!("{indent}end\n"));
     }
 }
@@ -86,40 +88,45 @@ fn shape(kind: &NodeKind) -> (&'static str, &'static str) {
 }
 
 /// Returns a node's label: title, record fields and measurements.
-fn label(flow_box: &FlowNode) -> String {
-    let mut lines = vec![describe::cut(&flow_box.title)];
-    if let NodeKind::Struct { fields } = &flow_box.kind {
-        lines.extend(fields.iter().map(|field| describe::cut(field)));
+fn label(node: &FlowNode) -> String {
+    let mut lines = vec![describe::truncate(&node.title)];
+    if let NodeKind::Struct { fields } = &node.kind {
+        lines.extend(fields.iter().map(|field| describe::truncate(field)));
     }
-    lines.extend(describe::notes(flow_box));
+    lines.extend(describe::subtitle_lines(node));
     quoted(&lines.join("\n"))
 }
 
-fn line(from: NodeId, to: NodeId, arrow: &FlowEdge) -> String {
-    let is_dotted = arrow.kind == EdgeKind::Data || arrow.provenance.is_dashed();
+fn edge_statement(from: NodeId, to: NodeId, edge: &FlowEdge) -> String {
+    let is_dotted = edge.kind == EdgeKind::Data || edge.provenance.is_dashed();
     let shaft = if is_dotted { "-.->" } else { "-->" };
-    let words = describe::arrow_label(arrow);
-    let label = match words.is_empty() {
+    let lines = describe::edge_label(edge);
+    let label = match lines.is_empty() {
         true => String::new(),
-        false => format!("|{}|", quoted(&words.join("\n"))),
+        false => format!("|{}|", quoted(&lines.join("\n"))),
     };
     format!("b{} {shaft}{label} b{}", from.index(), to.index())
 }
 
 /// Writes the styles for node kinds, provenance and diff status.
-fn looks(graph: &FlowGraph, out: &mut String) {
-    let look = |name: &str, look: BoxStyle| {
-        format!("  classDef {name} fill:{},stroke:{}\n", look.fill.light, look.line.light)
+fn write_styles(graph: &FlowGraph, out: &mut String) {
+    let class_def = |name: &str, class_def: NodeStyle| {
+        format!(
+            "  classDef {name} fill:{},stroke:{}\n",
+            class_def.fill.light, class_def.stroke.light
+        )
     };
-    let list = |is_one: &dyn Fn(&FlowNode) -> bool| {
-        let ids =
-            graph.nodes().filter(|(_, it)| is_one(it)).map(|(id, _)| format!("b{}", id.index()));
+    let list = |predicate: &dyn Fn(&FlowNode) -> bool| {
+        let ids = graph
+            .nodes()
+            .filter(|(_, node)| predicate(node))
+            .map(|(id, _)| format!("b{}", id.index()));
         ids.collect::<Vec<_>>().join(",")
     };
-    for kind in BOX_STYLES {
-        let ids = list(&|node| style::box_style(&node.kind).class == kind.class);
+    for kind in NODE_STYLES {
+        let ids = list(&|node| style::node_style(&node.kind).class == kind.class);
         if !ids.is_empty() {
-            out.push_str(&look(kind.class, kind));
+            out.push_str(&class_def(kind.class, kind));
             out.push_str(&format!("  class {ids} {}\n", kind.class));
         }
     }
@@ -129,26 +136,26 @@ fn looks(graph: &FlowGraph, out: &mut String) {
             style::mark_style(mark),
         );
         if !ids.is_empty() {
-            out.push_str(&look(style.class, style));
+            out.push_str(&class_def(style.class, style));
             out.push_str(&format!("  class {ids} {}\n", style.class));
         }
     }
-    for provenance in Provenance::SAID {
+    for provenance in Provenance::ALL_SET {
         let ids = list(&|node| node.provenance == provenance);
         if ids.is_empty() {
             continue;
         }
         let name = provenance.class();
         match style::provenance_style(provenance) {
-            Some(special) => out.push_str(&look(name, special)),
+            Some(special) => out.push_str(&class_def(name, special)),
             None => out.push_str(&format!("  classDef {name} stroke-dasharray:3 3,opacity:0.5\n")),
         }
         out.push_str(&format!("  class {ids} {name}\n"));
     }
-    for (place, (.., arrow)) in graph.edges().enumerate() {
-        if arrow.provenance != Provenance::Unsaid {
-            let color = style::color_of_arrow(arrow).light;
-            out.push_str(&format!("  linkStyle {place} stroke:{color}\n"));
+    for (index, (.., edge)) in graph.edges().enumerate() {
+        if edge.provenance != Provenance::Unsaid {
+            let color = style::effective_edge_color(edge).light;
+            out.push_str(&format!("  linkStyle {index} stroke:{color}\n"));
         }
     }
 }

@@ -82,12 +82,12 @@ pub enum PictureError {
 /// Fails if the scale is not a positive number, the image is too large to stay legible, or `svg` is
 /// not valid SVG.
 pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
-    let asked = checked_scale(options.scale.unwrap_or(DEFAULT_SCALE))?;
+    let requested = checked_scale(options.scale.unwrap_or(DEFAULT_SCALE))?;
     let tree = parse(svg, options)?;
     let (width, height) = size_of(&tree);
     let by_side = MAX_SIDE / width.max(height);
     let by_area = (MAX_PIXELS / (width * height)).sqrt();
-    let (scale, notes) = fitted(asked, by_side.min(by_area), "PNG", width, height)?;
+    let (scale, notes) = fit_scale(requested, by_side.min(by_area), "PNG", width, height)?;
     let pixels = |side: f64| (side * scale).round().max(1.0) as u32;
     let too_large = || PictureError::TooLarge { format: "PNG", width, height };
     let mut pixmap = Pixmap::new(pixels(width), pixels(height)).ok_or_else(too_large)?;
@@ -109,11 +109,11 @@ pub fn png(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError>
 /// Same as [`png`].
 #[cfg(feature = "pdf")]
 pub fn pdf(svg: &str, options: &PictureOptions) -> Result<Picture, PictureError> {
-    let asked = checked_scale(options.scale.unwrap_or(1.0))?;
+    let requested = checked_scale(options.scale.unwrap_or(1.0))?;
     let tree = parse(svg, options)?;
     let (width, height) = size_of(&tree);
-    let most = MAX_PAGE / width.max(height);
-    let (scale, notes) = fitted(asked, most, "PDF", width, height)?;
+    let max_scale = MAX_PAGE / width.max(height);
+    let (scale, notes) = fit_scale(requested, max_scale, "PDF", width, height)?;
     // 72 points to the inch: more dots to the inch make a smaller page.
     let page = svg2pdf::PageOptions { dpi: (72.0 / scale) as f32 };
     let bytes = svg2pdf::to_pdf(&tree, svg2pdf::ConversionOptions::default(), page)
@@ -130,12 +130,12 @@ fn checked_scale(scale: f64) -> Result<f64, PictureError> {
 }
 
 fn parse(svg: &str, options: &PictureOptions) -> Result<Tree, PictureError> {
-    let mut reading =
+    let mut svg_options =
         usvg::Options { fontdb: options.fonts.database(), ..usvg::Options::default() };
-    reading.font_resolver.select_font = options.fonts.selector();
+    svg_options.font_resolver.select_font = options.fonts.selector();
     // Our SVGs have no external references, and other SVGs must not load any.
-    reading.image_href_resolver.resolve_string = Box::new(|_, _| None);
-    Tree::from_str(svg, &reading).map_err(|error| PictureError::BadSvg(error.to_string()))
+    svg_options.image_href_resolver.resolve_string = Box::new(|_, _| None);
+    Tree::from_str(svg, &svg_options).map_err(|error| PictureError::BadSvg(error.to_string()))
 }
 
 fn size_of(tree: &Tree) -> (f64, f64) {
@@ -144,22 +144,22 @@ fn size_of(tree: &Tree) -> (f64, f64) {
 }
 
 /// Returns the requested scale, or the largest that fits, with a note.
-fn fitted(
-    asked: f64,
-    most: f64,
+fn fit_scale(
+    requested: f64,
+    max_scale: f64,
     format: &'static str,
     width: f64,
     height: f64,
 ) -> Result<(f64, Vec<String>), PictureError> {
-    if asked <= most {
-        return Ok((asked, Vec::new()));
+    if requested <= max_scale {
+        return Ok((requested, Vec::new()));
     }
-    if most < MIN_SCALE {
+    if max_scale < MIN_SCALE {
         return Err(PictureError::TooLarge { format, width, height });
     }
     let note = format!(
-        "the picture is {width:.0} x {height:.0} points, so the {format} is made at scale {most:.2} \
-         instead of {asked}"
+        "the picture is {width:.0} x {height:.0} points, so the {format} is made at scale {max_scale:.2} \
+         instead of {requested}"
     );
-    Ok((most, vec![note]))
+    Ok((max_scale, vec![note]))
 }

@@ -8,85 +8,86 @@ use std::fmt::Write as _;
 use raftlens_tracer::operation_names::{OperationName, shape};
 use raftlens_tracer::sorting::Order as _;
 
-use super::document::{Chart, ChartArrow, ChartBox, ChartCluster};
-use super::operations::{Count, Operation, Operations, Way};
-use super::values::shortened;
+use super::document::{Chart, ChartCluster, ChartEdge, ChartNode};
+use super::operations::{Count, EdgeType, Operation, Operations};
+use super::values::truncate;
 use crate::change::collapse::CollapseOptions;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode};
 use crate::graph::style::TITLE_SIZE;
 use crate::graph::text::{Line, wrap};
 use crate::layout::{
     Embedded, Placed, Point, Size, SizedCluster, SizedEdge, SizedGraph, SizedNode, corners,
-    place_to_fit_room,
+    place_to_fit_viewport,
 };
 
 /// Expands as much as fits.
-pub(super) const AS_FITS: &str = "";
+pub(super) const EXPAND_AUTO: &str = "";
 /// Expands all services.
-pub(super) const ALL: &str = "*";
+pub(super) const EXPAND_ALL: &str = "*";
 /// Expands nothing.
-pub(super) const NONE: &str = "-";
+pub(super) const EXPAND_NONE: &str = "-";
 
 /// Node limit when one service is expanded.
-const OF_ONE: usize = 80;
+const MAX_NODES_ONE_SERVICE: usize = 80;
 /// Node limit when everything is expanded.
-const MANY: usize = 250;
+const MAX_NODES_ALL: usize = 250;
 
 /// The chart's viewport on a laptop.
-const ROOM: Size = Size { width: 1_110.0, height: 600.0 };
+const VIEWPORT: Size = Size { width: 1_110.0, height: 600.0 };
 /// Maximum title length in a tooltip, in characters.
 const MAX_TITLE: usize = 200;
 /// Maximum line width and line count of a title.
-const TITLE_ROOM: f64 = 210.0;
+const TITLE_WIDTH: f64 = 210.0;
 const TITLE_LINES: usize = 3;
 const PAD_X: f64 = 9.0;
 /// Minimum width, for the text that the page adds below the title.
 const MIN_WIDTH: f64 = 100.0;
 /// Height of a node without its title lines, and of one such line.
-const BOX_HEIGHT: f64 = 23.0;
+const NODE_HEIGHT: f64 = 23.0;
 const TITLE_LINE: f64 = 15.0;
 const CLUSTER_TITLE: f64 = 16.0;
 
 /// A node: one operation or a collapsed group.
 #[derive(Debug, Default)]
-struct Place {
+struct OperationNode {
     title: String,
     service: String,
     ops: Vec<u32>,
-    is_fold: bool,
+    is_group: bool,
 }
 
 /// Returns the chart with a service or group expanded; `None` if that does not exist or there is
 /// nothing to draw.
-pub(super) fn chart(operations: &Operations, open: &str) -> Option<Chart> {
-    let (places, arrows) = match open {
-        NONE => services(operations),
-        _ => folded(operations, open)?,
+pub(super) fn chart(operations: &Operations, expand: &str) -> Option<Chart> {
+    let (nodes, edges) = match expand {
+        EXPAND_NONE => services(operations),
+        _ => collapsed(operations, expand)?,
     };
-    if places.is_empty() {
+    if nodes.is_empty() {
         return None;
     }
-    let (mut graph, clusters) = sized(&places, &arrows);
-    let placed = place_to_fit_room(&Embedded, &mut graph, ROOM).ok()?;
-    Some(document(open, &places, &clusters, &arrows, &placed))
+    let (mut graph, clusters) = sized(&nodes, &edges);
+    let placed = place_to_fit_viewport(&Embedded, &mut graph, VIEWPORT).ok()?;
+    Some(document(expand, &nodes, &clusters, &edges, &placed))
 }
 
-type Arrows = BTreeMap<(usize, usize, Way), Count>;
+type Edges = BTreeMap<(usize, usize, EdgeType), Count>;
 
-/// Builds one node per service. Beyond [`MANY`] services, those with the least critical-path time
+/// Builds one node per service. Beyond [`MAX_NODES_ALL`] services, those with the least critical-path time
 /// share one: more would be illegible, and layout takes superlinear time.
-fn services(operations: &Operations) -> (Vec<Place>, Arrows) {
+fn services(operations: &Operations) -> (Vec<OperationNode>, Edges) {
     let mut path_ns: HashMap<&str, u64> = HashMap::new();
-    for (_, operation) in called(operations) {
+    for (_, operation) in called_operations(operations) {
         *path_ns.entry(&operation.service).or_default() += operation.path_ns;
     }
     let mut ranked: Vec<(&str, u64)> = path_ns.into_iter().collect();
     ranked.order_by_key(|(service, ns)| (Reverse(*ns), *service));
-    let collapsed: HashSet<&str> = ranked.iter().skip(MANY).map(|(service, _)| *service).collect();
-    let mut places: Vec<Place> = Vec::new();
+    let collapsed: HashSet<&str> =
+        ranked.iter().skip(MAX_NODES_ALL).map(|(service, _)| *service).collect();
+    let mut nodes: Vec<OperationNode> = Vec::new();
     let mut known: HashMap<Option<&str>, usize> = HashMap::new();
-    let mut of_operation = HashMap::new();
-    for (number, operation) in called(operations) {
+    let mut node_of = HashMap::new();
+    for (number, operation) in called_operations(operations) {
         let service = Some(&*operation.service).filter(|service| !collapsed.contains(service));
         let at = *known.entry(service).or_insert_with(|| {
             let title = match service {
@@ -95,29 +96,34 @@ fn services(operations: &Operations) -> (Vec<Place>, Arrows) {
                 Some(service) => service.to_owned(),
             };
             let service = service.unwrap_or_default().to_owned();
-            places.push(Place { title, service, is_fold: true, ..Place::default() });
-            places.len() - 1
+            nodes.push(OperationNode {
+                title,
+                service,
+                is_group: true,
+                ..OperationNode::default()
+            });
+            nodes.len() - 1
         });
-        places[at].ops.push(number);
-        of_operation.insert(number, at);
+        nodes[at].ops.push(number);
+        node_of.insert(number, at);
     }
-    let mut arrows = Arrows::new();
-    for ((from, to, way), count) in &operations.calls {
-        let (Some(from), Some(to)) = (of_operation.get(from), of_operation.get(to)) else {
+    let mut edges = Edges::new();
+    for ((from, to, kind), count) in &operations.calls {
+        let (Some(from), Some(to)) = (node_of.get(from), node_of.get(to)) else {
             continue;
         };
         if from != to {
-            let sum = arrows.entry((*from, *to, *way)).or_default();
-            sum.all += count.all;
+            let sum = edges.entry((*from, *to, *kind)).or_default();
+            sum.total += count.total;
             sum.failed += count.failed;
         }
     }
-    (places, arrows)
+    (nodes, edges)
 }
 
 /// Iterates over the called operations in order of first call, like `raftlens draw`.
-fn called(operations: &Operations) -> impl Iterator<Item = (u32, &Operation)> {
-    let known = (0..).zip(&operations.known);
+fn called_operations(operations: &Operations) -> impl Iterator<Item = (u32, &Operation)> {
+    let known = (0..).zip(&operations.list);
     let mut called: Vec<_> = known.filter(|(_, operation)| operation.calls > 0).collect();
     called.order_by_key(|(_, operation)| operation.first_ns);
     called.into_iter()
@@ -127,70 +133,72 @@ fn called(operations: &Operations) -> impl Iterator<Item = (u32, &Operation)> {
 type Members = HashMap<(Vec<String>, String), Vec<u32>>;
 
 /// Returns the call graph, collapsed as by `raftlens draw`.
-fn folded(operations: &Operations, open: &str) -> Option<(Vec<Place>, Arrows)> {
-    let (graph, members) = flow(operations);
+fn collapsed(operations: &Operations, expand: &str) -> Option<(Vec<OperationNode>, Edges)> {
+    let (graph, members) = flow_graph(operations);
     let mut options = CollapseOptions::default();
-    let graph = match open {
-        AS_FITS => graph.folded_until_read(&options, |graph| points(&drawn(graph, &members))),
-        ALL => {
-            options.boxes_max = MANY;
+    let graph = match expand {
+        EXPAND_AUTO => graph.collapsed_until_legible_by(&options, |graph| {
+            font_size(&to_page_graph(graph, &members))
+        }),
+        EXPAND_ALL => {
+            options.boxes_max = MAX_NODES_ALL;
             graph.collapsed(&options)
         }
         _ => {
-            options.boxes_max = OF_ONE;
-            options.open.push(open.to_owned());
+            options.boxes_max = MAX_NODES_ONE_SERVICE;
+            options.open.push(expand.to_owned());
             graph.collapsed(&options)
         }
     };
-    Some(drawn(&graph.ok()?, &members))
+    Some(to_page_graph(&graph.ok()?, &members))
 }
 
 /// Returns the font size of names when the whole chart is visible.
-fn points((places, arrows): &(Vec<Place>, Arrows)) -> f64 {
-    let (mut graph, _) = sized(places, arrows);
-    let placed = place_to_fit_room(&Embedded, &mut graph, ROOM);
-    placed.map_or(f64::INFINITY, |placed| TITLE_SIZE * placed.size.scale_into(ROOM))
+fn font_size((nodes, edges): &(Vec<OperationNode>, Edges)) -> f64 {
+    let (mut graph, _) = sized(nodes, edges);
+    let placed = place_to_fit_viewport(&Embedded, &mut graph, VIEWPORT);
+    placed.map_or(f64::INFINITY, |placed| TITLE_SIZE * placed.size.scale_to_fit(VIEWPORT))
 }
 
 /// Returns a graph's nodes and edges, with their operations.
-fn drawn(graph: &FlowGraph, members: &Members) -> (Vec<Place>, Arrows) {
-    let of_box = |owner: &[String], identity: &str| {
+fn to_page_graph(graph: &FlowGraph, members: &Members) -> (Vec<OperationNode>, Edges) {
+    let operations_of = |owner: &[String], identity: &str| {
         members.get(&(owner.to_vec(), identity.to_owned())).cloned().unwrap_or_default()
     };
-    let places = graph.nodes().map(|(id, flow_box)| {
-        let fold = graph.collapsed_group(id);
-        Place {
-            title: flow_box.title.clone(),
-            service: flow_box.owner.first().cloned().unwrap_or_default(),
-            ops: match fold {
-                Some(fold) => fold
+    let nodes = graph.nodes().map(|(id, node)| {
+        let group = graph.collapsed_group(id);
+        OperationNode {
+            title: node.title.clone(),
+            service: node.owner.first().cloned().unwrap_or_default(),
+            ops: match group {
+                Some(group) => group
                     .members
                     .iter()
-                    .flat_map(|member| of_box(&member.owner, &member.identity))
+                    .flat_map(|member| operations_of(&member.owner, &member.identity))
                     .collect(),
-                None => of_box(&flow_box.owner, &flow_box.identity),
+                None => operations_of(&node.owner, &node.identity),
             },
-            is_fold: fold.is_some(),
+            is_group: group.is_some(),
         }
     });
-    let mut arrows = Arrows::new();
-    for (id, from, to, arrow) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        let way = match arrow.kind {
-            EdgeKind::Call => Way::Call,
-            EdgeKind::Data => Way::HandOver,
+    let mut edges = Edges::new();
+    for (id, from, to, edge) in graph.edges().filter(|(_, from, to, _)| from != to) {
+        let kind = match edge.kind {
+            EdgeKind::Call => EdgeType::Call,
+            EdgeKind::Data => EdgeType::HandOff,
         };
-        let sum = arrows.entry((from.index(), to.index(), way)).or_default();
-        sum.all += arrow.count;
+        let sum = edges.entry((from.index(), to.index(), kind)).or_default();
+        sum.total += edge.count;
         sum.failed += graph.edge_failures(id);
     }
-    (places.collect(), arrows)
+    (nodes.collect(), edges)
 }
 
 /// Builds a node per operation, merging those whose names differ only in IDs.
-fn flow(operations: &Operations) -> (FlowGraph, Members) {
+fn flow_graph(operations: &Operations) -> (FlowGraph, Members) {
     let mut names: HashMap<(&str, String), (OperationName, Vec<u32>)> = HashMap::new();
     let mut order = Vec::new();
-    for (number, operation) in called(operations) {
+    for (number, operation) in called_operations(operations) {
         let shape = shape(&operation.name).unwrap_or_else(|| operation.name.to_string());
         let key = (&*operation.service, shape);
         if !names.contains_key(&key) {
@@ -203,98 +211,101 @@ fn flow(operations: &Operations) -> (FlowGraph, Members) {
         members.push(number);
     }
     let mut graph = FlowGraph::new("");
-    let (mut members, mut places) = (Members::new(), HashMap::new());
+    let (mut members, mut node_ids) = (Members::new(), HashMap::new());
     for key in &order {
         let Some((name, numbers)) = names.get(key) else { continue };
         let owner: Vec<String> =
             Some(key.0.to_owned()).filter(|service| !service.is_empty()).into_iter().collect();
         let identity = name.as_str().to_string();
-        let mut flow_box = FlowNode {
+        let mut node = FlowNode {
             title: identity.clone(),
             identity: identity.clone(),
             owner: owner.clone(),
             ..FlowNode::default()
         };
-        let known = numbers.iter().filter_map(|number| operations.known.get(*number as usize));
+        let known = numbers.iter().filter_map(|number| operations.list.get(*number as usize));
         for operation in known {
-            flow_box.calls += operation.calls;
-            flow_box.latency.record(operation.total_ns);
+            node.calls += operation.calls;
+            node.latency.record(operation.total_ns);
         }
-        let place = graph.add_node(flow_box);
-        places.extend(numbers.iter().map(|number| (*number, place)));
+        let node_id = graph.add_node(node);
+        node_ids.extend(numbers.iter().map(|number| (*number, node_id)));
         members.entry((owner, identity)).or_default().extend(numbers);
     }
     let mut calls: Vec<_> = operations.calls.iter().collect();
     calls.order_by_key(|(ends, _)| **ends);
-    for ((from, to, way), count) in calls {
-        let (Some(from), Some(to)) = (places.get(from), places.get(to)) else { continue };
-        let kind = match way {
-            Way::Call => EdgeKind::Call,
-            Way::HandOver => EdgeKind::Data,
+    for ((from, to, kind), count) in calls {
+        let (Some(from), Some(to)) = (node_ids.get(from), node_ids.get(to)) else { continue };
+        let kind = match kind {
+            EdgeType::Call => EdgeKind::Call,
+            EdgeType::HandOff => EdgeKind::Data,
         };
-        let mut arrow = FlowEdge::new(kind);
-        arrow.count = count.all;
-        arrow.latency.record(count.total_ns);
-        let arrow = graph.add_edge(*from, *to, arrow);
-        graph.add_edge_failures(arrow, count.failed);
+        let mut edge = FlowEdge::new(kind);
+        edge.count = count.total;
+        edge.latency.record(count.total_ns);
+        let edge = graph.add_edge(*from, *to, edge);
+        graph.add_edge_failures(edge, count.failed);
     }
     (graph, members)
 }
 
 /// Returns all sizes, and the services drawn as clusters.
-fn sized<'a>(places: &'a [Place], arrows: &Arrows) -> (SizedGraph, Vec<&'a str>) {
-    let mut framed: Vec<&str> = Vec::new();
-    for place in places.iter().filter(|place| !place.is_fold && !place.service.is_empty()) {
-        if !framed.contains(&&*place.service) {
-            framed.push(&place.service);
+fn sized<'a>(nodes: &'a [OperationNode], edges: &Edges) -> (SizedGraph, Vec<&'a str>) {
+    let mut clustered: Vec<&str> = Vec::new();
+    for node in nodes.iter().filter(|node| !node.is_group && !node.service.is_empty()) {
+        if !clustered.contains(&&*node.service) {
+            clustered.push(&node.service);
         }
     }
     let cluster = |service: &str| SizedCluster {
         parent: None,
-        title: Size { width: Line::new(service, TITLE_SIZE).room + PAD_X, height: CLUSTER_TITLE },
+        title: Size {
+            width: Line::new(service, TITLE_SIZE).max_width + PAD_X,
+            height: CLUSTER_TITLE,
+        },
     };
-    let sized_box = |place: &Place| {
-        let lines = title_lines(&place.title);
-        let widest = lines.iter().map(|line| line.room).fold(0.0, f64::max);
+    let sized_node = |node: &OperationNode| {
+        let lines = title_lines(&node.title);
+        let widest = lines.iter().map(|line| line.max_width).fold(0.0, f64::max);
         let width = (widest + 2.0 * PAD_X).max(MIN_WIDTH);
         SizedNode {
-            size: Size { width, height: BOX_HEIGHT + TITLE_LINE * lines.len() as f64 },
-            cluster: framed.iter().position(|service| *service == place.service),
+            size: Size { width, height: NODE_HEIGHT + TITLE_LINE * lines.len() as f64 },
+            cluster: clustered.iter().position(|service| *service == node.service),
             ..SizedNode::default()
         }
     };
-    let arrow = |(from, to, _): &(usize, usize, Way)| SizedEdge {
+    let edge = |(from, to, _): &(usize, usize, EdgeType)| SizedEdge {
         from: *from,
         to: *to,
         ..SizedEdge::default()
     };
     let graph = SizedGraph {
-        boxes: places.iter().map(sized_box).collect(),
-        clusters: framed.iter().map(|service| cluster(service)).collect(),
-        arrows: arrows.keys().map(arrow).collect(),
+        boxes: nodes.iter().map(sized_node).collect(),
+        clusters: clustered.iter().map(|service| cluster(service)).collect(),
+        arrows: edges.keys().map(edge).collect(),
         ..SizedGraph::default()
     };
-    (graph, framed)
+    (graph, clustered)
 }
 
 /// Wraps a title to fit its node.
 fn title_lines(title: &str) -> Vec<Line> {
-    wrap(title, TITLE_SIZE, TITLE_ROOM, TITLE_LINES)
+    wrap(title, TITLE_SIZE, TITLE_WIDTH, TITLE_LINES)
 }
 
 fn document(
-    open: &str,
-    places: &[Place],
+    expand: &str,
+    nodes: &[OperationNode],
     clusters: &[&str],
-    arrows: &Arrows,
+    edges: &Edges,
     placed: &Placed,
 ) -> Chart {
-    let boxes = places.iter().zip(&placed.boxes).map(|(place, rect)| ChartBox {
-        title: shortened(&place.title, MAX_TITLE),
-        lines: title_lines(&place.title).into_iter().map(|line| line.text).collect(),
-        service: place.service.clone(),
-        folded: if place.is_fold { place.ops.len() } else { 0 },
-        ops: place.ops.clone(),
+    let nodes = nodes.iter().zip(&placed.boxes).map(|(node, rect)| ChartNode {
+        title: truncate(&node.title, MAX_TITLE),
+        lines: title_lines(&node.title).into_iter().map(|line| line.text).collect(),
+        service: node.service.clone(),
+        folded: if node.is_group { node.ops.len() } else { 0 },
+        ops: node.ops.clone(),
         x: round(rect.x),
         y: round(rect.y),
         w: round(rect.width),
@@ -307,25 +318,25 @@ fn document(
         w: round(rect.width),
         h: round(rect.height),
     });
-    let arrows =
-        arrows.iter().zip(&placed.arrows).map(|(((from, to, way), count), arrow)| ChartArrow {
+    let edges =
+        edges.iter().zip(&placed.arrows).map(|(((from, to, kind), count), edge)| ChartEdge {
             from: *from,
             to: *to,
-            kind: match way {
-                Way::Call => "call",
-                Way::HandOver => "handover",
+            kind: match kind {
+                EdgeType::Call => "call",
+                EdgeType::HandOff => "handover",
             },
-            count: count.all,
+            count: count.total,
             failed: count.failed,
-            d: path(&arrow.points),
+            d: path(&edge.points),
         });
     Chart {
-        open: open.to_owned(),
+        open: expand.to_owned(),
         width: round(placed.size.width),
         height: round(placed.size.height),
-        boxes: boxes.collect(),
+        boxes: nodes.collect(),
         clusters: clusters.collect(),
-        arrows: arrows.collect(),
+        arrows: edges.collect(),
     }
 }
 
@@ -335,15 +346,15 @@ fn path(points: &[Point]) -> String {
     let mut path = format!("M{} {}", round(first.x), round(first.y));
     for (corner, at) in corners(points).zip(points.iter().skip(1)) {
         let _ = match corner {
-            Some(it) => write!(
+            Some(corner) => write!(
                 path,
                 "L{} {}Q{} {} {} {}",
-                round(it.enter.x),
-                round(it.enter.y),
-                round(it.at.x),
-                round(it.at.y),
-                round(it.leave.x),
-                round(it.leave.y)
+                round(corner.enter.x),
+                round(corner.enter.y),
+                round(corner.at.x),
+                round(corner.at.y),
+                round(corner.leave.x),
+                round(corner.leave.y)
             ),
             None => write!(path, "L{} {}", round(at.x), round(at.y)),
         };

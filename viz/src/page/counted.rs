@@ -3,8 +3,8 @@
 
 use raftlens_tracer::explain::Explained;
 
-use super::document::Counted;
-use super::{Page, answers};
+use super::document::RequestCounts;
+use super::{Page, findings};
 
 /// A heatmap bucket: requests with similar start time and duration.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,19 +21,19 @@ impl Page {
     /// Adds analyzed traces that are a sample of the requests counted in `all`.
     pub fn add_counted(&mut self, mut explained: Explained, all: Vec<CountedRequests>) {
         let traces = explained.whole.take().unwrap_or_default();
-        self.answer(answers::of(&explained));
-        self.all = all;
-        self.show(traces, true);
+        self.apply_analysis(findings::summarize(&explained));
+        self.request_counts = all;
+        self.add_requests(traces, true);
     }
 
     /// Returns the counts of all requests, with times relative to `base_ns`.
-    pub(super) fn counted(&self, base_ns: u64) -> Option<Counted> {
-        let mut counted = Counted::default();
-        for it in &self.all {
-            counted.at.push(it.start_ns.saturating_sub(base_ns));
-            counted.took.push(it.took_ns);
-            counted.requests.push(it.requests);
+    pub(super) fn counted(&self, base_ns: u64) -> Option<RequestCounts> {
+        let mut counted = RequestCounts::default();
+        for bucket in &self.request_counts {
+            counted.at.push(bucket.start_ns.saturating_sub(base_ns));
+            counted.took.push(bucket.took_ns);
+            counted.requests.push(bucket.requests);
         }
-        (!self.all.is_empty()).then_some(counted)
+        (!self.request_counts.is_empty()).then_some(counted)
     }
 }

@@ -14,17 +14,17 @@ pub(super) struct Overview<'a> {
     pub(super) every: usize,
     pub(super) rows: Rows,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) all: Option<Counted>,
+    pub(super) all: Option<RequestCounts>,
     pub(super) ops: Vec<Op<'a>>,
-    pub(super) whys: Vec<Why<'a>>,
+    pub(super) whys: Vec<CauseInfo<'a>>,
     pub(super) sentences: Vec<&'a str>,
-    pub(super) limits: Vec<Limit>,
+    pub(super) limits: Vec<Threshold>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reads: Option<Reads>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) log_url: Option<&'a str>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) answers: Option<Vec<Answer<'a>>>,
+    pub(super) answers: Option<Vec<PageFinding<'a>>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) baseline: Option<BaselineLatency>,
     pub(super) columns: Vec<Column>,
@@ -34,7 +34,7 @@ pub(super) struct Overview<'a> {
 }
 
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Counted {
+pub(super) struct RequestCounts {
     pub(super) at: Vec<u64>,
     pub(super) took: Vec<u64>,
     pub(super) requests: Vec<u64>,
@@ -61,7 +61,7 @@ pub(super) struct Op<'a> {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Why<'a> {
+pub(super) struct CauseInfo<'a> {
     pub(super) cause: &'a str,
     pub(super) title: &'a str,
     pub(super) next: &'a str,
@@ -85,7 +85,7 @@ pub(super) struct BaselineLatency {
 
 /// The slow threshold for one kind of request.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Limit {
+pub(super) struct Threshold {
     pub(super) what: String,
     /// The threshold, in nanoseconds.
     pub(super) from: u64,
@@ -97,7 +97,7 @@ pub(super) struct Limit {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Answer<'a> {
+pub(super) struct PageFinding<'a> {
     pub(super) word: String,
     pub(super) label: &'a str,
     pub(super) headline: &'a str,
@@ -135,14 +135,14 @@ pub(super) struct Column {
 #[derive(Debug, Serialize)]
 pub(super) struct Values {
     pub(super) version: u64,
-    pub(super) keys: Vec<Known>,
+    pub(super) keys: Vec<KeyIndex>,
     /// Number of keys and values omitted because of size limits.
     pub(super) left_out: usize,
 }
 
 /// The values of one attribute.
 #[derive(Debug, Default, Serialize)]
-pub(super) struct Known {
+pub(super) struct KeyIndex {
     pub(super) key: String,
     pub(super) values: Vec<Cell>,
     /// Delta-encoded rows that have one of the values.
@@ -211,13 +211,13 @@ pub(super) struct Chart {
     pub(super) open: String,
     pub(super) width: f64,
     pub(super) height: f64,
-    pub(super) boxes: Vec<ChartBox>,
+    pub(super) boxes: Vec<ChartNode>,
     pub(super) clusters: Vec<ChartCluster>,
-    pub(super) arrows: Vec<ChartArrow>,
+    pub(super) arrows: Vec<ChartEdge>,
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct ChartBox {
+pub(super) struct ChartNode {
     pub(super) title: String,
     pub(super) lines: Vec<String>,
     pub(super) service: String,
@@ -239,7 +239,7 @@ pub(super) struct ChartCluster {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct ChartArrow {
+pub(super) struct ChartEdge {
     pub(super) from: usize,
     pub(super) to: usize,
     pub(super) kind: &'static str,
@@ -254,9 +254,9 @@ pub(super) struct Timeline<'a> {
     pub(super) start_ns: String,
     pub(super) took: u64,
     #[serde(flatten)]
-    pub(super) shown: Bars,
+    pub(super) shown: Waterfall,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) recorded: Option<Bars>,
+    pub(super) recorded: Option<Waterfall>,
     pub(super) waits: Vec<(&'static str, i64, i64)>,
     pub(super) verdict: Option<Verdict<'a>>,
     pub(super) lanes: Vec<Lane>,
@@ -279,7 +279,7 @@ pub(super) struct LaneSpan {
 }
 
 #[derive(Debug, Serialize)]
-pub(super) struct Bars {
+pub(super) struct Waterfall {
     pub(super) spans: Vec<TimelineSpan>,
     /// The attributes of the spans' processes.
     pub(super) processes: Vec<Vec<(String, String)>>,
@@ -337,4 +337,4 @@ pub(super) struct Verdict<'a> {
 }
 
 /// Maps each request to the file chunk that holds its timeline.
-pub(super) type Places = BTreeMap<String, usize>;
+pub(super) type ChunkIndex = BTreeMap<String, usize>;

@@ -15,7 +15,7 @@ use thiserror::Error;
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::document::{Chart, Places, Timeline};
+use super::document::{Chart, ChunkIndex, Timeline};
 use super::overview::{MAX_ROWS, Rows};
 use super::requests::Request;
 use super::timeline::timeline;
@@ -25,7 +25,7 @@ use super::{Page, chart, search};
 pub const SHELL: &str = include_str!("../../page/dist/page.html");
 
 /// Placeholder for the data in the HTML.
-const PARTS: &str = "<!--parts-->";
+const DATA_PLACEHOLDER: &str = "<!--parts-->";
 const TITLE: &str = "<title>raftlens</title>";
 /// Number of timelines per compressed chunk.
 const TIMELINES_PER_CHUNK: usize = 32;
@@ -54,31 +54,35 @@ pub enum FileError {
 }
 
 pub(super) fn write(page: &Page, max_bytes: usize) -> Result<String, FileError> {
-    let room = max_bytes.saturating_sub(SHELL.len());
-    let (rows, work) = fitting_rows(page, (room as f64 * ROWS_SHARE) as usize)?;
-    let charts = pack(&charts(page))?;
-    let values = fitting_values(page, &rows, (room as f64 * VALUES_SHARE) as usize)?;
-    let mut parts = vec![part("work", &work), part("charts", &charts), part("values", &values)];
-    let overview_bytes = pack(&rows.overview(page))?.len();
-    let taken = parts.iter().map(String::len).sum::<usize>() + overview_bytes;
-    let places = timelines(page, &rows, room.saturating_sub(taken), &mut parts)?;
-    parts.push(part("places", &pack(&places)?));
+    let budget = max_bytes.saturating_sub(SHELL.len());
+    let (rows, work) = fitting_rows(page, (budget as f64 * ROWS_SHARE) as usize)?;
+    let charts = compress(&charts(page))?;
+    let values = fitting_values(page, &rows, (budget as f64 * VALUES_SHARE) as usize)?;
+    let mut parts = vec![
+        script_element("work", &work),
+        script_element("charts", &charts),
+        script_element("values", &values),
+    ];
+    let overview_bytes = compress(&rows.overview(page))?.len();
+    let used = parts.iter().map(String::len).sum::<usize>() + overview_bytes;
+    let chunk_index = timelines(page, &rows, budget.saturating_sub(used), &mut parts)?;
+    parts.push(script_element("places", &compress(&chunk_index)?));
     let mut overview = rows.overview(page);
     for (id, is_kept) in overview.rows.id.iter().zip(&mut overview.rows.kept) {
-        *is_kept = places.contains_key(id).into();
+        *is_kept = chunk_index.contains_key(id).into();
     }
-    parts.insert(0, part("overview", &pack(&overview)?));
-    let title = format!("<title>{}</title>", in_html(&page.title));
-    Ok(SHELL.replacen(TITLE, &title, 1).replacen(PARTS, &parts.join("\n"), 1))
+    parts.insert(0, script_element("overview", &compress(&overview)?));
+    let title = format!("<title>{}</title>", escape_html(&page.title));
+    Ok(SHELL.replacen(TITLE, &title, 1).replacen(DATA_PLACEHOLDER, &parts.join("\n"), 1))
 }
 
 /// Returns as many rows as fit, with their time breakdown, compressed.
 fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), FileError> {
     let mut max_rows = page.requests.len().clamp(1, MAX_ROWS);
     loop {
-        let rows = Rows::of(page, max_rows);
-        let work = pack(&rows.work(page))?;
-        let bytes = work.len() + pack(&rows.overview(page))?.len();
+        let rows = Rows::select(page, max_rows);
+        let work = compress(&rows.work(page))?;
+        let bytes = work.len() + compress(&rows.overview(page))?.len();
         if bytes <= max_bytes || max_rows < 100 {
             return Ok((rows, work));
         }
@@ -90,14 +94,14 @@ fn fitting_rows(page: &Page, max_bytes: usize) -> Result<(Rows<'_>, String), Fil
 /// Returns as much of the search index as fits, compressed.
 fn fitting_values(page: &Page, rows: &Rows<'_>, max_bytes: usize) -> Result<String, FileError> {
     let mut values = search::values(page, rows);
-    let mut most = max_bytes as f64 * COMPRESSION_RATIO;
+    let mut target_bytes = max_bytes as f64 * COMPRESSION_RATIO;
     loop {
-        values = search::smaller(values, most as usize);
-        let packed = pack(&values)?;
-        if packed.len() <= max_bytes || values.keys.is_empty() {
-            return Ok(packed);
+        values = search::shrink_to(values, target_bytes as usize);
+        let compressed = compress(&values)?;
+        if compressed.len() <= max_bytes || values.keys.is_empty() {
+            return Ok(compressed);
         }
-        most *= max_bytes as f64 / packed.len() as f64 * 0.9;
+        target_bytes *= max_bytes as f64 / compressed.len() as f64 * 0.9;
     }
 }
 
@@ -105,49 +109,50 @@ fn fitting_values(page: &Page, rows: &Rows<'_>, max_bytes: usize) -> Result<Stri
 fn charts(page: &Page) -> Vec<Chart> {
     let operations = &page.operations;
     let mut services: BTreeMap<&str, u64> = BTreeMap::new();
-    for operation in &operations.known {
+    for operation in &operations.list {
         *services.entry(&operation.service).or_default() += operation.path_ns;
     }
     let mut services: Vec<_> = services.into_iter().collect();
     services.order_by_key(|(_, ns)| std::cmp::Reverse(*ns));
     let named =
         services.iter().map(|(name, _)| *name).filter(|name| !name.is_empty()).take(MAX_CHARTS);
-    let asked = [chart::AS_FITS, chart::ALL, chart::NONE].into_iter().chain(named);
-    asked.filter_map(|open| chart::chart(operations, open)).collect()
+    let requested =
+        [chart::EXPAND_AUTO, chart::EXPAND_ALL, chart::EXPAND_NONE].into_iter().chain(named);
+    requested.filter_map(|open| chart::chart(operations, open)).collect()
 }
 
 /// Adds as many timelines as fit.
 fn timelines(
     page: &Page,
     rows: &Rows<'_>,
-    room: usize,
+    budget: usize,
     parts: &mut Vec<String>,
-) -> Result<Places, FileError> {
-    let mut places = Places::new();
-    let mut left = room;
-    for (number, together) in in_order(&rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate() {
-        let found = together.iter().filter_map(|request| {
+) -> Result<ChunkIndex, FileError> {
+    let mut chunk_index = ChunkIndex::new();
+    let mut remaining = budget;
+    for (number, chunk) in by_priority(&rows.requests).chunks(TIMELINES_PER_CHUNK).enumerate() {
+        let found = chunk.iter().filter_map(|request| {
             // Lanes would crowd out other requests.
             let has_lanes = request.reason.is_some();
             Some((rows.id(request), timeline(page, request, MAX_SPANS, has_lanes)?))
         });
         let found: BTreeMap<String, Timeline<'_>> = found.collect();
         let name = format!("timelines-{number}");
-        let packed = part(&name, &pack(&found)?);
-        // An entry of `places` takes some 20 bytes more.
-        let bytes = packed.len() + found.len() * 20;
-        if bytes > left {
+        let compressed = script_element(&name, &compress(&found)?);
+        // An entry of `chunk_index` takes some 20 bytes more.
+        let bytes = compressed.len() + found.len() * 20;
+        if bytes > remaining {
             break;
         }
-        left -= bytes;
-        places.extend(found.into_keys().map(|id| (id, number)));
-        parts.push(packed);
+        remaining -= bytes;
+        chunk_index.extend(found.into_keys().map(|id| (id, number)));
+        parts.push(compressed);
     }
-    Ok(places)
+    Ok(chunk_index)
 }
 
 /// Orders requests round-robin by cause, slowest first, with normal ones interleaved evenly.
-fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
+fn by_priority<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
     let mut by_cause: BTreeMap<&str, Vec<&Request>> = BTreeMap::new();
     let mut normal: Vec<&Request> = Vec::new();
     for request in requests.iter().copied().filter(|request| request.is_kept) {
@@ -158,16 +163,16 @@ fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
     }
     let mut causes: Vec<Vec<&Request>> = by_cause.into_values().collect();
     for cause in &mut causes {
-        cause.order_by_key(|request| request.took_ns);
+        cause.order_by_key(|request| request.duration_ns);
     }
     let mut slow = Vec::new();
     while causes.iter().any(|cause| !cause.is_empty()) {
         slow.extend(causes.iter_mut().filter_map(Vec::pop));
     }
-    let mut spread = spread(normal).into_iter();
+    let mut spread = interleave(normal).into_iter();
     let mut order = Vec::new();
-    for few in slow.chunks(SLOW_PER_NORMAL) {
-        order.extend(few);
+    for batch in slow.chunks(SLOW_PER_NORMAL) {
+        order.extend(batch);
         order.extend(spread.next());
     }
     order.extend(spread);
@@ -176,24 +181,24 @@ fn in_order<'a>(requests: &[&'a Request]) -> Vec<&'a Request> {
 
 /// Reorders so that any prefix samples the whole evenly: every 64th element first, then those
 /// between.
-fn spread<T: Copy>(all: Vec<T>) -> Vec<T> {
+fn interleave<T: Copy>(all: Vec<T>) -> Vec<T> {
     let mut order: Vec<usize> = (0..all.len()).collect();
     order.order_by_key(|index| (std::cmp::Reverse(index.trailing_zeros().min(6)), *index));
     order.into_iter().filter_map(|index| all.get(index).copied()).collect()
 }
 
-fn part(name: &str, packed: &str) -> String {
-    format!("<script type=\"text/plain\" id=\"{name}\">{packed}</script>")
+fn script_element(name: &str, compressed: &str) -> String {
+    format!("<script type=\"text/plain\" id=\"{name}\">{compressed}</script>")
 }
 
-fn pack(document: &impl Serialize) -> Result<String, FileError> {
-    let mut packer = GzEncoder::new(Vec::new(), Compression::new(6));
-    packer.write_all(&serde_json::to_vec(document)?)?;
-    Ok(STANDARD.encode(packer.finish()?))
+fn compress(document: &impl Serialize) -> Result<String, FileError> {
+    let mut encoder = GzEncoder::new(Vec::new(), Compression::new(6));
+    encoder.write_all(&serde_json::to_vec(document)?)?;
+    Ok(STANDARD.encode(encoder.finish()?))
 }
 
 /// Escapes text for HTML content.
-fn in_html(text: &str) -> String {
+fn escape_html(text: &str) -> String {
     let text = crate::graph::text::printable(text);
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }

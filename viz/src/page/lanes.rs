@@ -13,7 +13,7 @@ use raftlens_tracer::view::{Key, SpanView as _};
 use super::Page;
 use super::document::{Lane, LaneSpan};
 use super::requests::{Batch, Request};
-use super::values::{MAX_CELL, shortened, text};
+use super::values::{MAX_CELL, text, truncate};
 
 /// Maximum number of concurrent requests; those that overlap longest are shown.
 const MAX_CONCURRENT: usize = 24;
@@ -26,7 +26,7 @@ const INSTANCE_KEYS: [&str; 4] =
 
 /// Returns the lanes of `request`; none if no other request ran at the same time.
 pub(super) fn lanes(page: &Page, request: &Request) -> Vec<Lane> {
-    let end_ns = |request: &Request| request.start_ns.saturating_add(request.took_ns);
+    let end_ns = |request: &Request| request.start_ns.saturating_add(request.duration_ns);
     let overlap_ns = |other: &Request| {
         end_ns(other).min(end_ns(request)).saturating_sub(other.start_ns.max(request.start_ns))
     };
@@ -58,7 +58,7 @@ pub(super) fn lanes(page: &Page, request: &Request) -> Vec<Lane> {
             let Some(lane) = lanes.get_mut(at) else { continue };
             lane.spans.push(LaneSpan {
                 trace: (!is_own).then(|| shown.trace_id.to_string()),
-                name: shortened(&span.operation(), MAX_CELL),
+                name: truncate(&span.operation(), MAX_CELL),
                 at: (span.start_ns as i64).wrapping_sub(request.start_ns as i64),
                 took: span.duration_ns(),
             });
@@ -98,5 +98,5 @@ fn process(resource: Option<&Resource>, span: &Span) -> (String, String) {
     let store = span.attribute(Key::Store.as_str()).and_then(Value::as_int);
     let instance = store.map(|store| format!("store {store}")).or(instance).unwrap_or_default();
     let service = resource.and_then(Resource::service_name).unwrap_or("");
-    (shortened(service, MAX_CELL), shortened(&instance, MAX_CELL))
+    (truncate(service, MAX_CELL), truncate(&instance, MAX_CELL))
 }

@@ -11,21 +11,20 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! Analysis: `answers.rs` runs the `raftlens slow` analysis on all spans, `requests.rs` finds the
+//! Analysis: `findings.rs` runs the `raftlens slow` analysis on all spans, `requests.rs` finds the
 //! requests and their time breakdown, `reasons.rs` assigns a cause to each slow request, and
 //! `operations.rs` counts calls between operations. `stacks.rs` has the stacks of the flame graph.
 //!
 //! Page data, in the schema of `document.rs`: `overview.rs` (all requests as columns), `search.rs`
 //! (the filter index), `chart.rs` (the laid-out call graph) and `timeline.rs` (one request, using
-//! `bars.rs` and `lanes.rs`). `file.rs` bundles it into one file. The front end is TypeScript, in
+//! `waterfall.rs` and `lanes.rs`). `file.rs` bundles it into one file. The front end is TypeScript, in
 //! `viz/page`; its build output is embedded in this crate.
 
-mod answers;
-mod bars;
 mod chart;
 mod counted;
 mod document;
 mod file;
+mod findings;
 mod lanes;
 mod operations;
 mod overview;
@@ -35,6 +34,7 @@ mod search;
 mod stacks;
 mod timeline;
 mod values;
+mod waterfall;
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -49,7 +49,7 @@ use serde::Serialize;
 
 pub use counted::CountedRequests;
 pub use document::Live;
-use document::{Limit, Reads};
+use document::{Reads, Threshold};
 pub use file::{FileError, SHELL};
 
 use operations::Operations;
@@ -78,13 +78,13 @@ pub struct Page {
     /// The number of the first of them.
     first_batch: usize,
     operations: Operations,
-    usual: Baseline,
+    baseline_stats: Baseline,
     /// Causes of slow requests, strongest first; `None` for reads and for a stream.
-    answers: Option<Vec<Finding>>,
+    findings: Option<Vec<Finding>>,
     /// Processes that serve reads; their other activity is not a request.
     stores: Vec<Resource>,
     /// The slow thresholds, as in `raftlens slow`.
-    limits: Vec<Limit>,
+    thresholds: Vec<Threshold>,
     /// URL template for a request's logs.
     log_url: Option<String>,
     /// The period to analyze; earlier requests are the baseline.
@@ -92,18 +92,18 @@ pub struct Page {
     /// The analysis of a healthy period.
     baseline: Option<Explained>,
     /// Database counts of all requests, if the page holds only a sample.
-    all: Vec<CountedRequests>,
+    request_counts: Vec<CountedRequests>,
     /// The page's state before the latest, possibly incomplete requests.
-    settled: Option<Settled>,
+    checkpoint: Option<Checkpoint>,
 }
 
 /// The state needed to roll back provisional requests.
 #[derive(Debug)]
-struct Settled {
+struct Checkpoint {
     spans: u64,
     requests: usize,
     operations: Operations,
-    usual: Baseline,
+    baseline_stats: Baseline,
     live: Option<Live>,
 }
 
@@ -139,7 +139,7 @@ impl Page {
 
     /// Compares the traces that are added afterwards with these, from a healthy period.
     pub fn set_baseline(&mut self, traces: TraceSet) {
-        self.baseline = Some(answers::baseline(traces));
+        self.baseline = Some(findings::baseline(traces));
     }
 
     /// Updates the stream statistics.
@@ -155,25 +155,25 @@ impl Page {
         if traces.spans.is_empty() {
             return;
         }
-        let settled = Settled {
+        let checkpoint = Checkpoint {
             spans: self.spans,
             requests: self.requests.len(),
             operations: self.operations.clone(),
-            usual: self.usual.clone(),
+            baseline_stats: self.baseline_stats.clone(),
             live: self.live.clone(),
         };
-        self.take(traces, false);
-        self.settled = Some(settled);
+        self.ingest(traces, false);
+        self.checkpoint = Some(checkpoint);
     }
 
     /// Rolls back the provisional requests.
     fn roll_back(&mut self) {
-        let Some(settled) = self.settled.take() else { return };
-        let Settled { spans, requests, operations, usual, live } = settled;
+        let Some(checkpoint) = self.checkpoint.take() else { return };
+        let Checkpoint { spans, requests, operations, baseline_stats, live } = checkpoint;
         self.version += 1;
         self.batches.pop_back();
         self.requests.truncate(requests);
-        (self.spans, self.operations, self.usual) = (spans, operations, usual);
+        (self.spans, self.operations, self.baseline_stats) = (spans, operations, baseline_stats);
         if let (Some(now), Some(before)) = (&mut self.live, live) {
             (now.requests, now.slow, now.failed) = (before.requests, before.slow, before.failed);
         }
@@ -183,9 +183,9 @@ impl Page {
     /// batch, but not in a stream, which is only partly retained.
     pub fn add(&mut self, traces: TraceSet) {
         self.roll_back();
-        self.take(traces, true);
+        self.ingest(traces, true);
         if self.live.is_some() {
-            self.let_go();
+            self.evict();
         }
     }
 
@@ -193,27 +193,27 @@ impl Page {
     /// traces. Rows and verdicts are updated.
     pub fn replace(&mut self, before: &TraceSet, traces: TraceSet) {
         self.roll_back();
-        self.forget(before);
-        self.take(traces, true);
+        self.remove(before);
+        self.ingest(traces, true);
         if self.live.is_some() {
-            self.let_go();
+            self.evict();
         }
     }
 
     /// Removes previously added traces. The baseline is kept, since a few double-counted requests
     /// barely affect it.
-    fn forget(&mut self, traces: &TraceSet) {
-        let numbers = self.operations.number(traces);
-        self.operations.uncount(&Assembly::new(traces), &numbers);
+    fn remove(&mut self, traces: &TraceSet) {
+        let numbers = self.operations.intern_all(traces);
+        self.operations.subtract(&Assembly::new(traces), &numbers);
         self.spans = self.spans.saturating_sub(traces.spans.len() as u64);
-        let gone: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
+        let removed: HashSet<TraceId> = traces.spans.iter().map(|span| span.trace_id).collect();
         let Page { requests, operations, live, .. } = self;
         requests.retain(|request| {
-            if !gone.contains(&request.trace_id) {
+            if !removed.contains(&request.trace_id) {
                 return true;
             }
             for work in &request.work {
-                if let Some(operation) = operations.known.get_mut(work.operation as usize) {
+                if let Some(operation) = operations.list.get_mut(work.operation as usize) {
                     operation.path_ns = operation.path_ns.saturating_sub(work.ns);
                 }
             }
@@ -228,16 +228,16 @@ impl Page {
     }
 
     /// Adds traces. Complete traces of a stream are sampled.
-    fn take(&mut self, mut traces: TraceSet, is_complete: bool) {
+    fn ingest(&mut self, mut traces: TraceSet, is_complete: bool) {
         match self.live {
             Some(_) => drop(clocks::correct(&mut traces)),
             None => self.explain(&mut traces),
         }
-        self.show(traces, is_complete);
+        self.add_requests(traces, is_complete);
     }
 
     /// Finds the requests of traces that are explained.
-    fn show(&mut self, mut traces: TraceSet, is_complete: bool) {
+    fn add_requests(&mut self, mut traces: TraceSet, is_complete: bool) {
         self.version += 1;
         self.spans += traces.spans.len() as u64;
         let number = self.first_batch + self.batches.len();
@@ -249,12 +249,12 @@ impl Page {
         }
         let mut batch = Batch::new(traces);
         let mut found = requests::find(&batch, number, &mut self.operations, &mut self.stores);
-        if let Some(judged) = &self.usual.judged {
-            requests::drop_parts(&mut found, judged);
+        if let Some(flagged) = &self.baseline_stats.flagged {
+            requests::drop_sub_requests(&mut found, flagged);
         }
         self.requests.extend(found);
         let new = self.requests.get_mut(first..).unwrap_or_default();
-        reasons::judge(&batch, logs, new, &self.operations, &mut self.usual);
+        reasons::classify(&batch, logs, new, &self.operations, &mut self.baseline_stats);
         if let Some(live) = &mut self.live {
             let failed = new.iter().filter(|request| request.has_failed).count();
             live.requests += new.len() as u64;
@@ -264,15 +264,17 @@ impl Page {
             for request in new.iter_mut().filter(|request| is_complete && request.reason.is_none())
             {
                 normal += 1;
-                request.is_kept = normal % LIVE_SAMPLE == 1 || self.usual.is_early(request);
+                request.is_kept =
+                    normal % LIVE_SAMPLE == 1 || self.baseline_stats.is_warming_up(request);
             }
-            let places = batch
-                .keep(new.iter().filter(|request| request.is_kept).map(|request| request.trace_id));
+            let indices = batch.retain_traces(
+                new.iter().filter(|request| request.is_kept).map(|request| request.trace_id),
+            );
             for request in new.iter_mut() {
-                request.root = places.get(&request.root).copied().unwrap_or_default();
+                request.root = indices.get(&request.root).copied().unwrap_or_default();
             }
             if is_complete {
-                live.slow += self.usual.judge_again(&mut self.requests, &self.operations);
+                live.slow += self.baseline_stats.reclassify(&mut self.requests, &self.operations);
             }
         }
         self.batches.push_back(batch);
@@ -280,46 +282,50 @@ impl Page {
 
     /// Runs the `raftlens slow` analysis on the traces.
     fn explain(&mut self, traces: &mut TraceSet) {
-        let explained = answers::explain(traces, self.period_ns.clone(), self.baseline.as_ref());
-        self.answer(explained);
+        let explained = findings::explain(traces, self.period_ns.clone(), self.baseline.as_ref());
+        self.apply_analysis(explained);
     }
 
-    fn answer(&mut self, explained: answers::Explained) {
+    fn apply_analysis(&mut self, explained: findings::Analysis) {
         for pair in explained.clocks.iter().filter(|pair| pair.ahead_ns != Some(0)) {
             let note =
                 format!("clock skew between {} and {} was corrected", pair.node, pair.against);
             self.notes.push(note);
         }
-        if explained.parts > 0 {
-            let count = explained.parts;
+        if explained.orphans > 0 {
+            let count = explained.orphans;
             let note = format!("orphan spans: {count}; the input may be incomplete");
             self.notes.push(note);
         }
-        self.limits = explained.limits;
-        self.usual.reads_ns = explained.reads_ns;
-        self.usual.judged = Some(explained.judged);
+        self.thresholds = explained.thresholds;
+        self.baseline_stats.reads_ns = explained.reads_ns;
+        self.baseline_stats.flagged = Some(explained.flagged);
         let Some(found) = explained.reasons else { return };
-        self.usual.slow = Some(found.slow_requests.into_iter().collect());
+        self.baseline_stats.slow = Some(found.slow_requests.into_iter().collect());
         let is_new = |finding: &Finding| finding.novelty != Some(Novelty::Preexisting);
-        self.answers.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
+        self.findings.get_or_insert_default().extend(found.findings.into_iter().filter(is_new));
     }
 
     /// Evicts old requests above the limit. Normal ones go first, as long as half of the remainder
     /// is normal, because slow requests are only recognizable against them.
-    fn let_go(&mut self) {
+    fn evict(&mut self) {
         let before = self.requests.len();
         if before > MAX_LIVE_REQUESTS {
-            let room = MAX_LIVE_REQUESTS * 9 / 10;
+            let capacity = MAX_LIVE_REQUESTS * 9 / 10;
             let slow = self.requests.iter().filter(|request| request.reason.is_some()).count();
             let normal = before - slow;
-            let slow_stay = slow.min(room.saturating_sub(normal).max(room / 2));
-            let (mut slow_goes, mut normal_goes) =
-                (slow - slow_stay, normal.saturating_sub(room - slow_stay));
+            let slow_retained = slow.min(capacity.saturating_sub(normal).max(capacity / 2));
+            let (mut slow_to_evict, mut normal_to_evict) =
+                (slow - slow_retained, normal.saturating_sub(capacity - slow_retained));
             self.requests.retain(|request| {
-                let left = if request.reason.is_some() { &mut slow_goes } else { &mut normal_goes };
-                let goes = *left > 0;
-                *left -= usize::from(goes);
-                !goes
+                let quota = if request.reason.is_some() {
+                    &mut slow_to_evict
+                } else {
+                    &mut normal_to_evict
+                };
+                let is_evicted = *quota > 0;
+                *quota -= usize::from(is_evicted);
+                !is_evicted
             });
         }
         let mut spans: usize = self.batches.iter().map(|batch| batch.traces.spans.len()).sum();
@@ -339,10 +345,10 @@ impl Page {
 
     /// Returns the slow thresholds: those of `raftlens slow`, and the streaming ones for requests
     /// that it does not analyze.
-    fn limits(&self) -> Vec<Limit> {
-        let mut limits = self.limits.clone();
-        if self.usual.slow.is_none() {
-            limits.extend(self.usual.limits(&self.operations));
+    fn thresholds(&self) -> Vec<Threshold> {
+        let mut limits = self.thresholds.clone();
+        if self.baseline_stats.slow.is_none() {
+            limits.extend(self.baseline_stats.thresholds(&self.operations));
         }
         limits
     }
@@ -366,17 +372,17 @@ impl Page {
 
     /// All requests, as JSON.
     pub fn overview(&self) -> String {
-        json(&overview::Rows::of(self, overview::MAX_ROWS).overview(self))
+        json(&overview::Rows::select(self, overview::MAX_ROWS).overview(self))
     }
 
     /// The time breakdown of each request in the overview, as JSON.
     pub fn work(&self) -> String {
-        json(&overview::Rows::of(self, overview::MAX_ROWS).work(self))
+        json(&overview::Rows::select(self, overview::MAX_ROWS).work(self))
     }
 
     /// Every value of the spans and processes of the requests of the overview, for its filter, as JSON.
     pub fn values(&self) -> String {
-        json(&search::values(self, &overview::Rows::of(self, overview::MAX_ROWS)))
+        json(&search::values(self, &overview::Rows::select(self, overview::MAX_ROWS)))
     }
 
     /// The call graph as JSON, with the service `open` expanded: `""` for whatever fits, `*` for
@@ -402,11 +408,11 @@ impl Page {
 
     fn find(&self, id: &str) -> Option<&Request> {
         let id = id.to_lowercase();
-        let is_it = |trace: TraceId| {
+        let is_match = |trace: TraceId| {
             let known = trace.to_string();
             !id.is_empty() && known.starts_with(&id)
         };
-        self.requests.iter().rev().find(|request| is_it(request.trace_id))
+        self.requests.iter().rev().find(|request| is_match(request.trace_id))
     }
 
     fn batch(&self, number: usize) -> Option<&Batch> {

@@ -26,15 +26,15 @@ pub(super) struct Operation {
 
 /// The kind of edge between two operations.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub(super) enum Way {
+pub(super) enum EdgeType {
     Call,
     /// Through a queue, a callback, a batch or a message.
-    HandOver,
+    HandOff,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Count {
-    pub(super) all: u64,
+    pub(super) total: u64,
     pub(super) failed: u64,
     /// Total duration of the callee.
     pub(super) total_ns: u64,
@@ -42,83 +42,86 @@ pub(super) struct Count {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Operations {
-    pub(super) known: Vec<Operation>,
-    numbers: HashMap<(ArcStr, ArcStr), u32>,
-    pub(super) calls: HashMap<(u32, u32, Way), Count>,
+    pub(super) list: Vec<Operation>,
+    ids: HashMap<(ArcStr, ArcStr), u32>,
+    pub(super) calls: HashMap<(u32, u32, EdgeType), Count>,
     pub(super) frames: Frames,
 }
 
 impl Operations {
     /// The operation of each span.
-    pub(super) fn number(&mut self, traces: &TraceSet) -> Vec<u32> {
-        let nobody = ArcStr::default();
+    pub(super) fn intern_all(&mut self, traces: &TraceSet) -> Vec<u32> {
+        let no_service = ArcStr::default();
         let service = |at: usize| {
             let name = traces.resources.get(at).and_then(|resource| resource.service_name());
-            name.map_or_else(|| nobody.clone(), ArcStr::from)
+            name.map_or_else(|| no_service.clone(), ArcStr::from)
         };
         let services: Vec<ArcStr> = (0..traces.resources.len()).map(service).collect();
         // Most spans of a batch belong to a few operations, so cache them by pointer to avoid
         // string lookups.
-        let mut near: HashMap<(u32, *const u8), u32> = HashMap::new();
+        let mut cache: HashMap<(u32, *const u8), u32> = HashMap::new();
         let mut number = |span: &Span| {
             // A name that is only a method is replaced by the call's target.
             if span.kind == SpanKind::Client {
-                let service = services.get(span.resource as usize).unwrap_or(&nobody);
-                return self.find(service, &span.operation());
+                let service = services.get(span.resource as usize).unwrap_or(&no_service);
+                return self.intern(service, &span.operation());
             }
             let key = (span.resource, span.name.as_ptr());
-            *near.entry(key).or_insert_with(|| {
-                let service = services.get(span.resource as usize).unwrap_or(&nobody);
-                self.find(service, &span.name)
+            *cache.entry(key).or_insert_with(|| {
+                let service = services.get(span.resource as usize).unwrap_or(&no_service);
+                self.intern(service, &span.name)
             })
         };
         traces.spans.iter().map(&mut number).collect()
     }
 
-    fn find(&mut self, service: &ArcStr, name: &ArcStr) -> u32 {
-        if let Some(known) = self.numbers.get(&(service.clone(), name.clone())) {
+    fn intern(&mut self, service: &ArcStr, name: &ArcStr) -> u32 {
+        if let Some(known) = self.ids.get(&(service.clone(), name.clone())) {
             return *known;
         }
-        let (service, name) = match self.known.len() {
+        let (service, name) = match self.list.len() {
             0..MAX_OPERATIONS => (service.clone(), name.clone()),
             MAX_OPERATIONS => (ArcStr::default(), OTHERS.into()),
             _ => return MAX_OPERATIONS as u32,
         };
-        let number = self.known.len() as u32;
-        self.numbers.insert((service.clone(), name.clone()), number);
-        self.known.push(Operation { service, name, ..Operation::default() });
+        let number = self.list.len() as u32;
+        self.ids.insert((service.clone(), name.clone()), number);
+        self.list.push(Operation { service, name, ..Operation::default() });
         number
     }
 
     /// Counts calls and hand-offs between operations.
-    pub(super) fn count(&mut self, assembly: &Assembly<'_>, numbers: &[u32]) {
-        self.each_call(assembly, numbers, |count, by| *count = count.saturating_add(by));
+    pub(super) fn count(&mut self, assembly: &Assembly<'_>, ids: &[u32]) {
+        self.update_counts(assembly, ids, |count, amount| *count = count.saturating_add(amount));
     }
 
     /// Subtracts the counts previously added for the same traces.
-    pub(super) fn uncount(&mut self, assembly: &Assembly<'_>, numbers: &[u32]) {
-        self.each_call(assembly, numbers, |count, by| *count = count.saturating_sub(by));
+    pub(super) fn subtract(&mut self, assembly: &Assembly<'_>, ids: &[u32]) {
+        self.update_counts(assembly, ids, |count, amount| *count = count.saturating_sub(amount));
     }
 
-    fn each_call(
+    fn update_counts(
         &mut self,
         assembly: &Assembly<'_>,
-        numbers: &[u32],
+        ids: &[u32],
         change: impl Fn(&mut u64, u64),
     ) {
-        let of = |span: usize| numbers.get(span).copied().unwrap_or_default();
+        let operation_of = |span: usize| ids.get(span).copied().unwrap_or_default();
         for (at, span) in assembly.traces().spans.iter().enumerate() {
-            if let Some(operation) = self.known.get_mut(of(at) as usize) {
+            if let Some(operation) = self.list.get_mut(operation_of(at) as usize) {
                 change(&mut operation.calls, 1);
                 change(&mut operation.total_ns, span.duration_ns());
                 let first_ns = operation.first_ns.unwrap_or(span.start_ns);
                 operation.first_ns = Some(first_ns.min(span.start_ns));
             }
-            let caller = assembly.parent(at).map(|parent| (parent, Way::Call));
-            let followed = assembly.follows(at).iter().map(|link| (link.from, Way::HandOver));
-            for (from, way) in caller.into_iter().chain(followed) {
-                let count = self.calls.entry((of(from), of(at), way)).or_default();
-                change(&mut count.all, 1);
+            let caller = assembly.parent(at).map(|parent| (parent, EdgeType::Call));
+            let followed = assembly.follows(at).iter().map(|link| (link.from, EdgeType::HandOff));
+            for (from, edge_type) in caller.into_iter().chain(followed) {
+                let count = self
+                    .calls
+                    .entry((operation_of(from), operation_of(at), edge_type))
+                    .or_default();
+                change(&mut count.total, 1);
                 change(&mut count.failed, u64::from(matches!(span.status, Status::Error(_))));
                 change(&mut count.total_ns, span.duration_ns());
             }

@@ -5,11 +5,11 @@ use raftlens_tracer::model::Value;
 use raftlens_tracer::sorting::Order as _;
 
 use super::Page;
-use super::answers::{answers, latency};
-use super::document::{Cell, Column, Op, Overview, Rows as Columns, Stacks, Why, Work};
+use super::document::{CauseInfo, Cell, Column, Op, Overview, Rows as Columns, Stacks, Work};
+use super::findings::{latency, to_page_findings};
 use super::reasons::Reason;
 use super::requests::Request;
-use super::values::{MAX_CELL, cell, shortened};
+use super::values::{MAX_CELL, cell, truncate};
 
 /// Maximum number of rows; more would not help, and would slow the browser.
 pub(super) const MAX_ROWS: usize = 200_000;
@@ -24,25 +24,25 @@ const MIN_ID: usize = 8;
 pub(super) struct Rows<'a> {
     pub(super) requests: Vec<&'a Request>,
     /// Sampling interval: one in N normal requests is included.
-    every: usize,
+    sample_interval: usize,
     /// The prefix length at which all IDs are distinct.
     id_length: usize,
 }
 
 impl<'a> Rows<'a> {
     /// Selects all slow and failed requests, and as many others as fit.
-    pub(super) fn of(page: &'a Page, max_rows: usize) -> Rows<'a> {
-        let wrong = page.requests.iter().filter(|request| request.reason.is_some()).count();
-        let normal = page.requests.len() - wrong;
-        let every = normal.div_ceil(max_rows.saturating_sub(wrong).max(1)).max(1);
+    pub(super) fn select(page: &'a Page, max_rows: usize) -> Rows<'a> {
+        let flagged = page.requests.iter().filter(|request| request.reason.is_some()).count();
+        let normal = page.requests.len() - flagged;
+        let sample_interval = normal.div_ceil(max_rows.saturating_sub(flagged).max(1)).max(1);
         let mut number = 0;
         let mut has_row = |request: &&Request| {
             number += usize::from(request.reason.is_none());
-            request.reason.is_some() || number % every == 0
+            request.reason.is_some() || number % sample_interval == 0
         };
         let requests: Vec<_> = page.requests.iter().filter(&mut has_row).collect();
         let id_length = id_length(&requests);
-        Rows { requests, every, id_length }
+        Rows { requests, sample_interval, id_length }
     }
 
     pub(super) fn id(&self, request: &Request) -> String {
@@ -52,53 +52,56 @@ impl<'a> Rows<'a> {
     }
 
     pub(super) fn overview(&self, page: &'a Page) -> Overview<'a> {
-        let counted = page.all.iter().map(|bucket| bucket.start_ns);
+        let counted = page.request_counts.iter().map(|bucket| bucket.start_ns);
         let base_ns =
             self.requests.iter().map(|request| request.start_ns).chain(counted).min().unwrap_or(0);
-        let mut whys = Numbered::default();
-        let mut sentences = Numbered::default();
+        let mut causes = ReasonInterner::default();
+        let mut sentences = ReasonInterner::default();
         let mut rows = Columns::default();
         for request in &self.requests {
             let reason = request.reason.as_deref();
             rows.id.push(self.id(request));
             rows.at.push(request.start_ns - base_ns);
-            rows.took.push(request.took_ns);
+            rows.took.push(request.duration_ns);
             rows.op.push(request.operation);
-            rows.why.push(reason.map_or(-1, |reason| whys.number(&reason.cause, reason)));
+            rows.why.push(reason.map_or(-1, |reason| causes.intern(&reason.cause, reason)));
             rows.sentence
-                .push(reason.map_or(-1, |reason| sentences.number(&reason.sentence, reason)));
+                .push(reason.map_or(-1, |reason| sentences.intern(&reason.sentence, reason)));
             rows.slow.push(request.is_slow.into());
             rows.failed.push(request.has_failed.into());
             rows.spans.push(request.spans);
             rows.kept.push(request.is_kept.into());
         }
-        let ops = page.operations.known.iter();
+        let ops = page.operations.list.iter();
         Overview {
             version: page.version,
             title: &page.title,
             base_ns: base_ns.to_string(),
             spans: page.spans,
             requests: page.requests.len(),
-            every: self.every,
+            every: self.sample_interval,
             rows,
             all: page.counted(base_ns),
             ops: ops
                 .map(|operation| Op { service: &operation.service, name: &operation.name })
                 .collect(),
-            whys: whys
-                .found
+            whys: causes
+                .reasons
                 .iter()
-                .map(|reason| Why {
+                .map(|reason| CauseInfo {
                     cause: &reason.cause,
                     title: &reason.title,
                     next: &reason.next,
                 })
                 .collect(),
-            sentences: sentences.found.iter().map(|reason| &*reason.sentence).collect(),
-            limits: page.limits(),
+            sentences: sentences.reasons.iter().map(|reason| &*reason.sentence).collect(),
+            limits: page.thresholds(),
             reads: page.reads(),
             log_url: page.log_url.as_deref(),
-            answers: page.answers.as_deref().map(|reasons| answers(reasons, self, base_ns)),
+            answers: page
+                .findings
+                .as_deref()
+                .map(|reasons| to_page_findings(reasons, self, base_ns)),
             baseline: page.baseline.as_ref().and_then(latency),
             columns: self.columns(),
             notes: &page.notes,
@@ -108,11 +111,11 @@ impl<'a> Rows<'a> {
 
     /// The attributes that most requests have and that differ, each as one column.
     fn columns(&self) -> Vec<Column> {
-        let mut places: HashMap<&str, usize> = HashMap::new();
+        let mut indices: HashMap<&str, usize> = HashMap::new();
         let mut keys: Vec<Occurrences<'_>> = Vec::new();
         for (row, request) in self.requests.iter().enumerate() {
             for (key, value) in &request.values {
-                let at = *places.entry(key).or_insert(keys.len());
+                let at = *indices.entry(key).or_insert(keys.len());
                 if at == keys.len() {
                     keys.push(Occurrences { key, rows: 0, values: Vec::new() });
                 }
@@ -133,20 +136,20 @@ impl<'a> Rows<'a> {
             ns: Vec::new(),
             calls: Vec::new(),
             stacks: Stacks {
-                frames: page.operations.frames.known.clone(),
+                frames: page.operations.frames.list.clone(),
                 start: vec![0],
                 ..Stacks::default()
             },
         };
-        for it in &self.requests {
-            for part in &it.work {
+        for request in &self.requests {
+            for part in &request.work {
                 work.op.push(part.operation);
                 work.ns.push(part.ns);
                 work.calls.push(part.calls);
             }
             work.start.push(work.op.len() as u32);
-            work.stacks.frame.extend(it.stacks.iter().map(|(frame, _)| frame));
-            work.stacks.ns.extend(it.stacks.iter().map(|(_, ns)| ns));
+            work.stacks.frame.extend(request.stacks.iter().map(|(frame, _)| frame));
+            work.stacks.ns.extend(request.stacks.iter().map(|(_, ns)| ns));
             work.stacks.start.push(work.stacks.ns.len() as u32);
         }
         work
@@ -166,7 +169,7 @@ impl Occurrences<'_> {
     fn column(&self, rows: usize) -> Option<Column> {
         let mut numbers: HashMap<String, (i32, usize)> = HashMap::new();
         let mut column = Column {
-            key: shortened(self.key, MAX_CELL),
+            key: truncate(self.key, MAX_CELL),
             values: Vec::new(),
             of: vec![-1; rows],
             more: Vec::new(),
@@ -202,17 +205,17 @@ impl Occurrences<'_> {
 
 /// Reasons indexed by text, in order of first occurrence.
 #[derive(Default)]
-struct Numbered<'a> {
+struct ReasonInterner<'a> {
     numbers: HashMap<&'a str, i32>,
-    found: Vec<&'a Reason>,
+    reasons: Vec<&'a Reason>,
 }
 
-impl<'a> Numbered<'a> {
-    fn number(&mut self, text: &'a str, reason: &'a Reason) -> i32 {
-        let next = self.found.len() as i32;
+impl<'a> ReasonInterner<'a> {
+    fn intern(&mut self, text: &'a str, reason: &'a Reason) -> i32 {
+        let next = self.reasons.len() as i32;
         let number = *self.numbers.entry(text).or_insert(next);
         if number == next {
-            self.found.push(reason);
+            self.reasons.push(reason);
         }
         number
     }

@@ -16,13 +16,13 @@ use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 use raftlens_tracer::write_duration;
 
-use super::answers::Judged;
-use super::document::Limit;
+use super::document::Threshold;
+use super::findings::FlaggedRequests;
 use super::operations::{Operation, Operations};
 use super::requests::{Batch, Request};
 
 /// A request is slow if it took this multiple of its kind's baseline, and at least [`MIN_NS`].
-const SLOW: u64 = 3;
+const SLOW_FACTOR: u64 = 3;
 /// Minimum duration of a slow request, in nanoseconds.
 const MIN_NS: u64 = 1_000_000;
 /// Minimum number of requests of a kind for a baseline.
@@ -57,32 +57,32 @@ pub(super) struct Baseline {
     /// Its slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
     /// Its slow and failed reads; `None` for a stream.
-    pub(super) judged: Option<Judged>,
+    pub(super) flagged: Option<FlaggedRequests>,
 }
 
 /// Finds the causes for new requests; `logs` holds concurrent node events.
-pub(super) fn judge(
+pub(super) fn classify(
     batch: &Batch,
     logs: Logs,
     requests: &mut [Request],
     operations: &Operations,
-    usual: &mut Baseline,
+    baseline: &mut Baseline,
 ) {
-    let mut verdicts = verdicts_of_reads(batch, logs, usual);
+    let mut verdicts = verdicts_of_reads(batch, logs, baseline);
     for request in requests.iter_mut() {
         request.is_read = verdicts.contains_key(&request.root);
         if !request.is_read {
-            usual.durations.entry(request.operation).or_default().add(request.took_ns);
+            baseline.durations.entry(request.operation).or_default().add(request.duration_ns);
         }
     }
     for request in requests.iter_mut() {
-        request.is_slow = !request.is_read && usual.is_slow(request);
+        request.is_slow = !request.is_read && baseline.is_slow(request);
         if request.is_slow {
             continue;
         }
-        *usual.normal.entry(request.operation).or_default() += 1;
+        *baseline.normal.entry(request.operation).or_default() += 1;
         for work in &request.work {
-            *usual.work.entry((request.operation, work.operation)).or_default() += work.ns;
+            *baseline.work.entry((request.operation, work.operation)).or_default() += work.ns;
         }
     }
     for request in requests {
@@ -94,7 +94,7 @@ pub(super) fn judge(
             None if request.has_failed => {
                 Some(Arc::new(failure_reason(batch, request, operations)))
             }
-            None if request.is_slow => usual.reason(request, operations).map(Arc::new),
+            None if request.is_slow => baseline.reason(request, operations).map(Arc::new),
             None => None,
         };
     }
@@ -109,23 +109,23 @@ fn verdicts_of_reads(
     let assembly = Assembly::new(&batch.traces);
     let all: Vec<Attribution> =
         reads(&assembly).into_iter().filter_map(|read| attribute(&assembly, read)).collect();
-    let usual = UsualReads::of(&all).with_spans(&assembly).with_logs(logs);
+    let typical = UsualReads::of(&all).with_spans(&assembly).with_logs(logs);
     let reason = |read: &Attribution| {
         // A store logs a request because it was slow.
         let logged = read.facts.logged.as_deref();
         let kind = (logged.is_some_and(|logged| logged.is_write), read.facts.asked);
-        let limit_ns = baseline.reads_ns.get(&kind).copied().unwrap_or_else(|| {
-            let median_ns = usual.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
-            median_ns.saturating_mul(SLOW).max(MIN_NS)
+        let threshold = baseline.reads_ns.get(&kind).copied().unwrap_or_else(|| {
+            let median_ns = typical.answered_ns.get(&read.facts.asked).copied().unwrap_or(0);
+            median_ns.saturating_mul(SLOW_FACTOR).max(MIN_NS)
         });
-        let is_fast = match baseline.judged.as_ref().filter(|judged| judged.is_complete) {
-            Some(judged) => !judged.traces.contains(&read.trace_id),
-            None => read.duration_ns < limit_ns,
+        let is_fast = match baseline.flagged.as_ref().filter(|flagged| flagged.is_complete) {
+            Some(flagged) => !flagged.traces.contains(&read.trace_id),
+            None => read.duration_ns < threshold,
         };
         if logged.is_none() && is_fast && read.facts.error.is_none() {
             return None;
         }
-        let verdict = judge_read(read, &usual);
+        let verdict = judge_read(read, &typical);
         let next = read.facts.next_step(verdict.cause);
         Some(Arc::new(Reason {
             cause: verdict.cause.as_str().to_owned(),
@@ -164,23 +164,23 @@ fn failure_reason(batch: &Batch, request: &Request, operations: &Operations) -> 
     // The first failure caused the others.
     let first = failed.min_by_key(|span| (span.end_ns, u64::MAX - span.start_ns)).and_then(message);
     let (name, what, message) = first.unwrap_or_default();
-    let operation = operations.known.get(request.operation as usize);
+    let operation = operations.list.get(request.operation as usize);
     let root = operation.map_or("", |operation| &*operation.name);
-    let said = if message.is_empty() { String::new() } else { format!(": {message}") };
+    let detail = if message.is_empty() { String::new() } else { format!(": {message}") };
     Reason {
         cause: format!("failed {name}"),
         title: format!("{what} failed"),
-        sentence: format!("{what} failed{said}"),
+        sentence: format!("{what} failed{detail}"),
         evidence: if *name == *root { Vec::new() } else { vec![format!("{root} failed after it")] },
         next: "see the failed span's attributes and events".to_owned(),
     }
 }
 
 /// Returns the slow threshold for these durations, if there are enough of them.
-fn limit_ns(durations: &Sketch) -> Option<u64> {
+fn threshold_ns(durations: &Sketch) -> Option<u64> {
     let median_ns =
         durations.quantile_ns(0.5).filter(|_| durations.count() >= MIN_BASELINE_SAMPLES)?;
-    Some(median_ns.saturating_mul(SLOW).max(MIN_NS))
+    Some(median_ns.saturating_mul(SLOW_FACTOR).max(MIN_NS))
 }
 
 impl Baseline {
@@ -188,24 +188,28 @@ impl Baseline {
         if let Some(slow) = &self.slow {
             return slow.contains(&request.trace_id);
         }
-        let limit_ns = self.durations.get(&request.operation).and_then(limit_ns);
-        limit_ns.is_some_and(|limit| request.took_ns >= limit)
+        let threshold = self.durations.get(&request.operation).and_then(threshold_ns);
+        threshold.is_some_and(|limit| request.duration_ns >= limit)
     }
 
     /// Whether so few requests of its kind have arrived that it may still turn out to be slow.
-    pub(super) fn is_early(&self, request: &Request) -> bool {
+    pub(super) fn is_warming_up(&self, request: &Request) -> bool {
         self.durations
             .get(&request.operation)
             .is_some_and(|sketch| sketch.count() < 4 * MIN_BASELINE_SAMPLES)
     }
 
     /// Reclassifies a stream's requests against the current baseline; returns how many became slow.
-    pub(super) fn judge_again(&self, requests: &mut [Request], operations: &Operations) -> u64 {
-        let limits = self.durations.iter().filter_map(|(of, it)| Some((*of, limit_ns(it)?)));
+    pub(super) fn reclassify(&self, requests: &mut [Request], operations: &Operations) -> u64 {
+        let limits = self
+            .durations
+            .iter()
+            .filter_map(|(operation, sketch)| Some((*operation, threshold_ns(sketch)?)));
         let limits_ns: HashMap<u32, u64> = limits.collect();
         let mut count = 0;
         for request in requests.iter_mut().filter(|request| !request.is_slow && !request.is_read) {
-            if limits_ns.get(&request.operation).is_some_and(|limit| request.took_ns >= *limit) {
+            if limits_ns.get(&request.operation).is_some_and(|limit| request.duration_ns >= *limit)
+            {
                 count += 1;
                 request.is_slow = true;
                 if !request.has_failed {
@@ -217,19 +221,19 @@ impl Baseline {
     }
 
     /// Returns the slow thresholds by root operation, most frequent first.
-    pub(super) fn limits(&self, operations: &Operations) -> Vec<Limit> {
+    pub(super) fn thresholds(&self, operations: &Operations) -> Vec<Threshold> {
         let limit = |(number, durations): (&u32, &Sketch)| {
-            let Operation { service, name, .. } = operations.known.get(*number as usize)?;
+            let Operation { service, name, .. } = operations.list.get(*number as usize)?;
             let median = durations.quantile_ns(0.5)?;
-            Some(Limit {
+            Some(Threshold {
                 what: format!("{service} {name}").trim().to_owned(),
-                from: limit_ns(durations)?,
+                from: threshold_ns(durations)?,
                 median: Some(median),
                 slow: None,
                 requests: durations.count(),
             })
         };
-        let mut limits: Vec<Limit> = self.durations.iter().filter_map(limit).collect();
+        let mut limits: Vec<Threshold> = self.durations.iter().filter_map(limit).collect();
         limits.order_by(|a, b| b.requests.cmp(&a.requests).then_with(|| a.what.cmp(&b.what)));
         limits.truncate(MAX_LIMITS);
         limits
@@ -238,24 +242,26 @@ impl Baseline {
     /// Finds the operation that most exceeded its baseline.
     fn reason(&self, request: &Request, operations: &Operations) -> Option<Reason> {
         let normal = self.normal.get(&request.operation).copied().unwrap_or(0).max(1);
-        let usual_ns = |operation: u32| {
+        let baseline_ns = |operation: u32| {
             self.work.get(&(request.operation, operation)).copied().unwrap_or(0) / normal
         };
-        let more_ns = |it: &super::requests::Work| it.ns.saturating_sub(usual_ns(it.operation));
-        let most = request.work.iter().max_by_key(|work| more_ns(work))?;
-        let operation = operations.known.get(most.operation as usize)?;
+        let excess_ns = |work: &super::requests::OperationTime| {
+            work.ns.saturating_sub(baseline_ns(work.operation))
+        };
+        let dominant = request.work.iter().max_by_key(|work| excess_ns(work))?;
+        let operation = operations.list.get(dominant.operation as usize)?;
         let Operation { service, name, .. } = operation;
         // The same name as in `raftlens slow`.
         let what = format!("{service} {name}").trim().to_owned();
-        let [took, usual, whole] =
-            [most.ns, usual_ns(most.operation), request.took_ns].map(write_duration);
+        let [took, baseline, whole] =
+            [dominant.ns, baseline_ns(dominant.operation), request.duration_ns].map(write_duration);
         // The sentence already implies a single call.
-        let calls = (most.calls > 1)
-            .then(|| format!("{} calls of {name}, {took} on the critical path", most.calls));
+        let calls = (dominant.calls > 1)
+            .then(|| format!("{} calls of {name}, {took} on the critical path", dominant.calls));
         Some(Reason {
             cause: format!("slow {service} {name}"),
             title: what.clone(),
-            sentence: format!("{what}: {took} self time of {whole} (baseline {usual})"),
+            sentence: format!("{what}: {took} self time of {whole} (baseline {baseline})"),
             evidence: calls.into_iter().collect(),
             next: format!("check the attributes, events and process of {name}"),
         })

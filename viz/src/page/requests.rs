@@ -8,7 +8,7 @@ use raftlens_tracer::conventions::OWNER;
 use raftlens_tracer::explain::{CriticalPath, attribute, critical_path, is_store_work, reads};
 use raftlens_tracer::model::{ArcStr, Attribute, Resource, Span, Status, TraceId, TraceSet, Value};
 
-use super::answers::Judged;
+use super::findings::FlaggedRequests;
 use super::operations::Operations;
 use super::reasons::Reason;
 
@@ -27,7 +27,7 @@ const MAX_STORES: usize = 100;
 pub(super) struct Batch {
     pub(super) traces: TraceSet,
     /// The span indices of each trace.
-    pub(super) places: HashMap<TraceId, Vec<u32>>,
+    pub(super) span_indices: HashMap<TraceId, Vec<u32>>,
 }
 
 /// One request: a trace, seen from the span that its client waited for.
@@ -39,7 +39,7 @@ pub(super) struct Request {
     /// Index of its root span in the batch.
     pub(super) root: usize,
     pub(super) start_ns: u64,
-    pub(super) took_ns: u64,
+    pub(super) duration_ns: u64,
     pub(super) operation: u32,
     pub(super) has_failed: bool,
     /// Whether it is a read of a store, or a write taken from a log.
@@ -55,14 +55,14 @@ pub(super) struct Request {
     pub(super) reason: Option<Arc<Reason>>,
     /// The distinct attribute values of its spans and their processes.
     pub(super) values: Vec<(ArcStr, Value)>,
-    pub(super) work: Vec<Work>,
+    pub(super) work: Vec<OperationTime>,
     /// Self time in nanoseconds by stack.
     pub(super) stacks: Vec<(u32, u64)>,
 }
 
 /// An operation's contribution to a request.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Work {
+pub(super) struct OperationTime {
     pub(super) operation: u32,
     /// On the critical path.
     pub(super) ns: u64,
@@ -71,15 +71,18 @@ pub(super) struct Work {
 
 impl Batch {
     pub(super) fn new(traces: TraceSet) -> Batch {
-        let mut places: HashMap<TraceId, Vec<u32>> = HashMap::new();
+        let mut indices: HashMap<TraceId, Vec<u32>> = HashMap::new();
         for (at, span) in (0..).zip(&traces.spans) {
-            places.entry(span.trace_id).or_default().push(at);
+            indices.entry(span.trace_id).or_default().push(at);
         }
-        Batch { traces, places }
+        Batch { traces, span_indices: indices }
     }
 
     /// Drops all other traces. Returns a map from the old to the new index of each retained span.
-    pub(super) fn keep(&mut self, wanted: impl Iterator<Item = TraceId>) -> HashMap<usize, usize> {
+    pub(super) fn retain_traces(
+        &mut self,
+        wanted: impl Iterator<Item = TraceId>,
+    ) -> HashMap<usize, usize> {
         let mut wanted: HashSet<TraceId> = wanted.collect();
         // Keep the traces that they link to as well.
         let links = self.traces.spans.iter().filter(|span| wanted.contains(&span.trace_id));
@@ -87,17 +90,18 @@ impl Batch {
             links.flat_map(|span| span.links.iter().map(|to| to.trace_id)).collect();
         wanted.extend(linked);
         let mut traces = std::mem::take(&mut self.traces);
-        let stays = traces.spans.iter().enumerate().filter(|(_, it)| wanted.contains(&it.trace_id));
-        let places = stays.enumerate().map(|(new, (old, _))| (old, new)).collect();
+        let retained =
+            traces.spans.iter().enumerate().filter(|(_, span)| wanted.contains(&span.trace_id));
+        let indices = retained.enumerate().map(|(new, (old, _))| (old, new)).collect();
         traces.spans.retain(|span| wanted.contains(&span.trace_id));
         traces.spans.shrink_to_fit();
         *self = Batch::new(traces);
-        places
+        indices
     }
 
     pub(super) fn spans_of(&self, trace: TraceId) -> impl Iterator<Item = &Span> {
-        let places = self.places.get(&trace).into_iter().flatten();
-        places.filter_map(|at| self.traces.spans.get(*at as usize))
+        let indices = self.span_indices.get(&trace).into_iter().flatten();
+        indices.filter_map(|at| self.traces.spans.get(*at as usize))
     }
 }
 
@@ -110,38 +114,38 @@ pub(super) fn find(
 ) -> Vec<Request> {
     let traces = &batch.traces;
     let assembly = Assembly::new(traces);
-    let numbers = operations.number(traces);
-    operations.count(&assembly, &numbers);
+    let operation_ids = operations.intern_all(traces);
+    operations.count(&assembly, &operation_ids);
     let mut roots = Vec::from_iter(roots(&assembly, stores));
     // Stacks are numbered in this order, and one input must give one page.
     roots.sort_unstable();
     let mut found: Vec<Request> = Vec::with_capacity(roots.len());
     for (trace_id, (root, is_read)) in roots {
         let Some(span) = traces.spans.get(root) else { continue };
-        let places = batch.places.get(&trace_id).map_or(&[][..], Vec::as_slice);
-        let operation = numbers.get(root).copied().unwrap_or_default();
+        let indices = batch.span_indices.get(&trace_id).map_or(&[][..], Vec::as_slice);
+        let operation = operation_ids.get(root).copied().unwrap_or_default();
         let path = critical_path(&assembly, root);
         let read = is_read.then(|| attribute(&assembly, root)).flatten();
         let stacks = match &read {
             Some(read) => operations.frames.add_read(read, operation),
-            None => operations.frames.add_path(&assembly, &path, &numbers),
+            None => operations.frames.add_path(&assembly, &path, &operation_ids),
         };
         found.push(Request {
             trace_id,
             batch: number,
             root,
             start_ns: span.start_ns,
-            took_ns: span.duration_ns(),
+            duration_ns: span.duration_ns(),
             operation,
             has_failed: matches!(span.status, Status::Error(_)),
             is_read: false,
             is_logged: read.is_some_and(|read| read.facts.logged.is_some()),
             is_slow: false,
-            spans: places.len() as u32,
+            spans: indices.len() as u32,
             is_kept: true,
             reason: None,
-            values: values(traces, span, places, is_read),
-            work: work(&path, places, &numbers, operations),
+            values: values(traces, span, indices, is_read),
+            work: work(&path, indices, &operation_ids, operations),
             stacks,
         });
     }
@@ -151,14 +155,14 @@ pub(super) fn find(
 
 /// Drops the logged requests that `raftlens slow` counts as part of another, such as the apply of one
 /// write on each member.
-pub(super) fn drop_parts(requests: &mut Vec<Request>, judged: &Judged) {
-    let is_counted = |request: &Request| judged.traces.contains(&request.trace_id);
+pub(super) fn drop_sub_requests(requests: &mut Vec<Request>, flagged: &FlaggedRequests) {
+    let is_counted = |request: &Request| flagged.traces.contains(&request.trace_id);
     let operations: HashSet<u32> = requests
         .iter()
         .filter(|request| is_counted(request))
         .map(|request| request.operation)
         .collect();
-    requests.retain(|request| match judged.is_complete {
+    requests.retain(|request| match flagged.is_complete {
         _ if !request.is_logged => true,
         true => is_counted(request),
         false => operations.contains(&request.operation),
@@ -202,32 +206,32 @@ fn roots(assembly: &Assembly<'_>, known: &mut Vec<Resource>) -> HashMap<TraceId,
 /// Returns each operation's critical-path time and call count.
 fn work(
     path: &CriticalPath,
-    places: &[u32],
-    numbers: &[u32],
+    indices: &[u32],
+    operation_ids: &[u32],
     operations: &mut Operations,
-) -> Vec<Work> {
-    let mut work: Vec<Work> = Vec::new();
+) -> Vec<OperationTime> {
+    let mut work: Vec<OperationTime> = Vec::new();
     let mut at: HashMap<u32, usize> = HashMap::new();
     let mut add = |span: usize, ns: u64, calls: u32| {
-        let operation = numbers.get(span).copied().unwrap_or_default();
-        let place = *at.entry(operation).or_insert_with(|| {
-            work.push(Work { operation, ns: 0, calls: 0 });
+        let operation = operation_ids.get(span).copied().unwrap_or_default();
+        let index = *at.entry(operation).or_insert_with(|| {
+            work.push(OperationTime { operation, ns: 0, calls: 0 });
             work.len() - 1
         });
-        if let Some(it) = work.get_mut(place) {
-            it.ns += ns;
-            it.calls += calls;
+        if let Some(entry) = work.get_mut(index) {
+            entry.ns += ns;
+            entry.calls += calls;
         }
     };
     for step in &path.steps {
         add(step.span, step.duration_ns(), 0);
     }
-    for place in places {
-        add(*place as usize, 0, 1);
+    for index in indices {
+        add(*index as usize, 0, 1);
     }
-    for it in &work {
-        if let Some(operation) = operations.known.get_mut(it.operation as usize) {
-            operation.path_ns += it.ns;
+    for entry in &work {
+        if let Some(operation) = operations.list.get_mut(entry.operation as usize) {
+            operation.path_ns += entry.ns;
         }
     }
     work
@@ -238,10 +242,10 @@ fn work(
 fn values<'a>(
     traces: &'a TraceSet,
     root: &'a Span,
-    places: &[u32],
+    indices: &[u32],
     is_read: bool,
 ) -> Vec<(ArcStr, Value)> {
-    let spans = || places.iter().filter_map(|index| traces.spans.get(*index as usize));
+    let spans = || indices.iter().filter_map(|index| traces.spans.get(*index as usize));
     let mut seen = HashSet::default();
     let processes = [root].into_iter().chain(spans()).filter(|span| seen.insert(span.resource));
     let processes = processes.filter_map(|span| traces.resources.get(span.resource as usize));

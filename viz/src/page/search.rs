@@ -6,10 +6,10 @@ use raftlens_tracer::reader_view::reader_view;
 use raftlens_tracer::sorting::Order as _;
 
 use super::Page;
-use super::document::{Known, Values};
+use super::document::{KeyIndex, Values};
 use super::overview::Rows;
 use super::requests::{Batch, Request};
-use super::values::{cell, shortened, text};
+use super::values::{cell, text, truncate};
 
 /// Maximum index entries, to keep the browser responsive. Later entries are not searchable.
 const MAX_ENTRIES: usize = 8_000_000;
@@ -21,7 +21,7 @@ const MAX_TEXT: usize = 200;
 /// Builds the search index for the requests of `rows`.
 pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
     let mut index = Index::default();
-    let mut drawn: HashMap<usize, Option<Batch>> = HashMap::new();
+    let mut reader_batch: HashMap<usize, Option<Batch>> = HashMap::new();
     for (row, request) in (0..).zip(&rows.requests) {
         index.row = row;
         let Some(batch) = page.batch(request.batch).filter(|_| request.is_kept) else {
@@ -30,12 +30,12 @@ pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
         };
         index.add_spans(batch, request);
         // A read is displayed as its waits, which have their own names and values.
-        let drawn = drawn.entry(request.batch).or_insert_with(|| {
+        let reader_batch = reader_batch.entry(request.batch).or_insert_with(|| {
             let view = reader_view(&batch.traces);
             (view.reads + view.requests > 0).then(|| Batch::new(view.traces))
         });
-        if let Some(drawn) = drawn {
-            for span in drawn.spans_of(request.trace_id) {
+        if let Some(reader_batch) = reader_batch {
+            for span in reader_batch.spans_of(request.trace_id) {
                 index.add_text("name", &span.name);
                 let own =
                     span.attributes.iter().filter(|attribute| !attribute.key.starts_with("cause"));
@@ -48,13 +48,13 @@ pub(super) fn values(page: &Page, rows: &Rows<'_>) -> Values {
     }
     Values {
         version: page.version,
-        keys: index.found.into_iter().map(|entry| entry.known).collect(),
-        left_out: index.left_out,
+        keys: index.keys.into_iter().map(|entry| entry.index).collect(),
+        left_out: index.omitted,
     }
 }
 
 /// Keeps only the keys that take few bytes, and counts the omitted ones.
-pub(super) fn smaller(mut values: Values, max_bytes: usize) -> Values {
+pub(super) fn shrink_to(mut values: Values, max_bytes: usize) -> Values {
     values.keys.order_by_key(bytes);
     let (mut sum, before) = (0, values.keys.len());
     values.keys.retain(|key| {
@@ -66,13 +66,13 @@ pub(super) fn smaller(mut values: Values, max_bytes: usize) -> Values {
 }
 
 /// Estimates a key's size in bytes.
-pub(super) fn bytes(known: &Known) -> usize {
+pub(super) fn bytes(known: &KeyIndex) -> usize {
     known.text_bytes + known.key.len() + 4 * known.of.len() + 8 * known.values.len()
 }
 
-struct Found {
-    known: Known,
-    numbers: HashMap<String, u32>,
+struct KeyBuilder {
+    index: KeyIndex,
+    value_ids: HashMap<String, u32>,
     /// The last row of each value, and of all.
     last_rows: Vec<u32>,
     last_row: u32,
@@ -81,10 +81,10 @@ struct Found {
 #[derive(Default)]
 struct Index {
     row: u32,
-    places: HashMap<ArcStr, usize>,
-    found: Vec<Found>,
+    key_indices: HashMap<ArcStr, usize>,
+    keys: Vec<KeyBuilder>,
     entries: usize,
-    left_out: usize,
+    omitted: usize,
 }
 
 impl Index {
@@ -120,51 +120,51 @@ impl Index {
     }
 
     fn add(&mut self, key: &ArcStr, value: &Value) {
-        let next = self.found.len();
-        let place = match self.places.get(key) {
-            Some(place) => *place,
+        let next = self.keys.len();
+        let index = match self.key_indices.get(key) {
+            Some(index) => *index,
             None if next >= MAX_KEYS => {
-                self.left_out += 1;
+                self.omitted += 1;
                 return;
             }
             None => {
-                self.places.insert(key.clone(), next);
-                self.found.push(Found::new(key));
+                self.key_indices.insert(key.clone(), next);
+                self.keys.push(KeyBuilder::new(key));
                 next
             }
         };
         if self.entries >= MAX_ENTRIES {
-            self.left_out += 1;
-        } else if let Some(found) = self.found.get_mut(place) {
+            self.omitted += 1;
+        } else if let Some(found) = self.keys.get_mut(index) {
             self.entries += usize::from(found.add(self.row, value));
         }
     }
 }
 
-impl Found {
-    fn new(key: &ArcStr) -> Found {
-        let known = Known { key: shortened(key, MAX_TEXT), ..Known::default() };
-        Found { known, numbers: HashMap::new(), last_rows: Vec::new(), last_row: 0 }
+impl KeyBuilder {
+    fn new(key: &ArcStr) -> KeyBuilder {
+        let known = KeyIndex { key: truncate(key, MAX_TEXT), ..KeyIndex::default() };
+        KeyBuilder { index: known, value_ids: HashMap::new(), last_rows: Vec::new(), last_row: 0 }
     }
 
     /// Whether the row did not have the value yet.
     fn add(&mut self, row: u32, value: &Value) -> bool {
         let owned;
-        let words = match value {
+        let text_value = match value {
             Value::Str(text) => &**text,
             other => {
                 owned = text(other, 0);
                 &owned
             }
         };
-        let number = match self.numbers.get(words) {
+        let number = match self.value_ids.get(text_value) {
             Some(number) => *number,
             None => {
-                let number = self.known.values.len() as u32;
+                let number = self.index.values.len() as u32;
                 let cell = cell(value, MAX_TEXT);
-                self.known.text_bytes += words.len().min(MAX_TEXT);
-                self.known.values.push(cell);
-                self.numbers.insert(words.to_owned(), number);
+                self.index.text_bytes += text_value.len().min(MAX_TEXT);
+                self.index.values.push(cell);
+                self.value_ids.insert(text_value.to_owned(), number);
                 self.last_rows.push(u32::MAX);
                 number
             }
@@ -173,8 +173,8 @@ impl Found {
         if std::mem::replace(last, row) == row {
             return false;
         }
-        self.known.rows.push(row - std::mem::replace(&mut self.last_row, row));
-        self.known.of.push(number);
+        self.index.rows.push(row - std::mem::replace(&mut self.last_row, row));
+        self.index.of.push(number);
         true
     }
 }

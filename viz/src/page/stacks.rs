@@ -14,33 +14,33 @@ const MAX_DEPTH: usize = 64;
 /// The distinct stacks of all requests. A parent comes before its children.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Frames {
-    pub(super) known: Vec<Frame>,
-    numbers: HashMap<Frame, u32>,
+    pub(super) list: Vec<Frame>,
+    ids: HashMap<Frame, u32>,
 }
 
 impl Frames {
     /// Returns the number of a stack, or that of its parent if there are too many.
-    fn number(&mut self, frame: Frame) -> u32 {
-        if let Some(known) = self.numbers.get(&frame) {
+    fn intern(&mut self, frame: Frame) -> u32 {
+        if let Some(known) = self.ids.get(&frame) {
             return *known;
         }
         let (Frame::Call(parent, _) | Frame::Wait(parent, ..)) = frame;
         match u32::try_from(parent) {
-            Ok(parent) if self.known.len() >= MAX_FRAMES => parent,
+            Ok(parent) if self.list.len() >= MAX_FRAMES => parent,
             _ => {
-                self.numbers.insert(frame, self.known.len() as u32);
-                self.known.push(frame);
-                self.known.len() as u32 - 1
+                self.ids.insert(frame, self.list.len() as u32);
+                self.list.push(frame);
+                self.list.len() as u32 - 1
             }
         }
     }
 
     /// Returns the nanoseconds of a read in each wait state, below its `operation`.
     pub(super) fn add_read(&mut self, read: &Attribution, operation: u32) -> Vec<(u32, u64)> {
-        let root = self.number(Frame::Call(-1, operation)) as i32;
+        let root = self.intern(Frame::Call(-1, operation)) as i32;
         let waits = read.by_state().filter(|(_, ns)| *ns > 0);
         waits
-            .map(|(state, ns)| (self.number(Frame::Wait(root, operation, wait_label(state))), ns))
+            .map(|(state, ns)| (self.intern(Frame::Wait(root, operation, wait_label(state))), ns))
             .collect()
     }
 
@@ -53,7 +53,7 @@ impl Frames {
         operations: &[u32],
     ) -> Vec<(u32, u64)> {
         let operation = |span: usize| operations.get(span).copied().unwrap_or_default();
-        let root = (self.number(Frame::Call(-1, operation(path.root))), 0);
+        let root = (self.intern(Frame::Call(-1, operation(path.root))), 0);
         // The stack and depth of each span.
         let mut known: HashMap<usize, (u32, usize)> = HashMap::new();
         known.insert(path.root, root);
@@ -61,14 +61,14 @@ impl Frames {
         for (span, ns) in path.by_span() {
             let ancestors = std::iter::successors(Some(span), |span| assembly.parent(*span));
             let new: Vec<usize> = ancestors.take_while(|span| !known.contains_key(span)).collect();
-            let above = new.last().map_or(Some(span), |top| assembly.parent(*top));
+            let parent = new.last().map_or(Some(span), |top| assembly.parent(*top));
             // A span that was handed off has no parent, and goes below the root.
             let (mut frame, mut depth) =
-                above.and_then(|span| known.get(&span).copied()).unwrap_or(root);
+                parent.and_then(|span| known.get(&span).copied()).unwrap_or(root);
             for span in new.into_iter().rev() {
                 if depth < MAX_DEPTH {
                     (frame, depth) =
-                        (self.number(Frame::Call(frame as i32, operation(span))), depth + 1);
+                        (self.intern(Frame::Call(frame as i32, operation(span))), depth + 1);
                 }
                 known.insert(span, (frame, depth));
             }

@@ -199,8 +199,8 @@ fn without_findings_slow_is_a_multiple_of_the_baseline() {
 fn a_chart_opens_one_service_or_all() {
     let mut page = Page::new("shop");
     page.add(shop(20));
-    let boxes = |open: &str| parse(&page.chart(open).unwrap())["boxes"].as_array().unwrap().len();
-    assert_eq!((boxes(""), boxes("*"), boxes("-"), boxes("payment")), (2, 2, 2, 2));
+    let nodes = |open: &str| parse(&page.chart(open).unwrap())["boxes"].as_array().unwrap().len();
+    assert_eq!((nodes(""), nodes("*"), nodes("-"), nodes("payment")), (2, 2, 2, 2));
     assert!(page.chart("nobody").is_none());
 }
 

@@ -13,10 +13,10 @@ use raftlens_tracer::model::{Link, Span, TraceSet, Value};
 use raftlens_tracer::reader_view::{reader_view, wait_label};
 
 use super::Page;
-use super::bars::{Followed, bars};
-use super::document::{Bars, Timeline, Verdict};
+use super::document::{Timeline, Verdict, Waterfall};
 use super::lanes::lanes;
 use super::requests::{Batch, Request};
+use super::waterfall::{LinkSource, waterfall};
 
 /// Maximum spans of a request sent to the browser at once.
 pub(super) const MAX_SPANS: usize = 50_000;
@@ -34,20 +34,21 @@ pub(super) fn timeline<'a>(
     let assembly = Assembly::new(&traces);
     let follows = |at: usize| {
         let hand_overs = assembly.follows(at).iter();
-        let followed = |it: &HandOver<'_>| Followed {
-            kind: it.kind.unwrap_or("").to_owned(),
+        let followed = |hand_off: &HandOver<'_>| LinkSource {
+            kind: hand_off.kind.unwrap_or("").to_owned(),
             traces: &traces,
-            span: it.from,
+            span: hand_off.from,
         };
         hand_overs.map(followed).collect()
     };
-    let recorded = bars(&assembly, request, root, max_spans, &follows);
+    let recorded = waterfall(&assembly, request, root, max_spans, &follows);
     let read = attribute(&assembly, root);
     // A request taken from a log already consists of waits.
     let is_logged = read.as_ref().is_some_and(|read| read.facts.logged.is_some());
-    let drawn = if is_logged { None } else { as_waits(&assembly, request, root) };
-    let (shown, recorded) = match drawn {
-        Some(drawn) => (drawn, Some(recorded)),
+    let reader_view_traces =
+        if is_logged { None } else { wait_waterfall(&assembly, request, root) };
+    let (shown, recorded) = match reader_view_traces {
+        Some(reader_view_traces) => (reader_view_traces, Some(recorded)),
         None => (recorded, None),
     };
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
@@ -67,7 +68,7 @@ pub(super) fn timeline<'a>(
     Some(Timeline {
         id: request.trace_id.to_string(),
         start_ns: request.start_ns.to_string(),
-        took: request.took_ns,
+        took: request.duration_ns,
         shown,
         recorded,
         waits: shares
@@ -87,7 +88,7 @@ fn patterns(assembly: &Assembly<'_>, root: usize) -> Vec<String> {
 }
 
 /// Returns the request in the reader's view; `None` if that equals the recorded form.
-fn as_waits(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<Bars> {
+fn wait_waterfall(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<Waterfall> {
     let traces = recorded.traces();
     let view = reader_view(traces);
     if view.reads + view.requests == 0 {
@@ -95,25 +96,26 @@ fn as_waits(recorded: &Assembly<'_>, request: &Request, root: usize) -> Option<B
     }
     let recorded_root = traces.spans.get(root)?;
     let id = (recorded_root.trace_id, recorded_root.span_id);
-    let mut drawn = view.traces;
-    for span in drawn.spans.iter_mut().filter(|span| span.trace_id == request.trace_id) {
+    let mut reader_view_traces = view.traces;
+    for span in reader_view_traces.spans.iter_mut().filter(|span| span.trace_id == request.trace_id)
+    {
         // The verdict is shown above, and the recorded spans alongside.
         span.attributes.retain(|attribute| !attribute.key.starts_with("cause"));
         span.events.clear();
     }
-    let assembly = Assembly::new(&drawn);
+    let assembly = Assembly::new(&reader_view_traces);
     let root = assembly.find(id.0, id.1)?;
     let follows = |at: usize| {
-        let links = drawn.spans.get(at).map_or(&[][..], |span| &span.links);
+        let links = reader_view_traces.spans.get(at).map_or(&[][..], |span| &span.links);
         let followed = |link: &Link| {
             let kind = link.attributes.iter().find(|attribute| *attribute.key == *LINK_KIND);
             let kind =
                 kind.and_then(|attribute| Value::as_str(&attribute.value)).unwrap_or("").to_owned();
-            Some(Followed { kind, traces, span: recorded.find(link.trace_id, link.span_id)? })
+            Some(LinkSource { kind, traces, span: recorded.find(link.trace_id, link.span_id)? })
         };
         links.iter().filter_map(followed).collect()
     };
-    Some(bars(&assembly, request, root, MAX_SPANS, &follows))
+    Some(waterfall(&assembly, request, root, MAX_SPANS, &follows))
 }
 
 /// Returns the spans of a request and its linked traces, and the index of its root.
@@ -126,12 +128,12 @@ fn with_linked(batch: &Batch, request: &Request) -> Option<(TraceSet, usize)> {
         }
     }
     let root = batch.traces.spans.get(request.root)?;
-    let (mut spans, mut place) = (Vec::new(), None);
+    let (mut spans, mut index) = (Vec::new(), None);
     // Copying all resources for each request would take quadratic time with many services.
     let (mut resources, mut copied) = (Vec::new(), HashMap::default());
     for span in wanted.iter().flat_map(|trace_id| batch.spans_of(*trace_id)) {
         if std::ptr::eq(span, root) {
-            place = Some(spans.len());
+            index = Some(spans.len());
         }
         let resource = *copied.entry(span.resource).or_insert_with(|| {
             let resource = batch.traces.resources.get(span.resource as usize);
@@ -140,5 +142,5 @@ fn with_linked(batch: &Batch, request: &Request) -> Option<(TraceSet, usize)> {
         });
         spans.push(Span { resource, ..span.clone() });
     }
-    Some((TraceSet { resources, spans }, place?))
+    Some((TraceSet { resources, spans }, index?))
 }

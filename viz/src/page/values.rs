@@ -16,8 +16,8 @@ pub(super) fn cell(value: &Value, max: usize) -> Cell {
     match value {
         Value::Int(number) => Cell::Whole(*number),
         Value::Double(number) if number.is_finite() => Cell::Number(*number),
-        Value::Str(text) => Cell::Text(shortened(text, max)),
-        other => Cell::Text(shortened(&text(other, 0), max)),
+        Value::Str(text) => Cell::Text(truncate(text, max)),
+        other => Cell::Text(truncate(&text(other, 0), max)),
     }
 }
 
@@ -26,7 +26,7 @@ pub(super) fn texts(attributes: &[Attribute]) -> Vec<(String, String)> {
     let shown = attributes.iter().take(MAX_ENTRIES);
     let mut texts: Vec<_> = shown
         .map(|attribute| {
-            (shortened(&attribute.key, MAX_CELL), shortened(&text(&attribute.value, 0), MAX_TEXT))
+            (truncate(&attribute.key, MAX_CELL), truncate(&text(&attribute.value, 0), MAX_TEXT))
         })
         .collect();
     if let Some(more @ 1..) = attributes.len().checked_sub(MAX_ENTRIES) {
@@ -40,7 +40,7 @@ pub(super) fn text(value: &Value, depth: usize) -> String {
     let list = |entries: Vec<String>| entries.join(", ");
     match value {
         Value::Str(text) => text.to_string(),
-        Value::Bool(truth) => truth.to_string(),
+        Value::Bool(flag) => flag.to_string(),
         Value::Int(number) => number.to_string(),
         Value::Double(number) => number.to_string(),
         Value::Bytes(bytes) => format!("{} bytes", bytes.len()),
@@ -51,14 +51,16 @@ pub(super) fn text(value: &Value, depth: usize) -> String {
         }
         Value::Map(entries) => {
             let shown = entries.iter().take(MAX_ENTRIES);
-            let entry = |it: &Attribute| format!("{}: {}", it.key, text(&it.value, depth + 1));
+            let entry = |attribute: &Attribute| {
+                format!("{}: {}", attribute.key, text(&attribute.value, depth + 1))
+            };
             format!("{{{}}}", list(shown.map(entry).collect()))
         }
     }
 }
 
 /// Truncates overlong text and appends its original length.
-pub(super) fn shortened(text: &str, max: usize) -> String {
+pub(super) fn truncate(text: &str, max: usize) -> String {
     if text.len() <= max {
         return text.to_owned();
     }

@@ -19,14 +19,14 @@ use serde_json::Value;
 #[derive(Debug, PartialEq, Default)]
 struct Seen {
     /// Boxes with the clusters around each.
-    boxes: BTreeMap<String, BTreeSet<String>>,
+    nodes: BTreeMap<String, BTreeSet<String>>,
     /// Arrows from name to name, each as often as it occurs.
-    arrows: BTreeMap<(String, String), usize>,
+    edges: BTreeMap<(String, String), usize>,
 }
 
 fn files() -> Vec<PathBuf> {
-    let folder = Path::new(".").join("tests/dot");
-    let files = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
+    let dir = Path::new(".").join("tests/dot");
+    let files = std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path());
     let mut files: Vec<PathBuf> = files.filter(|path| path.extension().unwrap() == "dot").collect();
     files.sort();
     assert!(files.len() >= 6, "{files:?}");
@@ -57,12 +57,12 @@ fn graphviz(program: &str, args: &[&str], input: &[u8]) -> Option<Output> {
 fn ours(bytes: &[u8]) -> Seen {
     let graph = FlowGraph::from_dot(bytes, &DotOptions::default()).unwrap();
     let mut seen = Seen::default();
-    for (_, flow_box) in graph.nodes() {
-        seen.boxes.insert(flow_box.identity.clone(), flow_box.owner.iter().cloned().collect());
+    for (_, node) in graph.nodes() {
+        seen.nodes.insert(node.identity.clone(), node.owner.iter().cloned().collect());
     }
     for (_, from, to, _) in graph.edges() {
         let name = |id| graph.node(id).identity.clone();
-        *seen.arrows.entry((name(from), name(to))).or_default() += 1;
+        *seen.edges.entry((name(from), name(to))).or_default() += 1;
     }
     seen
 }
@@ -79,7 +79,7 @@ fn theirs(json: &[u8]) -> Seen {
     let subgraphs = answer["_subgraph_cnt"].as_u64().unwrap();
     let mut seen = Seen::default();
     for (id, name) in names.iter().filter(|(id, _)| **id >= subgraphs) {
-        seen.boxes.insert(name.clone(), BTreeSet::new());
+        seen.nodes.insert(name.clone(), BTreeSet::new());
         assert!(*id >= subgraphs);
     }
     for object in list(&answer, "objects") {
@@ -87,24 +87,24 @@ fn theirs(json: &[u8]) -> Seen {
         if object["_gvid"].as_u64().unwrap() < subgraphs && name.starts_with("cluster") {
             for node in list(&object, "nodes") {
                 let inside = &names[&node.as_u64().unwrap()];
-                seen.boxes.get_mut(inside).unwrap().insert(name.clone());
+                seen.nodes.get_mut(inside).unwrap().insert(name.clone());
             }
         }
     }
     for edge in list(&answer, "edges") {
         let name = |key: &str| names[&edge[key].as_u64().unwrap()].clone();
-        *seen.arrows.entry((name("tail"), name("head"))).or_default() += 1;
+        *seen.edges.entry((name("tail"), name("head"))).or_default() += 1;
     }
     seen
 }
 
 #[test]
-fn boxes_arrows_and_clusters_are_those_of_graphviz() {
+fn nodes_edges_and_clusters_are_those_of_graphviz() {
     for path in files() {
         let bytes = std::fs::read(&path).unwrap();
         let Some(output) = graphviz("dot", &["-Tjson"], &bytes) else { return };
         let theirs = theirs(&output.stdout);
-        assert!(!theirs.boxes.is_empty(), "{}", path.display());
+        assert!(!theirs.nodes.is_empty(), "{}", path.display());
         assert_eq!(ours(&bytes), theirs, "{}", path.display());
     }
 }
@@ -118,15 +118,15 @@ fn what_is_written_again_is_the_same_graph() {
         let written = draw(&first, &options).unwrap();
         let again = FlowGraph::from_dot(written.as_bytes(), &DotOptions::default()).unwrap();
         let name = path.display();
-        let boxes = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.clone()).collect::<Vec<_>>();
-        for (first, again) in boxes(&first).iter().zip(&boxes(&again)) {
+        let nodes = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.clone()).collect::<Vec<_>>();
+        for (first, again) in nodes(&first).iter().zip(&nodes(&again)) {
             assert_eq!(first, again, "{name}");
         }
         assert_eq!(first.node_count(), again.node_count(), "{name}");
-        let arrows = |graph: &FlowGraph| {
+        let edges = |graph: &FlowGraph| {
             graph.edges().map(|(_, from, to, it)| (from, to, it.clone())).collect::<Vec<_>>()
         };
-        assert_eq!(arrows(&first), arrows(&again), "{name}");
+        assert_eq!(edges(&first), edges(&again), "{name}");
         let (was, is) = (first.authored.as_ref().unwrap(), again.authored.as_ref().unwrap());
         assert_eq!(was.clusters, is.clusters, "{name}");
         // Ranks of clusters come behind those of the clusters around them.
@@ -247,7 +247,7 @@ fn latin_1_is_read_where_the_file_says_so() {
     };
     for charset in ["charset=latin1;", "graph[ charset = \"ISO-8859-1\" ]", "CHARSET=l1"] {
         let seen = ours(&file(charset));
-        assert!(seen.arrows.contains_key(&("café".to_owned(), "b".to_owned())), "{charset}");
+        assert!(seen.edges.contains_key(&("café".to_owned(), "b".to_owned())), "{charset}");
         let Some(output) = graphviz("nop", &[], &file(charset)) else { continue };
         assert!(output.status.success(), "{charset}");
     }

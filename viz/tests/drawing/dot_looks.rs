@@ -39,7 +39,7 @@ fn width_and_height_are_the_least_ones() {
 }
 
 #[test]
-fn as_many_lines_run_round_a_box_as_were_asked_for() {
+fn as_many_lines_run_round_a_node_as_were_asked_for() {
     for (attributes, lines) in [
         ("shape=box", 1),
         ("shape=box peripheries=2", 2),
@@ -97,7 +97,7 @@ fn each_head_is_drawn_in_its_own_shape() {
 }
 
 #[test]
-fn an_arrow_leads_where_its_author_says_unless_a_browser_would_run_it() {
+fn an_edge_leads_where_its_author_says_unless_a_browser_would_run_it() {
     let drawn = svg("digraph{a->b[edgeURL=\"https://example.org/x?a=1&b\"]}");
     assert!(drawn.contains("href=\"https://example.org/x?a=1&amp;b\""), "{drawn}");
     let drawn = svg("digraph{a->b[URL=\"src/a.rs\"]}");

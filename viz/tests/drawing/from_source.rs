@@ -12,13 +12,13 @@ use rand::{Rng as _, SeedableRng as _};
 
 /// A crate of these files.
 fn read(files: &[(&str, &str)]) -> SourceGraph {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     for (name, text) in files {
-        let path = folder.path().join(name);
+        let path = dir.path().join(name);
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, text).unwrap();
     }
-    SourceGraph::read(&[folder.path().to_owned()]).unwrap()
+    SourceGraph::read(&[dir.path().to_owned()]).unwrap()
 }
 
 /// The calls of a source as text, in their order, each once.
@@ -93,8 +93,8 @@ fn a_call_through_a_trait_goes_to_every_implementation() {
     ] {
         assert!(found.contains(&expected.to_owned()), "{expected}: {found:#?}");
     }
-    let is_it = |from: &str| graph.functions.iter().position(|it| it.name == from).unwrap();
-    let from = is_it("by_object");
+    let is_match = |from: &str| graph.functions.iter().position(|it| it.name == from).unwrap();
+    let from = is_match("by_object");
     let through = graph.calls.iter().find(|call| call.from == from).unwrap();
     assert_eq!(through.kind, CallKind::Trait);
     let declared = &graph.functions[through.declared.unwrap()];
@@ -190,9 +190,9 @@ fn a_root_a_depth_and_a_number_bound_the_picture() {
         "lib.rs",
         "fn a() { b(); } fn b() { c(); } fn c() { d(); } fn d() {} fn apart() { take(d); } fn take(f: fn()) {}",
     )]);
-    let draw = |root: Option<&str>, depth, most| {
+    let draw = |root: Option<&str>, depth, max| {
         let root = root.map(str::to_owned);
-        flow_graph(&graph, &FlowOptions { root, depth, most, title: String::new() })
+        flow_graph(&graph, &FlowOptions { root, depth, most: max, title: String::new() })
     };
     let near = draw(Some("a"), 2, 10).unwrap();
     assert_eq!((near.node_count(), near.edge_count(), near.left_out.functions), (3, 2, 1));
@@ -200,7 +200,7 @@ fn a_root_a_depth_and_a_number_bound_the_picture() {
     assert_eq!((first.line, first.owner.len()), (Some(1), 1));
     let all = draw(None, 6, 100).unwrap();
     assert_eq!((all.node_count(), all.left_out.functions), (6, 0));
-    let handed = all.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Data).count();
+    let handed = all.edges().filter(|(.., edge)| edge.kind == EdgeKind::Data).count();
     assert_eq!(handed, 1, "`d` is handed over");
     assert_eq!(draw(None, 6, 2).unwrap().left_out.functions, 4);
     let error = draw(Some("aa"), 6, 10).unwrap_err();
@@ -248,21 +248,21 @@ fn nesting_beyond_any_program_is_refused_with_its_place() {
 
 #[test]
 fn odd_files_are_left_out_with_their_place() {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), "mod bytes; mod open; fn f() {}").unwrap();
-    fs::write(folder.path().join("bytes.rs"), b"fn a() {}\n\xff\xfe").unwrap();
-    fs::write(folder.path().join("open.rs"), "fn a() {\n  \"no end").unwrap();
-    let graph = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("lib.rs"), "mod bytes; mod open; fn f() {}").unwrap();
+    fs::write(dir.path().join("bytes.rs"), b"fn a() {}\n\xff\xfe").unwrap();
+    fs::write(dir.path().join("open.rs"), "fn a() {\n  \"no end").unwrap();
+    let graph = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
     let mut all: Vec<String> = graph.left_out.iter().map(ToString::to_string).collect();
     all.sort();
     assert!(all[0].contains("bytes.rs: line 2, column 1: byte 0xff is not UTF-8"), "{all:?}");
     assert!(all[1].contains("open.rs: line 2, column 3: "), "{all:?}");
     assert_eq!(graph.functions.len(), 1);
 
-    let error = SourceGraph::read(&[folder.path().join("none")]).unwrap_err();
+    let error = SourceGraph::read(&[dir.path().join("none")]).unwrap_err();
     assert!(matches!(error, SourceError::Io { .. }), "{error}");
-    fs::create_dir(folder.path().join("empty")).unwrap();
-    let error = SourceGraph::read(&[folder.path().join("empty")]).unwrap_err();
+    fs::create_dir(dir.path().join("empty")).unwrap();
+    let error = SourceGraph::read(&[dir.path().join("empty")]).unwrap_err();
     assert!(matches!(error, SourceError::NoSource { .. }), "{error}");
 }
 
@@ -297,8 +297,8 @@ fn damaged_source_never_panics() {
     ] {
         texts.push(fs::read_to_string(own.join(name)).unwrap());
     }
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("lib.rs");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("lib.rs");
     let (mut parsed, mut refused) = (0, 0);
     for seed in 0..300 {
         let mut rng = SmallRng::seed_from_u64(seed);

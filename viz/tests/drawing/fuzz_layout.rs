@@ -19,8 +19,8 @@ fn bytes(seed: u64) -> Vec<u8> {
 
 #[test]
 fn the_seeds_of_the_fuzzer_hold() {
-    let folder = std::path::Path::new(".").join("fuzz-layout/seeds/place");
-    let files = std::fs::read_dir(folder).expect("seeds").map(|it| it.expect("a seed").path());
+    let dir = std::path::Path::new(".").join("fuzz-layout/seeds/place");
+    let files = std::fs::read_dir(dir).expect("seeds").map(|it| it.expect("a seed").path());
     let count = files.map(|path| target::run(&std::fs::read(path).expect("a seed"))).count();
     assert!(count >= 7, "{count} seeds");
 }

@@ -30,11 +30,11 @@ fn everything() -> FlowGraph {
     connect(&mut graph, lease, bound, EdgeKind::Call);
     connect(&mut graph, read, read, EdgeKind::Call);
     for field in ["term", "cb|Vec<u8>"] {
-        let mut arrow = FlowEdge::new(EdgeKind::Data);
-        arrow.via = Some("mailbox".to_owned());
-        arrow.to_port = Some(field.to_owned());
-        arrow.record(1_500);
-        graph.add_edge(read, command, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Data);
+        edge.via = Some("mailbox".to_owned());
+        edge.to_port = Some(field.to_owned());
+        edge.record(1_500);
+        graph.add_edge(read, command, edge);
     }
     connect(&mut graph, command, start, EdgeKind::Data);
     graph.left_out.unknown_links = 2;
@@ -78,10 +78,10 @@ fn dot_is_read_back_as_the_same_graph() {
     assert_eq!(chart.title, graph.title);
     for of in &chart.boxes {
         let id = graph.find_identity(&of.id).unwrap();
-        let flow_box = graph.node(id);
-        assert_eq!((&of.owner, &of.kind), (&flow_box.owner, &flow_box.kind), "{}", of.id);
+        let node = graph.node(id);
+        assert_eq!((&of.owner, &of.kind), (&node.owner, &node.kind), "{}", of.id);
     }
-    let ports: Vec<_> = chart.arrows.iter().filter_map(|arrow| arrow.to_port.as_deref()).collect();
+    let ports: Vec<_> = chart.arrows.iter().filter_map(|edge| edge.to_port.as_deref()).collect();
     assert_eq!(ports, ["term", "cb|Vec<u8>"]);
 }
 

@@ -54,19 +54,19 @@ fn an_empty_graph_is_an_empty_picture() {
 }
 
 #[test]
-fn cycles_loops_and_parallel_arrows() {
+fn cycles_loops_and_parallel_edges() {
     let mut graph = FlowGraph::new("cycle");
     let names = ["a", "b", "c", "d"];
-    let boxes: Vec<_> = names
+    let nodes: Vec<_> = names
         .iter()
         .enumerate()
         .map(|(i, name)| place(&mut graph, ["x", "x/y", "z", ""][i], name, NodeKind::Function))
         .collect();
     for (from, to) in [(0, 1), (1, 2), (2, 3), (3, 0), (1, 0), (2, 0)] {
-        connect(&mut graph, boxes[from], boxes[to], EdgeKind::Call);
-        connect(&mut graph, boxes[from], boxes[to], EdgeKind::Data);
+        connect(&mut graph, nodes[from], nodes[to], EdgeKind::Call);
+        connect(&mut graph, nodes[from], nodes[to], EdgeKind::Data);
     }
-    for at in &boxes {
+    for at in &nodes {
         connect(&mut graph, *at, *at, EdgeKind::Call);
         connect(&mut graph, *at, *at, EdgeKind::Data);
     }
@@ -74,7 +74,7 @@ fn cycles_loops_and_parallel_arrows() {
 }
 
 #[test]
-fn one_box_that_calls_itself() {
+fn one_node_that_calls_itself() {
     let mut graph = FlowGraph::new("recursion");
     let at = place(&mut graph, "Tree", "walk", NodeKind::Function);
     connect(&mut graph, at, at, EdgeKind::Call);
@@ -150,11 +150,11 @@ fn hostile_names_stay_text() {
             ..Default::default()
         });
         if let Some(last) = last {
-            let mut arrow = raftlens_viz::FlowEdge::new(EdgeKind::Call);
-            arrow.via = Some((*name).to_owned());
-            arrow.to_port = Some((*name).to_owned());
-            arrow.record(5);
-            graph.add_edge(last, next, arrow);
+            let mut edge = raftlens_viz::FlowEdge::new(EdgeKind::Call);
+            edge.via = Some((*name).to_owned());
+            edge.to_port = Some((*name).to_owned());
+            edge.record(5);
+            graph.add_edge(last, next, edge);
         }
         last = Some(next);
     }
@@ -169,12 +169,12 @@ fn many_generated_graphs() {
 }
 
 #[test]
-fn two_hundred_boxes() {
+fn two_hundred_nodes() {
     check("200 boxes", &generated(7, 200));
 }
 
 /// A call flow with clusters, records, cycles and parallel arrows, the same for the same seed.
-fn generated(seed: u64, boxes: usize) -> FlowGraph {
+fn generated(seed: u64, nodes: usize) -> FlowGraph {
     let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15) + 1;
     let mut below = |limit: usize| {
         state ^= state << 13;
@@ -184,7 +184,7 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
     };
     let owners = ["", "A", "A/b", "A/b/c", "D", "D/e", "F"];
     let mut graph = FlowGraph::new(format!("generated {seed}"));
-    let ids: Vec<_> = (0..boxes)
+    let ids: Vec<_> = (0..nodes)
         .map(|index| {
             let fields = (0..below(5) + 1).map(|field| format!("field_{field}")).collect();
             let kind = match below(8) {
@@ -197,16 +197,16 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
             place(&mut graph, owners[below(owners.len())], &name, kind)
         })
         .collect();
-    for index in 0..boxes * 3 / 2 {
-        let from = ids[below(boxes)];
+    for index in 0..nodes * 3 / 2 {
+        let from = ids[below(nodes)];
         // Mostly forwards, as calls are, with some going back.
-        let to = ids[(from.index() + below(7)).saturating_sub(1).min(boxes - 1)];
-        let mut arrow = raftlens_viz::FlowEdge::new(EdgeKind::Call);
-        arrow.kind = if below(4) == 0 { EdgeKind::Data } else { EdgeKind::Call };
-        arrow.to_port = (below(2) == 0).then(|| "field_0".to_owned());
-        arrow.from_port = (below(2) == 0).then(|| "field_1".to_owned());
-        crate::fixtures::measure(&mut arrow, index as u64);
-        graph.add_edge(from, to, arrow);
+        let to = ids[(from.index() + below(7)).saturating_sub(1).min(nodes - 1)];
+        let mut edge = raftlens_viz::FlowEdge::new(EdgeKind::Call);
+        edge.kind = if below(4) == 0 { EdgeKind::Data } else { EdgeKind::Call };
+        edge.to_port = (below(2) == 0).then(|| "field_0".to_owned());
+        edge.from_port = (below(2) == 0).then(|| "field_1".to_owned());
+        crate::fixtures::measure(&mut edge, index as u64);
+        graph.add_edge(from, to, edge);
     }
     graph
 }
@@ -215,30 +215,30 @@ fn generated(seed: u64, boxes: usize) -> FlowGraph {
 fn contradictions_are_refused() {
     let side = |width: f64| Size { width, height: 10.0 };
     let one = |size: Size| SizedNode { size, ..SizedNode::default() };
-    let with_box = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
+    let with_node = |of: SizedNode| SizedGraph { boxes: vec![of], ..SizedGraph::default() };
     for width in [f64::NAN, f64::INFINITY, -1.0, 1e9] {
-        let error = Embedded.place(&with_box(one(side(width)))).unwrap_err();
+        let error = Embedded.place(&with_node(one(side(width)))).unwrap_err();
         assert!(matches!(error, LayoutError::BadSize { what: "box", index: 0, .. }), "{error}");
     }
     let inside_itself = SizedGraph {
         clusters: vec![SizedCluster { parent: Some(0), ..SizedCluster::default() }],
-        ..with_box(one(side(10.0)))
+        ..with_node(one(side(10.0)))
     };
-    let no_such_box = SizedGraph {
+    let no_such_node = SizedGraph {
         arrows: vec![SizedEdge { from: 0, to: 9, ..SizedEdge::default() }],
-        ..with_box(one(side(10.0)))
+        ..with_node(one(side(10.0)))
     };
     let cluster = |parent| SizedCluster { parent, ..SizedCluster::default() };
     let in_each_other = SizedGraph {
         clusters: vec![cluster(Some(1)), cluster(Some(0))],
-        ..with_box(one(side(10.0)))
+        ..with_node(one(side(10.0)))
     };
     let to_no_cluster = EdgeHints { to_cluster: Some(3), ..EdgeHints::default() };
     let no_such_cluster = SizedGraph {
         arrows: vec![SizedEdge { hints: to_no_cluster, ..SizedEdge::default() }],
-        ..with_box(one(side(10.0)))
+        ..with_node(one(side(10.0)))
     };
-    for graph in [inside_itself, in_each_other, no_such_box, no_such_cluster] {
+    for graph in [inside_itself, in_each_other, no_such_node, no_such_cluster] {
         let error = Embedded.place(&graph).unwrap_err();
         assert!(matches!(error, LayoutError::BadReference { .. }), "{error}");
     }
@@ -253,8 +253,8 @@ fn hints_that_are_no_numbers_are_passed_over() {
         graph.hints.box_gap = Some(bad);
         graph.hints.rank_gap = Some(bad);
         graph.hints.previous = vec![Some(Point { x: bad, y: bad }); 30];
-        for arrow in &mut graph.arrows {
-            arrow.hints.weight = bad;
+        for edge in &mut graph.arrows {
+            edge.hints.weight = bad;
         }
         let placed = Embedded.place(&graph).unwrap();
         assert_eq!(layout_violations(&graph, &placed), Vec::<String>::new(), "{bad}");
@@ -274,7 +274,7 @@ fn drawn(what: &str, text: &str) -> Result<String, String> {
 #[test]
 fn dot_text_of_every_bad_kind_is_a_picture_or_a_typed_error() {
     let within = |attributes: &str| format!("digraph {{ {attributes}; a -> b -> c; a -> c }}");
-    let at_box = |attributes: &str| within(&format!("a [{attributes}]"));
+    let at_node = |attributes: &str| within(&format!("a [{attributes}]"));
     let drawable = [
         ("nothing", "digraph {}".to_owned()),
         ("nothing at all", "graph \"\" { }".to_owned()),
@@ -300,11 +300,14 @@ fn dot_text_of_every_bad_kind_is_a_picture_or_a_typed_error() {
             "digraph { a -> b -> c; { rank=same; a; b; c } { rank=max; a; b } { rank=min; b; c } }"
                 .into(),
         ),
-        ("sizes that are none", at_box("width=nan, height=inf, margin=\"nan,-inf\", fontsize=nan")),
-        ("larger than any picture", at_box("width=\"1e300\", height=\"1e300\", fixedsize=true")),
+        (
+            "sizes that are none",
+            at_node("width=nan, height=inf, margin=\"nan,-inf\", fontsize=nan"),
+        ),
+        ("larger than any picture", at_node("width=\"1e300\", height=\"1e300\", fixedsize=true")),
         (
             "sizes below nothing",
-            at_box("width=\"-1e300\", height=-0.0, fixedsize=true, fontsize=-8"),
+            at_node("width=\"-1e300\", height=-0.0, fixedsize=true, fontsize=-8"),
         ),
         ("gaps that are none", within("nodesep=nan; ranksep=\"1e308 equally\"; size=\"nan,nan!\"")),
         (
@@ -315,9 +318,12 @@ fn dot_text_of_every_bad_kind_is_a_picture_or_a_typed_error() {
             "a long way",
             "digraph { a -> b [minlen=999999999]; b -> a [minlen=-5, weight=-1] }".into(),
         ),
-        ("links that run", at_box("URL=\"javascript:alert(1)\", href=\"data:text/html,<script>\"")),
-        ("markup", at_box("label=\"</text><script>alert(1)</script>\", id=\"\\\" onload=\\\"x\"")),
-        ("colours", at_box("color=\"red;}</style><script>\", fillcolor=\"url(javascript:x)\"")),
+        (
+            "links that run",
+            at_node("URL=\"javascript:alert(1)\", href=\"data:text/html,<script>\""),
+        ),
+        ("markup", at_node("label=\"</text><script>alert(1)</script>\", id=\"\\\" onload=\\\"x\"")),
+        ("colours", at_node("color=\"red;}</style><script>\", fillcolor=\"url(javascript:x)\"")),
         (
             "no such port",
             "digraph { a:b:c -> d:e:n; a [shape=record, label=\"{{{{|}|\\\\|<b\"] }".into(),
@@ -387,23 +393,23 @@ fn labels_of_a_megabyte_are_cut_and_drawn() {
 
 /// Boxes without arrows, and a chain; a tree of ten calls a box takes three to five times as long.
 #[test]
-fn a_hundred_thousand_boxes() {
-    const BOXES: usize = 100_000;
+fn a_hundred_thousand_nodes() {
+    const NODES: usize = 100_000;
     type Line = fn(usize) -> String;
     let kinds: [(&str, Line); 2] =
         [("alone", |at| format!("n{at}\n")), ("chain", |at| format!("n{} -> n{at}\n", at - 1))];
     for (what, line) in kinds {
-        let body: String = (1..BOXES).map(line).collect();
+        let body: String = (1..NODES).map(line).collect();
         let svg = drawn(what, &format!("digraph {{ {body} }}")).unwrap();
-        let boxes = svg.matches("class=\"box ").count();
-        assert!(boxes >= BOXES - 1, "{what}: {boxes} boxes");
+        let nodes = svg.matches("class=\"box ").count();
+        assert!(nodes >= NODES - 1, "{what}: {nodes} boxes");
     }
 }
 
 #[test]
 fn more_than_can_be_placed_is_refused_at_once() {
     use raftlens_viz::{Embedded, Layout as _, LayoutError, SizedGraph, SizedNode};
-    let boxes = vec![SizedNode::default(); 250_001];
-    let error = Embedded.place(&SizedGraph { boxes, ..SizedGraph::default() }).unwrap_err();
+    let nodes = vec![SizedNode::default(); 250_001];
+    let error = Embedded.place(&SizedGraph { boxes: nodes, ..SizedGraph::default() }).unwrap_err();
     assert!(matches!(error, LayoutError::TooLarge { boxes: 250_001, arrows: 0 }), "{error}");
 }

@@ -42,12 +42,12 @@ fn graph(text: &str) -> FlowGraph {
             line: Some(1),
             ..FlowNode::default()
         });
-        let mut arrow = FlowEdge::new(EdgeKind::Data);
-        (arrow.via, arrow.words) = (Some(text.to_owned()), vec![text.to_owned()]);
-        arrow.to_port = Some(text.to_owned());
-        arrow.record(5);
+        let mut edge = FlowEdge::new(EdgeKind::Data);
+        (edge.via, edge.words) = (Some(text.to_owned()), vec![text.to_owned()]);
+        edge.to_port = Some(text.to_owned());
+        edge.record(5);
         if let Some(last) = last.replace(id) {
-            graph.add_edge(last, id, arrow);
+            graph.add_edge(last, id, edge);
         }
     }
     graph

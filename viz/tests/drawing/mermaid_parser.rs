@@ -50,23 +50,23 @@ fn packages() -> Option<PathBuf> {
         let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
         cache.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")))
     };
-    let folder = std::env::var_os("RAFTLENS_MERMAID").map(PathBuf::from);
-    let folder = folder.or_else(|| Some(home()?.join("raftlens/mermaid")))?;
-    let has = |package: &str| folder.join("node_modules").join(package).is_dir();
+    let dir = std::env::var_os("RAFTLENS_MERMAID").map(PathBuf::from);
+    let dir = dir.or_else(|| Some(home()?.join("raftlens/mermaid")))?;
+    let has = |package: &str| dir.join("node_modules").join(package).is_dir();
     let has_node = Command::new("node").arg("--version").output().is_ok();
-    let is_there = has_node && has("mermaid") && has("jsdom");
-    if !is_there {
+    let is_present = has_node && has("mermaid") && has("jsdom");
+    if !is_present {
         eprintln!(
             "SKIPPED: NOTHING was read by Mermaid's parser: install Node, and in {} run \
              `npm install mermaid jsdom`, or name a folder by RAFTLENS_MERMAID",
-            folder.display()
+            dir.display()
         );
     }
-    is_there.then_some(folder)
+    is_present.then_some(dir)
 }
 
 /// What Mermaid finds in each text.
-fn read(folder: &Path, texts: &[String]) -> Vec<Value> {
+fn read(dir: &Path, texts: &[String]) -> Vec<Value> {
     let scratch = tempfile::tempdir().unwrap();
     let file = scratch.path().join("texts.json");
     std::fs::write(&file, serde_json::to_string(texts).unwrap()).unwrap();
@@ -74,7 +74,7 @@ fn read(folder: &Path, texts: &[String]) -> Vec<Value> {
         // A module that comes this way finds packages in the folder where it runs.
         .args(["--input-type=module", "--eval", include_str!("../mermaid/count.mjs"), "--"])
         .arg(&file)
-        .current_dir(folder)
+        .current_dir(dir)
         .output()
         .unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
@@ -108,9 +108,9 @@ fn labelled(text: &str) -> FlowGraph {
         });
         if let Some(last) = last.replace(id) {
             let words = vec![text.to_owned()];
-            let arrow =
+            let edge =
                 FlowEdge { via: Some(text.to_owned()), words, ..FlowEdge::new(EdgeKind::Data) };
-            graph.add_edge(last, id, arrow);
+            graph.add_edge(last, id, edge);
         }
     }
     graph
@@ -121,7 +121,7 @@ fn charts() -> Vec<(String, FlowGraph)> {
     let mut files: Vec<PathBuf> = std::fs::read_dir(Path::new(".").join("../dot"))
         .unwrap()
         .map(|entry| entry.unwrap().path())
-        .filter(|file| file.extension().is_some_and(|ending| ending == "dot"))
+        .filter(|file| file.extension().is_some_and(|extension| extension == "dot"))
         .collect();
     files.sort();
     assert!(files.len() >= 6, "{files:?}");
@@ -142,10 +142,10 @@ fn counts(graph: &FlowGraph, text: &str) -> [u64; 3] {
 #[test]
 #[ignore = "needs Node and Mermaid: make test-browser"]
 fn mermaid_reads_every_chart_as_it_is() {
-    let Some(folder) = packages() else { return };
+    let Some(dir) = packages() else { return };
     let charts = charts();
     let texts: Vec<String> = charts.iter().map(|(_, graph)| mermaid(graph)).collect();
-    let found = read(&folder, &texts);
+    let found = read(&dir, &texts);
     assert_eq!(found.len(), charts.len());
     let mut faults = Vec::new();
     for (((name, graph), text), found) in charts.iter().zip(&texts).zip(&found) {
@@ -161,10 +161,10 @@ fn mermaid_reads_every_chart_as_it_is() {
 #[test]
 #[ignore = "needs Node and Mermaid: make test-browser"]
 fn mermaid_refuses_what_is_wrong() {
-    let Some(folder) = packages() else { return };
+    let Some(dir) = packages() else { return };
     let right = mermaid(&labelled("x"));
     let wrong =
         [right.replace("\"]", "]"), right.replacen("  end\n", "", 1), "no chart".to_owned()];
-    let found = read(&folder, &wrong);
+    let found = read(&dir, &wrong);
     assert!(found.iter().all(|it| it["refused"].is_string()), "{found:?}");
 }

@@ -8,8 +8,8 @@ use rand::{Rng, SeedableRng};
 
 /// The seeds of target `name`, in the order of their names.
 fn seeds(name: &str) -> Vec<Vec<u8>> {
-    let folder = Path::new(".").join("fuzz/seeds").join(name);
-    let mut paths: Vec<_> = fs::read_dir(folder).unwrap().map(|it| it.unwrap().path()).collect();
+    let dir = Path::new(".").join("fuzz/seeds").join(name);
+    let mut paths: Vec<_> = fs::read_dir(dir).unwrap().map(|it| it.unwrap().path()).collect();
     paths.sort();
     assert!(!paths.is_empty());
     paths.iter().map(|path| fs::read(path).unwrap()).collect()
@@ -50,8 +50,8 @@ fn change(random: &mut SmallRng, bytes: &mut Vec<u8>, (seeds, pieces): (&[Vec<u8
         }
         times => {
             let piece = pieces[random.random_range(0..pieces.len())];
-            let most = if times == 5 { 2 } else { 700 };
-            bytes.splice(start..start, piece.repeat(random.random_range(1..most)).into_bytes());
+            let max = if times == 5 { 2 } else { 700 };
+            bytes.splice(start..start, piece.repeat(random.random_range(1..max)).into_bytes());
         }
     }
 }

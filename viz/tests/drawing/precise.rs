@@ -87,13 +87,13 @@ fn a_second_correction_changes_nothing() {
 /// Lines were added above: the index is older than the source, says so, and corrects nothing.
 #[test]
 fn an_index_of_another_version_is_not_believed() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = fs::read_to_string(shop().join("src/lib.rs")).unwrap();
-    fs::create_dir(folder.path().join("src")).unwrap();
-    fs::write(folder.path().join("src/lib.rs"), format!("//! New.\n{text}")).unwrap();
+    fs::create_dir(dir.path().join("src")).unwrap();
+    fs::write(dir.path().join("src/lib.rs"), format!("//! New.\n{text}")).unwrap();
     let bytes = fs::read(shop().join("index.scip")).unwrap();
-    let index = ScipIndex::parse(&bytes, folder.path()).unwrap();
-    let mut graph = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    let index = ScipIndex::parse(&bytes, dir.path()).unwrap();
+    let mut graph = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
     let before = graph.clone();
     let precise = graph.correct(&index);
     assert_eq!((precise.known, precise.taken_back, precise.added), (0, 0, 0));

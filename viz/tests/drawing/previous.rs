@@ -18,12 +18,12 @@ fn layout(dot: &str, options: DrawOptions) -> (String, Value) {
 /// Names of the boxes, sorted by one of their coordinates.
 fn sorted(layout: &Value, axis: &str) -> Vec<String> {
     let nodes = layout["nodes"].as_array().unwrap();
-    let mut boxes: Vec<(f64, &str)> = nodes
+    let mut nodes: Vec<(f64, &str)> = nodes
         .iter()
         .map(|node| (node[axis].as_f64().unwrap(), node["name"].as_str().unwrap()))
         .collect();
-    boxes.sort_by(|a, b| a.0.total_cmp(&b.0));
-    boxes.into_iter().map(|(_, name)| name.to_owned()).collect()
+    nodes.sort_by(|a, b| a.0.total_cmp(&b.0));
+    nodes.into_iter().map(|(_, name)| name.to_owned()).collect()
 }
 
 #[test]
@@ -37,19 +37,19 @@ fn the_layout_says_direction_and_names() {
 }
 
 #[test]
-fn boxes_keep_the_order_of_the_earlier_picture() {
+fn nodes_keep_the_order_of_the_earlier_picture() {
     // Left to itself, the new picture has the order of its file.
     let old = "digraph { rankdir=LR; a -> {e d c b} }";
     let new = "digraph { rankdir=LR; a -> {b c d x e} }";
-    let behind = |json: &Value| -> Vec<String> {
+    let after = |json: &Value| -> Vec<String> {
         sorted(json, "y").into_iter().filter(|name| name != "a" && name != "x").collect()
     };
-    assert_eq!(behind(&layout(new, DrawOptions::default()).1), ["b", "c", "d", "e"]);
+    assert_eq!(after(&layout(new, DrawOptions::default()).1), ["b", "c", "d", "e"]);
     let (text, json) = layout(old, DrawOptions::default());
-    assert_eq!(behind(&json), ["e", "d", "c", "b"]);
+    assert_eq!(after(&json), ["e", "d", "c", "b"]);
     let previous = Some(Previous::parse(&text).unwrap());
     let held = layout(new, DrawOptions { previous, ..DrawOptions::default() }).1;
-    assert_eq!(behind(&held), ["e", "d", "c", "b"]);
+    assert_eq!(after(&held), ["e", "d", "c", "b"]);
     assert_eq!(held["nodes"].as_array().unwrap().len(), 6);
 }
 

@@ -49,7 +49,7 @@ fn room(way: &[Point], rect: &Rect) -> f64 {
             (piece[0].x + share * x, piece[0].y + share * y)
         })
     });
-    let off = |at: f64, from: f64, upto: f64| (from - at).max(at - upto).max(0.0);
+    let off = |at: f64, from: f64, end: f64| (from - at).max(at - end).max(0.0);
     let room =
         steps.map(|(x, y)| off(x, rect.x, rect.right()).hypot(off(y, rect.y, rect.bottom())));
     room.fold(f64::INFINITY, f64::min)
@@ -61,13 +61,13 @@ fn round_corners_leave_two_points_to_what_they_pass() {
     for chart in corpus::charts(CHARTS) {
         let graph = chart.sized();
         let Ok(placed) = Embedded.place(&graph) else { continue };
-        for (sized, arrow) in graph.arrows.iter().zip(&placed.arrows) {
-            let drawn = arrow.flattened();
+        for (sized, edge) in graph.arrows.iter().zip(&placed.arrows) {
+            let drawn = edge.flattened();
             for (index, rect) in placed.boxes.iter().enumerate() {
                 let is_end = index == sized.from || index == sized.to;
                 let left = room(&drawn, rect);
                 // Where the way itself is nearer, its corners can do nothing about it.
-                if !is_end && left < room(&arrow.points, rect).min(2.0) - 0.1 {
+                if !is_end && left < room(&edge.points, rect).min(2.0) - 0.1 {
                     near.push(format!("{}: {left:.2} points to box {index}", chart.name));
                 }
             }
@@ -81,15 +81,15 @@ fn the_corpus_is_as_large_and_as_varied_as_it_is_said_to_be() {
     let charts = corpus::charts(corpus::CHARTS);
     assert!(charts.len() >= 300);
     let any = |has: fn(&corpus::Chart) -> bool| charts.iter().filter(|it| has(it)).count();
-    assert!(charts.iter().all(|it| (5..=62).contains(&it.boxes.len())));
+    assert!(charts.iter().all(|it| (5..=62).contains(&it.nodes.len())));
     assert!(any(|it| it.clusters.len() >= 8) >= 3);
-    assert!(any(|it| it.boxes.iter().any(|of_box| !of_box.fields.is_empty())) >= 100);
-    assert!(any(|it| it.arrows.iter().any(|arrow| arrow.from_field.is_some())) >= 100);
-    assert!(any(|it| it.arrows.iter().any(|arrow| arrow.label.is_some())) >= 100);
-    assert!(any(|it| it.arrows.iter().any(|arrow| arrow.from == arrow.to)) >= 10);
+    assert!(any(|it| it.nodes.iter().any(|of_node| !of_node.fields.is_empty())) >= 100);
+    assert!(any(|it| it.edges.iter().any(|edge| edge.from_field.is_some())) >= 100);
+    assert!(any(|it| it.edges.iter().any(|edge| edge.label.is_some())) >= 100);
+    assert!(any(|it| it.edges.iter().any(|edge| edge.from == edge.to)) >= 10);
     let has_hub = |it: &corpus::Chart| {
-        (0..it.boxes.len()).any(|hub| {
-            it.arrows.iter().filter(|arrow| arrow.from == hub || arrow.to == hub).count() >= 15
+        (0..it.nodes.len()).any(|hub| {
+            it.edges.iter().filter(|edge| edge.from == hub || edge.to == hub).count() >= 15
         })
     };
     assert!(any(has_hub) >= 8);

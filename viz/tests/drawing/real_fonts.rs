@@ -12,16 +12,16 @@ use std::path::PathBuf;
 use raftlens_viz::{DrawOptions, FlowGraph, FlowNode, draw, sized};
 
 /// Folders where Linux has its fonts, and one that may be named.
-fn folders() -> Vec<PathBuf> {
+fn dirs() -> Vec<PathBuf> {
     let named = std::env::var_os("RAFTLENS_FONTS").map(PathBuf::from);
     named.into_iter().chain(["/usr/share/fonts".into(), "/usr/local/share/fonts".into()]).collect()
 }
 
 /// The file of a font, wherever it is installed.
 fn file(name: &str) -> Option<Vec<u8>> {
-    let mut open = folders();
-    while let Some(folder) = open.pop() {
-        for entry in std::fs::read_dir(&folder).into_iter().flatten().flatten() {
+    let mut open = dirs();
+    while let Some(dir) = open.pop() {
+        for entry in std::fs::read_dir(&dir).into_iter().flatten().flatten() {
             let path = entry.path();
             if path.is_dir() {
                 open.push(path);
@@ -86,7 +86,7 @@ fn every_line_has_room_in_every_font() {
             let (identity, title) = (text.to_owned(), text.to_owned());
             graph.add_node(FlowNode { identity, title, ..FlowNode::default() });
             let svg = draw(&graph, &DrawOptions::default()).unwrap();
-            let box_width = sized(&graph).boxes[0].size.width;
+            let node_width = sized(&graph).boxes[0].size.width;
             // A title that was broken into lines is measured line by line.
             let xml = roxmltree::Document::parse(&svg).unwrap();
             let is_title = |node: &roxmltree::Node<'_, '_>| {
@@ -97,8 +97,8 @@ fn every_line_has_room_in_every_font() {
                     line.text().unwrap().chars().filter(|it| !is_isolate(*it)).collect();
                 let Some(needs) = width(&font, &line, 12.0) else { continue };
                 assert!(
-                    needs <= box_width - 18.0 + 1e-6,
-                    "{line:?} in {name}: {needs}, {box_width}"
+                    needs <= node_width - 18.0 + 1e-6,
+                    "{line:?} in {name}: {needs}, {node_width}"
                 );
                 measured += 1;
             }

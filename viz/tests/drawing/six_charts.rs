@@ -31,7 +31,7 @@ fn place(graph: &FlowGraph) -> (SizedGraph, Placed) {
 }
 
 #[test]
-fn nothing_overlaps_and_no_arrow_crosses_a_box() {
+fn nothing_overlaps_and_no_edge_crosses_a_node() {
     for name in CHARTS {
         for measured in [true, false] {
             let (sized, placed) = place(&chart(name, measured));
@@ -42,12 +42,12 @@ fn nothing_overlaps_and_no_arrow_crosses_a_box() {
 
 /// Arrows may enter a cluster by its upper border, but the title there stays legible.
 #[test]
-fn no_arrow_runs_over_a_title() {
+fn no_edge_runs_over_a_title() {
     for name in CHARTS {
         let (sized, placed) = place(&chart(name, true));
         for (cluster, rect) in sized.clusters.iter().zip(&placed.clusters) {
-            for (index, arrow) in placed.arrows.iter().enumerate() {
-                let points = arrow.flattened();
+            for (index, edge) in placed.arrows.iter().enumerate() {
+                let points = edge.flattened();
                 let steps = points.windows(2).flat_map(|pair| {
                     (0..=64).map(|step| {
                         let at = |a: f64, b: f64| a + (b - a) * f64::from(step) / 64.0;
@@ -76,19 +76,19 @@ fn the_entry_stands_at_the_left() {
 }
 
 #[test]
-fn almost_all_arrows_run_to_the_right() {
-    let (mut arrows, mut backwards) = (0, 0);
+fn almost_all_edges_run_to_the_right() {
+    let (mut edges, mut backwards) = (0, 0);
     for name in CHARTS {
         let graph = chart(name, true);
         let (_, placed) = place(&graph);
         for (_, from, to, _) in graph.edges() {
             let middle = |index: usize| placed.boxes[index].center().x;
-            arrows += 1;
+            edges += 1;
             backwards += usize::from(middle(from.index()) > middle(to.index()) + 1.0);
         }
     }
     // Callbacks into the cluster that called must run back; there are five in the charts.
-    assert_eq!(arrows, 111);
+    assert_eq!(edges, 111);
     assert!(backwards <= 5, "{backwards} arrows run backwards");
 }
 
@@ -128,10 +128,10 @@ fn pictures_to_look_at() {
     let Some(out) = std::env::var_os("CHARTS_OUT").map(std::path::PathBuf::from) else { return };
     for name in CHARTS {
         for (engine, suffix) in [(Engine::Embedded, ""), (Engine::Dot, ".dot-layout")] {
-            let write = |format: Format, ending: &str, measured: bool| {
+            let write = |format: Format, extension: &str, measured: bool| {
                 let options = DrawOptions { format, engine, ..DrawOptions::default() };
                 let text = draw(&chart(name, measured), &options).unwrap();
-                std::fs::write(out.join(format!("{name}{suffix}.{ending}")), text).unwrap();
+                std::fs::write(out.join(format!("{name}{suffix}.{extension}")), text).unwrap();
             };
             write(Format::Svg, "svg", true);
             write(Format::Svg, "plain.svg", false);

@@ -25,14 +25,14 @@ const EDITOR: [(&str, &str); 5] = [
 ];
 
 fn editor() -> SourceGraph {
-    let folder = tempfile::tempdir().unwrap();
-    fs::create_dir(folder.path().join("src")).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::create_dir(dir.path().join("src")).unwrap();
     let manifest = "[package]\nname = \"editor\"\n";
-    fs::write(folder.path().join("Cargo.toml"), manifest).unwrap();
+    fs::write(dir.path().join("Cargo.toml"), manifest).unwrap();
     for (name, text) in EDITOR {
-        fs::write(folder.path().join(name), text).unwrap();
+        fs::write(dir.path().join(name), text).unwrap();
     }
-    SourceGraph::read(&[folder.path().to_owned()]).unwrap()
+    SourceGraph::read(&[dir.path().to_owned()]).unwrap()
 }
 
 fn titles(graph: &FlowGraph) -> Vec<&str> {
@@ -66,18 +66,18 @@ fn only_ways_from_the_root_are_drawn_if_there_is_one() {
 }
 
 #[test]
-fn a_circle_of_modules_is_named_and_opens_at_its_weakest_step() {
+fn a_cycle_of_modules_is_named_and_opens_at_its_weakest_step() {
     let parts = editor().parts(PartKind::Module { levels: 1 });
     let names: Vec<&str> = parts.parts.iter().map(|it| it.name.as_str()).collect();
     let modules = ["editor::canvas", "editor::document", "editor::history", "editor::paint"];
     assert_eq!(names, modules, "what is deeper belongs to its module");
-    let [circle] = &parts.circles[..] else { panic!("{:?}", parts.circles) };
-    let told = parts.describe(circle);
+    let [cycle] = &parts.circles[..] else { panic!("{:?}", parts.circles) };
+    let reported = parts.describe(cycle);
     let way = "editor::document -> editor::canvas -> editor::history -> editor::document: ";
-    assert!(told.starts_with(way), "{told}");
-    assert!(told.contains("load -> mark") && told.contains("document.rs:1"), "{told}");
+    assert!(reported.starts_with(way), "{reported}");
+    assert!(reported.contains("load -> mark") && reported.contains("document.rs:1"), "{reported}");
     let graph = parts.flow_graph("editor");
-    let wrong = graph.edges().filter(|(.., arrow)| arrow.tone == Tone::Wrong);
+    let wrong = graph.edges().filter(|(.., edge)| edge.tone == Tone::Wrong);
     let wrong: Vec<_> = wrong.map(|(_, from, to, _)| [from, to]).collect();
     let [[from, to]] = wrong[..] else { panic!("{wrong:?}") };
     assert_eq!([&*graph.node(from).title, &*graph.node(to).title], ["document", "canvas"]);
@@ -92,11 +92,10 @@ fn what_is_built_on_what_is_drawn_without_shortcuts() {
         mod orders { pub fn add() { crate::store::read(); crate::store::read(); crate::log::say() } }
         mod store { pub fn read() { crate::log::say(); crate::shop::told() } }
         mod log { pub fn say() {} }";
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), text).unwrap();
-    let parts = SourceGraph::read(&[folder.path().to_owned()])
-        .unwrap()
-        .parts(PartKind::Module { levels: 1 });
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("lib.rs"), text).unwrap();
+    let parts =
+        SourceGraph::read(&[dir.path().to_owned()]).unwrap().parts(PartKind::Module { levels: 1 });
     let uses = |parts: &raftlens_viz::from_source::Parts| -> Vec<(String, String)> {
         let name = |at: usize| parts.parts[at].name.rsplit("::").next().unwrap().to_owned();
         parts.uses.iter().map(|it| (name(it.from), name(it.to))).collect()
@@ -112,19 +111,18 @@ fn what_is_built_on_what_is_drawn_without_shortcuts() {
     ];
     let pairs = pairs.map(|(from, to)| (from.to_owned(), to.to_owned()));
     assert_eq!(uses(&brief), pairs);
-    let [circle] = &brief.circles[..] else { panic!("{:?}", brief.circles) };
-    assert_eq!(uses(&brief)[circle.weakest], pairs[4], "one call leads back, and two lead on");
-    assert_eq!(brief.describe(circle), parts.describe(&parts.circles[0]));
+    let [cycle] = &brief.circles[..] else { panic!("{:?}", brief.circles) };
+    assert_eq!(uses(&brief)[cycle.weakest], pairs[4], "one call leads back, and two lead on");
+    assert_eq!(brief.describe(cycle), parts.describe(&parts.circles[0]));
 }
 
 #[test]
 fn what_stands_in_the_root_is_drawn_inside_its_crate() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = "pub fn open() { store::read() } mod store { pub fn read() {} }";
-    fs::write(folder.path().join("lib.rs"), text).unwrap();
-    let parts = SourceGraph::read(&[folder.path().to_owned()])
-        .unwrap()
-        .parts(PartKind::Module { levels: 1 });
+    fs::write(dir.path().join("lib.rs"), text).unwrap();
+    let parts =
+        SourceGraph::read(&[dir.path().to_owned()]).unwrap().parts(PartKind::Module { levels: 1 });
     let graph = parts.flow_graph("shop");
     let [(_, root), (_, store)] = graph.nodes().collect::<Vec<_>>()[..] else {
         panic!("{parts:?}")
@@ -135,12 +133,12 @@ fn what_stands_in_the_root_is_drawn_inside_its_crate() {
 
 #[test]
 fn a_trait_is_used_and_not_those_that_implement_it() {
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let text = "mod clock { pub trait Clock { fn now(&self); } }
         mod real { pub struct Real; impl crate::clock::Clock for Real { fn now(&self) { crate::user::log() } } }
         mod user { pub fn log() {} pub fn run(clock: &dyn crate::clock::Clock) { clock.now() } }";
-    fs::write(folder.path().join("lib.rs"), text).unwrap();
-    let source = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    fs::write(dir.path().join("lib.rs"), text).unwrap();
+    let source = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
     let parts = source.parts(PartKind::Module { levels: 1 });
     assert_eq!(parts.circles, []);
     assert_eq!(parts.uses.len(), 2, "{:?}", parts.uses);
@@ -158,9 +156,9 @@ fn a_trait_for_all_types_gives_its_methods_only_where_it_is_in_scope() {
         }
         mod user { use crate::resolve::Resolve as _; pub fn run(url: url::Url) { url.poll() } }
         mod all { use crate::resolve::*; pub fn run(url: url::Url) { url.poll() } }";
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), text).unwrap();
-    let source = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("lib.rs"), text).unwrap();
+    let source = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
     let parts = source.parts(PartKind::Module { levels: 1 });
     assert_eq!(parts.circles, []);
     let name = |at: usize| parts.parts[at].name.rsplit("::").next().unwrap();
@@ -180,9 +178,9 @@ fn a_shortcut_with_many_calls_stays() {
         calls("c", 2),
         calls("d", 2)
     );
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), text).unwrap();
-    let source = SourceGraph::read(&[folder.path().to_owned()]).unwrap();
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("lib.rs"), text).unwrap();
+    let source = SourceGraph::read(&[dir.path().to_owned()]).unwrap();
     let brief = source.parts(PartKind::Module { levels: 1 }).without_light_shortcuts();
     assert_eq!(brief.uses.iter().map(|used| used.calls).collect::<Vec<_>>(), [30, 9, 2, 2]);
 }

@@ -35,10 +35,10 @@ const SCRIPTS: &str = r#"digraph {
 
 /// The documented charts and the one above, by name.
 fn charts() -> Vec<(String, String)> {
-    let folder = Path::new(".").join("../dot");
+    let dir = Path::new(".").join("../dot");
     let mut files: Vec<PathBuf> =
-        std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    files.retain(|file| file.extension().is_some_and(|ending| ending == "dot"));
+        std::fs::read_dir(dir).unwrap().map(|entry| entry.unwrap().path()).collect();
+    files.retain(|file| file.extension().is_some_and(|extension| extension == "dot"));
     files.sort();
     assert!(files.len() >= 6, "{files:?}");
     let mut charts: Vec<(String, Vec<u8>)> = Vec::new();
@@ -63,11 +63,11 @@ fn in_font(svg: &str, font: &str) -> String {
 
 /// Whether `program` can be started.
 fn is_there(program: &str) -> bool {
-    let is_there = Command::new(program).arg("--version").output().is_ok();
-    if !is_there {
+    let is_present = Command::new(program).arg("--version").output().is_ok();
+    if !is_present {
         eprintln!("SKIPPED: {program} is not installed; NOTHING was tried in it");
     }
-    is_there
+    is_present
 }
 
 /// What holds a text: the outline of its box, the ground of its label or cluster.
@@ -136,11 +136,11 @@ fn texts(group: &usvg::Group, found: &mut Vec<(String, usvg::Rect)>) {
 
 /// Whether any font has all letters of `text`.
 fn is_drawable(fonts: &usvg::fontdb::Database, text: &str) -> bool {
-    let has = |font: &ttf_parser::Face<'_>, letter| font.glyph_index(letter).is_some();
-    text.chars().filter(|letter| letter.is_alphanumeric()).all(|letter| {
+    let has = |font: &ttf_parser::Face<'_>, character| font.glyph_index(character).is_some();
+    text.chars().filter(|character| character.is_alphanumeric()).all(|character| {
         fonts.faces().any(|face| {
             let found = fonts.with_face_data(face.id, |data, index| {
-                ttf_parser::Face::parse(data, index).is_ok_and(|font| has(&font, letter))
+                ttf_parser::Face::parse(data, index).is_ok_and(|font| has(&font, character))
             });
             found == Some(true)
         })
@@ -149,11 +149,11 @@ fn is_drawable(fonts: &usvg::fontdb::Database, text: &str) -> bool {
 
 #[test]
 #[ignore = "make test-browser"]
-fn resvg_keeps_text_in_its_box() {
+fn resvg_keeps_text_in_its_node() {
     let mut fonts = usvg::fontdb::Database::new();
     fonts.load_system_fonts();
-    if let Some(folder) = std::env::var_os("RAFTLENS_FONTS") {
-        fonts.load_fonts_dir(folder);
+    if let Some(dir) = std::env::var_os("RAFTLENS_FONTS") {
+        fonts.load_fonts_dir(dir);
     }
     let fonts = Arc::new(fonts);
     let mut tried = 0;
@@ -190,13 +190,13 @@ fn resvg_keeps_text_in_its_box() {
 
 #[test]
 #[ignore = "make test-browser"]
-fn rsvg_keeps_text_in_its_box() {
+fn rsvg_keeps_text_in_its_node() {
     if !is_there("rsvg-convert") {
         return;
     }
-    let folder = tempfile::tempdir().unwrap();
+    let dir = tempfile::tempdir().unwrap();
     let picture = |svg: &str| {
-        let (from, to) = (folder.path().join("in.svg"), folder.path().join("out.png"));
+        let (from, to) = (dir.path().join("in.svg"), dir.path().join("out.png"));
         std::fs::write(&from, svg).unwrap();
         assert!(
             Command::new("rsvg-convert").arg(&from).arg("-o").arg(&to).status().unwrap().success()
@@ -254,7 +254,7 @@ document.querySelector("pre").textContent = out.join("\n");
 
 #[test]
 #[ignore = "make test-browser"]
-fn chromium_keeps_text_in_its_box() {
+fn chromium_keeps_text_in_its_node() {
     let programs = ["chromium-headless-shell", "chromium", "chromium-browser", "google-chrome"];
     let Some(program) =
         programs.into_iter().find(|it| Command::new(it).arg("--version").output().is_ok())
@@ -275,12 +275,12 @@ fn chromium_keeps_text_in_its_box() {
         }
     }
     let _ = write!(page, "<script>{SCRIPT}</script>");
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("page.html");
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("page.html");
     std::fs::write(&file, page).unwrap();
     let mut command = Command::new(program);
     command.args(["--headless", "--no-sandbox", "--disable-gpu", "--dump-dom"]);
-    command.arg(format!("--user-data-dir={}", folder.path().join("profile").display()));
+    command.arg(format!("--user-data-dir={}", dir.path().join("profile").display()));
     let output = command.arg(format!("file://{}", file.display())).output().unwrap();
     let shown = String::from_utf8_lossy(&output.stdout).into_owned();
     let lines: Vec<&str> = shown.lines().filter(|line| line.contains(" @ ")).collect();

@@ -5,7 +5,7 @@ use std::fmt::Write;
 
 use raftlens_viz::{Direction, Size, SizedGraph, SizedNode};
 
-use super::{Chart, ChartArrow, ChartBox};
+use super::{Chart, ChartEdge, ChartNode};
 
 /// Points in an inch, the unit of `width` and `height`.
 const INCH: f64 = 72.0;
@@ -27,7 +27,7 @@ trait Attributes {
     fn of_cluster(&self, chart: &Chart, index: usize) -> String;
     fn label(&self, chart: &Chart, index: usize) -> Option<String>;
     /// The part of a record that an arrow without field meets.
-    fn head(&self, of: &ChartBox) -> Option<&'static str>;
+    fn head(&self, of: &ChartNode) -> Option<&'static str>;
 }
 
 fn write_with(chart: &Chart, attributes: &dyn Attributes) -> String {
@@ -41,23 +41,23 @@ fn write_with(chart: &Chart, attributes: &dyn Attributes) -> String {
     let _ = writeln!(out, "    rankdir={direction};\n    newrank=true;");
     let _ = writeln!(out, "    {};", attributes.defaults());
     write_level(chart, attributes, None, 1, &mut out);
-    for (index, arrow) in chart.arrows.iter().enumerate() {
+    for (index, edge) in chart.edges.iter().enumerate() {
         let end = |of: usize, field: Option<usize>| {
-            let head = || attributes.head(&chart.boxes[of]).map(str::to_owned);
+            let head = || attributes.head(&chart.nodes[of]).map(str::to_owned);
             match field.map(|field| format!("f{field}")).or_else(head) {
                 Some(port) => format!("n{of}:{port}"),
                 None => format!("n{of}"),
             }
         };
-        let ChartArrow { from, to, from_field, to_field, .. } = *arrow;
+        let ChartEdge { from, to, from_field, to_field, .. } = *edge;
         let _ = write!(out, "    {} -> {}", end(from, from_field), end(to, to_field));
-        let mut said = Vec::new();
-        said.extend(attributes.label(chart, index).map(|label| format!("label={label}")));
-        said.extend(arrow.is_data.then(|| "style=dashed".to_owned()));
-        match said.is_empty() {
+        let mut authored = Vec::new();
+        authored.extend(attributes.label(chart, index).map(|label| format!("label={label}")));
+        authored.extend(edge.is_data.then(|| "style=dashed".to_owned()));
+        match authored.is_empty() {
             true => out.push_str(";\n"),
             false => {
-                let _ = writeln!(out, " [{}];", said.join(" "));
+                let _ = writeln!(out, " [{}];", authored.join(" "));
             }
         }
     }
@@ -74,12 +74,12 @@ fn write_level(
 ) {
     let indent = "    ".repeat(depth);
     for (index, _) in chart.clusters.iter().enumerate().filter(|(_, it)| it.parent == level) {
-        let said = attributes.of_cluster(chart, index);
-        let _ = writeln!(out, "{indent}subgraph cluster_{index} {{\n{indent}    {said};");
+        let authored = attributes.of_cluster(chart, index);
+        let _ = writeln!(out, "{indent}subgraph cluster_{index} {{\n{indent}    {authored};");
         write_level(chart, attributes, Some(index), depth + 1, out);
         let _ = writeln!(out, "{indent}}}");
     }
-    for (index, _) in chart.boxes.iter().enumerate().filter(|(_, it)| it.cluster == level) {
+    for (index, _) in chart.nodes.iter().enumerate().filter(|(_, it)| it.cluster == level) {
         let _ = writeln!(out, "{indent}n{index} [{}];", attributes.of_box(chart, index));
     }
 }
@@ -93,7 +93,7 @@ impl Attributes for Texts {
     }
 
     fn of_box(&self, chart: &Chart, index: usize) -> String {
-        let of = &chart.boxes[index];
+        let of = &chart.nodes[index];
         let mut lines = vec![of.title.as_str()];
         lines.extend(of.note.as_deref());
         if of.fields.is_empty() {
@@ -122,10 +122,10 @@ impl Attributes for Texts {
     }
 
     fn label(&self, chart: &Chart, index: usize) -> Option<String> {
-        chart.arrows[index].label.as_deref().map(quoted)
+        chart.edges[index].label.as_deref().map(quoted)
     }
 
-    fn head(&self, _: &ChartBox) -> Option<&'static str> {
+    fn head(&self, _: &ChartNode) -> Option<&'static str> {
         None
     }
 }
@@ -141,11 +141,11 @@ impl Attributes for Sizes<'_> {
     fn of_box(&self, _: &Chart, index: usize) -> String {
         let of = &self.0.boxes[index];
         let Size { width, height } = of.size;
-        let mut said = format!("width={:.4} height={:.4}", width / INCH, height / INCH);
+        let mut authored = format!("width={:.4} height={:.4}", width / INCH, height / INCH);
         if !of.ports.is_empty() {
-            let _ = write!(said, " shape=none margin=0 label={}", rows(of));
+            let _ = write!(authored, " shape=none margin=0 label={}", rows(of));
         }
-        said
+        authored
     }
 
     fn of_cluster(&self, _: &Chart, index: usize) -> String {
@@ -156,7 +156,7 @@ impl Attributes for Sizes<'_> {
         self.0.arrows[index].label.map(blank)
     }
 
-    fn head(&self, of: &ChartBox) -> Option<&'static str> {
+    fn head(&self, of: &ChartNode) -> Option<&'static str> {
         (!of.fields.is_empty()).then_some("head")
     }
 }

@@ -3,7 +3,7 @@
 
 use raftlens_viz::Direction;
 
-use super::{Chart, ChartArrow, ChartBox, ChartCluster, Random};
+use super::{Chart, ChartCluster, ChartEdge, ChartNode, Random};
 
 const VERBS: [&str; 28] = [
     "handle", "open", "append", "flush", "scan", "commit", "prepare", "apply", "send", "recv",
@@ -121,7 +121,7 @@ const NOTES: [&str; 12] = [
 
 /// What kind of chart is made.
 struct Recipe {
-    boxes: usize,
+    nodes: usize,
     clusters: usize,
     depth: usize,
     /// Arrows to boxes that are called already, for each box.
@@ -141,18 +141,18 @@ struct Recipe {
 impl Recipe {
     fn new(random: &mut Random) -> Self {
         // Small charts are the most frequent ones, as in life.
-        let boxes = match random.below(10) {
+        let nodes = match random.below(10) {
             0..3 => random.between(5, 12),
             3..7 => random.between(12, 24),
             7..9 => random.between(24, 40),
             _ => random.between(40, 60),
         };
-        let most_clusters = (boxes / 3).clamp(1, 8);
+        let most_clusters = (nodes / 3).clamp(1, 8);
         let least_clusters = if random.chance(0.12) { most_clusters } else { 1 };
         let rejoin = [0.05, 0.12, 0.2, 0.3, 0.45];
         let records = [0.0, 0.1, 0.25, 0.5];
         Recipe {
-            boxes,
+            nodes,
             clusters: random.between(least_clusters, most_clusters),
             depth: random.between(1, 3),
             rejoin: rejoin[random.below(rejoin.len())],
@@ -175,9 +175,9 @@ pub(super) fn chart(seed: u64) -> Chart {
     let chart = Chart {
         name: format!("flow_{seed:03}"),
         direction,
-        boxes: Vec::new(),
+        nodes: Vec::new(),
         clusters: clusters(&recipe, &mut random),
-        arrows: Vec::new(),
+        edges: Vec::new(),
     };
     let mut maker = Maker { chart, recipe, random };
     maker.chains();
@@ -214,46 +214,46 @@ struct Maker {
 }
 
 impl Maker {
-    fn add_box(&mut self, cluster: Option<usize>) -> usize {
+    fn add_node(&mut self, cluster: Option<usize>) -> usize {
         let random = &mut self.random;
         let mut title = format!("{}_{}", random.pick(&VERBS), random.pick(&NOUNS));
         if random.chance(0.15) {
             title = format!("{}::{title}", random.pick(&OWNERS));
         }
-        if self.chart.boxes.iter().any(|known| known.title == title) {
-            title = format!("{title}_{}", self.chart.boxes.len());
+        if self.chart.nodes.iter().any(|known| known.title == title) {
+            title = format!("{title}_{}", self.chart.nodes.len());
         }
-        self.chart.boxes.push(ChartBox { title, cluster, ..ChartBox::default() });
-        self.chart.boxes.len() - 1
+        self.chart.nodes.push(ChartNode { title, cluster, ..ChartNode::default() });
+        self.chart.nodes.len() - 1
     }
 
     fn call(&mut self, from: usize, to: usize) {
-        let known = |arrow: &ChartArrow| arrow.from == from && arrow.to == to;
-        if !self.chart.arrows.iter().any(known) {
-            self.chart.arrows.push(ChartArrow { from, to, ..ChartArrow::default() });
+        let known = |edge: &ChartEdge| edge.from == from && edge.to == to;
+        if !self.chart.edges.iter().any(known) {
+            self.chart.edges.push(ChartEdge { from, to, ..ChartEdge::default() });
         }
     }
 
     /// Calls go on from where they are, mostly inside a cluster, and sometimes return a few steps.
     fn chains(&mut self) {
-        let part = self.recipe.boxes.div_ceil(self.recipe.parts);
+        let part = self.recipe.nodes.div_ceil(self.recipe.parts);
         let mut begin = 0;
-        while self.chart.boxes.len() < self.recipe.boxes {
-            let count = self.chart.boxes.len();
+        while self.chart.nodes.len() < self.recipe.nodes {
+            let count = self.chart.nodes.len();
             if count == begin + part || count == 0 {
                 begin = count;
                 let entry = (count > 0 || self.random.chance(0.8)).then_some(0);
-                self.add_box(entry);
+                self.add_node(entry);
                 continue;
             }
             let back = if self.random.chance(0.55) { 1 } else { self.random.between(1, 6) };
             let caller = count.saturating_sub(back).max(begin);
-            let home = self.chart.boxes[caller].cluster;
+            let home = self.chart.nodes[caller].cluster;
             let cluster = if self.random.chance(0.68) { home } else { self.next_cluster(home) };
             // Several calls of one function stand beside each other: a fan.
             let fan = if self.random.chance(0.2) { self.random.between(2, 4) } else { 1 };
-            for _ in 0..fan.min(self.recipe.boxes - count) {
-                let callee = self.add_box(cluster);
+            for _ in 0..fan.min(self.recipe.nodes - count) {
+                let callee = self.add_node(cluster);
                 self.call(caller, callee);
             }
         }
@@ -270,7 +270,7 @@ impl Maker {
     }
 
     fn rejoins(&mut self) {
-        let count = self.chart.boxes.len();
+        let count = self.chart.nodes.len();
         for _ in 0..(self.recipe.rejoin * count as f64).round() as usize {
             let from = self.random.below(count - 1);
             let near = (from + 1 + self.random.below(12)).min(count - 1);
@@ -285,7 +285,7 @@ impl Maker {
             let (one, other) = (self.random.below(count), self.random.below(count));
             let (from, to) = (one.max(other), one.min(other));
             if self.recipe.back > 0.0
-                && self.chart.boxes[from].cluster != self.chart.boxes[to].cluster
+                && self.chart.nodes[from].cluster != self.chart.nodes[to].cluster
             {
                 self.call(from, to);
             }
@@ -293,7 +293,7 @@ impl Maker {
     }
 
     fn hubs(&mut self) {
-        let count = self.chart.boxes.len();
+        let count = self.chart.nodes.len();
         let hub = self.random.below(count.div_ceil(3));
         for _ in 0..self.recipe.hub {
             let other = self.random.below(count);
@@ -305,7 +305,7 @@ impl Maker {
         }
         if self.recipe.helper > 0 {
             let cluster = self.random.chance(0.5).then(|| self.random.below(self.recipe.clusters));
-            let helper = self.add_box(cluster);
+            let helper = self.add_node(cluster);
             for _ in 0..self.recipe.helper {
                 let caller = self.random.below(helper);
                 self.call(caller, helper);
@@ -315,56 +315,56 @@ impl Maker {
 
     /// Self loops, data beside calls, and boxes that nothing is connected with.
     fn oddities(&mut self) {
-        let count = self.chart.boxes.len();
+        let count = self.chart.nodes.len();
         if self.random.chance(0.08) {
             let at = self.random.below(count);
             self.call(at, at);
         }
-        for index in 0..self.chart.arrows.len() {
+        for index in 0..self.chart.edges.len() {
             if self.random.chance(0.06) {
-                self.chart.arrows[index].is_data = true;
+                self.chart.edges[index].is_data = true;
             } else if self.random.chance(0.015) {
-                let twin = ChartArrow { is_data: true, ..self.chart.arrows[index].clone() };
+                let twin = ChartEdge { is_data: true, ..self.chart.edges[index].clone() };
                 self.chart.connect(twin);
             }
         }
         if self.random.chance(0.1) {
             let cluster = self.random.below(self.recipe.clusters);
-            self.add_box(Some(cluster));
+            self.add_node(Some(cluster));
         }
     }
 
     fn words(&mut self) {
-        for arrow in &mut self.chart.arrows {
+        for edge in &mut self.chart.edges {
             if self.random.chance(self.recipe.labels) {
-                arrow.label = Some(self.random.pick(&LABELS).to_owned());
+                edge.label = Some(self.random.pick(&LABELS).to_owned());
             }
         }
-        for of_box in &mut self.chart.boxes {
+        for of_node in &mut self.chart.nodes {
             if self.random.chance(self.recipe.notes) {
-                of_box.note = Some(self.random.pick(&NOTES).to_owned());
+                of_node.note = Some(self.random.pick(&NOTES).to_owned());
             }
         }
     }
 
     /// Turns boxes into records; arrows leave at fields, roughly in their order, and some meet one.
     fn records(&mut self) {
-        for index in 0..self.chart.boxes.len() {
+        for index in 0..self.chart.nodes.len() {
             if !self.random.chance(self.recipe.records) {
                 continue;
             }
             let count = self.random.between(2, 8);
             let first = self.random.below(FIELDS.len());
             let fields = (0..count).map(|it| FIELDS[(first + 5 * it) % FIELDS.len()].to_owned());
-            self.chart.boxes[index].fields = fields.collect();
+            self.chart.nodes[index].fields = fields.collect();
             let mut next = 0;
-            for arrow in &mut self.chart.arrows {
-                if arrow.from == index && self.random.chance(0.7) {
-                    arrow.from_field = Some(next % count);
+            for edge in &mut self.chart.edges {
+                if edge.from == index && self.random.chance(0.7) {
+                    edge.from_field = Some(next % count);
                     next += self.random.between(1, 2);
                 }
-                if arrow.to == index && self.random.chance(0.25) {
-                    arrow.to_field = Some(self.random.below(count));
+                if edge.to == index && self.random.chance(0.25) {
+                    edge.to_field = Some(self.random.below(count));
                 }
             }
         }

@@ -2,26 +2,26 @@
 
 use raftlens_viz::Direction;
 
-use super::{Chart, ChartArrow, ChartBox, ChartCluster, Random};
+use super::{Chart, ChartCluster, ChartEdge, ChartNode, Random};
 
 /// Layers and boxes beside each other that share a cluster: 25 boxes.
 const BLOCK: usize = 5;
 
-/// A layered call graph of `boxes` boxes. About 1.3 arrows a box, most to the next layer and to a
+/// A layered call graph of `nodes` boxes. About 1.3 arrows a box, most to the next layer and to a
 /// near place; with `clustered`, each block of 25 neighbours is a cluster.
-pub(crate) fn chart(boxes: usize, clustered: bool) -> Chart {
-    let mut random = Random::new(boxes as u64);
-    let width = ((boxes as f64).sqrt().ceil() as usize).max(1).next_multiple_of(BLOCK);
+pub(crate) fn chart(nodes: usize, clustered: bool) -> Chart {
+    let mut random = Random::new(nodes as u64);
+    let width = ((nodes as f64).sqrt().ceil() as usize).max(1).next_multiple_of(BLOCK);
     let kind = if clustered { "clustered" } else { "flat" };
     let mut chart = Chart {
-        name: format!("layered_{boxes}_{kind}"),
+        name: format!("layered_{nodes}_{kind}"),
         direction: Direction::LeftRight,
-        boxes: Vec::with_capacity(boxes),
+        nodes: Vec::with_capacity(nodes),
         clusters: Vec::new(),
-        arrows: Vec::new(),
+        edges: Vec::new(),
     };
     let blocks = width / BLOCK;
-    for index in 0..boxes {
+    for index in 0..nodes {
         let (layer, place) = (index / width, index % width);
         let cluster = layer / BLOCK * blocks + place / BLOCK;
         while clustered && chart.clusters.len() <= cluster {
@@ -29,10 +29,10 @@ pub(crate) fn chart(boxes: usize, clustered: bool) -> Chart {
             chart.clusters.push(ChartCluster { name, parent: None });
         }
         let cluster = clustered.then_some(cluster);
-        chart.boxes.push(ChartBox {
+        chart.nodes.push(ChartNode {
             title: format!("step_{index}"),
             cluster,
-            ..ChartBox::default()
+            ..ChartNode::default()
         });
         if layer == 0 {
             continue;
@@ -43,9 +43,9 @@ pub(crate) fn chart(boxes: usize, clustered: bool) -> Chart {
             layer * width + place.min(width - 1)
         };
         let (near, far) = (from(1, 1), from(3, 6));
-        chart.connect(ChartArrow { from: near, to: index, ..ChartArrow::default() });
+        chart.connect(ChartEdge { from: near, to: index, ..ChartEdge::default() });
         if random.chance(0.3) && far != near {
-            chart.connect(ChartArrow { from: far, to: index, ..ChartArrow::default() });
+            chart.connect(ChartEdge { from: far, to: index, ..ChartEdge::default() });
         }
     }
     chart.settle();

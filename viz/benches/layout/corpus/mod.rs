@@ -34,16 +34,16 @@ pub(crate) struct Chart {
     /// Left to right, or top down.
     pub(crate) direction: Direction,
     /// Boxes in the order in which the file has them.
-    pub(crate) boxes: Vec<ChartBox>,
+    pub(crate) nodes: Vec<ChartNode>,
     /// Clusters, outer ones before inner ones; each holds a box, itself or in an inner one.
     pub(crate) clusters: Vec<ChartCluster>,
     /// Arrows in the order in which the file has them.
-    pub(crate) arrows: Vec<ChartArrow>,
+    pub(crate) edges: Vec<ChartEdge>,
 }
 
 /// A box of a chart.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct ChartBox {
+pub(crate) struct ChartNode {
     /// What is written into it; also its name in the file.
     pub(crate) title: String,
     /// A second line.
@@ -65,7 +65,7 @@ pub(crate) struct ChartCluster {
 
 /// An arrow of a chart.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(crate) struct ChartArrow {
+pub(crate) struct ChartEdge {
     /// Index of the box it starts at.
     pub(crate) from: usize,
     /// Index of the box it ends at.
@@ -93,23 +93,23 @@ impl Chart {
     /// The chart as this crate draws it.
     pub(crate) fn flow_graph(&self) -> FlowGraph {
         let mut graph = FlowGraph::new(self.name.clone());
-        let ids: Vec<_> = self.boxes.iter().map(|it| graph.add_node(self.flow_box(it))).collect();
-        for arrow in &self.arrows {
-            let kind = if arrow.is_data { EdgeKind::Data } else { EdgeKind::Call };
+        let ids: Vec<_> = self.nodes.iter().map(|it| graph.add_node(self.node(it))).collect();
+        for edge in &self.edges {
+            let kind = if edge.is_data { EdgeKind::Data } else { EdgeKind::Call };
             let field = |end: usize, index: Option<usize>| {
-                index.map(|index| self.boxes[end].fields[index].clone())
+                index.map(|index| self.nodes[end].fields[index].clone())
             };
             let drawn = FlowEdge {
-                words: arrow.label.iter().cloned().collect(),
-                from_port: field(arrow.from, arrow.from_field),
-                to_port: field(arrow.to, arrow.to_field),
+                words: edge.label.iter().cloned().collect(),
+                from_port: field(edge.from, edge.from_field),
+                to_port: field(edge.to, edge.to_field),
                 ..FlowEdge::new(kind)
             };
-            graph.add_edge(ids[arrow.from], ids[arrow.to], drawn);
+            graph.add_edge(ids[edge.from], ids[edge.to], drawn);
         }
         // Otherwise the engines would be measured on different charts.
-        assert_eq!(graph.node_count(), self.boxes.len(), "{}: two boxes are one", self.name);
-        assert_eq!(graph.edge_count(), self.arrows.len(), "{}: two arrows are one", self.name);
+        assert_eq!(graph.node_count(), self.nodes.len(), "{}: two boxes are one", self.name);
+        assert_eq!(graph.edge_count(), self.edges.len(), "{}: two arrows are one", self.name);
         graph
     }
 
@@ -127,13 +127,13 @@ impl Chart {
         let read = FlowGraph::from_dot(dot::write(self).as_bytes(), &DotOptions::default());
         let graph = sized(&read.expect("a file that `dot` reads as well"));
         let counts = (graph.boxes.len(), graph.clusters.len(), graph.arrows.len());
-        let expected = (self.boxes.len(), self.clusters.len(), self.arrows.len());
+        let expected = (self.nodes.len(), self.clusters.len(), self.edges.len());
         assert_eq!(counts, expected, "{}: read as another chart", self.name);
         assert_eq!(graph.hints.direction, self.direction, "{}", self.name);
         graph
     }
 
-    fn flow_box(&self, of: &ChartBox) -> FlowNode {
+    fn node(&self, of: &ChartNode) -> FlowNode {
         let kind = match of.fields.is_empty() {
             true => NodeKind::Function,
             false => NodeKind::Struct { fields: of.fields.clone() },
@@ -160,11 +160,11 @@ impl Chart {
     /// The chart without one box and its arrows; clusters that become empty go as well.
     pub(crate) fn without(&self, gone: usize) -> Chart {
         let mut chart = self.clone();
-        chart.boxes.remove(gone);
-        chart.arrows.retain(|arrow| arrow.from != gone && arrow.to != gone);
-        for arrow in &mut chart.arrows {
-            arrow.from -= usize::from(arrow.from > gone);
-            arrow.to -= usize::from(arrow.to > gone);
+        chart.nodes.remove(gone);
+        chart.edges.retain(|edge| edge.from != gone && edge.to != gone);
+        for edge in &mut chart.edges {
+            edge.from -= usize::from(edge.from > gone);
+            edge.to -= usize::from(edge.to > gone);
         }
         chart.drop_empty_clusters();
         chart
@@ -173,29 +173,29 @@ impl Chart {
     /// Brings boxes into the order in which a file has them: cluster by cluster.
     fn settle(&mut self) {
         self.drop_empty_clusters();
-        let (mut order, mut clusters) = (Vec::with_capacity(self.boxes.len()), Vec::new());
+        let (mut order, mut clusters) = (Vec::with_capacity(self.nodes.len()), Vec::new());
         self.collect(None, &mut order, &mut clusters);
         self.reorder_clusters(&clusters);
-        let mut place = vec![0; self.boxes.len()];
+        let mut place = vec![0; self.nodes.len()];
         for (new, old) in order.iter().enumerate() {
             place[*old] = new;
         }
-        self.boxes = order.iter().map(|old| self.boxes[*old].clone()).collect();
-        for arrow in &mut self.arrows {
-            (arrow.from, arrow.to) = (place[arrow.from], place[arrow.to]);
+        self.nodes = order.iter().map(|old| self.nodes[*old].clone()).collect();
+        for edge in &mut self.edges {
+            (edge.from, edge.to) = (place[edge.from], place[edge.to]);
         }
-        self.arrows.sort_by_key(|arrow| arrow.from);
+        self.edges.sort_by_key(|edge| edge.from);
     }
 
     /// Walks through a level as the file has it: each cluster with what is in it, then boxes.
-    fn collect(&self, level: Option<usize>, boxes: &mut Vec<usize>, clusters: &mut Vec<usize>) {
+    fn collect(&self, level: Option<usize>, nodes: &mut Vec<usize>, clusters: &mut Vec<usize>) {
         for (index, cluster) in self.clusters.iter().enumerate() {
             if cluster.parent == level {
                 clusters.push(index);
-                self.collect(Some(index), boxes, clusters);
+                self.collect(Some(index), nodes, clusters);
             }
         }
-        boxes.extend((0..self.boxes.len()).filter(|index| self.boxes[*index].cluster == level));
+        nodes.extend((0..self.nodes.len()).filter(|index| self.nodes[*index].cluster == level));
     }
 
     /// Clusters in the order in which they are met: a [`FlowGraph`] numbers them so as well.
@@ -208,15 +208,15 @@ impl Chart {
         for cluster in &mut self.clusters {
             cluster.parent = cluster.parent.map(|parent| place[parent]);
         }
-        for of_box in &mut self.boxes {
-            of_box.cluster = of_box.cluster.map(|cluster| place[cluster]);
+        for of_node in &mut self.nodes {
+            of_node.cluster = of_node.cluster.map(|cluster| place[cluster]);
         }
     }
 
     fn drop_empty_clusters(&mut self) {
         let mut used = vec![false; self.clusters.len()];
-        for of_box in &self.boxes {
-            let around = std::iter::successors(of_box.cluster, |it| self.clusters[*it].parent);
+        for of_node in &self.nodes {
+            let around = std::iter::successors(of_node.cluster, |it| self.clusters[*it].parent);
             around.for_each(|cluster| used[cluster] = true);
         }
         let mut place = vec![None; used.len()];
@@ -228,17 +228,17 @@ impl Chart {
                 kept.push(ChartCluster { parent, ..cluster.clone() });
             }
         }
-        for of_box in &mut self.boxes {
-            of_box.cluster = of_box.cluster.and_then(|cluster| place[cluster]);
+        for of_node in &mut self.nodes {
+            of_node.cluster = of_node.cluster.and_then(|cluster| place[cluster]);
         }
         self.clusters = kept;
     }
 
     /// Adds an arrow unless the same one is there; whether it did.
-    fn connect(&mut self, arrow: ChartArrow) -> bool {
-        let is_new = !self.arrows.contains(&arrow);
+    fn connect(&mut self, edge: ChartEdge) -> bool {
+        let is_new = !self.edges.contains(&edge);
         if is_new {
-            self.arrows.push(arrow);
+            self.edges.push(edge);
         }
         is_new
     }

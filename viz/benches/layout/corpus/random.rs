@@ -25,8 +25,8 @@ impl Random {
     }
 
     /// A number of a range, both ends included.
-    pub(crate) fn between(&mut self, least: usize, most: usize) -> usize {
-        least + self.below(most - least + 1)
+    pub(crate) fn between(&mut self, min: usize, max: usize) -> usize {
+        min + self.below(max - min + 1)
     }
 
     /// True with this probability.

@@ -10,7 +10,7 @@
 
 use raftlens_viz::Direction;
 
-use super::{Chart, ChartArrow, ChartBox, ChartCluster};
+use super::{Chart, ChartCluster, ChartEdge, ChartNode};
 
 const FILES: [&str; 4] = [
     include_str!("written/storage.txt"),
@@ -35,26 +35,26 @@ fn read(text: &str) -> Chart {
     let mut chart = Chart {
         name: name.to_owned(),
         direction,
-        boxes: Vec::new(),
+        nodes: Vec::new(),
         clusters: Vec::new(),
-        arrows: Vec::new(),
+        edges: Vec::new(),
     };
     for line in lines.lines().map(str::trim).filter(|line| !line.is_empty()) {
         match line.strip_prefix('@') {
-            Some(cluster) => boxes(&mut chart, cluster),
-            None => arrows(&mut chart, line),
+            Some(cluster) => nodes(&mut chart, cluster),
+            None => edges(&mut chart, line),
         }
     }
     chart.settle();
     chart
 }
 
-fn boxes(chart: &mut Chart, line: &str) {
-    let (path, boxes) = line.split_once(':').expect("`@Owner: boxes`");
+fn nodes(chart: &mut Chart, line: &str) {
+    let (path, nodes) = line.split_once(':').expect("`@Owner: boxes`");
     let mut cluster = None;
     for name in path.split('/').filter(|name| !name.is_empty()) {
-        let is_it = |it: &ChartCluster| it.name == name && it.parent == cluster;
-        let known = chart.clusters.iter().position(is_it);
+        let is_match = |it: &ChartCluster| it.name == name && it.parent == cluster;
+        let known = chart.clusters.iter().position(is_match);
         cluster = Some(known.unwrap_or_else(|| {
             chart.clusters.push(ChartCluster { name: name.to_owned(), parent: cluster });
             chart.clusters.len() - 1
@@ -62,7 +62,7 @@ fn boxes(chart: &mut Chart, line: &str) {
     }
     // Spaces inside notes and between fields do not part boxes.
     let mut open = false;
-    let parts = boxes.split(|c: char| {
+    let parts = nodes.split(|c: char| {
         open = if c == '"' { !open } else { open };
         c == ' ' && !open
     });
@@ -77,11 +77,11 @@ fn boxes(chart: &mut Chart, line: &str) {
             }
             None => (part, Vec::new()),
         };
-        chart.boxes.push(ChartBox { title: title.to_owned(), note, fields, cluster });
+        chart.nodes.push(ChartNode { title: title.to_owned(), note, fields, cluster });
     }
 }
 
-fn arrows(chart: &mut Chart, line: &str) {
+fn edges(chart: &mut Chart, line: &str) {
     let (line, label) = match line.split_once(" : ") {
         Some((line, label)) => (line, Some(label.trim().to_owned())),
         None => (line, None),
@@ -95,22 +95,21 @@ fn arrows(chart: &mut Chart, line: &str) {
         for (from, from_field) in &pair[0] {
             for (to, to_field) in &pair[1] {
                 let (from_field, to_field, label) = (*from_field, *to_field, label.clone());
-                let arrow =
-                    ChartArrow { from: *from, to: *to, from_field, to_field, label, is_data };
-                assert!(chart.connect(arrow), "{}: twice: {line}", chart.name);
+                let edge = ChartEdge { from: *from, to: *to, from_field, to_field, label, is_data };
+                assert!(chart.connect(edge), "{}: twice: {line}", chart.name);
             }
         }
     }
 }
 
 fn end(chart: &Chart, word: &str) -> (usize, Option<usize>) {
-    let find = |title: &str| chart.boxes.iter().position(|it| it.title == title);
+    let find = |title: &str| chart.nodes.iter().position(|it| it.title == title);
     if let Some(index) = find(word) {
         return (index, None);
     }
     let known = word.rsplit_once('.').and_then(|(title, field)| {
         let index = find(title)?;
-        let field = chart.boxes[index].fields.iter().position(|it| it == field)?;
+        let field = chart.nodes[index].fields.iter().position(|it| it == field)?;
         Some((index, Some(field)))
     });
     known.unwrap_or_else(|| panic!("{}: no box {word}", chart.name))

@@ -78,8 +78,8 @@ pub(crate) fn peak_kb(status: &str) -> Option<u64> {
 }
 
 /// Writes `text` where `dot` can read it.
-pub(crate) fn file(folder: &Path, name: &str, text: &str) -> PathBuf {
-    let path = folder.join(format!("{name}.dot"));
+pub(crate) fn file(dir: &Path, name: &str, text: &str) -> PathBuf {
+    let path = dir.join(format!("{name}.dot"));
     fs::write(&path, text).expect("room for a file in the temporary folder");
     path
 }
@@ -101,7 +101,7 @@ pub(crate) fn read(
     let answer: Value = serde_json::from_str(&String::from_utf8_lossy(output)).ok()?;
     let frame = numbers(answer.get("bb")?.as_str()?);
     let (width, top) = (*frame.get(2)?, *frame.get(3)?);
-    let mut boxes = vec![None; chart.boxes.len()];
+    let mut nodes = vec![None; chart.nodes.len()];
     let mut clusters = vec![None; chart.clusters.len()];
     let mut names = Vec::new();
     for object in list(&answer, "objects") {
@@ -117,25 +117,25 @@ pub(crate) fn read(
             let side = |key: &str| Some(object.get(key)?.as_str()?.parse::<f64>().ok()? * INCH);
             let (width, height) = (side("width")?, side("height")?);
             let (x, y) = (at.first()? - width / 2.0, top - at.get(1)? - height / 2.0);
-            *boxes.get_mut(index)? = Some(Rect { x, y, width, height });
+            *nodes.get_mut(index)? = Some(Rect { x, y, width, height });
             let id = object.get("_gvid")?.as_u64()? as usize;
             names.resize(names.len().max(id + 1), None);
             names[id] = Some(index);
         }
     }
     let mut understood = SizedGraph { arrows: Vec::new(), ..graph.clone() };
-    let mut arrows = Vec::new();
+    let mut edges = Vec::new();
     for edge in list(&answer, "edges") {
         let end = |key: &str| *names.get(edge.get(key)?.as_u64()? as usize)?;
         let (from, to) = (end("tail")?, end("head")?);
         understood.arrows.push(SizedEdge { from, to, ..SizedEdge::default() });
-        arrows.push(PlacedEdge { points: points(edge, top), label: None });
+        edges.push(PlacedEdge { points: points(edge, top), label: None });
     }
     let placed = Placed {
         size: Size { width, height: top },
-        boxes: boxes.into_iter().collect::<Option<_>>()?,
+        boxes: nodes.into_iter().collect::<Option<_>>()?,
         clusters: clusters.into_iter().collect::<Option<_>>()?,
-        arrows,
+        arrows: edges,
     };
     Some((understood, placed))
 }

@@ -31,13 +31,13 @@ impl ReadingOrder {
         let mut stack: Vec<Child> = levels[0].iter().rev().copied().collect();
         for count in 0.. {
             match stack.pop() {
-                Some(Child::Box(index)) => place[index] = count,
+                Some(Child::Node(index)) => place[index] = count,
                 Some(Child::Cluster(index)) => stack.extend(levels[index + 1].iter().rev()),
                 None => break,
             }
         }
-        let arrows = graph.arrows.iter();
-        let against = arrows.map(|arrow| place[arrow.from] > place[arrow.to]).collect();
+        let edges = graph.arrows.iter();
+        let against = edges.map(|edge| place[edge.from] > place[edge.to]).collect();
         ReadingOrder { levels, place, against }
     }
 }
@@ -51,15 +51,15 @@ pub(crate) fn place(graph: &SizedGraph) -> Option<Placed> {
 
 /// The graph as ELK JSON, children and arrows in reading order.
 fn write(graph: &SizedGraph, order: &ReadingOrder) -> Value {
-    let mut arrows: Vec<usize> = (0..graph.arrows.len()).collect();
+    let mut edges: Vec<usize> = (0..graph.arrows.len()).collect();
     // Arrows of one box stay in their order, boxes are taken in reading order.
-    arrows.sort_by_key(|index| order.place[graph.arrows[*index].from]);
+    edges.sort_by_key(|index| order.place[graph.arrows[*index].from]);
     let writer = Writer { graph, order, ports: ports(graph, order) };
     json!({
         "id": "chart",
         "layoutOptions": options(graph),
         "children": writer.level(0),
-        "edges": arrows.iter().map(|index| writer.arrow(*index)).collect::<Vec<_>>(),
+        "edges": edges.iter().map(|index| writer.edge(*index)).collect::<Vec<_>>(),
     })
 }
 
@@ -114,14 +114,14 @@ impl Writer<'_> {
         self.order.levels[level]
             .iter()
             .map(|child| match child {
-                Child::Box(index) => self.sized_box(*index),
+                Child::Node(index) => self.sized_node(*index),
                 Child::Cluster(index) => self.cluster(*index),
             })
             .collect()
     }
 
     /// A box; one with rows has its ports fixed, others let the engine spread arrows on their sides.
-    fn sized_box(&self, index: usize) -> Value {
+    fn sized_node(&self, index: usize) -> Value {
         let sized = &self.graph.boxes[index];
         let mut out = json!({
             "id": format!("b{index}"),
@@ -139,7 +139,7 @@ impl Writer<'_> {
     fn cluster(&self, index: usize) -> Value {
         let title = self.graph.clusters[index].title;
         let top = title.height + CLUSTER_PADDING;
-        let least = title.width + 2.0 * CLUSTER_PADDING;
+        let min = title.width + 2.0 * CLUSTER_PADDING;
         json!({
             "id": format!("c{index}"),
             "children": self.level(index + 1),
@@ -148,27 +148,27 @@ impl Writer<'_> {
                     "[top={top},left={CLUSTER_PADDING},bottom={CLUSTER_PADDING},right={CLUSTER_PADDING}]"
                 ),
                 "elk.nodeSize.constraints": "MINIMUM_SIZE",
-                "elk.nodeSize.minimum": format!("({least},{top})"),
+                "elk.nodeSize.minimum": format!("({min},{top})"),
                 "elk.hierarchyHandling": "INCLUDE_CHILDREN",
             },
         })
     }
 
     /// An arrow, turned round where it runs against the reading order, with room for its label.
-    fn arrow(&self, index: usize) -> Value {
-        let arrow = &self.graph.arrows[index];
-        let end = |of_box: usize, which: &str| match has_rows(&self.graph.boxes[of_box]) {
+    fn edge(&self, index: usize) -> Value {
+        let edge = &self.graph.arrows[index];
+        let end = |of_node: usize, which: &str| match has_rows(&self.graph.boxes[of_node]) {
             true => format!("p{index}{which}"),
-            false => format!("b{of_box}"),
+            false => format!("b{of_node}"),
         };
-        let (tail, head) = (end(arrow.from, "t"), end(arrow.to, "h"));
+        let (tail, head) = (end(edge.from, "t"), end(edge.to, "h"));
         let turned = self.order.against[index];
         let (source, target) = if turned { (head, tail) } else { (tail, head) };
         let mut out = Map::new();
         out.insert("id".to_owned(), json!(format!("a{index}")));
         out.insert("sources".to_owned(), json!([source]));
         out.insert("targets".to_owned(), json!([target]));
-        if let Some(label) = arrow.label {
+        if let Some(label) = edge.label {
             // Inline: the arrow runs through its label, so it is clear whose label it is.
             let inline = json!({
                 "elk.edgeLabels.placement": "CENTER",
@@ -196,18 +196,18 @@ fn has_rows(sized: &SizedNode) -> bool {
 /// comes from.
 fn ports(graph: &SizedGraph, order: &ReadingOrder) -> Vec<Vec<Value>> {
     let mut ports = vec![Vec::new(); graph.boxes.len()];
-    for (index, arrow) in graph.arrows.iter().enumerate() {
+    for (index, edge) in graph.arrows.iter().enumerate() {
         let turned = order.against[index];
         let ends =
-            [(arrow.from, arrow.from_port, "t", !turned), (arrow.to, arrow.to_port, "h", turned)];
-        for (of_box, port, which, east) in ends {
-            let sized = &graph.boxes[of_box];
+            [(edge.from, edge.from_port, "t", !turned), (edge.to, edge.to_port, "h", turned)];
+        for (of_node, port, which, east) in ends {
+            let sized = &graph.boxes[of_node];
             if !has_rows(sized) {
                 continue;
             }
             let middle = sized.anchor.unwrap_or(sized.size.height / 2.0);
             let y = port.map_or(middle, |port| sized.ports[port].area.center().y);
-            ports[of_box].push(json!({
+            ports[of_node].push(json!({
                 "id": format!("p{index}{which}"),
                 "width": 0, "height": 0,
                 "x": if east { sized.size.width } else { 0.0 },
@@ -241,20 +241,20 @@ fn read(graph: &SizedGraph, order: &ReadingOrder, laid_out: &Value) -> Option<Pl
         }
         for edge in list(node, "edges") {
             let (_, index) = split_id(edge)?;
-            let mut arrow = read_arrow(edge, origin)?;
+            let mut edge = read_edge(edge, origin)?;
             if *order.against.get(index)? {
-                arrow.points.reverse();
+                edge.points.reverse();
             }
-            *placed.arrows.get_mut(index)? = arrow;
+            *placed.arrows.get_mut(index)? = edge;
         }
     }
-    let complete = placed.arrows.iter().all(|arrow| arrow.points.len() >= 2);
+    let complete = placed.arrows.iter().all(|edge| edge.points.len() >= 2);
     fit(&mut placed);
     complete.then_some(placed)
 }
 
 /// One polyline from all sections of an arrow, and the place of its label.
-fn read_arrow(edge: &Value, origin: Point) -> Option<PlacedEdge> {
+fn read_edge(edge: &Value, origin: Point) -> Option<PlacedEdge> {
     let mut points = Vec::new();
     for section in list(edge, "sections") {
         points.push(point(section.get("startPoint")?, origin)?);
@@ -303,14 +303,14 @@ fn number(of: &Value, key: &str) -> Option<f64> {
 
 /// The size of the picture, which begins at the origin except for arrows that go round outside.
 fn fit(placed: &mut Placed) {
-    let labels = placed.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
+    let labels = placed.arrows.iter().filter_map(|edge| edge.label.as_ref());
     let rects = placed.boxes.iter().chain(&placed.clusters).chain(labels);
     let corners = rects.flat_map(|it| [(it.x, it.y), (it.right(), it.bottom())]);
-    let points = placed.arrows.iter().flat_map(|arrow| &arrow.points).map(|at| (at.x, at.y));
-    let (mut least, mut most) = ((f64::MAX, f64::MAX), (f64::MIN, f64::MIN));
+    let points = placed.arrows.iter().flat_map(|edge| &edge.points).map(|at| (at.x, at.y));
+    let (mut min, mut max) = ((f64::MAX, f64::MAX), (f64::MIN, f64::MIN));
     for (x, y) in corners.chain(points) {
-        least = (least.0.min(x), least.1.min(y));
-        most = (most.0.max(x), most.1.max(y));
+        min = (min.0.min(x), min.1.min(y));
+        max = (max.0.max(x), max.1.max(y));
     }
-    placed.size = Size { width: most.0 - least.0, height: most.1 - least.1 };
+    placed.size = Size { width: max.0 - min.0, height: max.1 - min.1 };
 }

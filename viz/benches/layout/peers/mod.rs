@@ -3,7 +3,7 @@
 pub(crate) mod dot;
 pub(crate) mod elk;
 /// The order of reading is that of `viz`, which hands it to `dot`.
-#[path = "../../../src/layout/order.rs"]
+#[path = "../../../src/layout/reading_order.rs"]
 #[allow(dead_code, reason = "its tests run in the library")]
 mod order;
 

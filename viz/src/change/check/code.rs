@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet, VecDeque};
 use crate::input::from_source::{CallKind, NameKind, SourceGraph};
 
 /// Minimum name similarity at which a function is considered renamed.
-const ALIKE: f64 = 0.75;
+const MIN_SIMILARITY: f64 = 0.75;
 
 /// The source item that a node refers to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Thing {
+pub(super) enum Item {
     /// Index in the source's functions.
     Function(usize),
     /// Index in the source's other names.
@@ -17,35 +17,35 @@ pub(super) enum Thing {
 }
 
 /// A source, indexed by name.
-pub(super) struct Code<'s> {
+pub(super) struct SourceIndex<'s> {
     source: &'s SourceGraph,
-    by_name: HashMap<&'s str, Vec<Thing>>,
+    by_name: HashMap<&'s str, Vec<Item>>,
     calls: Vec<Vec<(usize, usize)>>,
     mentions: Vec<Vec<usize>>,
     external: Vec<Vec<&'s str>>,
 }
 
 /// The items reachable from a set of functions.
-pub(super) struct Reach {
+pub(super) struct Reachable {
     /// Functions whose bodies are searched: the roots and their uncharted callees.
     bodies: Vec<usize>,
-    things: HashSet<Thing>,
+    items: HashSet<Item>,
 }
 
-impl Reach {
-    pub(super) fn has(&self, thing: Thing) -> bool {
-        self.things.contains(&thing)
+impl Reachable {
+    pub(super) fn contains(&self, item: Item) -> bool {
+        self.items.contains(&item)
     }
 }
 
-impl<'s> Code<'s> {
-    pub(super) fn new(source: &'s SourceGraph) -> Code<'s> {
-        let mut by_name: HashMap<&str, Vec<Thing>> = HashMap::new();
+impl<'s> SourceIndex<'s> {
+    pub(super) fn new(source: &'s SourceGraph) -> SourceIndex<'s> {
+        let mut by_name: HashMap<&str, Vec<Item>> = HashMap::new();
         for (index, function) in source.functions.iter().enumerate() {
-            by_name.entry(&function.name).or_default().push(Thing::Function(index));
+            by_name.entry(&function.name).or_default().push(Item::Function(index));
         }
         for (index, name) in source.names.iter().enumerate() {
-            by_name.entry(&name.name).or_default().push(Thing::Name(index));
+            by_name.entry(&name.name).or_default().push(Item::Name(index));
         }
         let count = source.functions.len();
         let (mut calls, mut mentions) = (vec![Vec::new(); count], vec![Vec::new(); count]);
@@ -63,83 +63,88 @@ impl<'s> Code<'s> {
         for call in &source.external {
             external[call.from].push(call.name.as_str());
         }
-        Code { source, by_name, calls, mentions, external }
+        SourceIndex { source, by_name, calls, mentions, external }
     }
 
     /// Resolves a node name. If types in several modules share the name, the node's owner in the
     /// chart disambiguates.
-    pub(super) fn find_in(&self, name: &str, owner: &[String]) -> Vec<Thing> {
+    pub(super) fn find_in(&self, name: &str, owner: &[String]) -> Vec<Item> {
         let mut found = self.find(name);
         let functions = &self.source.functions;
-        let is_own = |thing: &Thing| {
-            matches!(thing, Thing::Function(index)
+        let is_own = |item: &Item| {
+            matches!(item, Item::Function(index)
             if functions[*index].name == name && functions[*index].owner.last() == owner.last())
         };
         if found.iter().any(is_own) {
-            found.retain(|thing| match thing {
-                Thing::Function(index) => functions[*index].name != name || is_own(thing),
-                Thing::Name(_) => true,
+            found.retain(|item| match item {
+                Item::Function(index) => functions[*index].name != name || is_own(item),
+                Item::Name(_) => true,
             });
         }
         found
     }
 
     /// Returns all items with this name. A trait method includes all its implementations.
-    fn find(&self, name: &str) -> Vec<Thing> {
+    fn find(&self, name: &str) -> Vec<Item> {
         let mut found = self.by_name.get(name).cloned().unwrap_or_default();
-        let Some((of, own)) = name.rsplit_once("::") else { return found };
+        let Some((owner_name, short_name)) = name.rsplit_once("::") else { return found };
         let functions = &self.source.functions;
-        let is_declared = found.iter().any(|thing| match thing {
-            Thing::Function(index) => functions[*index].of_trait.as_deref() == Some(of),
-            Thing::Name(_) => false,
+        let is_declared = found.iter().any(|item| match item {
+            Item::Function(index) => functions[*index].of_trait.as_deref() == Some(owner_name),
+            Item::Name(_) => false,
         });
         if is_declared {
-            let is_it = |index: &usize| {
+            let is_match = |index: &usize| {
                 let function = &functions[*index];
-                function.of_trait.as_deref() == Some(of)
-                    && function.name.rsplit("::").next() == Some(own)
+                function.of_trait.as_deref() == Some(owner_name)
+                    && function.name.rsplit("::").next() == Some(short_name)
                     && function.name != name
             };
-            found.extend((0..functions.len()).filter(is_it).map(Thing::Function));
+            found.extend((0..functions.len()).filter(is_match).map(Item::Function));
         }
         found
     }
 
     /// Returns the fields of a type, or only `field` if given.
-    pub(super) fn fields(&self, of: &str, field: Option<&str>) -> Vec<Thing> {
+    pub(super) fn fields(&self, owner_name: &str, field: Option<&str>) -> Vec<Item> {
         // A chart may write a field with its type.
         let field = field.map(|field| field.split_once(':').map_or(field, |(name, _)| name.trim()));
         let names = self.source.names.iter().enumerate().filter(|(_, name)| {
             name.kind == NameKind::Field
                 && name
                     .name
-                    .strip_prefix(of)
+                    .strip_prefix(owner_name)
                     .and_then(|rest| rest.strip_prefix("::"))
-                    .is_some_and(|own| field.is_none_or(|wanted| wanted == own))
+                    .is_some_and(|short_name| field.is_none_or(|wanted| wanted == short_name))
         });
-        names.map(|(index, _)| Thing::Name(index)).collect()
+        names.map(|(index, _)| Item::Name(index)).collect()
     }
 
-    pub(super) fn file(&self, thing: Thing) -> &str {
-        match thing {
-            Thing::Function(index) => &self.source.functions[index].file,
-            Thing::Name(index) => &self.source.names[index].file,
+    pub(super) fn file(&self, item: Item) -> &str {
+        match item {
+            Item::Function(index) => &self.source.functions[index].file,
+            Item::Name(index) => &self.source.names[index].file,
         }
     }
 
-    /// Returns the items reachable from `roots` through at most `through` functions that are not
-    /// `shown`.
-    pub(super) fn reach(&self, roots: &[usize], through: usize, shown: &HashSet<usize>) -> Reach {
-        let mut reach = Reach { bodies: Vec::new(), things: HashSet::new() };
+    /// Returns the items reachable from `roots` through at most `max_hops` functions that are not
+    /// `charted`.
+    pub(super) fn reach(
+        &self,
+        roots: &[usize],
+        max_hops: usize,
+        charted: &HashSet<usize>,
+    ) -> Reachable {
+        let mut reach = Reachable { bodies: Vec::new(), items: HashSet::new() };
         let mut seen: HashSet<usize> = roots.iter().copied().collect();
-        let mut open: VecDeque<(usize, usize)> = roots.iter().map(|root| (*root, 0)).collect();
-        while let Some((index, away)) = open.pop_front() {
+        let mut queue: VecDeque<(usize, usize)> = roots.iter().map(|root| (*root, 0)).collect();
+        while let Some((index, distance)) = queue.pop_front() {
             reach.bodies.push(index);
-            reach.things.extend(self.mentions[index].iter().map(|name| Thing::Name(*name)));
+            reach.items.extend(self.mentions[index].iter().map(|name| Item::Name(*name)));
             for (next, _) in &self.calls[index] {
-                reach.things.insert(Thing::Function(*next));
-                if away < through && !shown.contains(next) && seen.insert(*next) {
-                    open.push_back((*next, away + 1));
+                reach.items.insert(Item::Function(*next));
+                if distance < max_hops && !charted.contains(next) && seen.insert(*next) {
+                    queue.push_back((*next, distance + 1));
                 }
             }
         }
@@ -147,47 +152,50 @@ impl<'s> Code<'s> {
     }
 
     /// Whether an external function with this name is called.
-    pub(super) fn calls_outside(&self, reach: &Reach, name: &str) -> bool {
+    pub(super) fn calls_external(&self, reach: &Reachable, name: &str) -> bool {
         reach.bodies.iter().any(|index| self.external[*index].contains(&name))
     }
 
     /// Returns the site of a direct, resolved call from one of `tails` to one of `heads`.
-    pub(super) fn direct(&self, tails: &[usize], heads: &[usize]) -> Option<String> {
+    pub(super) fn direct_call_site(&self, tails: &[usize], heads: &[usize]) -> Option<String> {
         let calls = tails.iter().flat_map(|tail| &self.calls[*tail]);
         let mut found = calls.filter(|(to, _)| heads.contains(to)).map(|(_, call)| call);
         found.find_map(|call| {
             let call = &self.source.calls[*call];
-            let is_sure =
+            let is_certain =
                 matches!(call.kind, CallKind::Direct | CallKind::Method | CallKind::Closure);
-            (is_sure && !call.is_by_name).then(|| format!("{}:{}", call.file, call.line))
+            (is_certain && !call.is_by_name).then(|| format!("{}:{}", call.file, call.line))
         })
     }
 
     /// Guesses the new name of `name`: the most similar function of the same type and file that no
     /// other node refers to.
-    pub(super) fn renamed(
+    pub(super) fn guess_new_name(
         &self,
         name: &str,
         file: Option<&str>,
         others: &HashSet<&str>,
     ) -> Option<(String, String)> {
-        let (of, own) = name.rsplit_once("::").unwrap_or(("", name));
+        let (owner_name, short_name) = name.rsplit_once("::").unwrap_or(("", name));
         let mut best: Option<(f64, &str, &str)> = None;
         let functions =
             self.source.functions.iter().map(|function| (function.name.as_str(), &*function.file));
         let names = self.source.names.iter().map(|item| (item.name.as_str(), &*item.file));
-        for (known, place) in functions.chain(names) {
-            let (known_of, known_own) = known.rsplit_once("::").unwrap_or(("", known));
-            let is_near = known_of == of || (known_own == own && !own.is_empty());
+        for (known, known_file) in functions.chain(names) {
+            let (known_owner, known_short_name) = known.rsplit_once("::").unwrap_or(("", known));
+            let is_near = known_owner == owner_name
+                || (known_short_name == short_name && !short_name.is_empty());
             if !is_near || others.contains(known) {
                 continue;
             }
-            let mut likeness = strsim::jaro_winkler(known_own, own);
-            if file.is_some_and(|file| is_same_file(place, file)) {
-                likeness += 0.1;
+            let mut similarity = strsim::jaro_winkler(known_short_name, short_name);
+            if file.is_some_and(|file| is_same_file(known_file, file)) {
+                similarity += 0.1;
             }
-            if likeness >= ALIKE && best.is_none_or(|(so_far, ..)| likeness > so_far) {
-                best = Some((likeness, known, place));
+            if similarity >= MIN_SIMILARITY
+                && best.is_none_or(|(best_similarity, ..)| similarity > best_similarity)
+            {
+                best = Some((similarity, known, known_file));
             }
         }
         best.map(|(_, name, file)| (name.to_owned(), file.to_owned()))

@@ -29,34 +29,35 @@ struct Statement {
     is_plain: bool,
 }
 
-/// Applies fixes for `faults` to the text of `chart`.
-pub fn fix(text: &str, chart: &Chart, faults: &[Mismatch]) -> Fixed {
+/// Applies fixes for `mismatches` to the text of `chart`.
+pub fn fix(text: &str, chart: &Chart, mismatches: &[Mismatch]) -> Fixed {
     let statements = statements(text);
     let mut edits: Vec<(Range<usize>, String)> = Vec::new();
-    let mut left = Vec::new();
-    for fault in faults {
-        let edit = match fault {
-            Mismatch::NoCode { of, now: Some((now, file)), .. } => {
-                renamed(text, &statements, &chart.boxes[*of], now, file)
+    let mut unfixed = Vec::new();
+    for mismatch in mismatches {
+        let edit = match mismatch {
+            Mismatch::NoCode { of: index, now: Some((new_name, file)), .. } => {
+                rename_node(text, &statements, &chart.boxes[*index], new_name, file)
             }
             Mismatch::NoCode { now: None, .. } => None,
-            Mismatch::Moved { of, from, to, .. } => {
-                let of = node_statement(&statements, &chart.boxes[*of].name);
-                of.and_then(|range| replaced(text, range, from, &relative(from, to)))
+            Mismatch::Moved { of: index, from, to, .. } => {
+                let index = node_statement(&statements, &chart.boxes[*index].name);
+                index
+                    .and_then(|range| replace_value(text, range, from, &rebase_path(from, to)))
                     .map(|edit| vec![edit])
             }
-            Mismatch::NoCall { of, .. } => {
-                let arrow = &chart.arrows[*of];
-                let ends = [&chart.boxes[arrow.from].name, &chart.boxes[arrow.to].name];
-                removed(text, &statements, ends).map(|edit| vec![edit])
+            Mismatch::NoCall { of: index, .. } => {
+                let edge = &chart.arrows[*index];
+                let ends = [&chart.boxes[edge.from].name, &chart.boxes[edge.to].name];
+                remove_edge(text, &statements, ends).map(|edit| vec![edit])
             }
-            Mismatch::NotDrawn { of, .. } | Mismatch::Taken { of, .. } => {
-                added(text, &statements, chart, *of)
+            Mismatch::NotDrawn { of: index, .. } | Mismatch::Taken { of: index, .. } => {
+                insert_edge(text, &statements, chart, *index)
             }
         };
         match edit {
             Some(more) => edits.extend(more),
-            None => left.push(fault.clone()),
+            None => unfixed.push(mismatch.clone()),
         }
     }
     // A call found in both the code and a run adds only one edge.
@@ -74,7 +75,7 @@ pub fn fix(text: &str, chart: &Chart, faults: &[Mismatch]) -> Fixed {
         at = range.end;
     }
     fixed.push_str(&text[at..]);
-    Fixed { text: fixed, left }
+    Fixed { text: fixed, left: unfixed }
 }
 
 fn node_statement(statements: &[Statement], name: &str) -> Option<Range<usize>> {
@@ -83,7 +84,7 @@ fn node_statement(statements: &[Statement], name: &str) -> Option<Range<usize>> 
 }
 
 /// Replaces the quoted or unquoted value `old` within `range`.
-fn replaced(
+fn replace_value(
     text: &str,
     range: Range<usize>,
     old: &str,
@@ -96,7 +97,7 @@ fn replaced(
 
 /// Rewrites the new path in the form of the old one, since a chart's paths may have a different
 /// base directory.
-fn relative(old: &str, new: &str) -> String {
+fn rebase_path(old: &str, new: &str) -> String {
     let first = old.split('/').next().unwrap_or("");
     let parts: Vec<&str> = new.split('/').collect();
     match parts.iter().position(|part| *part == first) {
@@ -106,76 +107,79 @@ fn relative(old: &str, new: &str) -> String {
 }
 
 /// Renames a node: its `code` or `id`, its label if that was the old name, and its file.
-fn renamed(
+fn rename_node(
     text: &str,
     statements: &[Statement],
-    of: &ChartNode,
-    now: &str,
+    node: &ChartNode,
+    new_name: &str,
     file: &str,
 ) -> Option<Vec<(Range<usize>, String)>> {
-    let range = node_statement(statements, &of.name)?;
+    let range = node_statement(statements, &node.name)?;
     let mut edits = Vec::new();
-    match &of.code {
-        Some(code) => edits.push(replaced(text, range.clone(), code, now)?),
+    match &node.code {
+        Some(code) => edits.push(replace_value(text, range.clone(), code, new_name)?),
         None => {
-            edits.push(replaced(text, range.clone(), &of.id, now)?);
+            edits.push(replace_value(text, range.clone(), &node.id, new_name)?);
             let short = |name: &str| name.rsplit("::").next().unwrap_or(name).to_owned();
-            if of.title == short(&of.id) {
-                edits.extend(replaced(text, range.clone(), &of.title, &short(now)));
-            } else if of.title == of.id {
-                let written = format!("label=\"{}\"", of.id);
-                if let Some(at) = text[range.clone()].find(&written) {
+            if node.title == short(&node.id) {
+                edits.extend(replace_value(text, range.clone(), &node.title, &short(new_name)));
+            } else if node.title == node.id {
+                let label = format!("label=\"{}\"", node.id);
+                if let Some(at) = text[range.clone()].find(&label) {
                     let at = at + range.start + "label=\"".len();
-                    edits.push((at..at + of.id.len(), now.to_owned()));
+                    edits.push((at..at + node.id.len(), new_name.to_owned()));
                 }
             }
         }
     }
-    let url = of.url.as_deref().unwrap_or("");
+    let url = node.url.as_deref().unwrap_or("");
     if !url.is_empty() && !super::code::is_same_file(file, url) {
-        edits.extend(replaced(text, range, url, &relative(url, file)));
+        edits.extend(replace_value(text, range, url, &rebase_path(url, file)));
     }
     Some(edits)
 }
 
 /// Removes an edge's line, or only its statement if the line has other content.
-fn removed(
+fn remove_edge(
     text: &str,
     statements: &[Statement],
     ends: [&String; 2],
 ) -> Option<(Range<usize>, String)> {
-    let is_it = |it: &&Statement| {
-        it.is_plain && it.ends.len() == 2 && it.ends[0] == *ends[0] && it.ends[1] == *ends[1]
+    let is_match = |statement: &&Statement| {
+        statement.is_plain
+            && statement.ends.len() == 2
+            && statement.ends[0] == *ends[0]
+            && statement.ends[1] == *ends[1]
     };
-    let range = statements.iter().find(is_it)?.range.clone();
-    let begin = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
+    let range = statements.iter().find(is_match)?.range.clone();
+    let line_start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
     let end = text[range.end..].find('\n').map_or(text.len(), |at| range.end + at + 1);
-    let is_alone =
-        text[begin..range.start].trim().is_empty() && text[range.end..end].trim().is_empty();
-    Some((if is_alone { begin..end } else { range }, String::new()))
+    let fills_line =
+        text[line_start..range.start].trim().is_empty() && text[range.end..end].trim().is_empty();
+    Some((if fills_line { line_start..end } else { range }, String::new()))
 }
 
 /// Inserts an edge after the last edge with the same tail, or else after the last edge.
-fn added(
+fn insert_edge(
     text: &str,
     statements: &[Statement],
     chart: &Chart,
     (from, to): (usize, usize),
 ) -> Option<Vec<(Range<usize>, String)>> {
     let (from, to) = (&chart.boxes[from].name, &chart.boxes[to].name);
-    let arrows = || statements.iter().filter(|statement| statement.ends.len() > 1);
-    let beside =
-        arrows().rfind(|statement| statement.ends[0] == *from).or_else(|| arrows().next_back());
-    let range = beside?.range.clone();
-    let begin = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
+    let edges = || statements.iter().filter(|statement| statement.ends.len() > 1);
+    let anchor =
+        edges().rfind(|statement| statement.ends[0] == *from).or_else(|| edges().next_back());
+    let range = anchor?.range.clone();
+    let line_start = text[..range.start].rfind('\n').map_or(0, |at| at + 1);
     let indent: String =
-        text[begin..range.start].chars().take_while(|c| c.is_whitespace()).collect();
-    let arrow = format!("\n{indent}{} -> {} [class=\"call\"];", written(from), written(to));
-    Some(vec![(range.end..range.end, arrow)])
+        text[line_start..range.start].chars().take_while(|c| c.is_whitespace()).collect();
+    let edge = format!("\n{indent}{} -> {} [class=\"call\"];", dot_id(from), dot_id(to));
+    Some(vec![(range.end..range.end, edge)])
 }
 
 /// Formats a name as a DOT ID.
-fn written(name: &str) -> String {
+fn dot_id(name: &str) -> String {
     let is_plain = name.starts_with(|first: char| first.is_ascii_alphabetic() || first == '_')
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     if is_plain { name.to_owned() } else { format!("\"{}\"", name.replace('"', "\\\"")) }
@@ -185,68 +189,68 @@ fn written(name: &str) -> String {
 fn statements(text: &str) -> Vec<Statement> {
     let tokens = tokens(text);
     let mut found: Vec<Statement> = Vec::new();
-    let mut open: Option<Statement> = None;
-    let (mut is_arrow, mut is_port, mut depth) = (false, false, 0usize);
+    let mut current: Option<Statement> = None;
+    let (mut after_edge_op, mut after_colon, mut depth) = (false, false, 0usize);
     for (range, token) in tokens {
         match token {
-            Token::Mark('[') => depth += 1,
-            Token::Mark(']') => {
+            Token::Punct('[') => depth += 1,
+            Token::Punct(']') => {
                 depth = depth.saturating_sub(1);
-                if let Some(statement) = &mut open {
+                if let Some(statement) = &mut current {
                     statement.range.end = range.end;
                 }
             }
             _ if depth > 0 => {}
-            Token::Mark(';' | ',') => {
-                if let Some(mut statement) = open.take() {
+            Token::Punct(';' | ',') => {
+                if let Some(mut statement) = current.take() {
                     statement.range.end = range.end;
                     found.push(statement);
                 }
-                (is_arrow, is_port) = (false, false);
+                (after_edge_op, after_colon) = (false, false);
             }
-            Token::Mark('{' | '}' | '=') => {
+            Token::Punct('{' | '}' | '=') => {
                 // Part of a group, or `name=value`: not a statement of interest.
-                if let Some(statement) = &mut open {
+                if let Some(statement) = &mut current {
                     statement.is_plain = false;
-                    if is_arrow || matches!(token, Token::Mark('=')) {
+                    if after_edge_op || matches!(token, Token::Punct('=')) {
                         statement.range.end = range.end;
                     }
                 }
-                if !is_arrow && !matches!(token, Token::Mark('=')) {
-                    found.extend(open.take());
+                if !after_edge_op && !matches!(token, Token::Punct('=')) {
+                    found.extend(current.take());
                 }
-                (is_arrow, is_port) = (false, false);
+                (after_edge_op, after_colon) = (false, false);
             }
-            Token::Mark(':') => is_port = true,
-            Token::Mark(_) => {}
-            Token::Arrow => is_arrow = true,
-            Token::Name(_) if is_port => {
-                is_port = false;
-                if let Some(statement) = &mut open {
+            Token::Punct(':') => after_colon = true,
+            Token::Punct(_) => {}
+            Token::EdgeOp => after_edge_op = true,
+            Token::Name(_) if after_colon => {
+                after_colon = false;
+                if let Some(statement) = &mut current {
                     statement.range.end = range.end;
                 }
             }
-            Token::Name(name) => match &mut open {
-                Some(statement) if is_arrow => {
+            Token::Name(name) => match &mut current {
+                Some(statement) if after_edge_op => {
                     statement.ends.push(name);
                     statement.range.end = range.end;
-                    is_arrow = false;
+                    after_edge_op = false;
                 }
                 _ => {
-                    found.extend(open.take());
-                    open = Some(Statement { range, ends: vec![name], is_plain: true });
+                    found.extend(current.take());
+                    current = Some(Statement { range, ends: vec![name], is_plain: true });
                 }
             },
         }
     }
-    found.extend(open);
+    found.extend(current);
     found
 }
 
 enum Token {
     Name(String),
-    Arrow,
-    Mark(char),
+    EdgeOp,
+    Punct(char),
 }
 
 /// Tokenizes names, edge operators and punctuation with their ranges, skipping comments.
@@ -286,15 +290,16 @@ fn tokens(text: &str) -> Vec<(Range<usize>, Token)> {
                 let end = end.map_or(rest.len(), |(end, _)| end + 1);
                 (end, Some(Token::Name(rest[..end].to_owned())))
             }
-            '-' if rest.starts_with("->") || rest.starts_with("--") => (2, Some(Token::Arrow)),
+            '-' if rest.starts_with("->") || rest.starts_with("--") => (2, Some(Token::EdgeOp)),
             first if first.is_alphanumeric() || matches!(first, '_' | '.' | '-') => {
-                let is_name = |it: char| it.is_alphanumeric() || matches!(it, '_' | '.');
+                let is_name =
+                    |character: char| character.is_alphanumeric() || matches!(character, '_' | '.');
                 let end = rest[first.len_utf8()..].find(|c| !is_name(c));
                 let end = end.map_or(rest.len(), |end| end + first.len_utf8());
                 (end, Some(Token::Name(rest[..end].to_owned())))
             }
             first if first.is_whitespace() => (first.len_utf8(), None),
-            first => (first.len_utf8(), Some(Token::Mark(first))),
+            first => (first.len_utf8(), Some(Token::Punct(first))),
         };
         if let Some(token) = token {
             found.push((at..at + length, token));

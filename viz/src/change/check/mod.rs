@@ -27,7 +27,7 @@ pub use fix::{Fixed, fix};
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeKind};
 use crate::input::chart::{Chart, ChartNode};
 use crate::input::from_source::SourceGraph;
-use code::{Code, Thing};
+use code::{Item, SourceIndex};
 
 /// Options of a chart check.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -116,8 +116,11 @@ impl Mismatch {
 impl fmt::Display for Mismatch {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Mismatch::NoCode { name, now: Some((now, file)), .. } => {
-                write!(f, "the box {name} is not in the code: perhaps it is {now} in {file} now")
+            Mismatch::NoCode { name, now: Some((new_name, file)), .. } => {
+                write!(
+                    f,
+                    "the box {name} is not in the code: perhaps it is {new_name} in {file} now"
+                )
             }
             Mismatch::NoCode { name, now: None, .. } => {
                 write!(f, "the box {name} is not in the code: correct it, or remove it")
@@ -128,8 +131,8 @@ impl fmt::Display for Mismatch {
             Mismatch::NoCall { from, to, .. } => {
                 write!(f, "the arrow {from} -> {to} has no call in the code")
             }
-            Mismatch::NotDrawn { from, to, place, .. } => {
-                write!(f, "the call {from} -> {to} ({place}) is no arrow of the chart")
+            Mismatch::NotDrawn { from, to, place: call_site, .. } => {
+                write!(f, "the call {from} -> {to} ({call_site}) is no arrow of the chart")
             }
             Mismatch::Taken { from, to, count, .. } => {
                 write!(
@@ -161,140 +164,144 @@ pub fn check(
     run: Option<&FlowGraph>,
     options: CheckOptions,
 ) -> CheckReport {
-    let code = Code::new(source);
-    let mut checked = CheckReport::default();
-    let found: Vec<Vec<Thing>> =
-        chart.boxes.iter().map(|of| code.find_in(name(of), &of.owner)).collect();
-    for (index, of) in chart.boxes.iter().enumerate() {
-        match box_fault(&code, index, of, &found[index], chart) {
-            Some(fault) => checked.faults.push(fault),
-            None => checked.boxes += 1,
+    let source_index = SourceIndex::new(source);
+    let mut report = CheckReport::default();
+    let found: Vec<Vec<Item>> = chart
+        .boxes
+        .iter()
+        .map(|chart_node| source_index.find_in(code_name(chart_node), &chart_node.owner))
+        .collect();
+    for (index, chart_node) in chart.boxes.iter().enumerate() {
+        match check_node(&source_index, index, chart_node, &found[index], chart) {
+            Some(mismatch) => report.faults.push(mismatch),
+            None => report.boxes += 1,
         }
     }
-    let shown: HashSet<usize> = found.iter().flat_map(|things| functions(things)).collect();
-    for (index, arrow) in chart.arrows.iter().enumerate() {
-        match is_kept(chart, &code, index, options.through, &found, &shown) {
-            None => checked.not_checked += 1,
-            Some(true) => checked.arrows += 1,
-            Some(false) => checked.faults.push(Mismatch::NoCall {
+    let charted: HashSet<usize> = found.iter().flat_map(|items| functions(items)).collect();
+    for (index, edge) in chart.arrows.iter().enumerate() {
+        match is_backed_by_code(chart, &source_index, index, options.through, &found, &charted) {
+            None => report.not_checked += 1,
+            Some(true) => report.arrows += 1,
+            Some(false) => report.faults.push(Mismatch::NoCall {
                 of: index,
-                from: chart.boxes[arrow.from].id.clone(),
-                to: chart.boxes[arrow.to].id.clone(),
+                from: chart.boxes[edge.from].id.clone(),
+                to: chart.boxes[edge.to].id.clone(),
             }),
         }
     }
     if options.complete {
-        checked.faults.extend(not_drawn(chart, &code, &found));
+        report.faults.extend(undrawn_calls(chart, &source_index, &found));
     }
-    checked.faults.extend(run.map(|run| taken(chart, run)).unwrap_or_default());
-    checked
+    report.faults.extend(run.map(|run| undrawn_traced_calls(chart, run)).unwrap_or_default());
+    report
 }
 
 /// Returns a node's name in the code.
-fn name(of: &ChartNode) -> &str {
-    of.code.as_deref().unwrap_or(&of.id)
+fn code_name(chart_node: &ChartNode) -> &str {
+    chart_node.code.as_deref().unwrap_or(&chart_node.id)
 }
 
-fn last(name: &str) -> &str {
+fn last_segment(name: &str) -> &str {
     name.rsplit("::").next().unwrap_or(name)
 }
 
-fn functions(things: &[Thing]) -> Vec<usize> {
-    let functions = things.iter().filter_map(|thing| match thing {
-        Thing::Function(index) => Some(*index),
-        Thing::Name(_) => None,
+fn functions(items: &[Item]) -> Vec<usize> {
+    let functions = items.iter().filter_map(|item| match item {
+        Item::Function(index) => Some(*index),
+        Item::Name(_) => None,
     });
     functions.collect()
 }
 
-fn box_fault(
-    code: &Code<'_>,
+fn check_node(
+    source_index: &SourceIndex<'_>,
     index: usize,
-    of: &ChartNode,
-    found: &[Thing],
+    chart_node: &ChartNode,
+    found: &[Item],
     chart: &Chart,
 ) -> Option<Mismatch> {
-    if of.is_external() {
+    if chart_node.is_external() {
         return None;
     }
-    let url = of.url.as_deref().map(|url| url.split('#').next().unwrap_or(url));
+    let url = chart_node.url.as_deref().map(|url| url.split('#').next().unwrap_or(url));
     let file = url.filter(|url| !url.is_empty() && !url.contains("://"));
     if found.is_empty() {
-        let others = chart.boxes.iter().map(name).collect();
-        let now = code.renamed(name(of), file, &others);
-        return Some(Mismatch::NoCode { of: index, name: of.id.clone(), now });
+        let others = chart.boxes.iter().map(code_name).collect();
+        let now = source_index.guess_new_name(code_name(chart_node), file, &others);
+        return Some(Mismatch::NoCode { of: index, name: chart_node.id.clone(), now });
     }
     let file = file?;
-    let is_there = found.iter().any(|thing| code::is_same_file(code.file(*thing), file));
-    (!is_there).then(|| Mismatch::Moved {
+    let is_present = found.iter().any(|item| code::is_same_file(source_index.file(*item), file));
+    (!is_present).then(|| Mismatch::Moved {
         of: index,
-        name: of.id.clone(),
+        name: chart_node.id.clone(),
         from: file.to_owned(),
-        to: code.file(found[0]).to_owned(),
+        to: source_index.file(found[0]).to_owned(),
     })
 }
 
 /// Whether the code backs an edge; `None` if that cannot be verified.
-fn is_kept(
+fn is_backed_by_code(
     chart: &Chart,
-    code: &Code<'_>,
+    source_index: &SourceIndex<'_>,
     index: usize,
-    through: usize,
-    found: &[Vec<Thing>],
-    shown: &HashSet<usize>,
+    max_hops: usize,
+    found: &[Vec<Item>],
+    charted: &HashSet<usize>,
 ) -> Option<bool> {
-    let arrow = &chart.arrows[index];
-    let (from, to) = (&chart.boxes[arrow.from], &chart.boxes[arrow.to]);
-    let mut tails = functions(&found[arrow.from]);
-    let is_call = arrow.kind == EdgeKind::Call && from.kind == NodeKind::Function;
+    let edge = &chart.arrows[index];
+    let (from, to) = (&chart.boxes[edge.from], &chart.boxes[edge.to]);
+    let mut tails = functions(&found[edge.from]);
+    let is_call = edge.kind == EdgeKind::Call && from.kind == NodeKind::Function;
     if !is_call || tails.is_empty() {
         return None;
     }
     if to.is_external() {
         // An external type is used, not called.
-        let reach = code.reach(&tails, through, shown);
-        return (to.kind == NodeKind::Function).then(|| code.calls_outside(&reach, last(name(to))));
+        let reach = source_index.reach(&tails, max_hops, charted);
+        return (to.kind == NodeKind::Function)
+            .then(|| source_index.calls_external(&reach, last_segment(code_name(to))));
     }
-    if found[arrow.to].is_empty() {
+    if found[edge.to].is_empty() {
         return None;
     }
-    if !functions(&found[arrow.to]).is_empty() {
-        let reach = code.reach(&tails, through, shown);
-        return Some(found[arrow.to].iter().any(|thing| reach.has(*thing)));
+    if !functions(&found[edge.to]).is_empty() {
+        let reach = source_index.reach(&tails, max_hops, charted);
+        return Some(found[edge.to].iter().any(|item| reach.contains(*item)));
     }
     // The target of a branch may be referenced by the caller that evaluated it, or further
     // downstream.
-    let before = chart.arrows.iter().filter(|other| other.to == arrow.from);
+    let before = chart.arrows.iter().filter(|other| other.to == edge.from);
     tails.extend(before.flat_map(|other| functions(&found[other.from])));
-    let reach = code.reach(&tails, through, &HashSet::new());
-    let mut heads = found[arrow.to].clone();
+    let reach = source_index.reach(&tails, max_hops, &HashSet::new());
+    let mut heads = found[edge.to].clone();
     if matches!(to.kind, NodeKind::Struct { .. }) {
-        let fields = code.fields(name(to), arrow.to_port.as_deref());
-        match arrow.to_port {
+        let fields = source_index.fields(code_name(to), edge.to_port.as_deref());
+        match edge.to_port {
             Some(_) => heads = fields,
             None => heads.extend(fields),
         }
     }
-    Some(heads.iter().any(|thing| reach.has(*thing)))
+    Some(heads.iter().any(|item| reach.contains(*item)))
 }
 
 /// Reachability between nodes, by a direct edge or a path through branch and value nodes.
-struct Drawn<'c> {
+struct ChartPaths<'c> {
     chart: &'c Chart,
 }
 
-impl Drawn<'_> {
-    fn has(&self, from: usize, to: usize) -> bool {
-        let mut open = vec![from];
+impl ChartPaths<'_> {
+    fn has_path(&self, from: usize, to: usize) -> bool {
+        let mut stack = vec![from];
         let mut seen = HashSet::new();
-        while let Some(at) = open.pop() {
-            for arrow in self.chart.arrows.iter().filter(|arrow| arrow.from == at) {
-                let is_step = self.chart.boxes[arrow.to].kind != NodeKind::Function;
-                if arrow.to == to {
+        while let Some(at) = stack.pop() {
+            for edge in self.chart.arrows.iter().filter(|edge| edge.from == at) {
+                let is_step = self.chart.boxes[edge.to].kind != NodeKind::Function;
+                if edge.to == to {
                     return true;
                 }
-                if is_step && seen.insert(arrow.to) {
-                    open.push(arrow.to);
+                if is_step && seen.insert(edge.to) {
+                    stack.push(edge.to);
                 }
             }
         }
@@ -303,55 +310,57 @@ impl Drawn<'_> {
 }
 
 /// Finds direct calls between two charted functions that have no edge.
-fn not_drawn(chart: &Chart, code: &Code<'_>, found: &[Vec<Thing>]) -> Vec<Mismatch> {
-    let drawn = Drawn { chart };
-    let mut faults = Vec::new();
+fn undrawn_calls(chart: &Chart, index: &SourceIndex<'_>, found: &[Vec<Item>]) -> Vec<Mismatch> {
+    let paths = ChartPaths { chart };
+    let mut mismatches = Vec::new();
     for (from, tails) in found.iter().enumerate() {
         for (to, heads) in found.iter().enumerate() {
             if from != to
-                && let Some(place) = code.direct(&functions(tails), &functions(heads))
-                && !drawn.has(from, to)
+                && let Some(call_site) =
+                    index.direct_call_site(&functions(tails), &functions(heads))
+                && !paths.has_path(from, to)
             {
-                faults.push(Mismatch::NotDrawn {
+                mismatches.push(Mismatch::NotDrawn {
                     of: (from, to),
                     from: chart.boxes[from].id.clone(),
                     to: chart.boxes[to].id.clone(),
-                    place,
+                    place: call_site,
                 });
             }
         }
     }
-    faults
+    mismatches
 }
 
 /// Finds calls that a run made between two charted nodes that have no edge.
-fn taken(chart: &Chart, run: &FlowGraph) -> Vec<Mismatch> {
-    let place = |identity: &str| chart.boxes.iter().position(|of| of.id == identity);
-    let drawn = Drawn { chart };
+fn undrawn_traced_calls(chart: &Chart, run: &FlowGraph) -> Vec<Mismatch> {
+    let index_of =
+        |identity: &str| chart.boxes.iter().position(|chart_node| chart_node.id == identity);
+    let paths = ChartPaths { chart };
     let mut seen = HashSet::new();
-    let mut faults = Vec::new();
+    let mut mismatches = Vec::new();
     // Waiting is not calling: hand-offs are not required.
-    for (_, tail, head, arrow) in run.edges().filter(|edge| edge.3.kind == EdgeKind::Call) {
+    for (_, tail, head, edge) in run.edges().filter(|edge| edge.3.kind == EdgeKind::Call) {
         let (tail, head) = (run.node(tail), run.node(head));
-        let (Some(from), Some(to)) = (place(&tail.identity), place(&head.identity)) else {
+        let (Some(from), Some(to)) = (index_of(&tail.identity), index_of(&head.identity)) else {
             continue;
         };
-        if from != to && !drawn.has(from, to) && seen.insert((from, to)) {
-            faults.push(Mismatch::Taken {
+        if from != to && !paths.has_path(from, to) && seen.insert((from, to)) {
+            mismatches.push(Mismatch::Taken {
                 of: (from, to),
                 from: tail.identity.clone(),
                 to: head.identity.clone(),
-                count: arrow.count,
+                count: edge.count,
             });
         }
     }
-    faults
+    mismatches
 }
 
 #[doc(hidden)]
 #[deprecated = "renamed to `fix`"]
-pub fn mend(text: &str, chart: &Chart, faults: &[Mismatch]) -> Fixed {
-    fix(text, chart, faults)
+pub fn mend(text: &str, chart: &Chart, mismatches: &[Mismatch]) -> Fixed {
+    fix(text, chart, mismatches)
 }
 
 #[doc(hidden)]

@@ -5,105 +5,105 @@ use std::collections::HashSet;
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::choose::{Groups, Named, OTHER_SERVICES};
+use super::select::{GroupKey, Grouping, OTHER_SERVICES};
 use super::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId, NodeKind};
 use crate::graph::latency::Latency;
 use crate::graph::units;
 
 /// A group is detached if its time is below 1/N of the longest node's.
-const ASIDE_PARTS: u128 = 50;
+const DETACH_DIVISOR: u128 = 50;
 
 /// Builds the graph with each group collapsed to one node.
-pub(super) fn build(graph: &FlowGraph, groups: &Groups) -> FlowGraph {
-    let mut folded = graph.without_parts();
-    let mut folds: Vec<Option<NodeId>> = vec![None; groups.folds.len()];
-    let mut places = Vec::with_capacity(graph.node_count());
+pub(super) fn build(graph: &FlowGraph, groups: &Grouping) -> FlowGraph {
+    let mut collapsed = graph.empty_copy();
+    let mut group_nodes: Vec<Option<NodeId>> = vec![None; groups.keys.len()];
+    let mut new_ids = Vec::with_capacity(graph.node_count());
     let members = members(graph, groups);
-    for ((id, flow_box), fold) in graph.nodes().zip(&groups.of_box) {
-        let place = match fold {
-            None => folded.add_node(flow_box.clone()),
+    for ((id, node), group) in graph.nodes().zip(&groups.node_groups) {
+        let new_id = match group {
+            None => collapsed.add_node(node.clone()),
             // A group takes the position of its first member.
-            Some(fold) => *folds[*fold].get_or_insert_with(|| {
-                let mut made = fold_box(graph, &groups.folds[*fold], &members[*fold]);
+            Some(group) => *group_nodes[*group].get_or_insert_with(|| {
+                let mut group_node = group_node(graph, &groups.keys[*group], &members[*group]);
                 // Two callers may have the same name.
-                while folded.find(&made.owner, &made.identity).is_some() {
-                    made.identity.push('\'');
+                while collapsed.find(&group_node.owner, &group_node.identity).is_some() {
+                    group_node.identity.push('\'');
                 }
-                folded.add_node(made)
+                collapsed.add_node(group_node)
             }),
         };
-        folded.add_failures(place, graph.failures(id));
-        folded.timings.merge_box(place, &graph.timings, id);
-        places.push(place);
+        collapsed.add_failures(new_id, graph.failures(id));
+        collapsed.timings.merge_node(new_id, &graph.timings, id);
+        new_ids.push(new_id);
     }
     let totals_ns = totals(graph, groups, &members);
-    let is_aside = aside(graph, groups, &totals_ns);
-    let hubs = Hubs::new(graph, groups, &is_aside);
-    for (id, from, to, arrow) in graph.edges() {
-        let ends = [from, to].map(|end| groups.of_box[end.index()]);
-        if ends[0] != ends[1] && ends.iter().flatten().any(|fold| is_aside[*fold]) {
+    let is_detached = detached_groups(graph, groups, &totals_ns);
+    let hubs = Hubs::new(graph, groups, &is_detached);
+    for (id, from, to, edge) in graph.edges() {
+        let ends = [from, to].map(|end| groups.node_groups[end.index()]);
+        if ends[0] != ends[1] && ends.iter().flatten().any(|group| is_detached[*group]) {
             continue;
         }
-        if hubs.leaves_out(groups, from, to) {
+        if hubs.omits_edge(groups, from, to) {
             continue;
         }
-        let [from, to] = [from, to].map(|end| places[end.index()]);
-        let place = match ends {
-            [None, None] => folded.add_parallel_edge(from, to, arrow.clone()),
+        let [from, to] = [from, to].map(|end| new_ids[end.index()]);
+        let new_id = match ends {
+            [None, None] => collapsed.add_parallel_edge(from, to, edge.clone()),
             [Some(one), Some(other)] if one == other => continue,
             _ => {
                 let merged = FlowEdge {
-                    count: arrow.count,
-                    latency: arrow.latency.clone(),
-                    ..FlowEdge::new(arrow.kind)
+                    count: edge.count,
+                    latency: edge.latency.clone(),
+                    ..FlowEdge::new(edge.kind)
                 };
-                folded.add_edge(from, to, merged)
+                collapsed.add_edge(from, to, merged)
             }
         };
-        folded.add_edge_failures(place, graph.edge_failures(id));
-        folded.timings.merge_arrow(place, &graph.timings, id);
+        collapsed.add_edge_failures(new_id, graph.edge_failures(id));
+        collapsed.timings.merge_edge(new_id, &graph.timings, id);
     }
-    let made = folds.iter().zip(&groups.folds).zip(&members).enumerate();
-    for (at, ((place, named), members)) in made {
-        let Some(place) = *place else { continue };
+    let group_node = group_nodes.iter().zip(&groups.keys).zip(&members).enumerate();
+    for (at, ((new_id, key), members)) in group_node {
+        let Some(new_id) = *new_id else { continue };
         let total_ns = totals_ns[at];
-        let fold = CollapsedGroup {
-            at: place,
-            name: name_of(graph, named),
+        let group = CollapsedGroup {
+            at: new_id,
+            name: group_name(graph, key),
             members: summaries(graph, members),
             calls: members.iter().map(|at| graph.node(*at).calls).sum(),
             failures: members.iter().map(|at| graph.failures(*at)).sum(),
             total_ns,
         };
-        let time = (fold.calls > 0 && total_ns > 0)
+        let time = (group.calls > 0 && total_ns > 0)
             .then(|| format!("{} together", units::duration(total_ns)));
-        let is_left_out = is_aside[at] || hubs.is_knot[at];
-        let arrows = is_left_out.then(|| "arrows left out".to_owned());
-        let summaries: Vec<String> = time.into_iter().chain(arrows).collect();
+        let omits_edges = is_detached[at] || hubs.is_hub[at];
+        let edges = omits_edges.then(|| "arrows left out".to_owned());
+        let summaries: Vec<String> = time.into_iter().chain(edges).collect();
         if !summaries.is_empty() {
-            folded.flow_box_mut(place).note = Some(summaries.join(", "));
+            collapsed.node_mut(new_id).note = Some(summaries.join(", "));
         }
-        folded.add_fold(fold);
+        collapsed.add_collapsed_group(group);
     }
-    let stay = places.iter().zip(&groups.of_box);
-    let stay: Vec<Option<NodeId>> =
-        stay.map(|(place, fold)| fold.is_none().then_some(*place)).collect();
-    folded.keep_ranks(&stay);
-    folded
+    let retained_ids = new_ids.iter().zip(&groups.node_groups);
+    let retained_ids: Vec<Option<NodeId>> =
+        retained_ids.map(|(new_id, group)| group.is_none().then_some(*new_id)).collect();
+    collapsed.remap_ranks(&retained_ids);
+    collapsed
 }
 
 /// Returns the total duration of each group, as seen by callers outside it.
-fn totals(graph: &FlowGraph, groups: &Groups, members: &[Vec<NodeId>]) -> Vec<u64> {
-    let all = |of_fold: &Vec<NodeId>| -> u128 {
-        of_fold.iter().map(|at| graph.node(*at).latency.sum_ns()).sum()
+fn totals(graph: &FlowGraph, groups: &Grouping, members: &[Vec<NodeId>]) -> Vec<u64> {
+    let all = |group_members: &Vec<NodeId>| -> u128 {
+        group_members.iter().map(|at| graph.node(*at).latency.sum_ns()).sum()
     };
     let mut totals: Vec<u128> = members.iter().map(all).collect();
-    for (_, from, to, arrow) in graph.edges().filter(|edge| edge.3.kind == EdgeKind::Call) {
-        let [from, to] = [from, to].map(|end| groups.of_box[end.index()]);
+    for (_, from, to, edge) in graph.edges().filter(|edge| edge.3.kind == EdgeKind::Call) {
+        let [from, to] = [from, to].map(|end| groups.node_groups[end.index()]);
         // Calls within a group are already included in the caller's time.
-        if let Some(fold) = from.filter(|_| from == to) {
-            totals[fold] = totals[fold].saturating_sub(arrow.latency.sum_ns());
+        if let Some(group) = from.filter(|_| from == to) {
+            totals[group] = totals[group].saturating_sub(edge.latency.sum_ns());
         }
     }
     totals.into_iter().map(|ns| u64::try_from(ns).unwrap_or(u64::MAX)).collect()
@@ -112,140 +112,142 @@ fn totals(graph: &FlowGraph, groups: &Groups, members: &[Vec<NodeId>]) -> Vec<u6
 /// Selects the groups to draw detached, without edges: those with negligible time. Small functions
 /// that everything calls would otherwise clutter the chart. A group that another node depends on
 /// for its connection keeps its edges.
-fn aside(graph: &FlowGraph, groups: &Groups, totals_ns: &[u64]) -> Vec<bool> {
-    let longest_ns = graph.nodes().map(|(_, it)| it.latency.sum_ns()).max().unwrap_or(0);
-    let mut is_aside: Vec<bool> =
-        totals_ns.iter().map(|ns| u128::from(*ns) * ASIDE_PARTS < longest_ns).collect();
-    let fold = |at: NodeId| groups.of_box[at.index()];
+fn detached_groups(graph: &FlowGraph, groups: &Grouping, totals_ns: &[u64]) -> Vec<bool> {
+    let longest_ns = graph.nodes().map(|(_, node)| node.latency.sum_ns()).max().unwrap_or(0);
+    let mut is_detached: Vec<bool> =
+        totals_ns.iter().map(|ns| u128::from(*ns) * DETACH_DIVISOR < longest_ns).collect();
+    let group = |at: NodeId| groups.node_groups[at.index()];
     let mut is_connected = vec![false; graph.node_count()];
     let mut is_called = vec![false; graph.node_count()];
     for (_, from, to, _) in graph.edges().filter(|(_, from, to, _)| from != to) {
-        if ![from, to].into_iter().filter_map(fold).any(|group| is_aside[group]) {
+        if ![from, to].into_iter().filter_map(group).any(|group| is_detached[group]) {
             is_connected[from.index()] = true;
             is_called[to.index()] = true;
         }
     }
     for (_, from, to, _) in graph.edges() {
-        match (fold(from), fold(to)) {
-            (None, Some(fold)) if !is_connected[from.index()] && !is_called[from.index()] => {
-                is_aside[fold] = false;
+        match (group(from), group(to)) {
+            (None, Some(group)) if !is_connected[from.index()] && !is_called[from.index()] => {
+                is_detached[group] = false;
             }
-            (Some(fold), None) if !is_called[to.index()] => is_aside[fold] = false,
+            (Some(group), None) if !is_called[to.index()] => is_detached[group] = false,
             _ => {}
         }
     }
-    is_aside
+    is_detached
 }
 
 /// Hub groups: a multi-service group that is called from everywhere would clutter the chart with
 /// uninformative edges. It keeps only the edges without which a node would be isolated.
 struct Hubs {
-    is_knot: Vec<bool>,
+    is_hub: Vec<bool>,
     /// Whether each node has no other connection.
-    hangs_on: Vec<bool>,
+    depends_on_hub: Vec<bool>,
 }
 
 /// Maximum number of neighbours for which a group's incoming or outgoing edges stay legible.
 const MAX_HUB_NEIGHBOURS: usize = 6;
 
 impl Hubs {
-    fn new(graph: &FlowGraph, groups: &Groups, is_aside: &[bool]) -> Hubs {
-        let fold = |at: NodeId| groups.of_box[at.index()].filter(|fold| !is_aside[*fold]);
-        let mut ends: Vec<HashSet<(bool, usize)>> = vec![HashSet::new(); groups.folds.len()];
-        let place = |at: NodeId| match groups.of_box[at.index()] {
-            Some(fold) => (true, fold),
+    fn new(graph: &FlowGraph, groups: &Grouping, is_detached: &[bool]) -> Hubs {
+        let group =
+            |at: NodeId| groups.node_groups[at.index()].filter(|group| !is_detached[*group]);
+        let mut ends: Vec<HashSet<(bool, usize)>> = vec![HashSet::new(); groups.keys.len()];
+        let endpoint = |at: NodeId| match groups.node_groups[at.index()] {
+            Some(group) => (true, group),
             None => (false, at.index()),
         };
-        let arrows = || graph.edges().map(|(_, from, to, _)| (from, to));
-        for (one, other) in arrows().flat_map(|(from, to)| [(from, to), (to, from)]) {
-            if let Some(fold) = fold(one).filter(|_| place(one) != place(other)) {
-                ends[fold].insert(place(other));
+        let edges = || graph.edges().map(|(_, from, to, _)| (from, to));
+        for (one, other) in edges().flat_map(|(from, to)| [(from, to), (to, from)]) {
+            if let Some(group) = group(one).filter(|_| endpoint(one) != endpoint(other)) {
+                ends[group].insert(endpoint(other));
             }
         }
-        let is_knot: Vec<bool> = groups
-            .folds
+        let is_hub: Vec<bool> = groups
+            .keys
             .iter()
             .zip(&ends)
-            .map(|(named, ends)| *named == Named::OtherServices && ends.len() > MAX_HUB_NEIGHBOURS)
+            .map(|(key, ends)| *key == GroupKey::OtherServices && ends.len() > MAX_HUB_NEIGHBOURS)
             .collect();
-        let is_tied = |at: NodeId| {
-            groups.of_box[at.index()].is_some_and(|group| is_knot[group] || is_aside[group])
+        let is_hub_or_detached = |at: NodeId| {
+            groups.node_groups[at.index()].is_some_and(|group| is_hub[group] || is_detached[group])
         };
-        let mut hangs_on = vec![true; graph.node_count()];
-        for (from, to) in arrows().filter(|(from, to)| place(*from) != place(*to)) {
-            if !is_tied(from) && !is_tied(to) {
-                (hangs_on[from.index()], hangs_on[to.index()]) = (false, false);
+        let mut depends_on_hub = vec![true; graph.node_count()];
+        for (from, to) in edges().filter(|(from, to)| endpoint(*from) != endpoint(*to)) {
+            if !is_hub_or_detached(from) && !is_hub_or_detached(to) {
+                (depends_on_hub[from.index()], depends_on_hub[to.index()]) = (false, false);
             }
         }
         // A group has no other connection only if none of its nodes has one.
-        let mut is_connected = vec![false; groups.folds.len()];
-        for (fold, hangs_on) in groups.of_box.iter().zip(&hangs_on) {
-            if let Some(fold) = fold {
-                is_connected[*fold] |= !hangs_on;
+        let mut is_connected = vec![false; groups.keys.len()];
+        for (group, depends_on_hub) in groups.node_groups.iter().zip(&depends_on_hub) {
+            if let Some(group) = group {
+                is_connected[*group] |= !depends_on_hub;
             }
         }
-        for (fold, hangs_on) in groups.of_box.iter().zip(&mut hangs_on) {
-            *hangs_on &= !fold.is_some_and(|fold| is_connected[fold]);
+        for (group, depends_on_hub) in groups.node_groups.iter().zip(&mut depends_on_hub) {
+            *depends_on_hub &= !group.is_some_and(|group| is_connected[group]);
         }
-        Hubs { is_knot, hangs_on }
+        Hubs { is_hub, depends_on_hub }
     }
 
-    fn leaves_out(&self, groups: &Groups, from: NodeId, to: NodeId) -> bool {
-        let is_knot = |at: NodeId| groups.of_box[at.index()].is_some_and(|fold| self.is_knot[fold]);
-        match (is_knot(from), is_knot(to)) {
+    fn omits_edge(&self, groups: &Grouping, from: NodeId, to: NodeId) -> bool {
+        let is_hub =
+            |at: NodeId| groups.node_groups[at.index()].is_some_and(|group| self.is_hub[group]);
+        match (is_hub(from), is_hub(to)) {
             (false, false) => false,
-            (true, true) => groups.of_box[from.index()] != groups.of_box[to.index()],
-            (true, false) => !self.hangs_on[to.index()],
-            (false, true) => !self.hangs_on[from.index()],
+            (true, true) => groups.node_groups[from.index()] != groups.node_groups[to.index()],
+            (true, false) => !self.depends_on_hub[to.index()],
+            (false, true) => !self.depends_on_hub[from.index()],
         }
     }
 }
 
 /// Returns the members of each group, by descending time.
-fn members(graph: &FlowGraph, groups: &Groups) -> Vec<Vec<NodeId>> {
-    let mut members = vec![Vec::new(); groups.folds.len()];
-    for ((id, _), fold) in graph.nodes().zip(&groups.of_box) {
-        if let Some(fold) = fold {
-            members[*fold].push(id);
+fn members(graph: &FlowGraph, groups: &Grouping) -> Vec<Vec<NodeId>> {
+    let mut members = vec![Vec::new(); groups.keys.len()];
+    for ((id, _), group) in graph.nodes().zip(&groups.node_groups) {
+        if let Some(group) = group {
+            members[*group].push(id);
         }
     }
-    for of_fold in &mut members {
-        of_fold.order_by_key(|id| (Reverse(graph.node(*id).latency.sum_ns()), id.index()));
+    for group_members in &mut members {
+        group_members.order_by_key(|id| (Reverse(graph.node(*id).latency.sum_ns()), id.index()));
     }
     members
 }
 
 fn summaries(graph: &FlowGraph, members: &[NodeId]) -> Vec<GroupMember> {
     let member = |id: &NodeId| {
-        let flow_box = graph.node(*id);
+        let node = graph.node(*id);
         GroupMember {
-            owner: flow_box.owner.clone(),
-            identity: flow_box.identity.clone(),
-            calls: flow_box.calls,
-            total_ns: u64::try_from(flow_box.latency.sum_ns()).unwrap_or(u64::MAX),
+            owner: node.owner.clone(),
+            identity: node.identity.clone(),
+            calls: node.calls,
+            total_ns: u64::try_from(node.latency.sum_ns()).unwrap_or(u64::MAX),
         }
     };
     members.iter().map(member).collect()
 }
 
 /// Returns the name used to expand a group.
-fn name_of(graph: &FlowGraph, named: &Named) -> String {
-    match named {
-        Named::Service(service) => service.clone().unwrap_or_default(),
-        Named::Below(caller) => graph.node(NodeId::new(*caller)).identity.clone(),
-        Named::OtherServices => OTHER_SERVICES.to_owned(),
+fn group_name(graph: &FlowGraph, key: &GroupKey) -> String {
+    match key {
+        GroupKey::Service(service) => service.clone().unwrap_or_default(),
+        GroupKey::Descendants(caller) => graph.node(NodeId::new(*caller)).identity.clone(),
+        GroupKey::OtherServices => OTHER_SERVICES.to_owned(),
     }
 }
 
-fn fold_box(graph: &FlowGraph, named: &Named, members: &[NodeId]) -> FlowNode {
+fn group_node(graph: &FlowGraph, key: &GroupKey, members: &[NodeId]) -> FlowNode {
     let count = units::count(members.len() as u64);
-    let (title, owner) = match named {
-        Named::Service(service) => (format!("{count} more"), service.iter().cloned().collect()),
-        Named::Below(caller) => {
+    let (title, owner) = match key {
+        GroupKey::Service(service) => (format!("{count} more"), service.iter().cloned().collect()),
+        GroupKey::Descendants(caller) => {
             let caller = graph.node(NodeId::new(*caller));
             (format!("{count} more below {}", caller.title), first_owner(caller))
         }
-        Named::OtherServices => {
+        GroupKey::OtherServices => {
             let mut services: Vec<_> =
                 members.iter().filter_map(|id| graph.node(*id).owner.first()).collect();
             services.order();
@@ -272,6 +274,6 @@ fn fold_box(graph: &FlowGraph, named: &Named, members: &[NodeId]) -> FlowNode {
     }
 }
 
-fn first_owner(flow_box: &FlowNode) -> Vec<String> {
-    flow_box.owner.iter().take(1).cloned().collect()
+fn first_owner(node: &FlowNode) -> Vec<String> {
+    node.owner.iter().take(1).cloned().collect()
 }

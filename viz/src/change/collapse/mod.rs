@@ -6,13 +6,13 @@
 //! if one service owns nearly all of them. Nothing is dropped: a group lists its [members](Fold).
 
 mod build;
-mod choose;
+mod select;
 
 use thiserror::Error;
 
 pub use crate::graph::collapsed_group::{CollapsedGroup, GroupMember};
 use crate::graph::flow_graph::FlowGraph;
-use crate::input::from_trace::near_names;
+use crate::input::from_trace::similar_names;
 
 /// Default node limit: the number of nodes that are legible on a laptop without zooming.
 pub const DEFAULT_MAX_NODES: usize = 40;
@@ -51,16 +51,16 @@ impl FlowGraph {
     /// # Errors
     /// Fails if a name to expand matches nothing.
     pub fn collapsed(&self, options: &CollapseOptions) -> Result<FlowGraph, ExpandError> {
-        let opened = choose::opened(self, &options.open).map_err(|name| {
-            let names = self.nodes().flat_map(|(_, it)| {
-                it.owner.first().map(String::as_str).into_iter().chain([it.identity.as_str()])
+        let is_expanded = select::expanded_nodes(self, &options.open).map_err(|name| {
+            let names = self.nodes().flat_map(|(_, node)| {
+                node.owner.first().map(String::as_str).into_iter().chain([node.identity.as_str()])
             });
-            ExpandError { name: name.to_owned(), near: near_names(name, names) }
+            ExpandError { name: name.to_owned(), near: similar_names(name, names) }
         })?;
         if self.node_count() <= options.boxes_max && options.depth_max.is_none() {
             return Ok(self.clone());
         }
-        Ok(build::build(self, &choose::groups(self, options, &opened)))
+        Ok(build::build(self, &select::groups(self, options, &is_expanded)))
     }
 }
 

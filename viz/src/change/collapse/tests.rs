@@ -8,16 +8,16 @@ use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowNode, NodeId};
 fn shop(services: usize, each: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("shop");
     let mut add = |owner: String, name: String, ns: u64| {
-        let mut flow_box = FlowNode {
+        let mut node = FlowNode {
             identity: name.clone(),
             title: name,
             owner: vec![owner],
             calls: 2,
             ..FlowNode::default()
         };
-        flow_box.latency.record(ns / 2);
-        flow_box.latency.record(ns - ns / 2);
-        graph.add_node(flow_box)
+        node.latency.record(ns / 2);
+        node.latency.record(ns - ns / 2);
+        graph.add_node(node)
     };
     let front = add("front".to_owned(), "GET /".to_owned(), 1_000_000);
     let mut called = Vec::new();
@@ -29,25 +29,28 @@ fn shop(services: usize, each: usize) -> FlowGraph {
         }
     }
     for (id, ns) in called {
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        arrow.record(ns / 2);
-        arrow.record(ns - ns / 2);
-        graph.add_edge(front, id, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        edge.record(ns / 2);
+        edge.record(ns - ns / 2);
+        graph.add_edge(front, id, edge);
     }
     graph
 }
 
 fn folded(graph: &FlowGraph, options: CollapseOptions) -> FlowGraph {
-    let folded = graph.collapsed(&options).unwrap();
-    let calls = |graph: &FlowGraph| graph.nodes().map(|(_, it)| it.calls).sum::<u64>();
-    assert_eq!(calls(&folded), calls(graph), "calls were lost");
-    let members: usize = folded.collapsed_groups().iter().map(|fold| fold.members.len()).sum();
-    assert_eq!(folded.node_count() - folded.collapsed_groups().len() + members, graph.node_count());
-    for fold in folded.collapsed_groups() {
-        assert_eq!(fold.calls, folded.node(fold.at).calls);
-        assert!(fold.members.len() > 1 || options.depth_max.is_some(), "{fold:?}");
+    let collapsed = graph.collapsed(&options).unwrap();
+    let calls = |graph: &FlowGraph| graph.nodes().map(|(_, node)| node.calls).sum::<u64>();
+    assert_eq!(calls(&collapsed), calls(graph), "calls were lost");
+    let members: usize = collapsed.collapsed_groups().iter().map(|group| group.members.len()).sum();
+    assert_eq!(
+        collapsed.node_count() - collapsed.collapsed_groups().len() + members,
+        graph.node_count()
+    );
+    for group in collapsed.collapsed_groups() {
+        assert_eq!(group.calls, collapsed.node(group.at).calls);
+        assert!(group.members.len() > 1 || options.depth_max.is_some(), "{group:?}");
     }
-    folded
+    collapsed
 }
 
 #[test]
@@ -60,11 +63,11 @@ fn a_graph_that_fits_stays_as_it_is() {
 #[test]
 fn hot_nodes_are_retained_and_the_rest_collapse_by_service() {
     for (services, each) in [(3, 14), (5, 200), (200, 5), (1, 1_000), (1_000, 1)] {
-        let folded = folded(&shop(services, each), CollapseOptions::default());
-        let count = folded.node_count();
+        let collapsed = folded(&shop(services, each), CollapseOptions::default());
+        let count = collapsed.node_count();
         assert!((20..=DEFAULT_MAX_NODES).contains(&count), "{services} services: {count} boxes");
         for name in ["GET /", "op 0 0"] {
-            assert!(folded.find_identity(name).is_some(), "{name} is folded");
+            assert!(collapsed.find_identity(name).is_some(), "{name} is folded");
         }
     }
 }
@@ -82,11 +85,13 @@ fn group_duration_excludes_internal_calls() {
         graph.edges_between(front, ends[1]).map(|edge| graph.edge(edge).latency.sum_ns()).sum();
     assert_eq!(before, 9_000);
     graph.add_edge(ends[0], ends[1], inner);
-    let folded = folded(&graph, CollapseOptions { boxes_max: 10, ..CollapseOptions::default() });
-    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
-    let of_members: u64 = fold.members.iter().map(|member| member.total_ns).sum();
-    assert_eq!(fold.total_ns, of_members - 9_000);
-    let note = folded.node(fold.at).note.clone().unwrap();
+    let collapsed = folded(&graph, CollapseOptions { boxes_max: 10, ..CollapseOptions::default() });
+    let [group] = collapsed.collapsed_groups() else {
+        panic!("{:?}", collapsed.collapsed_groups())
+    };
+    let of_members: u64 = group.members.iter().map(|member| member.total_ns).sum();
+    assert_eq!(group.total_ns, of_members - 9_000);
+    let note = collapsed.node(group.at).note.clone().unwrap();
     assert!(note.contains("together"), "{note}");
 }
 
@@ -94,18 +99,18 @@ fn group_duration_excludes_internal_calls() {
 fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
     let mut graph = FlowGraph::new("chain");
     let mut add = |name: String, ns: u64| {
-        let mut flow_box =
+        let mut node =
             FlowNode { identity: name.clone(), title: name, calls: 1, ..FlowNode::default() };
-        flow_box.latency.record(ns);
-        graph.add_node(flow_box)
+        node.latency.record(ns);
+        graph.add_node(node)
     };
     let chain: Vec<NodeId> =
         (0..length).map(|at| add(format!("f{at}"), 1_000_000 - at as u64 * 1_000)).collect();
     let helpers: Vec<NodeId> = (0..helpers).map(|at| add(format!("helper {at}"), 10)).collect();
     let mut call = |from, to, ns| {
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        arrow.record(ns);
-        graph.add_edge(from, to, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        edge.record(ns);
+        graph.add_edge(from, to, edge);
     };
     chain.windows(2).for_each(|pair| call(pair[0], pair[1], 990_000));
     for from in chain {
@@ -116,11 +121,13 @@ fn chain_with_helpers(length: usize, helpers: usize) -> FlowGraph {
 
 #[test]
 fn negligible_groups_are_detached() {
-    let folded = folded(&chain_with_helpers(10, 50), CollapseOptions::default());
-    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
-    assert_eq!(fold.members.len(), 60 - (folded.node_count() - 1));
-    assert!(folded.edges().all(|(_, from, to, _)| from != fold.at && to != fold.at));
-    let note = folded.node(fold.at).note.as_deref().unwrap();
+    let collapsed = folded(&chain_with_helpers(10, 50), CollapseOptions::default());
+    let [group] = collapsed.collapsed_groups() else {
+        panic!("{:?}", collapsed.collapsed_groups())
+    };
+    assert_eq!(group.members.len(), 60 - (collapsed.node_count() - 1));
+    assert!(collapsed.edges().all(|(_, from, to, _)| from != group.at && to != group.at));
+    let note = collapsed.node(group.at).note.as_deref().unwrap();
     assert!(note.ends_with("together, arrows left out"), "{note}");
 }
 
@@ -128,20 +135,20 @@ fn negligible_groups_are_detached() {
 fn a_group_that_connects_other_nodes_keeps_its_edges() {
     let mut graph = chain_with_helpers(10, 50);
     let last = graph.find_identity("helper 49").unwrap();
-    let mut behind = FlowNode {
+    let mut after = FlowNode {
         identity: "behind".to_owned(),
         title: "behind".to_owned(),
         ..FlowNode::default()
     };
-    behind.calls = 1;
-    behind.latency.record(500_000);
-    let behind = graph.add_node(behind);
-    graph.add_edge(last, behind, FlowEdge::new(EdgeKind::Data));
-    let folded = folded(&graph, CollapseOptions::default());
-    let behind = folded.find_identity("behind").unwrap();
-    assert_eq!(folded.edges().filter(|(_, _, to, _)| *to == behind).count(), 1);
-    let fold = folded.collapsed_groups()[0].at;
-    assert!(folded.edges().filter(|(_, _, to, _)| *to == fold).count() >= 10);
+    after.calls = 1;
+    after.latency.record(500_000);
+    let after = graph.add_node(after);
+    graph.add_edge(last, after, FlowEdge::new(EdgeKind::Data));
+    let collapsed = folded(&graph, CollapseOptions::default());
+    let after = collapsed.find_identity("behind").unwrap();
+    assert_eq!(collapsed.edges().filter(|(_, _, to, _)| *to == after).count(), 1);
+    let group = collapsed.collapsed_groups()[0].at;
+    assert!(collapsed.edges().filter(|(_, _, to, _)| *to == group).count() >= 10);
 }
 
 #[test]
@@ -150,19 +157,25 @@ fn groups_expand_by_name() {
     let closed = folded(&graph, CollapseOptions::default());
     let last = "op 5 49";
     assert_eq!(closed.find_identity(last), None);
-    let name =
-        closed.collapsed_groups().iter().find(|it| it.members.iter().any(|it| it.identity == last));
+    let name = closed
+        .collapsed_groups()
+        .iter()
+        .find(|node| node.members.iter().any(|node| node.identity == last));
     let name = name.unwrap().name.clone();
     let options = CollapseOptions { open: vec![name.clone()], ..CollapseOptions::default() };
-    let opened = folded(&graph, options);
+    let is_expanded = folded(&graph, options);
     let shown = |graph: &FlowGraph| {
-        let boxes = graph
-            .nodes()
-            .filter(|(id, it)| it.owner == [name.clone()] && graph.collapsed_group(*id).is_none());
-        boxes.count()
+        let nodes = graph.nodes().filter(|(id, node)| {
+            node.owner == [name.clone()] && graph.collapsed_group(*id).is_none()
+        });
+        nodes.count()
     };
-    assert!(shown(&opened) > shown(&closed) && shown(&opened) >= 20, "{}", shown(&opened));
-    assert!(opened.node_count() <= DEFAULT_MAX_NODES);
+    assert!(
+        shown(&is_expanded) > shown(&closed) && shown(&is_expanded) >= 20,
+        "{}",
+        shown(&is_expanded)
+    );
+    assert!(is_expanded.node_count() <= DEFAULT_MAX_NODES);
     let wrong =
         CollapseOptions { open: vec!["servise 5".to_owned()], ..CollapseOptions::default() };
     let error = graph.collapsed(&wrong).unwrap_err().to_string();
@@ -182,9 +195,9 @@ fn depth_limit_collapses_distant_nodes() {
         graph.add_edge(pair[0], pair[1], FlowEdge::new(EdgeKind::Call));
     }
     let options = CollapseOptions { depth_max: Some(2), ..CollapseOptions::default() };
-    let folded = folded(&graph, options);
-    assert_eq!(folded.node_count(), 4);
-    assert_eq!(folded.collapsed_groups()[0].members.len(), 7);
+    let collapsed = folded(&graph, options);
+    assert_eq!(collapsed.node_count(), 4);
+    assert_eq!(collapsed.collapsed_groups()[0].members.len(), 7);
 }
 
 #[test]
@@ -192,17 +205,17 @@ fn failures_stay_in_sight() {
     let mut graph = shop(4, 100);
     let failing = graph.find_identity("op 3 99").unwrap();
     graph.add_failures(failing, 2);
-    let folded = folded(&graph, CollapseOptions::default());
-    let shown = folded.find_identity("op 3 99").unwrap();
-    assert_eq!(folded.failures(shown), 2);
+    let collapsed = folded(&graph, CollapseOptions::default());
+    let shown = collapsed.find_identity("op 3 99").unwrap();
+    assert_eq!(collapsed.failures(shown), 2);
 }
 
 #[test]
 fn folds_are_data_for_other_programs() {
-    let folded = folded(&shop(5, 200), CollapseOptions::default());
-    let json = serde_json::to_value(folded.collapsed_groups()).unwrap();
+    let collapsed = folded(&shop(5, 200), CollapseOptions::default());
+    let json = serde_json::to_value(collapsed.collapsed_groups()).unwrap();
     let first = &json[0];
-    assert_eq!(first["at"], folded.collapsed_groups()[0].at.index());
+    assert_eq!(first["at"], collapsed.collapsed_groups()[0].at.index());
     assert!(first["members"][0]["identity"].is_string() && first["total_ns"].is_u64(), "{first}");
 }
 
@@ -212,32 +225,35 @@ fn densely_connected_services_stay_legible() {
     let mut graph = FlowGraph::new("knot");
     let mut add = |service: String, ns: u64| {
         let name = format!("GET /{service}");
-        let mut flow_box = FlowNode {
+        let mut node = FlowNode {
             identity: name.clone(),
             title: name,
             owner: vec![service],
             calls: 1,
             ..FlowNode::default()
         };
-        flow_box.latency.record(ns);
-        graph.add_node(flow_box)
+        node.latency.record(ns);
+        graph.add_node(node)
     };
     let front = add("front".to_owned(), 1_000_000);
     let heavy: Vec<NodeId> = (0..10).map(|at| add(format!("heavy {at}"), 900_000 - at)).collect();
     let light: Vec<NodeId> = (0..40).map(|at| add(format!("light {at}"), 30_000)).collect();
     let mut call = |from, to| {
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        arrow.record(3_000);
-        graph.add_edge(from, to, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        edge.record(3_000);
+        graph.add_edge(from, to, edge);
     };
     for from in heavy {
         call(front, from);
         light.iter().for_each(|to| call(from, *to));
     }
-    let folded = folded(&graph, CollapseOptions { boxes_max: 14, ..CollapseOptions::default() });
-    let [fold] = folded.collapsed_groups() else { panic!("{:?}", folded.collapsed_groups()) };
-    let of_fold = folded.edges().filter(|(_, from, to, _)| [from, to].contains(&&fold.at)).count();
-    assert_eq!(of_fold, 0);
-    assert!(folded.node(fold.at).note.as_ref().unwrap().contains("arrows left out"));
-    assert_eq!(folded.edge_count(), 10);
+    let collapsed = folded(&graph, CollapseOptions { boxes_max: 14, ..CollapseOptions::default() });
+    let [group] = collapsed.collapsed_groups() else {
+        panic!("{:?}", collapsed.collapsed_groups())
+    };
+    let group_members =
+        collapsed.edges().filter(|(_, from, to, _)| [from, to].contains(&&group.at)).count();
+    assert_eq!(group_members, 0);
+    assert!(collapsed.node(group.at).note.as_ref().unwrap().contains("arrows left out"));
+    assert_eq!(collapsed.edge_count(), 10);
 }

@@ -19,7 +19,7 @@ pub use self::ChangeKind as How;
 pub use shift::{Shift, shift};
 
 /// Minimum reported change, as a fraction of the previous median.
-const MIN_SHARE: f64 = 0.10;
+const MIN_RELATIVE_CHANGE: f64 = 0.10;
 /// Family-wise false-positive rate for a whole chart.
 const FAMILY_WISE_ERROR_RATE: f64 = 0.01;
 
@@ -88,11 +88,11 @@ impl ChangeKind {
 
 /// Computes the diff of `before` and `after`.
 pub fn diff(title: &str, before: &FlowGraph, after: &FlowGraph) -> Difference {
-    let mut made = Made {
+    let mut builder = DiffBuilder {
         difference: Difference { graph: FlowGraph::new(title), changes: Vec::new(), same: 0 },
-        chance: FAMILY_WISE_ERROR_RATE / (after.node_count() + after.edge_count()).max(1) as f64,
+        alpha: FAMILY_WISE_ERROR_RATE / (after.node_count() + after.edge_count()).max(1) as f64,
     };
-    let graph = &mut made.difference.graph;
+    let graph = &mut builder.difference.graph;
     graph.reading = after.reading;
     graph.first_owners.clone_from(&after.first_owners);
     graph.authored.clone_from(&after.authored);
@@ -100,32 +100,32 @@ pub fn diff(title: &str, before: &FlowGraph, after: &FlowGraph) -> Difference {
     if let Some(authored) = &mut graph.authored {
         authored.ranks.clear();
     }
-    let old = made.boxes(before, after);
-    made.arrows(before, &old.0, after, &old.1);
-    made.difference
+    let old = builder.add_nodes(before, after);
+    builder.add_edges(before, &old.0, after, &old.1);
+    builder.difference
 }
 
-struct Made {
+struct DiffBuilder {
     difference: Difference,
     /// The p-value threshold for a single node or edge.
-    chance: f64,
+    alpha: f64,
 }
 
-impl Made {
+impl DiffBuilder {
     /// Adds the nodes of both graphs; returns the new IDs for each graph.
-    fn boxes(&mut self, before: &FlowGraph, after: &FlowGraph) -> (Vec<NodeId>, Vec<NodeId>) {
+    fn add_nodes(&mut self, before: &FlowGraph, after: &FlowGraph) -> (Vec<NodeId>, Vec<NodeId>) {
         // Keep the first graph's order, which the reader already knows.
-        let mut places = [Vec::new(), Vec::new()];
+        let mut ids = [Vec::new(), Vec::new()];
         for (_, old) in before.nodes() {
             let new = after.find(&old.owner, &old.identity).map(|id| after.node(id));
-            let how = match new {
-                Some(new) => self.how([&old.latency, &new.latency]),
+            let kind = match new {
+                Some(new) => self.classify([&old.latency, &new.latency]),
                 None => Some(ChangeKind::Removed),
             };
-            self.note(
-                how,
+            self.record(
+                kind,
                 Change {
-                    how: how.unwrap_or(ChangeKind::Added),
+                    how: kind.unwrap_or(ChangeKind::Added),
                     from: full_name(old),
                     to: None,
                     kind: None,
@@ -133,13 +133,13 @@ impl Made {
                     shift: new.and_then(|new| shift(&old.latency, &new.latency)),
                 },
             );
-            let shown = marked_box(new.unwrap_or(old), how);
-            places[0].push(self.difference.graph.add_node(shown));
+            let displayed = marked_node(new.unwrap_or(old), kind);
+            ids[0].push(self.difference.graph.add_node(displayed));
         }
         for (_, new) in after.nodes() {
             let known = self.difference.graph.find(&new.owner, &new.identity);
-            places[1].push(known.unwrap_or_else(|| {
-                self.note(
+            ids[1].push(known.unwrap_or_else(|| {
+                self.record(
                     Some(ChangeKind::Added),
                     Change {
                         how: ChangeKind::Added,
@@ -150,89 +150,89 @@ impl Made {
                         shift: None,
                     },
                 );
-                self.difference.graph.add_node(marked_box(new, Some(ChangeKind::Added)))
+                self.difference.graph.add_node(marked_node(new, Some(ChangeKind::Added)))
             }));
         }
-        let [old, new] = places;
+        let [old, new] = ids;
         (old, new)
     }
 
     /// Adds the edges of both graphs.
-    fn arrows(
+    fn add_edges(
         &mut self,
         before: &FlowGraph,
-        old_places: &[NodeId],
+        old_ids: &[NodeId],
         after: &FlowGraph,
-        new_places: &[NodeId],
+        new_ids: &[NodeId],
     ) {
         // Edges with equal keys are matched in order.
-        let mut waiting: HashMap<ArrowKey, Vec<EdgeId>> = HashMap::new();
-        for (id, from, to, arrow) in after.edges() {
-            let ends = (new_places[from.index()], new_places[to.index()]);
-            waiting.entry(key(ends, arrow)).or_default().push(id);
+        let mut unmatched: HashMap<EdgeKey, Vec<EdgeId>> = HashMap::new();
+        for (id, from, to, edge) in after.edges() {
+            let ends = (new_ids[from.index()], new_ids[to.index()]);
+            unmatched.entry(key(ends, edge)).or_default().push(id);
         }
-        waiting.values_mut().for_each(|ids| ids.reverse());
-        let mut taken = vec![false; after.edge_count()];
+        unmatched.values_mut().for_each(|ids| ids.reverse());
+        let mut is_matched = vec![false; after.edge_count()];
         for (_, from, to, old) in before.edges() {
-            let ends = (old_places[from.index()], old_places[to.index()]);
-            let same = waiting.get_mut(&key(ends, old)).and_then(Vec::pop);
+            let ends = (old_ids[from.index()], old_ids[to.index()]);
+            let same = unmatched.get_mut(&key(ends, old)).and_then(Vec::pop);
             let new = same.map(|id| after.edge(id));
             if let Some(id) = same {
-                taken[id.index()] = true;
+                is_matched[id.index()] = true;
             }
-            let how = match new {
-                Some(new) => self.how([&old.latency, &new.latency]),
+            let kind = match new {
+                Some(new) => self.classify([&old.latency, &new.latency]),
                 None => Some(ChangeKind::Removed),
             };
-            self.add_arrow(ends, [Some(old), new], how);
+            self.add_edge(ends, [Some(old), new], kind);
         }
         for (id, from, to, new) in after.edges() {
-            if !taken[id.index()] {
-                let ends = (new_places[from.index()], new_places[to.index()]);
-                self.add_arrow(ends, [None, Some(new)], Some(ChangeKind::Added));
+            if !is_matched[id.index()] {
+                let ends = (new_ids[from.index()], new_ids[to.index()]);
+                self.add_edge(ends, [None, Some(new)], Some(ChangeKind::Added));
             }
         }
     }
 
-    fn add_arrow(
+    fn add_edge(
         &mut self,
         (from, to): (NodeId, NodeId),
         [old, new]: [Option<&FlowEdge>; 2],
-        how: Option<ChangeKind>,
+        kind: Option<ChangeKind>,
     ) {
-        let Some(shown) = new.or(old) else { return };
+        let Some(displayed) = new.or(old) else { return };
         let graph = &self.difference.graph;
         let shift = old.zip(new).and_then(|(old, new)| shift(&old.latency, &new.latency));
         let change = Change {
-            how: how.unwrap_or(ChangeKind::Added),
+            how: kind.unwrap_or(ChangeKind::Added),
             from: full_name(graph.node(from)),
             to: Some(full_name(graph.node(to))),
-            kind: Some(shown.kind),
-            counts: [old, new].map(|arrow| arrow.map_or(0, |arrow| arrow.count)),
+            kind: Some(displayed.kind),
+            counts: [old, new].map(|edge| edge.map_or(0, |edge| edge.count)),
             shift,
         };
-        let mut arrow = shown.clone();
-        if let Some(how) = how {
-            arrow.provenance = how.provenance();
-            arrow.words.insert(0, words(how, shift));
+        let mut edge = displayed.clone();
+        if let Some(kind) = kind {
+            edge.provenance = kind.provenance();
+            edge.words.insert(0, change_label(kind, shift));
             // A changed edge loses its authored style.
-            arrow.authored = None;
+            edge.authored = None;
         }
-        self.note(how, change);
-        self.difference.graph.add_parallel_edge(from, to, arrow);
+        self.record(kind, change);
+        self.difference.graph.add_parallel_edge(from, to, edge);
     }
 
-    fn note(&mut self, how: Option<ChangeKind>, change: Change) {
-        match how {
+    fn record(&mut self, kind: Option<ChangeKind>, change: Change) {
+        match kind {
             Some(_) => self.difference.changes.push(change),
             None => self.difference.same += 1,
         }
     }
 
     /// Classifies a latency change, if it is significant.
-    fn how(&self, [old, new]: [&Latency; 2]) -> Option<ChangeKind> {
+    fn classify(&self, [old, new]: [&Latency; 2]) -> Option<ChangeKind> {
         let shift = shift(old, new)?;
-        let is_noise = shift.chance > self.chance || (shift.ratio - 1.0).abs() < MIN_SHARE;
+        let is_noise = shift.chance > self.alpha || (shift.ratio - 1.0).abs() < MIN_RELATIVE_CHANGE;
         match shift.ratio > 1.0 {
             _ if is_noise => None,
             true => Some(ChangeKind::Slower),
@@ -241,45 +241,43 @@ impl Made {
     }
 }
 
-type ArrowKey = (NodeId, NodeId, EdgeKind, [Option<String>; 3]);
+type EdgeKey = (NodeId, NodeId, EdgeKind, [Option<String>; 3]);
 
-fn key((from, to): (NodeId, NodeId), arrow: &FlowEdge) -> ArrowKey {
-    let ports = [arrow.via.clone(), arrow.from_port.clone(), arrow.to_port.clone()];
-    (from, to, arrow.kind, ports)
+fn key((from, to): (NodeId, NodeId), edge: &FlowEdge) -> EdgeKey {
+    let ports = [edge.via.clone(), edge.from_port.clone(), edge.to_port.clone()];
+    (from, to, edge.kind, ports)
 }
 
-fn marked_box(flow_box: &FlowNode, how: Option<ChangeKind>) -> FlowNode {
-    let mut marked = flow_box.clone();
-    if let Some(how) = how {
-        marked.provenance = how.provenance();
+fn marked_node(node: &FlowNode, kind: Option<ChangeKind>) -> FlowNode {
+    let mut marked = node.clone();
+    if let Some(kind) = kind {
+        marked.provenance = kind.provenance();
         // Measurements take precedence in the chart; the tooltip shows both.
-        marked.note = Some(how.as_str().to_owned());
+        marked.note = Some(kind.as_str().to_owned());
         marked.authored = None;
     }
     marked
 }
 
 /// `slower ×2.1, was 31.2 µs`, or only the word.
-fn words(how: ChangeKind, shift: Option<Shift>) -> String {
-    match (how, shift) {
+fn change_label(kind: ChangeKind, shift: Option<Shift>) -> String {
+    match (kind, shift) {
         (ChangeKind::Slower | ChangeKind::Faster, Some(shift)) => {
             let was = units::duration(shift.p50_ns[0]);
-            format!("{} ×{:.2}, was {was}", how.as_str(), shift.ratio)
+            format!("{} ×{:.2}, was {was}", kind.as_str(), shift.ratio)
         }
-        _ => how.as_str().to_owned(),
+        _ => kind.as_str().to_owned(),
     }
 }
 
-fn full_name(flow_box: &FlowNode) -> String {
+fn full_name(node: &FlowNode) -> String {
     // An identity such as `Peer::inspect` already includes its owner.
-    match flow_box.owner.last() {
+    match node.owner.last() {
         // Names in a DOT file are local to it and unique.
-        Some(owner)
-            if flow_box.authored.is_none() && !flow_box.identity.starts_with(owner.as_str()) =>
-        {
-            format!("{} in {}", flow_box.identity, flow_box.owner.join(" / "))
+        Some(owner) if node.authored.is_none() && !node.identity.starts_with(owner.as_str()) => {
+            format!("{} in {}", node.identity, node.owner.join(" / "))
         }
-        _ => flow_box.identity.clone(),
+        _ => node.identity.clone(),
     }
 }
 

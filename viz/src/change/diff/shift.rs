@@ -31,20 +31,20 @@ pub struct Shift {
 pub fn shift(before: &Latency, after: &Latency) -> Option<Shift> {
     let p50_ns = [before.p50_ns()?, after.p50_ns()?];
     let p99_ns = [before.p99_ns()?, after.p99_ns()?];
-    let (longer, chance) = mann_whitney(before, after);
+    let (effect_size, p_value) = mann_whitney(before, after);
     // Avoid a zero median: any duration is longer than none.
     let ratio = p50_ns[1].max(1) as f64 / p50_ns[0].max(1) as f64;
-    Some(Shift { p50_ns, p99_ns, ratio, longer, chance })
+    Some(Shift { p50_ns, p99_ns, ratio, longer: effect_size, chance: p_value })
 }
 
 fn mann_whitney(before: &Latency, after: &Latency) -> (f64, f64) {
     let (m, n) = (before.count() as f64, after.count() as f64);
-    let all = m + n;
+    let total = m + n;
     let mut old = before.counts().peekable();
     let mut new = after.counts().peekable();
     // The U statistic (pairs where the later duration is longer, ties counted as half), and the tie
     // correction, the sum of t³ - t.
-    let (mut wins, mut ties, mut below) = (0.0, 0.0, 0.0);
+    let (mut u_statistic, mut ties, mut below) = (0.0, 0.0, 0.0);
     while let Some(bucket) = match (old.peek(), new.peek()) {
         (Some((a, _)), Some((b, _))) => Some(*a.min(b)),
         (Some((a, _)), None) => Some(*a),
@@ -53,21 +53,21 @@ fn mann_whitney(before: &Latency, after: &Latency) -> (f64, f64) {
     } {
         let a = old.next_if(|(at, _)| *at == bucket).map_or(0.0, |(_, count)| count as f64);
         let b = new.next_if(|(at, _)| *at == bucket).map_or(0.0, |(_, count)| count as f64);
-        wins += b * (below + a / 2.0);
+        u_statistic += b * (below + a / 2.0);
         below += a;
         ties += (a + b).powi(3) - (a + b);
     }
-    let longer = wins / (m * n);
+    let effect_size = u_statistic / (m * n);
     if before.count().min(after.count()) < MIN_SAMPLE_SIZE {
-        return (longer, 1.0);
+        return (effect_size, 1.0);
     }
-    let variance = m * n / 12.0 * (all + 1.0 - ties / (all * (all - 1.0)));
+    let variance = m * n / 12.0 * (total + 1.0 - ties / (total * (total - 1.0)));
     if variance <= 0.0 {
         // All durations are equal.
-        return (longer, 1.0);
+        return (effect_size, 1.0);
     }
-    let z_score = ((wins - m * n / 2.0).abs() - 0.5).max(0.0) / variance.sqrt();
-    (longer, two_sided_p_value(z_score))
+    let z_score = ((u_statistic - m * n / 2.0).abs() - 0.5).max(0.0) / variance.sqrt();
+    (effect_size, two_sided_p_value(z_score))
 }
 
 /// Returns the two-sided p-value for the given `z_score`, by formula 7.1.26 of Abramowitz and
@@ -95,13 +95,13 @@ mod tests {
 
     #[test]
     fn two_sided_p_value_matches_known_values() {
-        for (away, chance) in
+        for (z_score, p_value) in
             [(0.0, 1.0), (1.0, 0.317_310_5), (1.959_964, 0.05), (3.0, 0.002_699_8)]
         {
             assert!(
-                (two_sided_p_value(away) - chance).abs() < 1e-6,
-                "{away}: {}",
-                two_sided_p_value(away)
+                (two_sided_p_value(z_score) - p_value).abs() < 1e-6,
+                "{z_score}: {}",
+                two_sided_p_value(z_score)
             );
         }
         assert!(two_sided_p_value(8.0) < 1e-14);
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn equal_durations_are_no_change_and_none_cannot_be_compared() {
+    fn equal_samples_do_not_differ_and_empty_ones_cannot_be_compared() {
         let same = shift(&sketch([7; 100]), &sketch([7; 50])).unwrap();
         assert_eq!((same.ratio, same.longer, same.chance), (1.0, 0.5, 1.0));
         assert_eq!(shift(&Latency::new(), &sketch([1])), None);

@@ -3,9 +3,9 @@
 use super::*;
 use crate::{Chart, DrawOptions, draw};
 
-fn run(arrows: &[(&str, &str, u64)]) -> FlowGraph {
+fn run(edges: &[(&str, &str, u64)]) -> FlowGraph {
     let mut graph = FlowGraph::new("run");
-    for (from, to, duration_ns) in arrows {
+    for (from, to, duration_ns) in edges {
         let [from, to] = [from, to].map(|name| {
             graph.add_node(FlowNode {
                 identity: (*name).to_owned(),
@@ -13,9 +13,9 @@ fn run(arrows: &[(&str, &str, u64)]) -> FlowGraph {
                 ..FlowNode::default()
             })
         });
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        (0..100).for_each(|step| arrow.record(duration_ns + step % 10));
-        graph.add_edge(from, to, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        (0..100).for_each(|step| edge.record(duration_ns + step % 10));
+        graph.add_edge(from, to, edge);
     }
     graph
 }
@@ -61,7 +61,7 @@ fn a_graph_does_not_differ_from_itself() {
 }
 
 #[test]
-fn versions_of_a_chart_are_compared_with_parallel_arrows_and_ports() {
+fn versions_of_a_chart_are_compared_with_parallel_edges_and_ports() {
     let read = |text: &str| FlowGraph::from(&Chart::parse(text).unwrap());
     let before = read("digraph { a -> b; a -> b; b -> c; d }");
     let after = read("digraph { a -> b; c -> b; b -> c; e }");

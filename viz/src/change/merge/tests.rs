@@ -49,18 +49,18 @@ fn run() -> FlowGraph {
 }
 
 fn source() -> SourceGraph {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("lib.rs"), SOURCE).unwrap();
-    SourceGraph::read(&[folder.path().to_owned()]).unwrap()
+    let dir = tempfile::tempdir().unwrap();
+    fs::write(dir.path().join("lib.rs"), SOURCE).unwrap();
+    SourceGraph::read(&[dir.path().to_owned()]).unwrap()
 }
 
 fn drawn(graph: &FlowGraph) -> BTreeMap<String, Provenance> {
-    let boxes = graph.nodes().map(|(_, it)| (it.identity.clone(), it.provenance));
-    let arrows = graph.edges().map(|(_, from, to, it)| {
+    let nodes = graph.nodes().map(|(_, it)| (it.identity.clone(), it.provenance));
+    let edges = graph.edges().map(|(_, from, to, it)| {
         let [from, to] = [from, to].map(|id| graph.node(id).title.as_str());
         (format!("{from} -> {to}"), it.provenance)
     });
-    boxes.chain(arrows).collect()
+    nodes.chain(edges).collect()
 }
 
 #[test]
@@ -93,7 +93,7 @@ fn each_part_says_which_views_have_it() {
     assert_eq!(drawn(&graph), expected);
     let propose = graph.find_identity("Peer::propose").unwrap();
     assert_eq!(graph.node(propose).calls, 3);
-    let counts: u64 = graph.edges().map(|(.., arrow)| arrow.count).sum();
+    let counts: u64 = graph.edges().map(|(.., edge)| edge.count).sum();
     assert_eq!(counts, 4, "what no chart shows is left out");
 }
 
@@ -105,10 +105,10 @@ fn omitted_views_mark_nothing_as_absent() {
     assert!(drawn(&alone).values().all(|provenance| *provenance == Provenance::Unsaid));
     let source = source();
     let graph = merge("", &Views { documented, source: Some(&source), run: None });
-    let said: Vec<_> =
+    let authored: Vec<_> =
         drawn(&graph).into_iter().filter(|(_, it)| *it != Provenance::Unsaid).collect();
     assert_eq!(
-        said,
+        authored,
         [
             ("Peer::old_name".to_owned(), Provenance::Gone),
             ("propose -> old_name".to_owned(), Provenance::Gone),

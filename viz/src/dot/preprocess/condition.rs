@@ -1,37 +1,37 @@
 //! Evaluates `#if` conditions: numbers, `defined`, identifiers, `!`, `&&`, `||`, `==` and `!=`.
 
-use super::fault;
+use super::directive_error;
 use super::macros::{Macros, name_length};
-use crate::dot::read::DotErrorKind;
+use crate::dot::parse::DotErrorKind;
 
 /// Maximum depth of parentheses, and of macro alias chains.
 const MAX_DEPTH: usize = 50;
 
 /// Whether a condition holds.
-pub(super) fn holds(text: &str, macros: &Macros) -> Result<bool, DotErrorKind> {
-    let mut reader = Reader { rest: text, macros, depth: 0 };
-    let value = reader.either();
+pub(super) fn evaluate(text: &str, macros: &Macros) -> Result<bool, DotErrorKind> {
+    let mut parser = Parser { rest: text, macros, depth: 0 };
+    let value = parser.or_expr();
     match value {
-        Some(value) if reader.rest.trim().is_empty() || reader.rest.trim().starts_with('/') => {
+        Some(value) if parser.rest.trim().is_empty() || parser.rest.trim().starts_with('/') => {
             Ok(value != 0)
         }
         _ => {
             let hint = "use numbers, names, defined(NAME), !, &&, ||, == and !=";
-            Err(fault(format!("#if {text}: this condition cannot be read; {hint}")))
+            Err(directive_error(format!("#if {text}: this condition cannot be read; {hint}")))
         }
     }
 }
 
-struct Reader<'a> {
+struct Parser<'a> {
     rest: &'a str,
     macros: &'a Macros,
     depth: usize,
 }
 
-impl<'a> Reader<'a> {
-    fn take(&mut self, sign: &str) -> bool {
+impl<'a> Parser<'a> {
+    fn eat(&mut self, operator: &str) -> bool {
         self.rest = self.rest.trim_start();
-        match self.rest.strip_prefix(sign) {
+        match self.rest.strip_prefix(operator) {
             Some(rest) => {
                 self.rest = rest;
                 true
@@ -40,53 +40,53 @@ impl<'a> Reader<'a> {
         }
     }
 
-    fn either(&mut self) -> Option<i64> {
-        let mut value = self.both()?;
-        while self.take("||") {
-            let other = self.both()?;
+    fn or_expr(&mut self) -> Option<i64> {
+        let mut value = self.and_expr()?;
+        while self.eat("||") {
+            let other = self.and_expr()?;
             value = i64::from(value != 0 || other != 0);
         }
         Some(value)
     }
 
-    fn both(&mut self) -> Option<i64> {
-        let mut value = self.equal()?;
-        while self.take("&&") {
-            let other = self.equal()?;
+    fn and_expr(&mut self) -> Option<i64> {
+        let mut value = self.equality_expr()?;
+        while self.eat("&&") {
+            let other = self.equality_expr()?;
             value = i64::from(value != 0 && other != 0);
         }
         Some(value)
     }
 
-    fn equal(&mut self) -> Option<i64> {
-        let value = self.one()?;
-        if self.take("==") {
-            return Some(i64::from(value == self.one()?));
+    fn equality_expr(&mut self) -> Option<i64> {
+        let value = self.unary_expr()?;
+        if self.eat("==") {
+            return Some(i64::from(value == self.unary_expr()?));
         }
-        if self.take("!=") {
-            return Some(i64::from(value != self.one()?));
+        if self.eat("!=") {
+            return Some(i64::from(value != self.unary_expr()?));
         }
         Some(value)
     }
 
-    fn one(&mut self) -> Option<i64> {
+    fn unary_expr(&mut self) -> Option<i64> {
         self.depth += 1;
         if self.depth > MAX_DEPTH {
             return None;
         }
-        let value = self.value();
+        let value = self.primary_expr();
         self.depth -= 1;
         value
     }
 
-    fn value(&mut self) -> Option<i64> {
-        if self.take("(") {
-            let value = self.either()?;
-            return self.take(")").then_some(value);
+    fn primary_expr(&mut self) -> Option<i64> {
+        if self.eat("(") {
+            let value = self.or_expr()?;
+            return self.eat(")").then_some(value);
         }
         // `!=` cannot stand here, since a value must come first.
-        if self.take("!") {
-            return Some(i64::from(self.one()? == 0));
+        if self.eat("!") {
+            return Some(i64::from(self.unary_expr()? == 0));
         }
         let digits = self.rest.find(|c: char| !c.is_ascii_digit()).unwrap_or(self.rest.len());
         if digits > 0 {
@@ -96,15 +96,15 @@ impl<'a> Reader<'a> {
         }
         let name = self.name()?;
         if name == "defined" {
-            let in_parentheses = self.take("(");
+            let in_parentheses = self.eat("(");
             let name = self.name()?;
-            let is_closed = !in_parentheses || self.take(")");
+            let is_closed = !in_parentheses || self.eat(")");
             return is_closed.then(|| i64::from(self.macros.get(name).is_some()));
         }
         // An identifier evaluates to its value, or to zero if it has none.
         let Some(found) = self.macros.get(name) else { return Some(0) };
-        let mut inner = Reader { rest: &found.body, macros: self.macros, depth: self.depth };
-        let value = inner.either();
+        let mut inner = Parser { rest: &found.body, macros: self.macros, depth: self.depth };
+        let value = inner.or_expr();
         value.filter(|_| inner.rest.trim().is_empty())
     }
 

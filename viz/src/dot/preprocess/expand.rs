@@ -5,7 +5,7 @@
 use super::lines::{State, spans};
 use super::macros::{Macro, Macros, name_length};
 use super::{MAX_LENGTH, too_long};
-use crate::dot::read::DotErrorKind;
+use crate::dot::parse::DotErrorKind;
 
 /// Maximum macro nesting depth.
 const MAX_DEPTH: usize = 64;
@@ -13,19 +13,28 @@ const MAX_DEPTH: usize = 64;
 const MAX_LINE: usize = 16 << 20;
 
 /// The result of expanding a line.
-pub(super) enum Done {
+pub(super) enum Expansion {
     /// The line uses no macro.
-    Same,
+    Unchanged,
     /// The expanded line.
     Expanded(String),
     /// A macro's arguments may continue on the next line; holds the fallback if they do not.
-    NeedsMore(String),
+    Incomplete(String),
 }
 
 /// Expands one line, advancing `state` from its start to its end.
-pub(super) fn line(text: &str, state: &mut State, macros: &Macros) -> Result<Done, DotErrorKind> {
-    let mut expander =
-        Expander { macros, hidden: Vec::new(), made: 0, is_open: false, used: false };
+pub(super) fn line(
+    text: &str,
+    state: &mut State,
+    macros: &Macros,
+) -> Result<Expansion, DotErrorKind> {
+    let mut expander = Expander {
+        macros,
+        active: Vec::new(),
+        expanded_bytes: 0,
+        has_unterminated_call: false,
+        used: false,
+    };
     let mut out = String::with_capacity(text.len());
     let mut failed = None;
     // cpp treats the continuation of a multi-line string as code to expand, and charts rely on
@@ -40,25 +49,25 @@ pub(super) fn line(text: &str, state: &mut State, macros: &Macros) -> Result<Don
         is_continued = false;
         if !is_expanded || failed.is_some() {
             out.push_str(part);
-        } else if let Err(fault) = expander.expand(part, &mut out) {
-            failed = Some(fault);
+        } else if let Err(error) = expander.expand(part, &mut out) {
+            failed = Some(error);
         }
     });
     match failed {
-        Some(fault) => Err(fault),
-        None if expander.is_open => Ok(Done::NeedsMore(out)),
-        None if expander.used => Ok(Done::Expanded(out)),
-        None => Ok(Done::Same),
+        Some(error) => Err(error),
+        None if expander.has_unterminated_call => Ok(Expansion::Incomplete(out)),
+        None if expander.used => Ok(Expansion::Expanded(out)),
+        None => Ok(Expansion::Unchanged),
     }
 }
 
 struct Expander<'a> {
     macros: &'a Macros,
     // Macros that are being expanded.
-    hidden: Vec<&'a str>,
-    made: usize,
+    active: Vec<&'a str>,
+    expanded_bytes: usize,
     // Whether an argument list is unterminated.
-    is_open: bool,
+    has_unterminated_call: bool,
     used: bool,
 }
 
@@ -94,7 +103,7 @@ impl<'a> Expander<'a> {
         rest: &'t str,
         out: &mut String,
     ) -> Result<&'t str, DotErrorKind> {
-        let known = self.macros.get_key(name).filter(|(name, _)| !self.hidden.contains(name));
+        let known = self.macros.get_key(name).filter(|(name, _)| !self.active.contains(name));
         let Some((name, found)) = known else {
             out.push_str(name);
             return Ok(rest);
@@ -114,17 +123,17 @@ impl<'a> Expander<'a> {
             return Ok(rest);
         };
         let Some((arguments, after)) = arguments(inside) else {
-            self.is_open |= self.hidden.is_empty();
+            self.has_unterminated_call |= self.active.is_empty();
             out.push_str(name);
             return Ok(rest);
         };
-        let arguments = matched(arguments, parameters.len(), found.is_variadic);
+        let arguments = bind_arguments(arguments, parameters.len(), found.is_variadic);
         let Some(arguments) = arguments else {
-            let takes = parameters.len();
-            let what = format!("the macro {name} takes {takes} arguments, not those given here");
-            return Err(super::fault(what));
+            let arity = parameters.len();
+            let message = format!("the macro {name} takes {arity} arguments, not those given here");
+            return Err(super::directive_error(message));
         };
-        let body = self.substituted(found, parameters, &arguments)?;
+        let body = self.substitute(found, parameters, &arguments)?;
         self.body(name, &body, out)?;
         Ok(after)
     }
@@ -136,16 +145,16 @@ impl<'a> Expander<'a> {
     /// Expands a macro's body, with that macro itself disabled.
     fn body(&mut self, name: &'a str, body: &str, out: &mut String) -> Result<(), DotErrorKind> {
         self.used = true;
-        self.made += body.len();
-        if self.made > MAX_LINE.min(MAX_LENGTH) {
+        self.expanded_bytes += body.len();
+        if self.expanded_bytes > MAX_LINE.min(MAX_LENGTH) {
             return Err(too_long());
         }
-        if self.hidden.len() >= MAX_DEPTH {
-            let what = format!("the macro {name} stands for macros more than {MAX_DEPTH} deep");
-            return Err(super::fault(what));
+        if self.active.len() >= MAX_DEPTH {
+            let message = format!("the macro {name} stands for macros more than {MAX_DEPTH} deep");
+            return Err(super::directive_error(message));
         }
-        self.hidden.push(name);
-        let before = self.is_open;
+        self.active.push(name);
+        let before = self.has_unterminated_call;
         // Strings in a body stay as they are.
         let mut state = State::Code;
         let mut failed = None;
@@ -153,13 +162,13 @@ impl<'a> Expander<'a> {
             State::Code if failed.is_none() => failed = self.expand(part, out).err(),
             State::Code | State::String | State::Comment => out.push_str(part),
         });
-        self.hidden.pop();
-        self.is_open = before;
+        self.active.pop();
+        self.has_unterminated_call = before;
         failed.map_or(Ok(()), Err)
     }
 
     /// Substitutes arguments into a macro body; `#x` stringifies and `##` concatenates.
-    fn substituted(
+    fn substitute(
         &mut self,
         found: &Macro,
         parameters: &[String],
@@ -176,7 +185,7 @@ impl<'a> Expander<'a> {
                 match index(name) {
                     // An operand of `##` is not expanded.
                     Some(at) if rest.trim_start().starts_with("##") || out.ends_with('\u{0}') => {
-                        pop_mark(&mut out);
+                        pop_paste_marker(&mut out);
                         out.push_str(&arguments[at]);
                     }
                     Some(at) => {
@@ -185,7 +194,7 @@ impl<'a> Expander<'a> {
                         out.push_str(&expanded);
                     }
                     None => {
-                        pop_mark(&mut out);
+                        pop_paste_marker(&mut out);
                         out.push_str(name);
                     }
                 }
@@ -199,7 +208,7 @@ impl<'a> Expander<'a> {
                 out.push_str(&format!("\"{}\"", arguments[at].replace('"', "\\\"")));
                 rest = &after[name_length(after)..];
             } else {
-                pop_mark(&mut out);
+                pop_paste_marker(&mut out);
                 // Strings in the body are not scanned.
                 let length = match first {
                     '"' => string_length(rest),
@@ -213,13 +222,13 @@ impl<'a> Expander<'a> {
                 return Err(too_long());
             }
         }
-        pop_mark(&mut out);
+        pop_paste_marker(&mut out);
         Ok(out)
     }
 }
 
 /// Removes the `##` operator.
-fn pop_mark(out: &mut String) {
+fn pop_paste_marker(out: &mut String) {
     if out.ends_with('\u{0}') {
         out.pop();
     }
@@ -274,19 +283,19 @@ fn arguments(text: &str) -> Option<(Vec<String>, &str)> {
 }
 
 /// Matches arguments to parameters; a variadic macro's last parameter takes the rest.
-fn matched(given: Vec<String>, takes: usize, is_variadic: bool) -> Option<Vec<String>> {
+fn bind_arguments(given: Vec<String>, arity: usize, is_variadic: bool) -> Option<Vec<String>> {
     let mut given = given;
-    if takes == 0 {
+    if arity == 0 {
         return (given.len() == 1 && given[0].is_empty()).then(Vec::new);
     }
     if is_variadic {
-        if given.len() + 1 == takes {
+        if given.len() + 1 == arity {
             given.push(String::new());
         }
-        if given.len() >= takes {
-            let rest = given.split_off(takes - 1);
+        if given.len() >= arity {
+            let rest = given.split_off(arity - 1);
             given.push(rest.join(", "));
         }
     }
-    (given.len() == takes).then_some(given)
+    (given.len() == arity).then_some(given)
 }

@@ -20,7 +20,7 @@ pub(super) struct Line<'t> {
     /// Without line ends.
     pub(super) text: Cow<'t, str>,
     // Length before any following lines were appended.
-    own: usize,
+    own_len: usize,
 }
 
 impl Line<'_> {
@@ -33,8 +33,8 @@ impl Line<'_> {
     }
 
     /// Returns the line without the appended lines.
-    pub(super) fn cut(mut self) -> Self {
-        self.text = Cow::Owned(self.text[..self.own].to_owned());
+    pub(super) fn without_joined(mut self) -> Self {
+        self.text = Cow::Owned(self.text[..self.own_len].to_owned());
         self.count = 1;
         self
     }
@@ -70,20 +70,20 @@ impl<'t> Lines<'t> {
                 false => text.to_mut().push_str(part),
             }
             if joined.is_none() {
-                let own = text.len();
-                return Some(Line { number, count: self.number - number, text, own });
+                let own_len = text.len();
+                return Some(Line { number, count: self.number - number, text, own_len });
             }
         }
     }
 
     /// Skips any unread lines up to and including line `number`.
-    pub(super) fn next_after(&mut self, number: usize) {
+    pub(super) fn skip_through(&mut self, number: usize) {
         while self.number <= number && self.next().is_some() {}
     }
 }
 
 /// Returns the lexical state after a line.
-pub(super) fn after(text: &str, state: State) -> State {
+pub(super) fn state_after(text: &str, state: State) -> State {
     let mut state = state;
     spans(text, &mut state, |_, _| {});
     state

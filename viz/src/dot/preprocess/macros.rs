@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use super::fault;
-use crate::dot::read::DotErrorKind;
+use super::directive_error;
+use crate::dot::parse::DotErrorKind;
 
 /// A macro definition.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,36 +36,42 @@ impl Macros {
         self.by_name.get_key_value(name).map(|(name, found)| (name.as_str(), found))
     }
 
-    pub(super) fn undefine(&mut self, what: &str) {
-        self.by_name.remove(what.split_whitespace().next().unwrap_or(""));
+    pub(super) fn undefine(&mut self, text: &str) {
+        self.by_name.remove(text.split_whitespace().next().unwrap_or(""));
     }
 
     /// Parses and adds `NAME body` or `NAME(a, b) body`.
-    pub(super) fn define(&mut self, what: &str) -> Result<(), DotErrorKind> {
-        let end = name_length(what);
+    pub(super) fn define(&mut self, text: &str) -> Result<(), DotErrorKind> {
+        let end = name_length(text);
         if end == 0 {
-            return Err(fault(format!("#define {what}: a macro needs a name of letters")));
+            return Err(directive_error(format!(
+                "#define {text}: a macro needs a name of letters"
+            )));
         }
-        let (name, rest) = what.split_at(end);
-        let made = match rest.strip_prefix('(') {
-            Some(rest) => with_arguments(name, rest)?,
+        let (name, rest) = text.split_at(end);
+        let definition = match rest.strip_prefix('(') {
+            Some(rest) => function_like(name, rest)?,
             None => Macro { parameters: None, is_variadic: false, body: body(rest) },
         };
-        self.by_name.insert(name.to_owned(), made);
+        self.by_name.insert(name.to_owned(), definition);
         Ok(())
     }
 }
 
-fn with_arguments(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
+fn function_like(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
     let Some((list, rest)) = rest.split_once(')') else {
-        return Err(fault(format!("#define {name}(: close the list of arguments with `)`")));
+        return Err(directive_error(format!(
+            "#define {name}(: close the list of arguments with `)`"
+        )));
     };
     let mut parameters = Vec::new();
     let mut is_variadic = false;
-    for word in list.split(',').map(str::trim) {
-        match word.strip_suffix("...").map(str::trim) {
+    for parameter in list.split(',').map(str::trim) {
+        match parameter.strip_suffix("...").map(str::trim) {
             _ if is_variadic => {
-                return Err(fault(format!("#define {name}(: `...` must be the last argument")));
+                return Err(directive_error(format!(
+                    "#define {name}(: `...` must be the last argument"
+                )));
             }
             Some("") => {
                 is_variadic = true;
@@ -75,11 +81,13 @@ fn with_arguments(name: &str, rest: &str) -> Result<Macro, DotErrorKind> {
                 is_variadic = true;
                 parameters.push(named.to_owned());
             }
-            None if word.is_empty() && list.trim().is_empty() => {}
-            None if word.is_empty() || name_length(word) < word.len() => {
-                return Err(fault(format!("#define {name}({list}): {word:?} is no name")));
+            None if parameter.is_empty() && list.trim().is_empty() => {}
+            None if parameter.is_empty() || name_length(parameter) < parameter.len() => {
+                return Err(directive_error(format!(
+                    "#define {name}({list}): {parameter:?} is no name"
+                )));
             }
-            None => parameters.push(word.to_owned()),
+            None => parameters.push(parameter.to_owned()),
         }
     }
     Ok(Macro { parameters: Some(parameters), is_variadic, body: body(rest) })

@@ -13,7 +13,7 @@ mod source;
 
 use std::path::{Path, PathBuf};
 
-use super::read::{DotError, DotErrorKind};
+use super::parse::{DotError, DotErrorKind};
 use lines::{Line, Lines, State};
 use macros::Macros;
 pub(crate) use source::Source;
@@ -41,9 +41,10 @@ pub(crate) fn run(
     if !text.lines().any(|line| directive(line).is_some()) {
         return Ok(Source::plain(text, name.as_deref()));
     }
-    let mut run = Run { include, macros: Macros::default(), out: Writer::default(), includes: 0 };
-    run.file(&text, file, 0)?;
-    Ok(run.out.finish(text.ends_with('\n')))
+    let mut preprocessor =
+        Preprocessor { include, macros: Macros::default(), out: Writer::default(), includes: 0 };
+    preprocessor.file(&text, file, 0)?;
+    Ok(preprocessor.out.finish(text.ends_with('\n')))
 }
 
 /// The directive of a line and what follows it.
@@ -52,11 +53,11 @@ fn directive(line: &str) -> Option<(&str, &str)> {
     let line = line.trim_start_matches('\u{feff}').trim_start();
     let rest = line.strip_prefix('#')?.trim_start();
     let end = rest.find(|c: char| !c.is_ascii_alphabetic()).unwrap_or(rest.len());
-    let (word, rest) = rest.split_at(end);
-    DIRECTIVES.contains(&word).then(|| (word, rest.trim()))
+    let (directive_name, rest) = rest.split_at(end);
+    DIRECTIVES.contains(&directive_name).then(|| (directive_name, rest.trim()))
 }
 
-struct Run<'a> {
+struct Preprocessor<'a> {
     include: &'a [PathBuf],
     macros: Macros,
     out: Writer,
@@ -67,55 +68,56 @@ struct Run<'a> {
 struct Branch {
     line: usize,
     /// Whether the current branch is active.
-    is_live: bool,
+    is_active: bool,
     /// Whether any branch has been active.
-    had_live: bool,
+    was_taken: bool,
     had_else: bool,
     /// Whether all enclosing branches are active.
-    is_outer_live: bool,
+    is_outer_active: bool,
 }
 
-impl Run<'_> {
+impl Preprocessor<'_> {
     /// One file, from its first line to its last.
     fn file(&mut self, text: &str, path: Option<&Path>, depth: usize) -> Result<(), DotError> {
         let name = path.map(|path| path.to_string_lossy().into_owned());
-        let at = |line: usize, fault: DotErrorKind| DotError {
+        let at = |line: usize, error: DotErrorKind| DotError {
             file: name.clone(),
             line,
             column: 1,
-            fault,
+            fault: error,
         };
         let index = self.out.file(name.clone());
         let mut branches: Vec<Branch> = Vec::new();
         let mut state = State::Code;
         let mut lines = Lines::new(text);
         while let Some(line) = lines.next() {
-            let is_live = branches.last().is_none_or(|branch| branch.is_live);
+            let is_active = branches.last().is_none_or(|branch| branch.is_active);
             // In a string or a comment of several lines a `#` is text.
             let found = if state == State::Code { directive(&line.text) } else { None };
             match found {
-                Some(("include", what)) if is_live => {
+                Some(("include", text)) if is_active => {
                     self.out.blank(index, line.number);
-                    let (path, text) =
-                        self.find(what, path, depth).map_err(|fault| at(line.number, fault))?;
+                    let (path, text) = self
+                        .resolve_include(text, path, depth)
+                        .map_err(|error| at(line.number, error))?;
                     self.file(&text, Some(&path), depth + 1)?;
                 }
-                Some(("define", what)) if is_live => {
-                    self.macros.define(what).map_err(|fault| at(line.number, fault))?;
+                Some(("define", text)) if is_active => {
+                    self.macros.define(text).map_err(|error| at(line.number, error))?;
                 }
-                Some(("undef", what)) if is_live => self.macros.undefine(what),
-                Some(("error", what)) if is_live => {
-                    return Err(at(line.number, fault(format!("the file says: {what}"))));
+                Some(("undef", text)) if is_active => self.macros.undefine(text),
+                Some(("error", text)) if is_active => {
+                    return Err(at(line.number, directive_error(format!("the file says: {text}"))));
                 }
                 Some(("include" | "define" | "undef" | "error", _)) => {}
-                Some((word, what)) => {
-                    self.branch(&mut branches, word, what, line.number)
-                        .map_err(|fault| at(line.number, fault))?;
+                Some((directive_name, text)) => {
+                    self.branch(&mut branches, directive_name, text, line.number)
+                        .map_err(|error| at(line.number, error))?;
                 }
-                None if is_live => {
-                    let taken = self.text(line, &mut lines, &mut state);
-                    let (line, taken) = taken.map_err(|(number, fault)| at(number, fault))?;
-                    self.out.line(index, &line, taken);
+                None if is_active => {
+                    let expanded = self.text(line, &mut lines, &mut state);
+                    let (line, expanded) = expanded.map_err(|(number, error)| at(number, error))?;
+                    self.out.line(index, &line, expanded);
                     if self.out.len() > MAX_LENGTH {
                         return Err(at(line.number, too_long()));
                     }
@@ -124,9 +126,10 @@ impl Run<'_> {
             }
         }
         match branches.first() {
-            Some(open) => {
-                Err(at(open.line, fault("this condition has no end: close it with #endif".into())))
-            }
+            Some(open) => Err(at(
+                open.line,
+                directive_error("this condition has no end: close it with #endif".into()),
+            )),
             None => Ok(()),
         }
     }
@@ -144,126 +147,137 @@ impl Run<'_> {
         let mut line = line;
         let mut next = *state;
         if self.macros.is_empty() {
-            *state = lines::after(&line.text, next);
+            *state = lines::state_after(&line.text, next);
             return Ok((line, None));
         }
         let before = lines.clone();
         for _ in 0..MAX_LINES {
             next = *state;
             let number = line.number;
-            let done = expand::line(&line.text, &mut next, &self.macros);
-            match done.map_err(|fault| (number, fault))? {
-                expand::Done::Same => {
+            let expansion = expand::line(&line.text, &mut next, &self.macros);
+            match expansion.map_err(|error| (number, error))? {
+                expand::Expansion::Unchanged => {
                     *state = next;
                     return Ok((line, None));
                 }
-                expand::Done::Expanded(text) => {
+                expand::Expansion::Expanded(text) => {
                     *state = next;
                     return Ok((line, Some(text)));
                 }
-                expand::Done::NeedsMore(text) => match lines.next() {
+                expand::Expansion::Incomplete(text) => match lines.next() {
                     Some(more) if directive(&more.text).is_none() => line.join(&more),
                     // Unterminated: leave the name and the following lines unchanged.
                     Some(_) | None => {
                         *lines = before;
-                        lines.next_after(number);
+                        lines.skip_through(number);
                         *state = next;
-                        return Ok((line.cut(), Some(text)));
+                        return Ok((line.without_joined(), Some(text)));
                     }
                 },
             }
         }
-        let what = "the arguments of a macro that begin here have no end: close them with `)`";
-        Err((line.number, fault(what.into())))
+        let text = "the arguments of a macro that begin here have no end: close them with `)`";
+        Err((line.number, directive_error(text.into())))
     }
 
     /// Resolves an include: in the including file's directory first, then in the include
     /// directories.
-    fn find(
+    fn resolve_include(
         &mut self,
-        what: &str,
+        text: &str,
         from: Option<&Path>,
         depth: usize,
     ) -> Result<(PathBuf, String), DotErrorKind> {
-        let name = what.strip_prefix('"').and_then(|rest| rest.split('"').next());
-        let name = name.or_else(|| what.strip_prefix('<').and_then(|rest| rest.split('>').next()));
+        let name = text.strip_prefix('"').and_then(|rest| rest.split('"').next());
+        let name = name.or_else(|| text.strip_prefix('<').and_then(|rest| rest.split('>').next()));
         let Some(name) = name.filter(|name| !name.is_empty()) else {
-            return Err(fault(format!("#include {what}: name a file in quotes")));
+            return Err(directive_error(format!("#include {text}: name a file in quotes")));
         };
         self.includes += 1;
         if depth >= MAX_DEPTH || self.includes > MAX_INCLUDES {
-            let what =
+            let text =
                 format!("#include \"{name}\": too many files include each other, or one itself");
-            return Err(fault(what));
+            return Err(directive_error(text));
         }
-        let beside = from.and_then(Path::parent).unwrap_or(Path::new(""));
-        let folders = std::iter::once(beside).chain(self.include.iter().map(PathBuf::as_path));
-        for folder in folders {
-            let path = folder.join(name);
+        let parent_dir = from.and_then(Path::parent).unwrap_or(Path::new(""));
+        let dirs = std::iter::once(parent_dir).chain(self.include.iter().map(PathBuf::as_path));
+        for dir in dirs {
+            let path = dir.join(name);
             // Regular files only: skip a device or directory with that name.
             if !path.is_file() {
                 continue;
             }
             let bytes = std::fs::read(&path)
-                .map_err(|error| fault(format!("#include \"{name}\": {error}")))?;
-            let text = String::from_utf8(bytes)
-                .map_err(|_| fault(format!("#include \"{name}\": the file is not UTF-8")))?;
+                .map_err(|error| directive_error(format!("#include \"{name}\": {error}")))?;
+            let text = String::from_utf8(bytes).map_err(|_| {
+                directive_error(format!("#include \"{name}\": the file is not UTF-8"))
+            })?;
             return Ok((path, text));
         }
         let hint = "put it beside this file, or name its folder with -I";
-        Err(fault(format!("#include \"{name}\": there is no such file; {hint}")))
+        Err(directive_error(format!("#include \"{name}\": there is no such file; {hint}")))
     }
 
     /// Handles `#if` and its related directives.
     fn branch(
         &self,
         branches: &mut Vec<Branch>,
-        word: &str,
-        what: &str,
+        directive_name: &str,
+        text: &str,
         line: usize,
     ) -> Result<(), DotErrorKind> {
-        let is_outer_live = branches.last().is_none_or(|branch| branch.is_live);
+        let is_outer_active = branches.last().is_none_or(|branch| branch.is_active);
         let mut open = |is_true: bool| {
-            let is_live = is_outer_live && is_true;
+            let is_active = is_outer_active && is_true;
             branches.push(Branch {
                 line,
-                is_live,
-                had_live: is_live,
+                is_active,
+                was_taken: is_active,
                 had_else: false,
-                is_outer_live,
+                is_outer_active,
             });
         };
-        let name = what.split_whitespace().next().unwrap_or("");
-        match word {
+        let name = text.split_whitespace().next().unwrap_or("");
+        match directive_name {
             "ifdef" => open(self.macros.get(name).is_some()),
             "ifndef" => open(self.macros.get(name).is_none()),
-            "if" => open(is_outer_live && condition::holds(what, &self.macros)?),
+            "if" => open(is_outer_active && condition::evaluate(text, &self.macros)?),
             "endif" => {
-                branches.pop().ok_or_else(|| fault("#endif without #if: remove it".into()))?;
+                branches
+                    .pop()
+                    .ok_or_else(|| directive_error("#endif without #if: remove it".into()))?;
             }
             _ => {
                 let Some(branch) = branches.last_mut() else {
-                    return Err(fault(format!("#{word} without #if: remove it")));
+                    return Err(directive_error(format!(
+                        "#{directive_name} without #if: remove it"
+                    )));
                 };
                 if branch.had_else {
-                    return Err(fault(format!("#{word} behind #else: only one #else can be")));
+                    return Err(directive_error(format!(
+                        "#{directive_name} behind #else: only one #else can be"
+                    )));
                 }
-                branch.had_else = word == "else";
-                let may = branch.is_outer_live && !branch.had_live;
-                branch.is_live = may && (word == "else" || condition::holds(what, &self.macros)?);
-                branch.had_live |= branch.is_live;
+                branch.had_else = directive_name == "else";
+                let is_eligible = branch.is_outer_active && !branch.was_taken;
+                branch.is_active = is_eligible
+                    && (directive_name == "else" || condition::evaluate(text, &self.macros)?);
+                branch.was_taken |= branch.is_active;
             }
         }
         Ok(())
     }
 }
 
-fn fault(what: String) -> DotErrorKind {
-    DotErrorKind::Directive { what }
+fn directive_error(text: String) -> DotErrorKind {
+    DotErrorKind::Directive { what: text }
 }
 
 fn too_long() -> DotErrorKind {
-    fault(format!("included files and macros make more than {} MB of text", MAX_LENGTH >> 20))
+    directive_error(format!(
+        "included files and macros make more than {} MB of text",
+        MAX_LENGTH >> 20
+    ))
 }
 
 #[cfg(test)]

@@ -20,7 +20,7 @@ pub(crate) struct Origin {
 pub(super) struct Writer {
     source: Source,
     // The file and line that would continue the current exact range.
-    goes_on: Option<(usize, usize)>,
+    next_exact: Option<(usize, usize)>,
 }
 
 impl Writer {
@@ -38,7 +38,7 @@ impl Writer {
     pub(super) fn blank(&mut self, file: usize, line: usize) {
         self.origin(file, line, true);
         self.source.text.push('\n');
-        self.goes_on = Some((file, line + 1));
+        self.next_exact = Some((file, line + 1));
     }
 
     /// Appends a line, verbatim or expanded.
@@ -50,11 +50,11 @@ impl Writer {
             None => self.source.text.push_str(&line.text),
         }
         self.source.text.push('\n');
-        self.goes_on = is_exact.then_some((file, line.number + 1));
+        self.next_exact = is_exact.then_some((file, line.number + 1));
     }
 
     fn origin(&mut self, file: usize, line: usize, is_exact: bool) {
-        if !is_exact || self.goes_on != Some((file, line)) {
+        if !is_exact || self.next_exact != Some((file, line)) {
             let start = self.source.text.len();
             self.source.origins.push(Origin { start, file, line, is_exact });
         }
@@ -62,8 +62,8 @@ impl Writer {
 
     /// Finishes the text. It ends with a newline only if the file does, so that the end of input
     /// maps to an existing line.
-    pub(super) fn finish(mut self, is_ended: bool) -> Source {
-        if !is_ended && self.source.text.ends_with('\n') {
+    pub(super) fn finish(mut self, ends_with_newline: bool) -> Source {
+        if !ends_with_newline && self.source.text.ends_with('\n') {
             self.source.text.pop();
         }
         self.source
@@ -89,7 +89,7 @@ impl Source {
     }
 
     /// File, line and column of a byte of the text.
-    pub(crate) fn place(&self, at: usize) -> (Option<String>, usize, usize) {
+    pub(crate) fn location(&self, at: usize) -> (Option<String>, usize, usize) {
         let index = self.origins.partition_point(|origin| origin.start <= at);
         let whole = Origin { start: 0, file: 0, line: 1, is_exact: true };
         let origin = index.checked_sub(1).and_then(|index| self.origins.get(index));

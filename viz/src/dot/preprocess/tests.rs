@@ -52,16 +52,16 @@ fn a_file_without_directives_is_left_alone() {
 
 #[test]
 fn positions_map_to_the_original_files() {
-    let folder = std::env::temp_dir().join(format!("raftlens-preprocess-{}", std::process::id()));
-    std::fs::create_dir_all(folder.join("styles")).unwrap();
-    std::fs::write(folder.join("styles/styles.h"), "#define red color=\"red\"\nnode [shape=box\n")
+    let dir = std::env::temp_dir().join(format!("raftlens-preprocess-{}", std::process::id()));
+    std::fs::create_dir_all(dir.join("styles")).unwrap();
+    std::fs::write(dir.join("styles/styles.h"), "#define red color=\"red\"\nnode [shape=box\n")
         .unwrap();
-    std::fs::write(folder.join("self.h"), "#include \"self.h\"\n").unwrap();
-    let file = folder.join("a.dot");
-    let read = |text: &str| run(text.to_owned(), Some(&file), &[folder.join("styles")]);
+    std::fs::write(dir.join("self.h"), "#include \"self.h\"\n").unwrap();
+    let file = dir.join("a.dot");
+    let read = |text: &str| run(text.to_owned(), Some(&file), &[dir.join("styles")]);
     let source = read("digraph {\n#include \"styles.h\"\n]\n  a [red] b\n  c @\n}").unwrap();
-    let at = |what: &str| {
-        let (file, line, column) = source.place(source.text.find(what).unwrap());
+    let at = |text: &str| {
+        let (file, line, column) = source.location(source.text.find(text).unwrap());
         (file.unwrap().rsplit('/').next().unwrap().to_owned(), line, column)
     };
     assert_eq!(at("shape"), ("styles.h".to_owned(), 2, 7));
@@ -83,7 +83,7 @@ fn positions_map_to_the_original_files() {
         let error = read(text).unwrap_err().to_string();
         assert!(error.contains(expected), "{text}: {error}");
     }
-    std::fs::remove_dir_all(folder).unwrap();
+    std::fs::remove_dir_all(dir).unwrap();
 }
 
 #[test]

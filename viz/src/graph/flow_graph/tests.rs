@@ -34,7 +34,7 @@ fn edges_of_different_kind_or_port_are_not_merged() {
     graph.add_edge(a, b, FlowEdge::new(EdgeKind::Data));
     let port = FlowEdge { to_port: Some("term".to_owned()), ..FlowEdge::new(EdgeKind::Data) };
     graph.add_edge(a, b, port);
-    let counts: Vec<u64> = graph.edges().map(|(.., arrow)| arrow.count).collect();
+    let counts: Vec<u64> = graph.edges().map(|(.., edge)| edge.count).collect();
     assert_eq!(counts, [2, 0, 0]);
 }
 
@@ -46,22 +46,22 @@ fn clusters_come_outer_first_and_selection_keeps_order() {
     let c = graph.add_node(function(&[], "c"));
     graph.add_edge(a, b, FlowEdge::new(EdgeKind::Call));
     graph.add_edge(a, c, FlowEdge::new(EdgeKind::Call));
-    let (clusters, of_box) = graph.clusters();
+    let (clusters, of_node) = graph.clusters();
     assert_eq!(clusters.len(), 2);
     assert_eq!((clusters[0].parent, clusters[1].parent), (None, Some(0)));
-    assert_eq!(of_box, [Some(1), Some(0), None]);
-    let selected = graph.select(|flow_box| flow_box.identity != "b");
+    assert_eq!(of_node, [Some(1), Some(0), None]);
+    let selected = graph.select(|node| node.identity != "b");
     let left: Vec<&str> = selected.nodes().map(|(_, b)| b.identity.as_str()).collect();
     assert_eq!((left, selected.edge_count()), (vec!["a", "c"], 1));
     graph.first_owners = vec!["nobody".to_owned(), "S".to_owned(), "R".to_owned()];
     graph.add_node(function(&["S"], "d"));
-    let (clusters, of_box) = graph.clusters();
+    let (clusters, of_node) = graph.clusters();
     let tops: Vec<&str> = clusters
         .iter()
         .filter(|cluster| cluster.parent.is_none())
         .map(|cluster| cluster.path[0].as_str())
         .collect();
-    assert_eq!((tops, of_box), (vec!["S", "R"], vec![Some(2), Some(1), None, Some(0)]));
+    assert_eq!((tops, of_node), (vec!["S", "R"], vec![Some(2), Some(1), None, Some(0)]));
 }
 
 #[test]

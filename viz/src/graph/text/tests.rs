@@ -6,7 +6,7 @@ use super::*;
 fn latin_is_as_wide_as_arial() {
     // 500+278+556+222 and so on: "call" = c500 a557 l223 l223.
     assert!((Line::new("call", 10.0).width - 15.03).abs() < 0.01);
-    assert!(Line::new("call", 10.0).room > Line::new("call", 10.0).width);
+    assert!(Line::new("call", 10.0).max_width > Line::new("call", 10.0).width);
 }
 
 #[test]
@@ -20,7 +20,7 @@ fn ideographs_and_emoji_take_full_width() {
 fn wrapped_lines_fit_and_lose_nothing() {
     let title = "post_pending_read_index_on_replica::ready_to_handle";
     let lines = wrap(title, 12.0, 150.0, 4);
-    assert!(lines.len() > 1 && lines.iter().all(|line| line.room <= 150.0));
+    assert!(lines.len() > 1 && lines.iter().all(|line| line.max_width <= 150.0));
     let joined: String = lines.iter().map(|line| line.text.as_str()).collect();
     assert_eq!(joined, title);
 }
@@ -29,7 +29,7 @@ fn wrapped_lines_fit_and_lose_nothing() {
 fn overflowing_text_ends_in_an_ellipsis() {
     for text in ["x".repeat(100_000), "读".repeat(900), "a b ".repeat(400)] {
         let lines = wrap(&text, 12.0, 100.0, 3);
-        assert!(lines.len() <= 3 && lines.iter().all(|line| line.room <= 100.0));
+        assert!(lines.len() <= 3 && lines.iter().all(|line| line.max_width <= 100.0));
         assert!(lines.last().unwrap().text.ends_with('…'), "{lines:?}");
     }
 }
@@ -45,11 +45,11 @@ fn grapheme_clusters_are_not_split() {
     for character in ["👩‍👩‍👧‍👦", "🇩🇪", "👍🏽", "❤️", "1️⃣", "🏴󠁧󠁢󠁥󠁮󠁧󠁿", "e\u{301}\u{323}", "नि", "각"]
     {
         let line = Line::new(character, 10.0);
-        assert!(line.width <= 14.0 && line.width <= line.room, "{character}: {line:?}");
+        assert!(line.width <= 14.0 && line.width <= line.max_width, "{character}: {line:?}");
         // At any width, a grapheme cluster is kept whole or dropped.
         let text = character.repeat(20);
         for room in 10..80 {
-            let short = Line::shortened(&text, 10.0, f64::from(room)).text;
+            let short = Line::truncated(&text, 10.0, f64::from(room)).text;
             let kept = short.trim_end_matches('…');
             assert_eq!(
                 kept,
@@ -84,7 +84,10 @@ fn first_strong_character_sets_line_direction() {
     for text in ["read קריאה", "", "123", "读取", "→ x"] {
         assert!(!Line::new(text, 10.0).is_right_to_left(), "{text}");
     }
-    assert!(Line::new("read קריאה", 10.0).turns() && !Line::new("read", 10.0).turns());
+    assert!(
+        Line::new("read קריאה", 10.0).has_right_to_left()
+            && !Line::new("read", 10.0).has_right_to_left()
+    );
 }
 
 #[test]

@@ -42,13 +42,13 @@ fn nodes_have_identity_owner_kind_and_source() {
 #[test]
 fn edges_have_kind_and_field() {
     let chart = Chart::parse(CHART).unwrap();
-    let arrows: Vec<(usize, usize, EdgeKind, Option<&str>)> = chart
+    let edges: Vec<(usize, usize, EdgeKind, Option<&str>)> = chart
         .arrows
         .iter()
-        .map(|arrow| (arrow.from, arrow.to, arrow.kind, arrow.to_port.as_deref()))
+        .map(|edge| (edge.from, edge.to, edge.kind, edge.to_port.as_deref()))
         .collect();
     assert_eq!(
-        arrows,
+        edges,
         [
             (0, 1, EdgeKind::Data, None),
             (0, 2, EdgeKind::Call, Some("cb|k")),
@@ -64,20 +64,20 @@ fn a_chart_is_a_graph_and_its_dot_is_the_same_chart() {
     let graph = FlowGraph::from(&chart);
     let options = crate::DrawOptions { format: crate::Format::Dot, ..Default::default() };
     let again = Chart::parse(&crate::draw(&graph, &options).unwrap()).unwrap();
-    let boxes = |chart: &Chart| -> Vec<(String, Vec<String>, NodeKind)> {
+    let nodes = |chart: &Chart| -> Vec<(String, Vec<String>, NodeKind)> {
         let mut all: Vec<_> = (chart.boxes.iter())
             .map(|of| (of.id.clone(), of.owner.clone(), of.kind.clone()))
             .collect();
         all.sort_by(|a, b| a.0.cmp(&b.0));
         all
     };
-    let arrows = |chart: &Chart| -> Vec<(String, String, EdgeKind, Option<String>)> {
+    let edges = |chart: &Chart| -> Vec<(String, String, EdgeKind, Option<String>)> {
         let id = |index: usize| chart.boxes[index].id.clone();
-        let arrow = |a: &ChartEdge| (id(a.from), id(a.to), a.kind, a.to_port.clone());
-        chart.arrows.iter().map(arrow).collect()
+        let edge = |a: &ChartEdge| (id(a.from), id(a.to), a.kind, a.to_port.clone());
+        chart.arrows.iter().map(edge).collect()
     };
-    assert_eq!(boxes(&again), boxes(&chart));
-    assert_eq!(arrows(&again), arrows(&chart));
+    assert_eq!(nodes(&again), nodes(&chart));
+    assert_eq!(edges(&again), edges(&chart));
 }
 
 #[test]
@@ -94,7 +94,7 @@ fn defaults_hold_inside_their_cluster_and_backslash_n_is_the_name() {
     let case = &NodeKind::Case;
     assert_eq!(titles, [("a", &NodeKind::Function), ("b", case), ("c", case)]);
     assert_eq!(chart.boxes[2].owner, ["x"]);
-    let kinds: Vec<EdgeKind> = chart.arrows.iter().map(|arrow| arrow.kind).collect();
+    let kinds: Vec<EdgeKind> = chart.arrows.iter().map(|edge| edge.kind).collect();
     assert_eq!(kinds, [EdgeKind::Data, EdgeKind::Call]);
 }
 

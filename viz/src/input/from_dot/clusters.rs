@@ -2,9 +2,9 @@
 
 use std::collections::{HashMap, HashSet};
 
-use super::label::{self, Names};
-use super::{attributes, html, look};
-use crate::dot::read::{Document, Subgraph, Value};
+use super::label::{self, Substitutions};
+use super::{attributes, html, style};
+use crate::dot::parse::{Document, Subgraph, Value};
 use crate::graph::authored::{AuthoredCluster, TextLine};
 
 /// The clusters of a document.
@@ -14,7 +14,7 @@ pub(crate) struct Clusters {
     // For each subgraph that is a cluster, the names from the outermost one to it.
     paths: HashMap<usize, Vec<String>>,
     // For each node its innermost cluster; zero is none.
-    of_node: Vec<usize>,
+    node_clusters: Vec<usize>,
     by_name: HashMap<String, usize>,
 }
 
@@ -26,12 +26,12 @@ impl Clusters {
         let mut clusters = Clusters {
             around: vec![0; count],
             paths: HashMap::new(),
-            of_node: vec![0; document.nodes.len()],
+            node_clusters: vec![0; document.nodes.len()],
             by_name: HashMap::new(),
         };
         let mut taken: HashSet<Vec<String>> = HashSet::new();
-        let mut open: Vec<usize> = document.subgraphs[0].children.iter().rev().copied().collect();
-        while let Some(index) = open.pop() {
+        let mut stack: Vec<usize> = document.subgraphs[0].children.iter().rev().copied().collect();
+        while let Some(index) = stack.pop() {
             let subgraph = &document.subgraphs[index];
             let outer = clusters.around[subgraph.parent];
             clusters.around[index] = outer;
@@ -46,12 +46,12 @@ impl Clusters {
                 clusters.paths.insert(index, path);
                 clusters.by_name.entry(subgraph.name.to_string()).or_insert(index);
                 for node in document.members(index) {
-                    if clusters.of_node[node] == outer {
-                        clusters.of_node[node] = index;
+                    if clusters.node_clusters[node] == outer {
+                        clusters.node_clusters[node] = index;
                     }
                 }
             }
-            open.extend(subgraph.children.iter().rev());
+            stack.extend(subgraph.children.iter().rev());
         }
         clusters
     }
@@ -62,23 +62,23 @@ impl Clusters {
 
     /// The clusters around a node, outermost first.
     pub(crate) fn owner(&self, node: usize) -> Vec<String> {
-        self.paths.get(&self.of_node[node]).cloned().unwrap_or_default()
+        self.paths.get(&self.node_clusters[node]).cloned().unwrap_or_default()
     }
 
     /// The clusters around a node as indices of subgraphs, outermost first.
-    pub(crate) fn chain(&self, document: &Document, node: usize) -> Vec<usize> {
-        let mut chain = Vec::new();
-        let mut next = self.of_node[node];
+    pub(crate) fn ancestors(&self, document: &Document, node: usize) -> Vec<usize> {
+        let mut ancestors = Vec::new();
+        let mut next = self.node_clusters[node];
         while next != 0 {
-            chain.push(next);
+            ancestors.push(next);
             next = self.around[document.subgraphs[next].parent];
         }
-        chain.reverse();
-        chain
+        ancestors.reverse();
+        ancestors
     }
 
     /// Returns the path of the cluster that contains a subgraph.
-    pub(crate) fn path_around(&self, subgraph: usize) -> Vec<String> {
+    pub(crate) fn enclosing_cluster_path(&self, subgraph: usize) -> Vec<String> {
         self.paths.get(&self.around[subgraph]).cloned().unwrap_or_default()
     }
 
@@ -90,47 +90,49 @@ impl Clusters {
     /// The cluster of this name, if it holds `inside` and not `outside`: what `lhead` may name.
     pub(crate) fn around(&self, name: &str, inside: usize, outside: usize) -> Option<Vec<String>> {
         let path = self.paths.get(self.by_name.get(name)?)?;
-        let holds = |node: usize| {
-            self.paths.get(&self.of_node[node]).is_some_and(|of| of.starts_with(path))
+        let contains = |node: usize| {
+            self.paths
+                .get(&self.node_clusters[node])
+                .is_some_and(|node_path| node_path.starts_with(path))
         };
-        (holds(inside) && !holds(outside)).then(|| path.clone())
+        (contains(inside) && !contains(outside)).then(|| path.clone())
     }
 
     /// Returns the authored attributes of each cluster that contains a node.
     pub(crate) fn authored(&self, document: &Document) -> HashMap<Vec<String>, AuthoredCluster> {
-        let one = |(index, path): (&usize, &Vec<String>)| {
+        let entry = |(index, path): (&usize, &Vec<String>)| {
             let subgraph = &document.subgraphs[*index];
             let get = |name: &str| subgraph.get(name).map(|value| value.text.to_string());
             let authored = AuthoredCluster {
                 attributes: attributes(&subgraph.attributes),
                 title: title(subgraph),
-                look: look::cluster_look(&get),
+                look: style::cluster_style(&get),
             };
             (path.clone(), authored)
         };
         let mut used = HashSet::new();
-        for node in 0..self.of_node.len() {
-            let mut next = self.of_node[node];
+        for node in 0..self.node_clusters.len() {
+            let mut next = self.node_clusters[node];
             while next != 0 && used.insert(next) {
                 next = self.around[document.subgraphs[next].parent];
             }
         }
-        self.paths.iter().filter(|(index, _)| used.contains(index)).map(one).collect()
+        self.paths.iter().filter(|(index, _)| used.contains(index)).map(entry).collect()
     }
 }
 
 /// Graphviz draws a border round subgraphs of such a name, or with `cluster=true`.
 fn is_cluster(subgraph: &Subgraph) -> bool {
-    let said = subgraph.own.iter().find(|(key, _)| &**key == "cluster");
-    let by_word = said.is_some_and(|(_, Value { text, .. })| {
+    let attribute = subgraph.own.iter().find(|(key, _)| &**key == "cluster");
+    let has_attribute = attribute.is_some_and(|(_, Value { text, .. })| {
         matches!(text.to_ascii_lowercase().as_str(), "true" | "yes")
             || text.parse::<i64>().is_ok_and(|number| number != 0)
     });
-    by_word || (subgraph.name.starts_with("cluster") && !subgraph.is_anonymous)
+    has_attribute || (subgraph.name.starts_with("cluster") && !subgraph.is_anonymous)
 }
 
 fn title(subgraph: &Subgraph) -> Vec<TextLine> {
-    let names = Names { graph: &subgraph.name, ..Names::default() };
+    let names = Substitutions { graph: &subgraph.name, ..Substitutions::default() };
     match subgraph.get("label") {
         Some(value) if value.is_html => html::cells(&value.text, &names).lines,
         Some(value) => label::lines(&value.text, &names),

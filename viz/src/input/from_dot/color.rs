@@ -16,7 +16,7 @@ pub(super) fn color(value: &str) -> Option<Rgba> {
 /// Parses the first colour of a value, looking up unqualified names in `scheme`. Returns `None` for
 /// `transparent` and unknown colours.
 pub(super) fn color_in(value: &str, scheme: &str) -> Option<Rgba> {
-    let first = first(value);
+    let first = first_color(value);
     if let Some(digits) = first.strip_prefix('#') {
         return hex(digits);
     }
@@ -31,7 +31,7 @@ pub(super) fn color_in(value: &str, scheme: &str) -> Option<Rgba> {
         None => (scheme.trim(), first),
     };
     match scheme.to_ascii_lowercase().as_str() {
-        "" | "x11" => named(name),
+        "" | "x11" => x11(name),
         "svg" => svg(name),
         scheme => brewer(scheme, name),
     }
@@ -39,12 +39,12 @@ pub(super) fn color_in(value: &str, scheme: &str) -> Option<Rgba> {
 
 /// Whether a value names an unknown colour, which falls back to the palette and should be reported.
 pub(super) fn is_unknown(value: &str, scheme: &str) -> bool {
-    let first = first(value);
+    let first = first_color(value);
     !matches!(first, "" | "transparent" | "none") && color_in(value, scheme).is_none()
 }
 
 /// `red:blue` is a gradient or a double line, `red;0.5` a share of one.
-fn first(value: &str) -> &str {
+fn first_color(value: &str) -> &str {
     value.split([':', ';']).next().unwrap_or("").trim()
 }
 
@@ -63,7 +63,7 @@ fn svg(name: &str) -> Option<Rgba> {
         "green" => opaque([0, 0x80, 0]),
         "maroon" => opaque([0x80, 0, 0]),
         "purple" => opaque([0x80, 0, 0x80]),
-        other => listed(other).and_then(opaque),
+        other => lookup_name(other).and_then(opaque),
     }
 }
 
@@ -103,9 +103,9 @@ fn hsv(text: &str) -> Option<Rgba> {
 }
 
 /// A name of X11, with the numbered shades that most of them have.
-fn named(name: &str) -> Option<Rgba> {
+fn x11(name: &str) -> Option<Rgba> {
     let name: String = name.to_ascii_lowercase().chars().filter(|c| *c != ' ').collect();
-    if let Some(found) = listed(&name) {
+    if let Some(found) = lookup_name(&name) {
         return opaque(found);
     }
     let stem = name.trim_end_matches(|c: char| c.is_ascii_digit());
@@ -120,7 +120,7 @@ fn named(name: &str) -> Option<Rgba> {
     hex(shades.split(' ').nth(usize::try_from(number).ok()?.checked_sub(1)?)?)
 }
 
-fn listed(name: &str) -> Option<[u8; 3]> {
+fn lookup_name(name: &str) -> Option<[u8; 3]> {
     let mut words = NAMES.split_ascii_whitespace();
     while let (Some(known), Some(value)) = (words.next(), words.next()) {
         if known == name {
@@ -186,7 +186,7 @@ mod tests {
             ("0.666667 1 0.5", [0, 0, 128]),
         ];
         for (text, rgb) in table {
-            assert_eq!(color(text).map(|of| of.rgb), Some(rgb), "{text}");
+            assert_eq!(color(text).map(|parsed| parsed.rgb), Some(rgb), "{text}");
         }
         let schemes = [
             ("/blues9/9", "", [0x08, 0x30, 0x6b]),
@@ -198,7 +198,11 @@ mod tests {
             ("0.0 1.0 1.0", "blues9", [255, 0, 0]),
         ];
         for (text, scheme, rgb) in schemes {
-            assert_eq!(color_in(text, scheme).map(|of| of.rgb), Some(rgb), "{text} in {scheme}");
+            assert_eq!(
+                color_in(text, scheme).map(|parsed| parsed.rgb),
+                Some(rgb),
+                "{text} in {scheme}"
+            );
             assert!(!is_unknown(text, scheme));
         }
         for (text, scheme) in [
@@ -217,6 +221,6 @@ mod tests {
         {
             assert_eq!(color(text), None, "{text}");
         }
-        assert_eq!(color("#11223380").map(|of| of.alpha), Some(128));
+        assert_eq!(color("#11223380").map(|parsed| parsed.alpha), Some(128));
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::HashSet;
 
 use super::color::color;
-use super::label::{Lines, Names};
+use super::label::{LineBuilder, Substitutions};
 use crate::graph::authored::{Align, Cell, GridCell, TextLine};
 
 /// Maximum table nesting depth; deeper tables are flattened to their text.
@@ -15,12 +15,12 @@ const MAX_DEPTH: usize = 40;
 /// Maximum cells per label.
 const MAX_CELLS: usize = 2_000;
 /// Maximum column span or row span of a cell.
-const MAX_WIDTH: usize = 100;
+const MAX_SPAN: usize = 100;
 /// Maximum number of grid slots that a table's cells may cover.
-const MAX_TAKEN: usize = 50_000;
+const MAX_OCCUPIED_SLOTS: usize = 50_000;
 
 /// An open element on the parser's stack.
-enum Open {
+enum OpenElement {
     Text(Text),
     Table(Table),
 }
@@ -30,7 +30,7 @@ enum Open {
 struct Text {
     cell: Cell,
     span: (usize, usize),
-    lines: Lines,
+    lines: LineBuilder,
     align: Align,
     // Tables and the text between them, in order.
     parts: Vec<Cell>,
@@ -43,27 +43,27 @@ struct Table {
     // The row that is being filled, from 1; zero before the first.
     row: usize,
     column: usize,
-    taken: HashSet<(usize, usize)>,
+    occupied: HashSet<(usize, usize)>,
 }
 
 /// The cell that an HTML label describes.
-pub(super) fn cells(raw: &str, names: &Names<'_>) -> Cell {
-    let mut reader = Reader { open: vec![Open::Text(Text::default())], count: 0 };
+pub(super) fn cells(raw: &str, names: &Substitutions<'_>) -> Cell {
+    let mut parser = Parser { stack: vec![OpenElement::Text(Text::default())], count: 0 };
     let mut rest = raw;
     while !rest.is_empty() {
         if let Some(comment) = rest.strip_prefix("<!--") {
             rest = comment.find("-->").map_or("", |end| &comment[end + 3..]);
         } else if let Some(tag) = rest.strip_prefix('<') {
             let end = tag_end(tag);
-            reader.tag(&tag[..end]);
+            parser.tag(&tag[..end]);
             rest = tag.get(end + 1..).unwrap_or("");
         } else {
             let end = rest.find('<').unwrap_or(rest.len());
-            reader.text(&rest[..end], names);
+            parser.text(&rest[..end], names);
             rest = &rest[end..];
         }
     }
-    reader.finish()
+    parser.finish()
 }
 
 /// The byte of the `>` that ends a tag; those in quotes do not.
@@ -80,20 +80,20 @@ fn tag_end(tag: &str) -> usize {
     tag.len()
 }
 
-struct Reader {
-    open: Vec<Open>,
+struct Parser {
+    stack: Vec<OpenElement>,
     count: usize,
 }
 
-impl Reader {
+impl Parser {
     /// Appends text content, collapsing whitespace and newlines to one space.
-    fn text(&mut self, text: &str, names: &Names<'_>) {
-        let Some(Open::Text(open)) = self.open.last_mut() else { return };
+    fn text(&mut self, text: &str, names: &Substitutions<'_>) {
+        let Some(OpenElement::Text(open)) = self.stack.last_mut() else { return };
         let mut characters = text.chars();
         while let Some(character) = characters.next() {
             match character {
                 '\\' => match characters.next() {
-                    Some(ch) if names.of(ch).is_some() => {
+                    Some(ch) if names.expand(ch).is_some() => {
                         open.lines.escape(Some(ch), names);
                     }
                     other => {
@@ -102,7 +102,7 @@ impl Reader {
                     }
                 },
                 blank if blank.is_ascii_whitespace() => {
-                    if !open.lines.ends_in_blank() {
+                    if !open.lines.ends_with_space() {
                         open.lines.push(' ');
                     }
                 }
@@ -113,34 +113,34 @@ impl Reader {
 
     fn tag(&mut self, tag: &str) {
         let tag = tag.trim();
-        let is_whole = tag.ends_with('/');
+        let is_self_closing = tag.ends_with('/');
         let tag = tag.trim_end_matches('/');
         let name_end = tag.find(|c: char| c.is_whitespace()).unwrap_or(tag.len());
         let (name, attributes) = (tag[..name_end].to_ascii_lowercase(), &tag[name_end..]);
-        let depth = self.open.len();
-        let top = self.open.last_mut();
+        let depth = self.stack.len();
+        let top = self.stack.last_mut();
         match (name.as_str(), top) {
-            ("br", Some(Open::Text(text))) => {
+            ("br", Some(OpenElement::Text(text))) => {
                 let align =
                     attribute(attributes, "align").map_or(text.align, |value| align(&value));
                 text.lines.end(align);
             }
-            ("table", Some(Open::Text(_))) if depth < MAX_DEPTH => {
-                self.open.push(Open::Table(Table::new(attributes)));
+            ("table", Some(OpenElement::Text(_))) if depth < MAX_DEPTH => {
+                self.stack.push(OpenElement::Table(Table::new(attributes)));
             }
-            ("tr", Some(Open::Table(table))) => {
+            ("tr", Some(OpenElement::Table(table))) => {
                 table.row += 1;
                 table.column = 0;
             }
-            ("td", Some(Open::Table(table))) if self.count < MAX_CELLS => {
+            ("td", Some(OpenElement::Table(table))) if self.count < MAX_CELLS => {
                 self.count += 1;
                 let text = Text::new(attributes, table.has_cell_border);
-                self.open.push(Open::Text(text));
-                if is_whole {
+                self.stack.push(OpenElement::Text(text));
+                if is_self_closing {
                     self.close_cell();
                 }
             }
-            ("/td", Some(Open::Text(_))) => self.close_cell(),
+            ("/td", Some(OpenElement::Text(_))) => self.close_cell(),
             ("/table", _) => self.close_table(),
             _ => {}
         }
@@ -148,11 +148,11 @@ impl Reader {
 
     /// Ends a cell and puts it into its table.
     fn close_cell(&mut self) {
-        if self.open.len() < 2 {
+        if self.stack.len() < 2 {
             return;
         }
-        let Some(Open::Text(text)) = self.open.pop() else { return };
-        if let Some(Open::Table(table)) = self.open.last_mut() {
+        let Some(OpenElement::Text(text)) = self.stack.pop() else { return };
+        if let Some(OpenElement::Table(table)) = self.stack.last_mut() {
             let span = text.span;
             table.add(span, text.finish());
         }
@@ -160,25 +160,25 @@ impl Reader {
 
     /// Ends the innermost table, with a cell of it that was left open.
     fn close_table(&mut self) {
-        if matches!(self.open.last(), Some(Open::Text(_))) {
+        if matches!(self.stack.last(), Some(OpenElement::Text(_))) {
             self.close_cell();
         }
-        if !matches!(self.open.last(), Some(Open::Table(_))) {
+        if !matches!(self.stack.last(), Some(OpenElement::Table(_))) {
             return;
         }
-        let Some(Open::Table(table)) = self.open.pop() else { return };
-        if let Some(Open::Text(text)) = self.open.last_mut() {
+        let Some(OpenElement::Table(table)) = self.stack.pop() else { return };
+        if let Some(OpenElement::Text(text)) = self.stack.last_mut() {
             text.add_part(table.cell);
         }
     }
 
     fn finish(mut self) -> Cell {
-        while self.open.len() > 1 {
+        while self.stack.len() > 1 {
             self.close_table();
         }
-        match self.open.pop() {
-            Some(Open::Text(text)) => text.finish(),
-            Some(Open::Table(table)) => table.cell,
+        match self.stack.pop() {
+            Some(OpenElement::Text(text)) => text.finish(),
+            Some(OpenElement::Table(table)) => table.cell,
             None => Cell::default(),
         }
     }
@@ -203,13 +203,13 @@ impl Table {
     /// Puts a cell in the next free slot of the row.
     fn add(&mut self, span: (usize, usize), cell: Cell) {
         let row = self.row.saturating_sub(1);
-        while self.taken.remove(&(self.column, row)) {
+        while self.occupied.remove(&(self.column, row)) {
             self.column += 1;
         }
-        let has_room = self.taken.len() + span.0 * span.1 <= MAX_TAKEN;
-        let span = if has_room { span } else { (1, 1) };
+        let fits = self.occupied.len() + span.0 * span.1 <= MAX_OCCUPIED_SLOTS;
+        let span = if fits { span } else { (1, 1) };
         for below in row + 1..row + span.1 {
-            self.taken.extend((self.column..self.column + span.0).map(|column| (column, below)));
+            self.occupied.extend((self.column..self.column + span.0).map(|column| (column, below)));
         }
         self.cell.grid.push(GridCell { at: (self.column, row), span, cell });
         self.column += span.0;
@@ -220,7 +220,7 @@ impl Text {
     fn new(attributes: &str, has_border: bool) -> Text {
         let span = |name: &str| {
             let value = attribute(attributes, name).and_then(|value| value.trim().parse().ok());
-            value.unwrap_or(1usize).clamp(1, MAX_WIDTH)
+            value.unwrap_or(1usize).clamp(1, MAX_SPAN)
         };
         let own_border = attribute(attributes, "border");
         let balign = attribute(attributes, "balign").or_else(|| attribute(attributes, "align"));
@@ -251,7 +251,7 @@ impl Text {
         }
     }
 
-    fn trimmed(&self, lines: Lines) -> Vec<TextLine> {
+    fn trimmed(&self, lines: LineBuilder) -> Vec<TextLine> {
         let mut lines = lines.finish();
         if let Some(last) = lines.last_mut()
             && last.align == Align::Center
@@ -332,7 +332,7 @@ mod tests {
 
     #[test]
     fn text_keeps_its_breaks_and_loses_its_tags() {
-        let names = Names { node: "me", ..Names::default() };
+        let names = Substitutions { node: "me", ..Substitutions::default() };
         let cell = cells("<B>a &lt; b</B><BR ALIGN=\"LEFT\"/>\n <i>\\N</i> c<br/>", &names);
         assert_eq!(joined(&cell.lines, "|"), "a < b|me c");
         assert_eq!(cell.lines[0].align, Align::Left);
@@ -343,7 +343,7 @@ mod tests {
         let table = "<TABLE BORDER='0'><TR><TD COLSPAN=\"2\" PORT=\"t\">title</TD></TR>\
             <TR><TD ROWSPAN=\"2\">a</TD><TD PORT=\"b\" BGCOLOR=\"red\">b</TD></TR>\
             <TR><TD PORT='c'><TABLE><TR><TD>x</TD></TR></TABLE></TD></TR></TABLE>";
-        let cell = cells(table, &Names::default());
+        let cell = cells(table, &Substitutions::default());
         let places: Vec<_> = cell
             .grid
             .iter()
@@ -368,7 +368,7 @@ mod tests {
             "<td rowspan='9999999999999' colspan='99'>".repeat(1000),
             "<table x='".to_owned(),
         ] {
-            let _ = cells(&raw, &Names::default());
+            let _ = cells(&raw, &Substitutions::default());
         }
     }
 }

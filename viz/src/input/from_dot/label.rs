@@ -7,7 +7,7 @@ const ENTITIES: &str = include_str!("entities.txt");
 
 /// The substitutions for a label's escapes.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Names<'a> {
+pub(crate) struct Substitutions<'a> {
     /// `\N`: the name of the node.
     pub(crate) node: &'a str,
     /// `\G`: the name of the graph or cluster.
@@ -18,9 +18,9 @@ pub(crate) struct Names<'a> {
     pub(crate) label: &'a str,
 }
 
-impl Names<'_> {
+impl Substitutions<'_> {
     /// Returns the substitution for the escape `\` plus `letter`, if it is a name escape.
-    pub(crate) fn of(&self, character: char) -> Option<String> {
+    pub(crate) fn expand(&self, character: char) -> Option<String> {
         Some(match character {
             'N' => self.node.to_owned(),
             'G' => self.graph.to_owned(),
@@ -35,12 +35,12 @@ impl Names<'_> {
 
 /// Collects lines; `\l`, `\n` and `\r` end a line and set its alignment.
 #[derive(Debug, Default)]
-pub(crate) struct Lines {
+pub(crate) struct LineBuilder {
     done: Vec<TextLine>,
     current: String,
 }
 
-impl Lines {
+impl LineBuilder {
     pub(crate) fn push(&mut self, character: char) {
         match character {
             '\n' => self.end(Align::Center),
@@ -54,12 +54,12 @@ impl Lines {
     }
 
     /// Handles the character after a backslash.
-    pub(crate) fn escape(&mut self, escaped: Option<char>, names: &Names<'_>) {
+    pub(crate) fn escape(&mut self, escaped: Option<char>, names: &Substitutions<'_>) {
         match escaped {
             Some('n') => self.end(Align::Center),
             Some('l') => self.end(Align::Left),
             Some('r') => self.end(Align::Right),
-            Some(character) => match names.of(character) {
+            Some(character) => match names.expand(character) {
                 Some(name) => self.push_str(&name),
                 None => self.push(character),
             },
@@ -76,7 +76,7 @@ impl Lines {
         self.done.is_empty() && self.current.trim().is_empty()
     }
 
-    pub(crate) fn ends_in_blank(&self) -> bool {
+    pub(crate) fn ends_with_space(&self) -> bool {
         self.current.ends_with(' ')
     }
 
@@ -90,8 +90,8 @@ impl Lines {
 }
 
 /// The lines of a label.
-pub(crate) fn lines(raw: &str, names: &Names<'_>) -> Vec<TextLine> {
-    let mut lines = Lines::default();
+pub(crate) fn lines(raw: &str, names: &Substitutions<'_>) -> Vec<TextLine> {
+    let mut lines = LineBuilder::default();
     let mut characters = raw.chars();
     while let Some(character) = characters.next() {
         match character {
@@ -154,7 +154,7 @@ mod tests {
 
     #[test]
     fn escapes_break_and_align_lines() {
-        let names = Names { node: "a", graph: "g", ends: ("t", "h"), label: "" };
+        let names = Substitutions { node: "a", graph: "g", ends: ("t", "h"), label: "" };
         let found = lines(r"\N of \G\lright\rmid\n\E \x&lt;&#65;&bogus; & \", &names);
         let found: Vec<_> = found.iter().map(|line| (line.text.as_str(), line.align)).collect();
         let expected = [

@@ -6,15 +6,17 @@ mod color;
 mod encoding;
 mod html;
 pub(crate) mod label;
-mod look;
 pub(crate) mod record;
+mod style;
 mod warnings;
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use crate::dot::parse::{
+    self, Attributes, Document, DotError, DotErrorKind, Edge, LayeredAttributes, Value,
+};
 use crate::dot::preprocess::{self, Source};
-use crate::dot::read::{self, Attributes, Document, DotError, DotErrorKind, Edge, Shared, Value};
 use crate::graph::authored::{
     AuthoredEdge, AuthoredGraph, AuthoredNode, AuthoredRank, Cell, DotAttribute, Shape,
 };
@@ -23,7 +25,7 @@ use crate::graph::flow_graph::{
 };
 use crate::layout::{Direction, EdgeHints, RankKind, Side, Splines};
 use clusters::Clusters;
-use label::Names;
+use label::Substitutions;
 
 /// Points in an inch, the unit of `nodesep` and `ranksep`.
 const INCH: f64 = 72.0;
@@ -49,7 +51,7 @@ impl FlowGraph {
     /// Fails if `bytes` is not valid DOT. The error has the file, line, column and expected input.
     pub fn from_dot(bytes: &[u8], options: &DotOptions) -> Result<FlowGraph, DotError> {
         let source = source(bytes, options)?;
-        Ok(graph(&read::document(&source)?))
+        Ok(graph(&parse::document(&source)?))
     }
 }
 
@@ -58,14 +60,14 @@ pub(crate) fn source(bytes: &[u8], options: &DotOptions) -> Result<Source, DotEr
     let file = options.file.as_deref();
     match std::str::from_utf8(bytes) {
         Ok(text) => preprocess::run(text.to_owned(), file, &options.include),
-        Err(_) if encoding::says_latin1(bytes) => {
+        Err(_) if encoding::declares_latin1(bytes) => {
             preprocess::run(encoding::from_latin1(bytes), file, &options.include)
         }
         Err(error) => {
             let (good, bad) = bytes.split_at(error.valid_up_to());
             let good = String::from_utf8_lossy(good);
             let name = file.map(Path::to_string_lossy);
-            let (file, line, column) = Source::plain(&*good, name.as_deref()).place(good.len());
+            let (file, line, column) = Source::plain(&*good, name.as_deref()).location(good.len());
             let byte = bad.first().copied().unwrap_or_default();
             Err(DotError { file, line, column, fault: DotErrorKind::NotUtf8 { byte } })
         }
@@ -76,21 +78,21 @@ pub(crate) fn source(bytes: &[u8], options: &DotOptions) -> Result<Source, DotEr
 fn graph(document: &Document) -> FlowGraph {
     let root = &document.subgraphs[0];
     let get = |name: &str| root.get(name).map(|value| value.text.to_string());
-    let names = Names { graph: &root.name, ..Names::default() };
+    let names = Substitutions { graph: &root.name, ..Substitutions::default() };
     let title = root.get("label").map(|value| text(value, &names)).unwrap_or_default();
     let mut graph = FlowGraph::new(title);
     graph.left_out.more_graphs = document.more_graphs;
     count_simplified(document, &mut graph.left_out);
     let clusters = Clusters::new(document);
     let direction = direction(get("rankdir").as_deref());
-    let boxes: Vec<NodeId> = (document.used_ports().iter().enumerate())
+    let nodes: Vec<NodeId> = (document.used_ports().iter().enumerate())
         .map(|(index, ports)| {
-            graph.add_node(flow_box(document, index, &clusters, direction, ports))
+            graph.add_node(flow_node(document, index, &clusters, direction, ports))
         })
         .collect();
     for edge in &document.edges {
-        let arrow = arrow(document, edge, &clusters, &graph);
-        graph.add_parallel_edge(boxes[edge.tail.node], boxes[edge.head.node], arrow);
+        let flow_edge = convert_edge(document, edge, &clusters, &graph);
+        graph.add_parallel_edge(nodes[edge.tail.node], nodes[edge.head.node], flow_edge);
     }
     graph.annotations.warnings = warnings::find(document, &clusters, &graph);
     graph.authored = Some(Box::new(AuthoredGraph {
@@ -102,7 +104,7 @@ fn graph(document: &Document) -> FlowGraph {
         splines: splines(get("splines").as_deref()),
         box_gap: get("nodesep").and_then(|value| gap(&value)),
         rank_gap: get("ranksep").and_then(|value| gap(&value)),
-        ranks: ranks(document, &clusters, &boxes),
+        ranks: ranks(document, &clusters, &nodes),
         clusters: clusters.authored(document),
     }));
     graph
@@ -113,26 +115,26 @@ fn graph(document: &Document) -> FlowGraph {
 fn count_simplified(document: &Document, left_out: &mut Omitted) {
     let (mut colors, mut heads) = (BTreeSet::new(), BTreeSet::new());
     for node in &document.nodes {
-        colors.extend(look::unknown_colors(&|name| text_of(&node.attributes, name)));
+        colors.extend(style::unknown_colors(&|name| attribute_text(&node.attributes, name)));
     }
     for edge in &document.edges {
-        let get = |name: &str| text_of(&edge.attributes, name);
-        colors.extend(look::unknown_colors(&get));
+        let get = |name: &str| attribute_text(&edge.attributes, name);
+        colors.extend(style::unknown_colors(&get));
         let names = ["arrowhead", "arrowtail"].into_iter().filter_map(get);
-        heads.extend(names.filter(|name| name != "none" && look::head(name).1));
+        heads.extend(names.filter(|name| name != "none" && style::arrowhead(name).1));
     }
     for subgraph in &document.subgraphs {
         let get = |name: &str| subgraph.get(name).map(|value| value.text.to_string());
-        colors.extend(look::unknown_colors(&get));
+        colors.extend(style::unknown_colors(&get));
     }
     (left_out.colors, left_out.heads) = (colors.len() as u64, heads.len() as u64);
 }
 
-fn text_of(attributes: &Shared, name: &str) -> Option<String> {
+fn attribute_text(attributes: &LayeredAttributes, name: &str) -> Option<String> {
     attributes.get(name).map(|value| value.text.to_string())
 }
 
-fn flow_box(
+fn flow_node(
     document: &Document,
     index: usize,
     clusters: &Clusters,
@@ -141,8 +143,12 @@ fn flow_box(
 ) -> FlowNode {
     let node = &document.nodes[index];
     let get = |name: &str| node.attributes.get(name).map(|value| value.text.to_string());
-    let names = Names { node: &node.name, graph: &document.subgraphs[0].name, ..Names::default() };
-    let shape = look::shape(get("shape").as_deref());
+    let names = Substitutions {
+        node: &node.name,
+        graph: &document.subgraphs[0].name,
+        ..Substitutions::default()
+    };
+    let shape = style::shape(get("shape").as_deref());
     let default = Value { text: r"\N".into(), is_html: false };
     let label = node.attributes.get("label").unwrap_or(&default);
     let is_record = matches!(shape, Shape::Record | Shape::RoundRecord);
@@ -176,7 +182,7 @@ fn flow_box(
         url => (url, None),
     };
     let title = texts.into_iter().find(|text| !text.is_empty());
-    let names = Names { label: title.as_deref().unwrap_or(""), ..names };
+    let names = Substitutions { label: title.as_deref().unwrap_or(""), ..names };
     let note = node.attributes.get("xlabel").map(|value| text_lines(value, &names).join("\n"));
     let tooltip = node.attributes.get("tooltip").map(|value| text(value, &names));
     FlowNode {
@@ -190,10 +196,10 @@ fn flow_box(
         authored: Some(Box::new(AuthoredNode {
             attributes: attributes(&node.attributes.all()),
             shape,
-            look: look::look(&get),
-            least: look::least(&get),
-            outlines: look::outlines(&get),
-            font_tenths: look::font_tenths(&get),
+            look: style::element_style(&get),
+            least: style::min_size(&get),
+            outlines: style::peripheries(&get),
+            font_tenths: style::font_tenths(&get),
             cell,
             tooltip: tooltip.filter(|text| !text.is_empty()),
         })),
@@ -209,22 +215,29 @@ fn leaves(cell: &Cell, texts: &mut Vec<String>) {
     cell.grid.iter().for_each(|part| leaves(&part.cell, texts));
 }
 
-fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGraph) -> FlowEdge {
+fn convert_edge(
+    document: &Document,
+    edge: &Edge,
+    clusters: &Clusters,
+    graph: &FlowGraph,
+) -> FlowEdge {
     let get = |name: &str| edge.attributes.get(name).map(|value| value.text.to_string());
     let ends = (&*document.nodes[edge.tail.node].name, &*document.nodes[edge.head.node].name);
-    let names = Names { ends, graph: &document.subgraphs[0].name, ..Names::default() };
-    let of_graph = |name: &str| document.subgraphs[0].get(name).map(|value| value.text.to_string());
-    let mut look = look::look(&get);
+    let names =
+        Substitutions { ends, graph: &document.subgraphs[0].name, ..Substitutions::default() };
+    let graph_attribute =
+        |name: &str| document.subgraphs[0].get(name).map(|value| value.text.to_string());
+    let mut style = style::element_style(&get);
     // Without splines no edge is drawn, but nodes keep their positions.
-    look.is_invisible |= of_graph("splines")
+    style.is_invisible |= graph_attribute("splines")
         .is_some_and(|value| value.is_empty() || value.eq_ignore_ascii_case("none"));
     // Edges may end at clusters only in a compound graph.
     let is_compound =
-        of_graph("compound").is_some_and(|value| !value.is_empty() && is_true(&value));
+        graph_attribute("compound").is_some_and(|value| !value.is_empty() && is_true(&value));
     let is_data =
         get("class").is_some_and(|classes| classes.split_whitespace().any(|word| word == "data"));
-    let kind = if is_data || look.is_dashed { EdgeKind::Data } else { EdgeKind::Call };
-    let words = ["taillabel", "label", "xlabel", "headlabel"].into_iter().flat_map(|name| {
+    let kind = if is_data || style.is_dashed { EdgeKind::Data } else { EdgeKind::Call };
+    let label_lines = ["taillabel", "label", "xlabel", "headlabel"].into_iter().flat_map(|name| {
         let lines = edge.attributes.get(name).map(|value| text_lines(value, &names));
         lines.unwrap_or_default()
     });
@@ -233,29 +246,29 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
     };
     let from_raw = raw_port(&edge.tail.port, "tailport");
     let to_raw = raw_port(&edge.head.port, "headport");
-    let meets = |node: usize, raw: &Option<String>| {
-        let drawn = graph.node(NodeId::new(node)).authored.as_deref();
-        raw.as_deref().map_or((None, None), |raw| port(drawn, raw))
+    let attachment = |node: usize, raw: &Option<String>| {
+        let authored = graph.node(NodeId::new(node)).authored.as_deref();
+        raw.as_deref().map_or((None, None), |raw| port(authored, raw))
     };
-    let (from_port, from_side) = meets(edge.tail.node, &from_raw);
-    let (to_port, to_side) = meets(edge.head.node, &to_raw);
-    let (has_tail_head, is_headless) = heads(document.is_directed, &edge.attributes);
+    let (from_port, from_side) = attachment(edge.tail.node, &from_raw);
+    let (to_port, to_side) = attachment(edge.head.node, &to_raw);
+    let (has_tail_head, is_headless) = arrowhead_ends(document.is_directed, &edge.attributes);
     let number = |name: &str| get(name).and_then(|value| value.trim().parse::<f64>().ok());
     FlowEdge {
-        words: words.filter(|line| !line.is_empty()).collect(),
+        words: label_lines.filter(|line| !line.is_empty()).collect(),
         from_port,
         to_port,
         authored: Some(Box::new(AuthoredEdge {
             attributes: attributes(&edge.attributes.all()),
-            look,
+            look: style,
             from_side,
             to_side,
             from_port: from_raw,
             to_port: to_raw,
             has_tail_head,
             is_headless,
-            tail: look::head(&get("arrowtail").unwrap_or_default()).0,
-            head: look::head(&get("arrowhead").unwrap_or_default()).0,
+            tail: style::arrowhead(&get("arrowtail").unwrap_or_default()).0,
+            head: style::arrowhead(&get("arrowhead").unwrap_or_default()).0,
             url: ["edgeURL", "edgehref", "URL", "href"]
                 .into_iter()
                 .filter_map(&get)
@@ -280,7 +293,7 @@ fn arrow(document: &Document, edge: &Edge, clusters: &Clusters, graph: &FlowGrap
 }
 
 /// Returns whether the tail has an arrowhead, and whether the head lacks one.
-fn heads(is_directed: bool, attributes: &Shared) -> (bool, bool) {
+fn arrowhead_ends(is_directed: bool, attributes: &LayeredAttributes) -> (bool, bool) {
     let is =
         |name: &str, word: &str| attributes.get(name).is_some_and(|value| &*value.text == word);
     let dir = attributes
@@ -292,8 +305,8 @@ fn heads(is_directed: bool, attributes: &Shared) -> (bool, bool) {
 }
 
 /// Parses the text after a node's colon into a port and a side.
-fn port(drawn: Option<&AuthoredNode>, raw: &str) -> (Option<String>, Option<Side>) {
-    let has = |name: &str| drawn.is_some_and(|drawn| has_port(&drawn.cell, name));
+fn port(authored: Option<&AuthoredNode>, raw: &str) -> (Option<String>, Option<Side>) {
+    let has = |name: &str| authored.is_some_and(|authored| has_port(&authored.cell, name));
     if has(raw) {
         return (Some(raw.to_owned()), None);
     }
@@ -319,7 +332,7 @@ fn side(point: &str) -> Option<Side> {
 }
 
 /// Collects the subgraphs with rank constraints.
-fn ranks(document: &Document, clusters: &Clusters, boxes: &[NodeId]) -> Vec<AuthoredRank> {
+fn ranks(document: &Document, clusters: &Clusters, nodes: &[NodeId]) -> Vec<AuthoredRank> {
     let mut ranks = Vec::new();
     for (index, subgraph) in document.subgraphs.iter().enumerate().skip(1) {
         let Some((_, value)) = subgraph.own.iter().find(|(key, _)| &**key == "rank") else {
@@ -335,13 +348,13 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[NodeId]) -> Vec<Auth
             continue;
         }
         let members: Vec<NodeId> =
-            document.members(index).into_iter().map(|at| boxes[at]).collect();
+            document.members(index).into_iter().map(|at| nodes[at]).collect();
         if !members.is_empty() {
-            let mut owner = clusters.path_around(index);
+            let mut owner = clusters.enclosing_cluster_path(index);
             // Nodes of another cluster are referenced from an outer scope.
             for node in document.members(index) {
-                let of = clusters.owner(node);
-                let same = owner.iter().zip(&of).take_while(|(a, b)| a == b).count();
+                let node_owner = clusters.owner(node);
+                let same = owner.iter().zip(&node_owner).take_while(|(a, b)| a == b).count();
                 owner.truncate(same);
             }
             ranks.push(AuthoredRank { kind, word: value.text.to_string(), owner, boxes: members });
@@ -351,26 +364,26 @@ fn ranks(document: &Document, clusters: &Clusters, boxes: &[NodeId]) -> Vec<Auth
 }
 
 /// Returns how many of an edge's first and last label lines are its tail and head labels.
-pub(crate) fn end_label_lines(arrow: &AuthoredEdge) -> [usize; 2] {
+pub(crate) fn end_label_lines(edge: &AuthoredEdge) -> [usize; 2] {
     ["taillabel", "headlabel"].map(|name| {
-        let Some(attribute) = arrow.attributes.iter().find(|attribute| attribute.name == name)
+        let Some(attribute) = edge.attributes.iter().find(|attribute| attribute.name == name)
         else {
             return 0;
         };
         let value = Value { text: attribute.value.as_str().into(), is_html: attribute.is_html };
         // The names only need to be nonempty, so that a line such as `\T` counts.
-        let names = Names { ends: ("tail", "head"), ..Names::default() };
+        let names = Substitutions { ends: ("tail", "head"), ..Substitutions::default() };
         text_lines(&value, &names).iter().filter(|line| !line.is_empty()).count()
     })
 }
 
 /// A label as one line.
-fn text(value: &Value, names: &Names<'_>) -> String {
+fn text(value: &Value, names: &Substitutions<'_>) -> String {
     text_lines(value, names).join(" ").trim().to_owned()
 }
 
 /// A label as lines, whatever its form.
-fn text_lines(value: &Value, names: &Names<'_>) -> Vec<String> {
+fn text_lines(value: &Value, names: &Substitutions<'_>) -> Vec<String> {
     let mut texts = Vec::new();
     if value.is_html {
         let cell = html::cells(&value.text, names);

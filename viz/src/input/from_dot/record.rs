@@ -4,7 +4,7 @@
 //! brackets within text, as in `Vec<u8>` or `a < b > c`, are a port only if an edge refers to that
 //! port; Graphviz always hides them.
 
-use super::label::{Lines, Names};
+use super::label::{LineBuilder, Substitutions};
 use crate::graph::authored::{Cell, GridCell};
 
 /// Maximum brace nesting depth; deeper braces are text.
@@ -14,7 +14,7 @@ const MAX_FIELDS: usize = 2_000;
 
 /// A list of fields that is being read.
 #[derive(Default)]
-struct Open {
+struct FieldList {
     fields: Vec<Cell>,
     field: Field,
 }
@@ -23,7 +23,7 @@ struct Open {
 #[derive(Default)]
 struct Field {
     port: Option<String>,
-    lines: Lines,
+    lines: LineBuilder,
     inside: Option<Cell>,
     // Number of literal braces in its text.
     literal_braces: usize,
@@ -31,13 +31,18 @@ struct Field {
 
 /// Parses a record label into cells. `is_column` is whether the top-level fields are stacked
 /// vertically; `used_ports` are the node's ports that edges refer to, sorted.
-pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &[&str]) -> Cell {
-    let mut open = vec![Open::default()];
+pub(crate) fn cells(
+    raw: &str,
+    names: &Substitutions<'_>,
+    is_column: bool,
+    used_ports: &[&str],
+) -> Cell {
+    let mut stack = vec![FieldList::default()];
     let mut count = 0usize;
     let mut characters = raw.chars();
     while let Some(character) = characters.next() {
-        let depth = open.len();
-        let Some(current) = open.last_mut() else { break };
+        let depth = stack.len();
+        let Some(current) = stack.last_mut() else { break };
         let field = &mut current.field;
         match character {
             '|' => {
@@ -51,11 +56,11 @@ pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &
                 }
             }
             '{' if field.inside.is_none() && field.lines.is_empty() && depth < MAX_DEPTH => {
-                open.push(Open::default());
+                stack.push(FieldList::default());
             }
             '}' if depth > 1 && field.literal_braces == 0 => {
-                let inner = open.pop().unwrap_or_default().finish(is_column == (depth % 2 == 1));
-                if let Some(outer) = open.last_mut() {
+                let inner = stack.pop().unwrap_or_default().finish(is_column == (depth % 2 == 1));
+                if let Some(outer) = stack.last_mut() {
                     outer.field.inside = Some(inner);
                 }
             }
@@ -71,7 +76,7 @@ pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &
                 escaped => field.lines.escape(escaped, names),
             },
             // Collapse repeated spaces and drop leading ones.
-            ' ' if field.lines.is_empty() || field.lines.ends_in_blank() => {}
+            ' ' if field.lines.is_empty() || field.lines.ends_with_space() => {}
             other => {
                 match other {
                     '{' => field.literal_braces += 1,
@@ -83,18 +88,18 @@ pub(crate) fn cells(raw: &str, names: &Names<'_>, is_column: bool, used_ports: &
         }
     }
     // Braces that were never closed end with the label.
-    while open.len() > 1 {
-        let column = is_column == (open.len() % 2 == 1);
-        let inner = open.pop().unwrap_or_default().finish(column);
-        if let Some(outer) = open.last_mut() {
+    while stack.len() > 1 {
+        let column = is_column == (stack.len() % 2 == 1);
+        let inner = stack.pop().unwrap_or_default().finish(column);
+        if let Some(outer) = stack.last_mut() {
             outer.field.inside = Some(inner);
         }
     }
-    open.pop().unwrap_or_default().finish(is_column)
+    stack.pop().unwrap_or_default().finish(is_column)
 }
 
 /// The byte of the `>` that ends a port, on the same field.
-fn ending(rest: &str) -> Option<usize> {
+fn port_name_end(rest: &str) -> Option<usize> {
     let end = rest.find(['>', '|', '{', '}', '<'])?;
     rest[end..].starts_with('>').then_some(end)
 }
@@ -104,7 +109,7 @@ fn port_name(raw: &str) -> String {
     raw.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
-impl Open {
+impl FieldList {
     fn finish(mut self, is_column: bool) -> Cell {
         self.fields.push(self.field.finish(is_column));
         let cells = self.fields.into_iter().enumerate();
@@ -119,11 +124,11 @@ impl Open {
 impl Field {
     /// Returns the byte offset of the `>` in `rest` if the `<` before `rest` opens a port.
     fn port_end(&self, rest: &str, used_ports: &[&str]) -> Option<usize> {
-        let end = ending(rest)?;
+        let end = port_name_end(rest)?;
         let name = &rest[..end];
         let is_one_word = !name.is_empty() && !name.contains(char::is_whitespace);
-        let stands_apart = self.lines.is_empty() || (self.lines.ends_in_blank() && is_one_word);
-        let is_port = (stands_apart && !name.contains('\\'))
+        let is_delimited = self.lines.is_empty() || (self.lines.ends_with_space() && is_one_word);
+        let is_port = (is_delimited && !name.contains('\\'))
             || used_ports.binary_search(&port_name(name).as_str()).is_ok();
         is_port.then_some(end)
     }
@@ -147,19 +152,19 @@ mod tests {
     use super::*;
 
     /// Formats a cell compactly: `|` between side-by-side fields, `/` between stacked ones.
-    fn shown(cell: &Cell) -> String {
+    fn render(cell: &Cell) -> String {
         let port = cell.port.as_ref().map(|port| format!("<{port}>")).unwrap_or_default();
         if cell.grid.is_empty() {
             return format!("{port}{}", super::super::label::joined(&cell.lines, "¶"));
         }
         let column = cell.grid.last().is_some_and(|last| last.at.1 > 0);
-        let parts: Vec<String> = cell.grid.iter().map(|part| shown(&part.cell)).collect();
+        let parts: Vec<String> = cell.grid.iter().map(|part| render(&part.cell)).collect();
         format!("{port}({})", parts.join(if column { "/" } else { "|" }))
     }
 
     #[test]
-    fn fields_nest_and_turn() {
-        let names = Names { node: "me", ..Names::default() };
+    fn braces_nest_fields_and_flip_orientation() {
+        let names = Substitutions { node: "me", ..Substitutions::default() };
         let table = [
             ("a|<p>  b  c |{d|<q> e|{f|g}}|h", "(a/<p>b c/(d|<q>e|(f/g))/h)"),
             (r"\N|x\|y\{\}\<\>|l\lm\r", "(me/x|y{}<>/l¶m)"),
@@ -178,14 +183,14 @@ mod tests {
             ("a}|b", "(a}/b)"),
         ];
         for (raw, expected) in table {
-            assert_eq!(shown(&cells(raw, &names, true, &["used"])), expected, "{raw}");
+            assert_eq!(render(&cells(raw, &names, true, &["used"])), expected, "{raw}");
         }
-        assert_eq!(shown(&cells("a|{b|c}", &names, false, &[])), "(a|(b/c))");
+        assert_eq!(render(&cells("a|{b|c}", &names, false, &[])), "(a|(b/c))");
     }
 
     #[test]
     fn hostile_labels_stay_small() {
-        let names = Names::default();
+        let names = Substitutions::default();
         for raw in ["{".repeat(100_000), "|".repeat(1_000_000), "<".repeat(100_000)] {
             let cell = cells(&raw, &names, true, &[]);
             assert!(cell.grid.len() <= MAX_FIELDS);

@@ -4,11 +4,11 @@ use std::collections::HashSet;
 
 use super::clusters::Clusters;
 use super::{is_true, port};
-use crate::dot::read::{Document, Edge};
+use crate::dot::parse::{Document, Edge};
 use crate::graph::flow_graph::{FlowGraph, NodeId};
 
 /// The attributes that affect a drawing here. A name one edit away from one of them is a typo.
-const DRAWN: &str = "arrowhead arrowtail bgcolor class cluster color colorscheme compound constraint \
+const SUPPORTED_ATTRIBUTES: &str = "arrowhead arrowtail bgcolor class cluster color colorscheme compound constraint \
     fillcolor fontcolor fontsize headlabel headport height label lhead ltail minlen nodesep pencolor \
     penwidth peripheries rankdir ranksep shape splines style taillabel tailport tooltip weight width xlabel";
 
@@ -47,16 +47,16 @@ fn misspelt_attributes(document: &Document) -> Vec<String> {
     let mut seen = HashSet::new();
     let names = graphs.chain(nodes).chain(edges).flatten().map(|(name, _)| name);
     let unknown = names.filter(|name| {
-        seen.insert(name.clone()) && !DRAWN.split(' ').any(|known| known == &**name)
+        seen.insert(name.clone()) && !SUPPORTED_ATTRIBUTES.split(' ').any(|known| known == &**name)
     });
     let warning = |name: std::rc::Rc<str>| {
         let is_near = |known: &&str| {
             name.len().abs_diff(known.len()) <= 1 && strsim::osa_distance(&name, known) == 1
         };
-        let meant = DRAWN.split(' ').find(is_near)?;
+        let suggestion = SUPPORTED_ATTRIBUTES.split(' ').find(is_near)?;
         // Graphviz has these too, although they are one edit from `height` and `width`.
         (!matches!(&*name, "lheight" | "lwidth"))
-            .then(|| format!("unknown attribute {name:?} is ignored; did you mean {meant}?"))
+            .then(|| format!("unknown attribute {name:?} is ignored; did you mean {suggestion}?"))
     };
     unknown.filter_map(warning).collect()
 }
@@ -85,8 +85,8 @@ fn edge_warnings(
             } else if !is_compound {
                 Some("it needs compound=true on the graph".to_owned())
             } else {
-                let holds = clusters.around(cluster, end.node, other.node).is_some();
-                (!holds).then(|| {
+                let is_valid = clusters.around(cluster, end.node, other.node).is_some();
+                (!is_valid).then(|| {
                     format!(
                         "the cluster must contain {:?} and not {:?}",
                         name(end.node),

@@ -4,10 +4,10 @@ use syn::punctuated::Punctuated;
 use syn::{Attribute, Item, Meta, Token};
 
 /// `cfg` options that a normal build never sets.
-const NEVER: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing", "doctest"];
+const TEST_ONLY_OPTIONS: [&str; 6] = ["test", "loom", "miri", "kani", "fuzzing", "doctest"];
 
 /// Whether the attributes exclude an item from a normal build.
-pub(super) fn is_left_out(attributes: &[Attribute]) -> bool {
+pub(super) fn is_excluded(attributes: &[Attribute]) -> bool {
     attributes.iter().any(|attribute| {
         let path = attribute.path();
         let last = path.segments.last().map(|segment| segment.ident.to_string());
@@ -16,23 +16,25 @@ pub(super) fn is_left_out(attributes: &[Attribute]) -> bool {
             return true;
         }
         path.is_ident("cfg")
-            && attribute.parse_args::<Meta>().is_ok_and(|meta| value(&meta, 0) == Some(false))
+            && attribute.parse_args::<Meta>().is_ok_and(|meta| evaluate(&meta, 0) == Some(false))
     })
 }
 
 /// Evaluates a `cfg` predicate; `None` if it depends on the build.
-fn value(meta: &Meta, depth: usize) -> Option<bool> {
+fn evaluate(meta: &Meta, depth: usize) -> Option<bool> {
     if depth > 32 {
         return None;
     }
     match meta {
-        Meta::Path(path) => NEVER.iter().any(|name| path.is_ident(name)).then_some(false),
+        Meta::Path(path) => {
+            TEST_ONLY_OPTIONS.iter().any(|name| path.is_ident(name)).then_some(false)
+        }
         Meta::List(list) => {
             let parser = Punctuated::<Meta, Token![,]>::parse_terminated;
             let parts = list.parse_args_with(parser).ok()?;
-            let mut parts = parts.iter().map(|part| value(part, depth + 1));
+            let mut parts = parts.iter().map(|part| evaluate(part, depth + 1));
             if list.path.is_ident("not") {
-                parts.next()?.map(|holds| !holds)
+                parts.next()?.map(|is_true| !is_true)
             } else if list.path.is_ident("all") {
                 parts.any(|part| part == Some(false)).then_some(false)
             } else if list.path.is_ident("any") {

@@ -18,29 +18,29 @@ use super::{Function, Name, NameKind, SkippedSource};
 
 /// The location of an item.
 #[derive(Clone)]
-struct Place {
+struct ItemLocation {
     module: usize,
     /// Index of its file, and the inline modules around it there.
     file: usize,
-    inside: Vec<String>,
+    inline_modules: Vec<String>,
 }
 
 /// Builds the symbol tables of a source, with names only.
-pub(super) fn collect<'a>(files: &'a Files, left_out: &mut Vec<SkippedSource>) -> Tables<'a> {
-    let mut collector = Collector { files, left_out, tables: Tables::default() };
+pub(super) fn collect<'a>(files: &'a Files, skipped: &mut Vec<SkippedSource>) -> Tables<'a> {
+    let mut collector = Collector { files, skipped, tables: Tables::default() };
     for (name, file) in &files.crates {
         let module = collector.module(None, name.clone());
         // A binary with the same name refers to the library by that name.
         collector.tables.crates.entry(name.clone()).or_insert(module);
-        let place = Place { module, file: *file, inside: Vec::new() };
-        collector.items(&files.files[*file].syntax.items, &place);
+        let location = ItemLocation { module, file: *file, inline_modules: Vec::new() };
+        collector.items(&files.files[*file].syntax.items, &location);
     }
     collector.tables
 }
 
 struct Collector<'a, 'l> {
     files: &'a Files,
-    left_out: &'l mut Vec<SkippedSource>,
+    skipped: &'l mut Vec<SkippedSource>,
     tables: Tables<'a>,
 }
 
@@ -49,7 +49,7 @@ pub(super) fn line(ident: &Ident) -> u32 {
 }
 
 /// The name without the `r#` of a keyword.
-pub(super) fn text(ident: &Ident) -> Rc<str> {
+pub(super) fn ident_text(ident: &Ident) -> Rc<str> {
     let text = ident.to_string();
     text.strip_prefix("r#").unwrap_or(&text).into()
 }
@@ -70,60 +70,60 @@ impl<'a> Collector<'a, '_> {
         self.tables.modules[module].names.entry(name).or_default().push(def);
     }
 
-    fn items(&mut self, items: &'a [Item], place: &Place) {
+    fn items(&mut self, items: &'a [Item], location: &ItemLocation) {
         for item in items {
-            if !cfg::is_left_out(cfg::attributes(item)) {
-                self.item(item, place);
+            if !cfg::is_excluded(cfg::attributes(item)) {
+                self.item(item, location);
             }
         }
     }
 
-    fn item(&mut self, item: &'a Item, place: &Place) {
+    fn item(&mut self, item: &'a Item, location: &ItemLocation) {
         match item {
             Item::Fn(item) => {
-                let function = self.function(&item.sig, Some(&item.block), place, Owner::Module);
-                self.define(place.module, text(&item.sig.ident), Def::Function(function));
+                let function = self.function(&item.sig, Some(&item.block), location, Owner::Module);
+                self.define(location.module, ident_text(&item.sig.ident), Def::Function(function));
             }
-            Item::Struct(item) => self.type_def(&item.ident, TypeSyntax::Struct(item), place),
-            Item::Enum(item) => self.type_def(&item.ident, TypeSyntax::Enum(item), place),
-            Item::Union(item) => self.type_def(&item.ident, TypeSyntax::Union(item), place),
-            Item::Type(item) => self.type_def(&item.ident, TypeSyntax::Alias(item), place),
-            Item::Trait(item) => self.trait_def(item, place),
-            Item::Impl(item) => self.impl_def(item, place),
-            Item::Const(item) => self.constant(&item.ident, &item.ty, place),
-            Item::Static(item) => self.constant(&item.ident, &item.ty, place),
-            Item::Mod(item) => self.inner_module(item, place),
+            Item::Struct(item) => self.type_def(&item.ident, TypeSyntax::Struct(item), location),
+            Item::Enum(item) => self.type_def(&item.ident, TypeSyntax::Enum(item), location),
+            Item::Union(item) => self.type_def(&item.ident, TypeSyntax::Union(item), location),
+            Item::Type(item) => self.type_def(&item.ident, TypeSyntax::Alias(item), location),
+            Item::Trait(item) => self.trait_def(item, location),
+            Item::Impl(item) => self.impl_def(item, location),
+            Item::Const(item) => self.constant(&item.ident, &item.ty, location),
+            Item::Static(item) => self.constant(&item.ident, &item.ty, location),
+            Item::Mod(item) => self.inner_module(item, location),
             Item::Use(item) => {
-                let outside = item.leading_colon.is_some();
-                let mut path = if outside { vec![String::new()] } else { Vec::new() };
-                self.import(&item.tree, &mut path, place.module);
+                let is_global = item.leading_colon.is_some();
+                let mut path = if is_global { vec![String::new()] } else { Vec::new() };
+                self.import(&item.tree, &mut path, location.module);
             }
             Item::ExternCrate(item) => {
                 let path: Rc<[String]> = Rc::new([String::new(), item.ident.to_string()]);
                 let name = item.rename.as_ref().map_or(&item.ident, |(_, name)| name);
-                self.define(place.module, text(name), Def::Use(path));
+                self.define(location.module, ident_text(name), Def::Use(path));
             }
-            Item::Macro(item) => self.macro_item(item, place),
+            Item::Macro(item) => self.macro_item(item, location),
             Item::ForeignMod(_) | Item::TraitAlias(_) | Item::Verbatim(_) => {}
             _ => {}
         }
     }
 
-    fn inner_module(&mut self, item: &'a syn::ItemMod, place: &Place) {
+    fn inner_module(&mut self, item: &'a syn::ItemMod, location: &ItemLocation) {
         let name = item.ident.to_string();
         if let Some((_, items)) = &item.content {
-            let module = self.module(Some(place.module), name.clone());
-            self.define(place.module, text(&item.ident), Def::Module(module));
-            let mut inner = Place { module, ..place.clone() };
-            inner.inside.push(name);
+            let module = self.module(Some(location.module), name.clone());
+            self.define(location.module, ident_text(&item.ident), Def::Module(module));
+            let mut inner = ItemLocation { module, ..location.clone() };
+            inner.inline_modules.push(name);
             self.items(items, &inner);
             return;
         }
-        let key = (place.file, place.inside.clone(), name.clone());
+        let key = (location.file, location.inline_modules.clone(), name.clone());
         if let Some(file) = self.files.modules.get(&key) {
-            let module = self.module(Some(place.module), name);
-            self.define(place.module, text(&item.ident), Def::Module(module));
-            let inner = Place { module, file: *file, inside: Vec::new() };
+            let module = self.module(Some(location.module), name);
+            self.define(location.module, ident_text(&item.ident), Def::Module(module));
+            let inner = ItemLocation { module, file: *file, inline_modules: Vec::new() };
             self.items(&self.files.files[*file].syntax.items, &inner);
         }
     }
@@ -141,14 +141,14 @@ impl<'a> Collector<'a, '_> {
             }
             UseTree::Name(tree) => {
                 path.push(tree.ident.to_string());
-                self.define(module, text(&tree.ident), Def::Use(path.as_slice().into()));
+                self.define(module, ident_text(&tree.ident), Def::Use(path.as_slice().into()));
                 path.pop();
             }
             UseTree::Rename(tree) => {
                 if tree.ident != "self" {
                     path.push(tree.ident.to_string());
                 }
-                self.define(module, text(&tree.rename), Def::Use(path.as_slice().into()));
+                self.define(module, ident_text(&tree.rename), Def::Use(path.as_slice().into()));
                 if tree.ident != "self" {
                     path.pop();
                 }
@@ -161,36 +161,42 @@ impl<'a> Collector<'a, '_> {
     }
 
     /// Adds a name to the public graph.
-    fn name(&mut self, name: String, kind: NameKind, ident: &Ident, place: &Place) -> usize {
-        let file = self.files.files[place.file].path.clone();
+    fn name(
+        &mut self,
+        name: String,
+        kind: NameKind,
+        ident: &Ident,
+        location: &ItemLocation,
+    ) -> usize {
+        let file = self.files.files[location.file].path.clone();
         self.tables.names.push(Name { name, kind, file, line: line(ident) });
         self.tables.names.len() - 1
     }
 
-    fn type_def(&mut self, ident: &'a Ident, syntax: TypeSyntax<'a>, place: &Place) {
+    fn type_def(&mut self, ident: &'a Ident, syntax: TypeSyntax<'a>, location: &ItemLocation) {
         let index = self.tables.types.len();
-        let name = text(ident);
+        let name = ident_text(ident);
         let mut names = HashMap::new();
-        names.insert("".into(), self.name(name.to_string(), NameKind::Type, ident, place));
+        names.insert("".into(), self.name(name.to_string(), NameKind::Type, ident, location));
         let fields = match syntax {
             TypeSyntax::Struct(item) => Some(item.fields.iter()),
             TypeSyntax::Union(_) | TypeSyntax::Enum(_) | TypeSyntax::Alias(_) => None,
         };
         for field in fields.into_iter().flatten().filter_map(|field| field.ident.as_ref()) {
-            let shown = format!("{name}::{}", text(field));
-            let at = self.name(shown, NameKind::Field, field, place);
-            names.insert(format!(".{}", text(field)).into(), at);
+            let qualified = format!("{name}::{}", ident_text(field));
+            let at = self.name(qualified, NameKind::Field, field, location);
+            names.insert(format!(".{}", ident_text(field)).into(), at);
         }
         if let TypeSyntax::Enum(item) = syntax {
-            for variant in item.variants.iter().filter(|variant| !cfg::is_left_out(&variant.attrs))
+            for variant in item.variants.iter().filter(|variant| !cfg::is_excluded(&variant.attrs))
             {
-                let shown = format!("{name}::{}", text(&variant.ident));
-                let at = self.name(shown, NameKind::Variant, &variant.ident, place);
-                names.insert(text(&variant.ident), at);
+                let qualified = format!("{name}::{}", ident_text(&variant.ident));
+                let at = self.name(qualified, NameKind::Variant, &variant.ident, location);
+                names.insert(ident_text(&variant.ident), at);
             }
         }
         self.tables.types.push(TypeDef {
-            module: place.module,
+            module: location.module,
             name: name.clone(),
             syntax,
             params: Vec::new(),
@@ -199,42 +205,42 @@ impl<'a> Collector<'a, '_> {
             alias: None,
             names,
         });
-        self.define(place.module, name, Def::Type(index));
+        self.define(location.module, name, Def::Type(index));
     }
 
-    fn trait_def(&mut self, item: &'a syn::ItemTrait, place: &Place) {
+    fn trait_def(&mut self, item: &'a syn::ItemTrait, location: &ItemLocation) {
         let index = self.tables.traits.len();
-        self.name(item.ident.to_string(), NameKind::Type, &item.ident, place);
+        self.name(item.ident.to_string(), NameKind::Type, &item.ident, location);
         let self_param = self.tables.params.len();
         let bounds = Rc::new([TraitRef::Local(index, Rc::new([]))]);
         self.tables.params.push(ParamDef { bounds });
         self.tables.traits.push(TraitDef {
-            module: place.module,
-            name: text(&item.ident),
+            module: location.module,
+            name: ident_text(&item.ident),
             syntax: item,
             self_param,
             generics: Generics::new(),
             methods: HashMap::new(),
             assoc: HashMap::new(),
-            with_supers: vec![index],
+            supertraits: vec![index],
             impls: Vec::new(),
         });
         for inner in &item.items {
             if let TraitItem::Fn(inner) = inner
-                && !cfg::is_left_out(&inner.attrs)
+                && !cfg::is_excluded(&inner.attrs)
             {
                 let owner = Owner::Trait(index);
-                let function = self.function(&inner.sig, inner.default.as_ref(), place, owner);
-                self.tables.traits[index].methods.insert(text(&inner.sig.ident), function);
+                let function = self.function(&inner.sig, inner.default.as_ref(), location, owner);
+                self.tables.traits[index].methods.insert(ident_text(&inner.sig.ident), function);
             }
         }
-        self.define(place.module, text(&item.ident), Def::Trait(index));
+        self.define(location.module, ident_text(&item.ident), Def::Trait(index));
     }
 
-    fn impl_def(&mut self, item: &'a syn::ItemImpl, place: &Place) {
+    fn impl_def(&mut self, item: &'a syn::ItemImpl, location: &ItemLocation) {
         let index = self.tables.impls.len();
         self.tables.impls.push(ImplDef {
-            module: place.module,
+            module: location.module,
             syntax: item,
             generics: Generics::new(),
             self_ty: Ty::Unknown,
@@ -244,32 +250,32 @@ impl<'a> Collector<'a, '_> {
         });
         for inner in &item.items {
             if let ImplItem::Fn(inner) = inner
-                && !cfg::is_left_out(&inner.attrs)
+                && !cfg::is_excluded(&inner.attrs)
             {
                 let owner = Owner::Impl(index);
-                let function = self.function(&inner.sig, Some(&inner.block), place, owner);
-                self.tables.impls[index].methods.insert(text(&inner.sig.ident), function);
+                let function = self.function(&inner.sig, Some(&inner.block), location, owner);
+                self.tables.impls[index].methods.insert(ident_text(&inner.sig.ident), function);
             }
         }
     }
 
-    fn constant(&mut self, ident: &'a Ident, ty: &'a syn::Type, place: &Place) {
+    fn constant(&mut self, ident: &'a Ident, ty: &'a syn::Type, location: &ItemLocation) {
         let index = self.tables.constants.len();
-        let name = self.name(ident.to_string(), NameKind::Constant, ident, place);
-        self.tables.constants.push((place.module, ty, Ty::Unknown, name));
-        self.define(place.module, text(ident), Def::Constant(index));
+        let name = self.name(ident.to_string(), NameKind::Constant, ident, location);
+        self.tables.constants.push((location.module, ty, Ty::Unknown, name));
+        self.define(location.module, ident_text(ident), Def::Constant(index));
     }
 
     fn function(
         &mut self,
         signature: &'a syn::Signature,
         body: Option<&'a syn::Block>,
-        place: &Place,
+        location: &ItemLocation,
         owner: Owner,
     ) -> usize {
         let index = self.tables.functions.len();
         self.tables.functions.push(FnDef {
-            module: place.module,
+            module: location.module,
             owner,
             signature,
             body,
@@ -278,67 +284,67 @@ impl<'a> Collector<'a, '_> {
             inputs: Vec::new(),
             output: Ty::Unknown,
         });
-        self.tables.shown.push(Function {
+        self.tables.public_functions.push(Function {
             name: signature.ident.to_string(),
             owner: Vec::new(),
             module: String::new(),
             of_trait: None,
             has_body: body.is_some(),
-            file: self.files.files[place.file].path.clone(),
+            file: self.files.files[location.file].path.clone(),
             line: line(&signature.ident),
         });
         if let Some(body) = body {
-            self.block(body, index, place);
+            self.block(body, index, location);
         }
         index
     }
 
     /// Collects a function's local items into an anonymous module that sees the enclosing scope.
-    fn block(&mut self, body: &'a syn::Block, function: usize, place: &Place) {
+    fn block(&mut self, body: &'a syn::Block, function: usize, location: &ItemLocation) {
         let mut local = LocalItems { items: Vec::new() };
         local.visit_block(body);
         if local.items.is_empty() {
             return;
         }
-        let name = self.tables.shown[function].name.clone();
-        let module = self.module(Some(place.module), name);
+        let name = self.tables.public_functions[function].name.clone();
+        let module = self.module(Some(location.module), name);
         self.tables.modules[module].is_block = true;
         self.tables.blocks.insert(function, module);
-        let inner = Place { module, ..place.clone() };
+        let inner = ItemLocation { module, ..location.clone() };
         for item in local.items {
-            if !cfg::is_left_out(cfg::attributes(item)) {
+            if !cfg::is_excluded(cfg::attributes(item)) {
                 self.item(item, &inner);
             }
         }
     }
 
-    fn macro_item(&mut self, item: &'a syn::ItemMacro, place: &Place) {
+    fn macro_item(&mut self, item: &'a syn::ItemMacro, location: &ItemLocation) {
         if let Some(ident) = &item.ident {
-            let mut made = MacroDef { module: place.module, ..MacroDef::default() };
+            let mut definition = MacroDef { module: location.module, ..MacroDef::default() };
             let mut arms = item.mac.tokens.clone().into_iter().filter_map(|token| match token {
                 TokenTree::Group(group) => Some(group.stream()),
                 _ => None,
             });
             // Matchers and bodies alternate.
             while let (Some(matcher), Some(body)) = (arms.next(), arms.next()) {
-                made.rules.push((matcher, body.clone()));
-                macro_body(body, &mut made);
+                definition.rules.push((matcher, body.clone()));
+                macro_body(body, &mut definition);
             }
             let index = self.tables.macros.len();
-            self.tables.macros.push(made);
+            self.tables.macros.push(definition);
             // A macro is visible by name in all later code, and by path in the crate root.
-            let root = self.tables.modules[place.module].root;
-            self.define(place.module, text(ident), Def::Macro(index));
-            if root != place.module {
-                self.define(root, text(ident), Def::Macro(index));
+            let root = self.tables.modules[location.module].root;
+            self.define(location.module, ident_text(ident), Def::Macro(index));
+            if root != location.module {
+                self.define(root, ident_text(ident), Def::Macro(index));
             }
         } else if !["thread_local", "compile_error"].iter().any(|name| item.mac.path.is_ident(name))
         {
             let name = item.mac.path.segments.last().map(|segment| segment.ident.to_string());
             let first = item.mac.path.segments.first();
             let Some(start) = first.map(|segment| segment.ident.span().start()) else { return };
-            self.left_out.push(SkippedSource {
-                file: self.files.files[place.file].path.clone(),
+            self.skipped.push(SkippedSource {
+                file: self.files.files[location.file].path.clone(),
                 line: start.line as u32,
                 column: start.column as u32 + 1,
                 why: format!("items made by `{}!` are not read", name.unwrap_or_default()),
@@ -348,43 +354,43 @@ impl<'a> Collector<'a, '_> {
 }
 
 /// Collects `$crate::a::b(` and `a::b!` from a macro body.
-fn macro_body(body: TokenStream, made: &mut MacroDef) {
-    let mut open = vec![body];
-    while let Some(tokens) = open.pop() {
+fn macro_body(body: TokenStream, definition: &mut MacroDef) {
+    let mut stack = vec![body];
+    while let Some(tokens) = stack.pop() {
         let mut path: Vec<String> = Vec::new();
         let mut is_method = false;
-        let mut marks = 0;
+        let mut colons = 0;
         for token in tokens {
             match token {
                 TokenTree::Ident(word) => {
-                    if marks != 2 {
+                    if colons != 2 {
                         path.clear();
                     }
                     path.push(word.to_string());
-                    marks = 0;
+                    colons = 0;
                 }
-                TokenTree::Punct(mark) => match mark.as_char() {
-                    ':' => marks += 1,
-                    '$' => (marks, is_method) = (0, false),
+                TokenTree::Punct(punct) => match punct.as_char() {
+                    ':' => colons += 1,
+                    '$' => (colons, is_method) = (0, false),
                     '!' => {
                         if !path.is_empty() {
-                            made.macros.push(std::mem::take(&mut path));
+                            definition.macros.push(std::mem::take(&mut path));
                         }
                     }
                     other => {
                         is_method = other == '.';
                         path.clear();
-                        marks = 0;
+                        colons = 0;
                     }
                 },
                 TokenTree::Group(group) => {
                     let is_call = group.delimiter() == Delimiter::Parenthesis;
                     if is_call && path.len() > 1 && !is_method {
-                        made.calls.push(std::mem::take(&mut path));
+                        definition.calls.push(std::mem::take(&mut path));
                     }
                     path.clear();
-                    (marks, is_method) = (0, false);
-                    open.push(group.stream());
+                    (colons, is_method) = (0, false);
+                    stack.push(group.stream());
                 }
                 TokenTree::Literal(_) => path.clear(),
             }

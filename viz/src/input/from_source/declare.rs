@@ -4,10 +4,12 @@ use std::rc::Rc;
 
 use syn::{FnArg, GenericParam, ImplItem, TraitItem, WherePredicate};
 
-use super::collect::text;
+use super::collect::ident_text;
 use super::lower::Scope;
 use super::tables::Def;
-use super::tables::{Fields, Generics, Key, Owner, ParamDef, Space, Tables, TypeSyntax};
+use super::tables::{
+    Fields, Generics, Namespace, Owner, ParamDef, ReceiverKey, Tables, TypeSyntax,
+};
 use super::ty::{TraitRef, Ty};
 
 /// Fills the tables.
@@ -24,7 +26,7 @@ pub(super) fn declare(tables: &mut Tables<'_>) {
     for index in 0..tables.traits.len() {
         trait_def(tables, index);
     }
-    close_supers(tables);
+    close_supertraits(tables);
     for index in 0..tables.impls.len() {
         impl_def(tables, index);
     }
@@ -42,9 +44,9 @@ fn generics(
     syntax: &syn::Generics,
     module: usize,
     self_ty: Option<&Ty>,
-    around: &Generics,
+    outer: &Generics,
 ) -> (Generics, Vec<usize>) {
-    let mut all = around.clone();
+    let mut all = outer.clone();
     let mut own = Vec::new();
     for param in &syntax.params {
         if let GenericParam::Type(param) = param {
@@ -122,7 +124,7 @@ fn type_def(tables: &mut Tables<'_>, index: usize) {
         TypeSyntax::Enum(item) => {
             for variant in &item.variants {
                 let fields = fields(tables, variant.fields.iter(), scope);
-                tables.types[index].variants.insert(text(&variant.ident), fields);
+                tables.types[index].variants.insert(ident_text(&variant.ident), fields);
             }
         }
         TypeSyntax::Alias(_) => {}
@@ -135,7 +137,7 @@ fn fields<'f>(
     scope: Scope<'_>,
 ) -> Fields {
     let named = fields.enumerate().map(|(at, field)| {
-        let name = field.ident.as_ref().map_or_else(|| at.to_string().as_str().into(), text);
+        let name = field.ident.as_ref().map_or_else(|| at.to_string().as_str().into(), ident_text);
         (name, tables.lower(&field.ty, scope))
     });
     named.collect()
@@ -146,34 +148,37 @@ fn trait_def(tables: &mut Tables<'_>, index: usize) {
     let self_ty = Ty::Param(tables.traits[index].self_param);
     let (all, _) = generics(tables, &item.generics, module, Some(&self_ty), &Vec::new());
     let scope = Scope { module, self_ty: Some(&self_ty), generics: &all };
-    let supers = tables.bounds(item.supertraits.iter(), scope, 0);
-    let above = supers.iter().filter_map(|above| match above {
-        TraitRef::Local(above, _) => Some(*above),
+    let supertraits = tables.bounds(item.supertraits.iter(), scope, 0);
+    let supertrait = supertraits.iter().filter_map(|supertrait| match supertrait {
+        TraitRef::Local(supertrait, _) => Some(*supertrait),
         TraitRef::Foreign(..) | TraitRef::Call(_) => None,
     });
-    tables.traits[index].with_supers.extend(above);
+    tables.traits[index].supertraits.extend(supertrait);
     for inner in &item.items {
         if let TraitItem::Type(inner) = inner {
             let bounds = tables.bounds(inner.bounds.iter(), scope, 0);
-            tables.traits[index].assoc.insert(text(&inner.ident), bounds.into());
+            tables.traits[index].assoc.insert(ident_text(&inner.ident), bounds.into());
         }
     }
     tables.traits[index].generics = all;
 }
 
 /// Computes the transitive closure of supertraits, without duplicates.
-fn close_supers(tables: &mut Tables<'_>) {
-    let direct: Vec<Vec<usize>> = tables.traits.iter().map(|def| def.with_supers.clone()).collect();
-    for (index, of) in tables.traits.iter_mut().enumerate() {
+fn close_supertraits(tables: &mut Tables<'_>) {
+    let direct: Vec<Vec<usize>> = tables.traits.iter().map(|def| def.supertraits.clone()).collect();
+    for (index, trait_def) in tables.traits.iter_mut().enumerate() {
         let mut all = vec![index];
         let mut at = 0;
         while let Some(next) = all.get(at).copied() {
-            let more: Vec<usize> =
-                direct[next].iter().copied().filter(|above| !all.contains(above)).collect();
+            let more: Vec<usize> = direct[next]
+                .iter()
+                .copied()
+                .filter(|supertrait| !all.contains(supertrait))
+                .collect();
             all.extend(more);
             at += 1;
         }
-        of.with_supers = all;
+        trait_def.supertraits = all;
     }
 }
 
@@ -183,18 +188,18 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
     let scope = Scope { module, self_ty: None, generics: &all };
     let self_ty = tables.lower(&item.self_ty, scope);
     let key = match &self_ty {
-        Ty::Local(index, _) => Key::Local(*index),
-        Ty::Foreign(name, _) => Key::Foreign(name.clone()),
-        Ty::Tuple(_) => Key::Foreign("(,)".into()),
-        Ty::Function(_) => Key::Foreign("fn".into()),
+        Ty::Local(index, _) => ReceiverKey::Local(*index),
+        Ty::Foreign(name, _) => ReceiverKey::Foreign(name.clone()),
+        Ty::Tuple(_) => ReceiverKey::Foreign("(,)".into()),
+        Ty::Function(_) => ReceiverKey::Foreign("fn".into()),
         // `impl dyn Trait`: found through the trait.
-        Ty::Bound(_) | Ty::Param(_) | Ty::Unknown | Ty::Assoc(..) => Key::Any,
+        Ty::Bound(_) | Ty::Param(_) | Ty::Unknown | Ty::Assoc(..) => ReceiverKey::Blanket,
     };
     if let Some((path, _)) = &item.trait_ {
         let names = super::lower::segments(path);
-        if let Some((Def::Trait(of), [])) = tables.resolve(module, &names, Space::Type) {
-            tables.impls[index].of_trait = Some(of);
-            tables.traits[of].impls.push(index);
+        if let Some((Def::Trait(trait_def), [])) = tables.resolve(module, &names, Namespace::Type) {
+            tables.impls[index].of_trait = Some(trait_def);
+            tables.traits[trait_def].impls.push(index);
         }
     }
     let methods = tables.impls[index].methods.clone();
@@ -208,8 +213,8 @@ fn impl_def(tables: &mut Tables<'_>, index: usize) {
         }
     }
     tables.impls_of.entry(key).or_default().push(index);
-    let this = &mut tables.impls[index];
-    (this.generics, this.self_ty) = (all, self_ty);
+    let def = &mut tables.impls[index];
+    (def.generics, def.self_ty) = (all, self_ty);
 }
 
 fn assoc_types(tables: &mut Tables<'_>, index: usize) {
@@ -220,37 +225,37 @@ fn assoc_types(tables: &mut Tables<'_>, index: usize) {
             ImplItem::Const(inner) => (&inner.ident, &inner.ty),
             _ => continue,
         };
-        let this = &tables.impls[index];
+        let def = &tables.impls[index];
         let scope =
-            Scope { module: this.module, self_ty: Some(&this.self_ty), generics: &this.generics };
+            Scope { module: def.module, self_ty: Some(&def.self_ty), generics: &def.generics };
         let ty = tables.lower(ty, scope);
-        tables.impls[index].assoc.insert(text(ident), ty);
+        tables.impls[index].assoc.insert(ident_text(ident), ty);
     }
 }
 
 /// Returns a function's `Self` type and the generic parameters in scope.
-pub(super) fn surroundings(tables: &Tables<'_>, owner: Owner) -> (Option<Ty>, Generics) {
+pub(super) fn enclosing_scope(tables: &Tables<'_>, owner: Owner) -> (Option<Ty>, Generics) {
     match owner {
         Owner::Module => (None, Generics::new()),
         Owner::Impl(index) => {
-            let this = &tables.impls[index];
-            (Some(this.self_ty.clone()), this.generics.clone())
+            let def = &tables.impls[index];
+            (Some(def.self_ty.clone()), def.generics.clone())
         }
         Owner::Trait(index) => {
-            let this = &tables.traits[index];
-            (Some(Ty::Param(this.self_param)), this.generics.clone())
+            let def = &tables.traits[index];
+            (Some(Ty::Param(def.self_param)), def.generics.clone())
         }
     }
 }
 
 fn function(tables: &mut Tables<'_>, index: usize) {
     let (module, signature, owner) = {
-        let this = &tables.functions[index];
-        (this.module, this.signature, this.owner)
+        let def = &tables.functions[index];
+        (def.module, def.signature, def.owner)
     };
-    let (self_ty, around) = surroundings(tables, owner);
+    let (self_ty, outer) = enclosing_scope(tables, owner);
     let self_ty = self_ty.as_ref();
-    let (all, _) = generics(tables, &signature.generics, module, self_ty, &around);
+    let (all, _) = generics(tables, &signature.generics, module, self_ty, &outer);
     let scope = Scope { module, self_ty, generics: &all };
     let inputs = signature.inputs.iter().filter_map(|input| match input {
         FnArg::Typed(input) => Some(tables.lower(&input.ty, scope)),
@@ -264,8 +269,8 @@ fn function(tables: &mut Tables<'_>, index: usize) {
     };
     let has_self = tables.functions[index].has_self;
     if has_self {
-        tables.by_name.entry(text(&signature.ident)).or_default().push(index);
+        tables.by_name.entry(ident_text(&signature.ident)).or_default().push(index);
     }
-    let this = &mut tables.functions[index];
-    (this.generics, this.inputs, this.output) = (all, inputs, output);
+    let def = &mut tables.functions[index];
+    (def.generics, def.inputs, def.output) = (all, inputs, output);
 }

@@ -15,7 +15,7 @@ use super::parse;
 use super::{SkippedSource, SourceError};
 
 /// Directories next to a crate's source that are not part of it.
-const NOT_SOURCE: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
+const IGNORED_DIRS: [&str; 6] = ["target", "tests", "benches", "examples", "fuzz", "testdata"];
 /// Maximum nesting depth of directories and modules.
 const MAX_DEPTH: usize = 64;
 /// Maximum number of modules that one file may back via `#[path]`. A file that includes itself
@@ -39,17 +39,17 @@ pub(super) struct Files {
     /// Name and root file of each crate.
     pub(super) crates: Vec<(String, usize)>,
     pub(super) modules: HashMap<ModuleKey, usize>,
-    pub(super) left_out: Vec<SkippedSource>,
+    pub(super) skipped: Vec<SkippedSource>,
     pub(super) lines: usize,
     /// Number of modules that each file backs.
-    times: HashMap<PathBuf, usize>,
+    module_counts: HashMap<PathBuf, usize>,
 }
 
 /// A module whose file has still to be read.
-struct Open {
+struct PendingModule {
     path: PathBuf,
     /// The directory of its submodule files.
-    folder: PathBuf,
+    dir: PathBuf,
     key: Option<ModuleKey>,
     depth: usize,
 }
@@ -77,53 +77,53 @@ impl Files {
 
     fn read_crate(&mut self, root: &Path) {
         let first = self.files.len();
-        let folder = root.parent().unwrap_or(Path::new("")).to_owned();
-        let mut open = vec![Open { path: root.to_owned(), folder, key: None, depth: 0 }];
-        while let Some(next) = open.pop() {
+        let dir = root.parent().unwrap_or(Path::new("")).to_owned();
+        let mut stack = vec![PendingModule { path: root.to_owned(), dir, key: None, depth: 0 }];
+        while let Some(next) = stack.pop() {
             let Some(index) = self.read_file(&next.path) else { continue };
             if let Some(key) = next.key {
                 self.modules.insert(key, index);
             }
             let mut found = Vec::new();
             let items = &self.files[index].syntax.items;
-            find_modules(items, &mut Vec::new(), &mut |item, inside| {
+            find_modules(items, &mut Vec::new(), &mut |item, inline_modules| {
                 found.push((
-                    inside.to_vec(),
+                    inline_modules.to_vec(),
                     item.ident.to_string(),
                     path_attribute(&item.attrs),
                     {
-                        let place = item.ident.span().start();
-                        (place.line as u32, place.column as u32 + 1)
+                        let location = item.ident.span().start();
+                        (location.line as u32, location.column as u32 + 1)
                     },
                 ));
             });
-            for (inside, name, named_path, place) in found.into_iter().rev() {
-                let mut folder = next.folder.clone();
-                folder.extend(&inside);
+            for (inline_modules, name, named_path, location) in found.into_iter().rev() {
+                let mut dir = next.dir.clone();
+                dir.extend(&inline_modules);
                 let candidates = match named_path {
                     // Relative to the file itself where no inline module is around it.
-                    Some(path) if inside.is_empty() => {
+                    Some(path) if inline_modules.is_empty() => {
                         vec![next.path.parent().unwrap_or(Path::new("")).join(path)]
                     }
-                    Some(path) => vec![folder.join(path)],
+                    Some(path) => vec![dir.join(path)],
                     None => {
-                        vec![folder.join(format!("{name}.rs")), folder.join(&name).join("mod.rs")]
+                        vec![dir.join(format!("{name}.rs")), dir.join(&name).join("mod.rs")]
                     }
                 };
                 let file = candidates.into_iter().find(|path| path.is_file());
                 match file {
-                    Some(path) if next.depth < MAX_DEPTH && self.may_be_one_more(&path) => {
-                        let folder = match path.file_name().is_some_and(|name| name == "mod.rs") {
+                    Some(path) if next.depth < MAX_DEPTH && self.try_add_module(&path) => {
+                        let dir = match path.file_name().is_some_and(|name| name == "mod.rs") {
                             true => path.parent().unwrap_or(Path::new("")).to_owned(),
-                            false => folder.join(&name),
+                            false => dir.join(&name),
                         };
-                        let key = Some((index, inside, name));
-                        open.push(Open { path, folder, key, depth: next.depth + 1 });
+                        let key = Some((index, inline_modules, name));
+                        stack.push(PendingModule { path, dir, key, depth: next.depth + 1 });
                     }
-                    found => self.left_out.push(SkippedSource {
+                    found => self.skipped.push(SkippedSource {
                         file: self.files[index].path.clone(),
-                        line: place.0,
-                        column: place.1,
+                        line: location.0,
+                        column: location.1,
                         why: match found {
                             Some(_) => format!("`mod {name}` leads in a circle"),
                             None => format!("there is no file for `mod {name}`"),
@@ -139,26 +139,26 @@ impl Files {
 
     /// Counts another module backed by the file at `path`; returns `false` if that exceeds the
     /// limit.
-    fn may_be_one_more(&mut self, path: &Path) -> bool {
+    fn try_add_module(&mut self, path: &Path) -> bool {
         let real = fs::canonicalize(path).unwrap_or_else(|_| path.to_owned());
-        let times = self.times.entry(real).or_default();
-        *times += 1;
-        *times <= MAX_MODULES
+        let count = self.module_counts.entry(real).or_default();
+        *count += 1;
+        *count <= MAX_MODULES
     }
 
     /// Parses one file, recording any error.
     fn read_file(&mut self, path: &Path) -> Option<usize> {
         let name: Arc<str> = path.to_string_lossy().replace('\\', "/").into();
-        let left_out = |line: usize, column: usize, why: String| SkippedSource {
+        let skipped = |line: usize, column: usize, reason: String| SkippedSource {
             file: name.clone(),
             line: line as u32,
             column: column as u32,
-            why,
+            why: reason,
         };
         let bytes = match fs::read(path) {
             Ok(bytes) => bytes,
             Err(error) => {
-                self.left_out.push(left_out(1, 1, format!("cannot be read: {error}")));
+                self.skipped.push(skipped(1, 1, format!("cannot be read: {error}")));
                 return None;
             }
         };
@@ -166,15 +166,11 @@ impl Files {
             Ok(text) => text,
             Err(error) => {
                 let (bytes, at) = (error.as_bytes(), error.utf8_error().valid_up_to());
-                let good = String::from_utf8_lossy(&bytes[..at]);
-                let line = good.matches('\n').count() + 1;
-                let column = good.chars().rev().take_while(|c| *c != '\n').count() + 1;
+                let valid = String::from_utf8_lossy(&bytes[..at]);
+                let line = valid.matches('\n').count() + 1;
+                let column = valid.chars().rev().take_while(|c| *c != '\n').count() + 1;
                 let byte = bytes[at];
-                self.left_out.push(left_out(
-                    line,
-                    column,
-                    format!("byte {byte:#04x} is not UTF-8"),
-                ));
+                self.skipped.push(skipped(line, column, format!("byte {byte:#04x} is not UTF-8")));
                 return None;
             }
         };
@@ -184,8 +180,8 @@ impl Files {
                 self.files.push(File { path: name, syntax, text });
                 Some(self.files.len() - 1)
             }
-            Err(fault) => {
-                self.left_out.push(left_out(fault.line, fault.column, fault.why));
+            Err(error) => {
+                self.skipped.push(skipped(error.line, error.column, error.message));
                 None
             }
         }
@@ -193,30 +189,30 @@ impl Files {
 }
 
 /// Finds the crate root files in a directory; loose files are separate crates.
-fn find_roots(folder: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    let heads = |folder: &Path| -> Vec<PathBuf> {
-        let names = ["lib.rs", "main.rs"].map(|name| folder.join(name));
+fn find_roots(dir: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    let crate_roots = |dir: &Path| -> Vec<PathBuf> {
+        let names = ["lib.rs", "main.rs"].map(|name| dir.join(name));
         names.into_iter().filter(|path| path.is_file()).collect()
     };
-    let own = heads(folder);
+    let own = crate_roots(dir);
     if !own.is_empty() {
         roots.extend(own);
-        return programs(&folder.join("bin"), roots);
+        return find_binaries(&dir.join("bin"), roots);
     }
-    let source = folder.join("src");
-    let package = heads(&source);
+    let source = dir.join("src");
+    let package = crate_roots(&source);
     let is_package = !package.is_empty();
     if is_package {
         roots.extend(package);
-        programs(&source.join("bin"), roots)?;
+        find_binaries(&source.join("bin"), roots)?;
     }
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let (path, name) = (entry.path(), entry.file_name().to_string_lossy().into_owned());
         // A symlink may point to an ancestor.
         let kind = entry.file_type()?;
         let is_own_source = is_package && name == "src";
-        let is_hidden = name.starts_with('.') || NOT_SOURCE.contains(&name.as_str());
+        let is_hidden = name.starts_with('.') || IGNORED_DIRS.contains(&name.as_str());
         if kind.is_dir() && !is_hidden && !is_own_source && depth < MAX_DEPTH {
             find_roots(&path, depth + 1, roots)?;
         } else if kind.is_file() && name.ends_with(".rs") && name != "build.rs" {
@@ -227,13 +223,13 @@ fn find_roots(folder: &Path, depth: usize, roots: &mut Vec<PathBuf>) -> std::io:
 }
 
 /// Finds the binaries in a crate's `bin` directory.
-fn programs(folder: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
-    if !folder.is_dir() {
+fn find_binaries(dir: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
+    if !dir.is_dir() {
         return Ok(());
     }
-    for entry in fs::read_dir(folder)? {
+    for entry in fs::read_dir(dir)? {
         let path = entry?.path();
-        if path.extension().is_some_and(|ending| ending == "rs") {
+        if path.extension().is_some_and(|extension| extension == "rs") {
             roots.push(path);
         } else if path.join("main.rs").is_file() {
             roots.push(path.join("main.rs"));
@@ -245,20 +241,20 @@ fn programs(folder: &Path, roots: &mut Vec<PathBuf>) -> std::io::Result<()> {
 /// Every `mod x;` in `items` that is not for tests, with the inline modules around it.
 fn find_modules(
     items: &[Item],
-    inside: &mut Vec<String>,
+    inline_modules: &mut Vec<String>,
     found: &mut impl FnMut(&ItemMod, &[String]),
 ) {
     for item in items {
         let Item::Mod(module) = item else { continue };
-        if cfg::is_left_out(&module.attrs) {
+        if cfg::is_excluded(&module.attrs) {
             continue;
         }
         match &module.content {
-            None => found(module, inside),
+            None => found(module, inline_modules),
             Some((_, items)) => {
-                inside.push(module.ident.to_string());
-                find_modules(items, inside, found);
-                inside.pop();
+                inline_modules.push(module.ident.to_string());
+                find_modules(items, inline_modules, found);
+                inline_modules.pop();
             }
         }
     }
@@ -280,23 +276,23 @@ fn crate_name(root: &Path) -> String {
     let stem = |path: &Path| {
         path.file_stem().map(|stem| stem.to_string_lossy().replace('-', "_")).unwrap_or_default()
     };
-    let is_head = root.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs");
-    if !is_head {
+    let is_crate_root = root.file_name().is_some_and(|name| name == "lib.rs" || name == "main.rs");
+    if !is_crate_root {
         return stem(root);
     }
     let real = fs::canonicalize(root).unwrap_or_else(|_| root.to_owned());
-    let mut folders = real.ancestors().skip(1);
-    let (own, above) = (folders.next(), folders.next());
-    for folder in [own, above].into_iter().flatten() {
-        if let Ok(manifest) = fs::read_to_string(folder.join("Cargo.toml"))
+    let mut dirs = real.ancestors().skip(1);
+    let (own, parent) = (dirs.next(), dirs.next());
+    for dir in [own, parent].into_iter().flatten() {
+        if let Ok(manifest) = fs::read_to_string(dir.join("Cargo.toml"))
             && let Some(name) = manifest_name(&manifest)
         {
             return name;
         }
     }
     let is_src = own.is_some_and(|own| own.file_name().is_some_and(|name| name == "src"));
-    let folder = if is_src { above } else { own };
-    folder.map(stem).filter(|name| !name.is_empty()).unwrap_or("source".to_owned())
+    let dir = if is_src { parent } else { own };
+    dir.map(stem).filter(|name| !name.is_empty()).unwrap_or("source".to_owned())
 }
 
 /// The name under `[package]`, or under `[lib]` if it says one.

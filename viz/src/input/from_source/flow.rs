@@ -7,7 +7,7 @@ use raftlens_tracer::sorting::Order as _;
 
 use super::{Call, CallKind, FlowOptions, Function, SourceError, SourceGraph};
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, FlowNode, NodeId};
-use crate::input::from_trace::near_names;
+use crate::input::from_trace::similar_names;
 
 /// Builds the call graph of `source`, or of the callees of one function.
 ///
@@ -19,15 +19,15 @@ use crate::input::from_trace::near_names;
 /// # Errors
 /// Fails if no function matches the requested root.
 pub fn flow_graph(source: &SourceGraph, options: &FlowOptions) -> Result<FlowGraph, SourceError> {
-    let calls = Calls::new(source);
+    let calls = CallGraph::new(source);
     let (chosen, reached) = match &options.root {
         Some(root) => {
-            let reached = calls.reached(&roots(source, root)?, options.depth);
-            let all = calls.reached(&roots(source, root)?, usize::MAX).len();
+            let reached = calls.reached(&require_functions(source, root)?, options.depth);
+            let all = calls.reached(&require_functions(source, root)?, usize::MAX).len();
             (reached, all)
         }
         None => {
-            let most_called = calls.by_neighbours();
+            let most_called = calls.by_degree();
             let all = most_called.len();
             (most_called, all)
         }
@@ -56,27 +56,27 @@ pub fn callers_graph(
     to: &str,
     options: &FlowOptions,
 ) -> Result<FlowGraph, SourceError> {
-    let calls = Calls::new(source);
-    let ends = roots(source, to)?;
-    let beginnings = options.root.as_deref().map(|root| roots(source, root)).transpose()?;
-    let leading = walk(&calls.before, &ends, usize::MAX);
-    let (mut reached, all) = match beginnings {
+    let calls = CallGraph::new(source);
+    let ends = require_functions(source, to)?;
+    let starts = options.root.as_deref().map(|root| require_functions(source, root)).transpose()?;
+    let callers = breadth_first(&calls.callers, &ends, usize::MAX);
+    let (mut reached, all) = match starts {
         None => {
-            let all = leading.len();
-            let near = leading.into_iter().filter(|(_, away)| *away <= options.depth);
+            let all = callers.len();
+            let near = callers.into_iter().filter(|(_, distance)| *distance <= options.depth);
             (near.map(|(at, _)| at).collect::<Vec<_>>(), all)
         }
-        Some(beginnings) => {
+        Some(starts) => {
             let below: HashMap<usize, usize> =
-                walk(&calls.next, &beginnings, usize::MAX).into_iter().collect();
-            let mut between: Vec<(usize, usize)> = leading
+                breadth_first(&calls.callees, &starts, usize::MAX).into_iter().collect();
+            let mut between: Vec<(usize, usize)> = callers
                 .into_iter()
-                .filter_map(|(at, away)| Some((away + below.get(&at)?, at)))
+                .filter_map(|(at, distance)| Some((distance + below.get(&at)?, at)))
                 .collect();
             // Shortest paths first.
             between.order();
             if between.is_empty() {
-                between = beginnings.into_iter().chain(ends).map(|at| (0, at)).collect();
+                between = starts.into_iter().chain(ends).map(|at| (0, at)).collect();
             }
             let all = between.len();
             (between.into_iter().map(|(_, at)| at).collect(), all)
@@ -92,26 +92,26 @@ pub fn callers_graph(
 
 /// Adds a node for each of `functions`, and the calls between them.
 fn add_functions(graph: &mut FlowGraph, source: &SourceGraph, functions: Vec<usize>) {
-    let mut places: HashMap<usize, NodeId> = HashMap::new();
+    let mut node_ids: HashMap<usize, NodeId> = HashMap::new();
     for index in functions {
-        places.insert(index, graph.add_node(flow_box(&source.functions[index])));
+        node_ids.insert(index, graph.add_node(flow_node(&source.functions[index])));
     }
     let mut drawn = HashSet::new();
     for call in source.calls.iter().filter(|call| is_drawn(call)) {
-        let (Some(from), Some(to)) = (places.get(&call.from), places.get(&call.to)) else {
+        let (Some(from), Some(to)) = (node_ids.get(&call.from), node_ids.get(&call.to)) else {
             continue;
         };
         // Skip self-calls and duplicate edges.
         if from != to && drawn.insert((*from, *to, kind(call))) {
-            graph.add_edge(*from, *to, arrow(call));
+            graph.add_edge(*from, *to, flow_edge(call));
         }
     }
 }
 
 /// Returns the functions that `root` names: by full name, else by the part after the type.
-pub(super) fn named(source: &SourceGraph, root: &str) -> Vec<usize> {
-    let with = |is: &dyn Fn(&Function) -> bool| -> Vec<usize> {
-        let found = source.functions.iter().enumerate().filter(|(_, function)| is(function));
+pub(super) fn find_functions(source: &SourceGraph, root: &str) -> Vec<usize> {
+    let with = |predicate: &dyn Fn(&Function) -> bool| -> Vec<usize> {
+        let found = source.functions.iter().enumerate().filter(|(_, function)| predicate(function));
         found.map(|(index, _)| index).collect()
     };
     let whole = with(&|function| function.name == root);
@@ -119,27 +119,30 @@ pub(super) fn named(source: &SourceGraph, root: &str) -> Vec<usize> {
     if whole.is_empty() { with(&tail) } else { whole }
 }
 
-/// As [`named`], but an error with similar names if there is none.
-pub(crate) fn roots(source: &SourceGraph, root: &str) -> Result<Vec<usize>, SourceError> {
-    let found = named(source, root);
+/// As [`find_functions`], but an error with similar names if there is none.
+pub(crate) fn require_functions(
+    source: &SourceGraph,
+    root: &str,
+) -> Result<Vec<usize>, SourceError> {
+    let found = find_functions(source, root);
     if found.is_empty() {
         let known = source.functions.iter().map(|function| function.name.as_str());
         return Err(SourceError::RootNotFound {
             root: root.to_owned(),
-            near: near_names(root, known),
+            near: similar_names(root, known),
         });
     }
     Ok(found)
 }
 
 /// The call graph as adjacency lists.
-pub(crate) struct Calls {
-    next: Vec<Vec<usize>>,
-    before: Vec<Vec<usize>>,
+pub(crate) struct CallGraph {
+    callees: Vec<Vec<usize>>,
+    callers: Vec<Vec<usize>>,
 }
 
-impl Calls {
-    pub(crate) fn new(source: &SourceGraph) -> Calls {
+impl CallGraph {
+    pub(crate) fn new(source: &SourceGraph) -> CallGraph {
         let mut next = vec![Vec::new(); source.functions.len()];
         let mut before = vec![Vec::new(); source.functions.len()];
         let mut known = HashSet::new();
@@ -149,36 +152,36 @@ impl Calls {
                 before[call.to].push(call.from);
             }
         }
-        Calls { next, before }
+        CallGraph { callees: next, callers: before }
     }
 
     /// Returns the functions within `depth` calls, nearest first, including the roots.
     pub(crate) fn reached(&self, roots: &[usize], depth: usize) -> Vec<usize> {
-        walk(&self.next, roots, depth).into_iter().map(|(index, _)| index).collect()
+        breadth_first(&self.callees, roots, depth).into_iter().map(|(index, _)| index).collect()
     }
 
     /// Returns all functions that call or are called, by descending degree.
-    fn by_neighbours(&self) -> Vec<usize> {
-        let neighbours = |index: usize| self.next[index].len() + self.before[index].len();
+    fn by_degree(&self) -> Vec<usize> {
+        let degree = |index: usize| self.callees[index].len() + self.callers[index].len();
         let mut all: Vec<usize> =
-            (0..self.next.len()).filter(|index| neighbours(*index) > 0).collect();
-        all.order_by_key(|index| std::cmp::Reverse(neighbours(*index)));
+            (0..self.callees.len()).filter(|index| degree(*index) > 0).collect();
+        all.order_by_key(|index| std::cmp::Reverse(degree(*index)));
         all
     }
 }
 
 /// Breadth-first search: returns the nodes within `depth` steps of `roots`, nearest first, with
 /// their distances.
-fn walk(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usize, usize)> {
+fn breadth_first(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usize, usize)> {
     let mut order = Vec::new();
     let mut seen: HashSet<usize> = roots.iter().copied().collect();
-    let mut open: VecDeque<(usize, usize)> = roots.iter().map(|root| (*root, 0)).collect();
-    while let Some((index, away)) = open.pop_front() {
-        order.push((index, away));
-        if away < depth {
+    let mut stack: VecDeque<(usize, usize)> = roots.iter().map(|root| (*root, 0)).collect();
+    while let Some((index, distance)) = stack.pop_front() {
+        order.push((index, distance));
+        if distance < depth {
             for next in &next[index] {
                 if seen.insert(*next) {
-                    open.push_back((*next, away + 1));
+                    stack.push_back((*next, distance + 1));
                 }
             }
         }
@@ -186,7 +189,7 @@ fn walk(next: &[Vec<usize>], roots: &[usize], depth: usize) -> Vec<(usize, usize
     order
 }
 
-fn flow_box(function: &Function) -> FlowNode {
+fn flow_node(function: &Function) -> FlowNode {
     FlowNode {
         identity: function.name.clone(),
         title: function.name.rsplit("::").next().unwrap_or(&function.name).to_owned(),
@@ -212,7 +215,7 @@ fn kind(call: &Call) -> EdgeKind {
     }
 }
 
-fn arrow(call: &Call) -> FlowEdge {
+fn flow_edge(call: &Call) -> FlowEdge {
     let words = match call {
         Call { is_by_name: true, .. } => vec!["by name".to_owned()],
         Call { kind: CallKind::Trait, .. } => vec!["trait".to_owned()],

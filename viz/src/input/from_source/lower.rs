@@ -5,8 +5,8 @@ use std::rc::Rc;
 use syn::punctuated::Punctuated;
 use syn::{GenericArgument, PathArguments, ReturnType, Type, TypeParamBound};
 
-use super::tables::{Def, Generics, Space, Tables};
-use super::ty::{Known, Signature, TraitRef, Ty};
+use super::tables::{Def, Generics, Namespace, Tables};
+use super::ty::{Signature, Substitutions, TraitRef, Ty};
 
 /// Maximum type nesting depth.
 const MAX_DEPTH: usize = 48;
@@ -118,15 +118,17 @@ impl Tables<'_> {
             return Some(TraitRef::Call(Rc::new(signature)));
         }
         let names = segments(path);
-        match self.resolve(scope.module, &names, Space::Type) {
+        match self.resolve(scope.module, &names, Namespace::Type) {
             Some((Def::Trait(index), [])) => {
-                let fixed = self.fixed(&last.arguments, scope, depth);
-                Some(TraitRef::Local(index, fixed.into()))
+                let bindings = self.assoc_bindings(&last.arguments, scope, depth);
+                Some(TraitRef::Local(index, bindings.into()))
             }
             _ => {
                 let mut args = self.arguments(&last.arguments, scope, depth);
                 args.extend(
-                    self.fixed(&last.arguments, scope, depth).into_iter().map(|binding| binding.1),
+                    self.assoc_bindings(&last.arguments, scope, depth)
+                        .into_iter()
+                        .map(|binding| binding.1),
                 );
                 let name = last.ident.to_string();
                 // All item-yielding traits are treated as one.
@@ -159,7 +161,7 @@ impl Tables<'_> {
     }
 
     /// Returns the associated type bindings of a path: `Item = u64`.
-    fn fixed(
+    fn assoc_bindings(
         &self,
         arguments: &PathArguments,
         scope: Scope<'_>,
@@ -178,13 +180,14 @@ impl Tables<'_> {
 
     fn path(&self, ty: &syn::TypePath, scope: Scope<'_>, depth: usize) -> Ty {
         let Some(last) = ty.path.segments.last() else { return Ty::Unknown };
-        if let Some(of) = &ty.qself {
-            let base = self.lower_at(&of.ty, scope, depth + 1);
+        if let Some(def) = &ty.qself {
+            let base = self.lower_at(&def.ty, scope, depth + 1);
             return self.assoc(&base, &last.ident.to_string(), 0);
         }
         let names = segments(&ty.path);
         let generic = |name: &str| {
-            let found = scope.generics.iter().rev().find(|(known, _)| known == name);
+            let found =
+                scope.generics.iter().rev().find(|(substitutions, _)| substitutions == name);
             found.map(|(_, index)| Ty::Param(*index))
         };
         let first = match names[0].as_str() {
@@ -198,10 +201,10 @@ impl Tables<'_> {
             };
         }
         let args = || self.arguments(&last.arguments, scope, depth);
-        match self.resolve(scope.module, &names, Space::Type) {
-            Some((Def::Type(index), [])) => self.type_of(index, &args()),
+        match self.resolve(scope.module, &names, Namespace::Type) {
+            Some((Def::Type(index), [])) => self.instantiate(index, &args()),
             Some((Def::Type(index), [name, ..])) => {
-                self.assoc(&self.type_of(index, &args()), name, 0)
+                self.assoc(&self.instantiate(index, &args()), name, 0)
             }
             Some((Def::Trait(index), [])) => {
                 Ty::Bound(Rc::new([TraitRef::Local(index, Rc::new([]))]))
@@ -212,13 +215,14 @@ impl Tables<'_> {
     }
 
     /// Instantiates a source type with its arguments, expanding aliases.
-    pub(super) fn type_of(&self, index: usize, args: &[Ty]) -> Ty {
-        let of = &self.types[index];
-        if let Some(alias) = &of.alias {
-            let known: Known = of.params.iter().copied().zip(args.iter().cloned()).collect();
-            return alias.with(&known);
+    pub(super) fn instantiate(&self, index: usize, args: &[Ty]) -> Ty {
+        let def = &self.types[index];
+        if let Some(alias) = &def.alias {
+            let substitutions: Substitutions =
+                def.params.iter().copied().zip(args.iter().cloned()).collect();
+            return alias.substitute(&substitutions);
         }
-        let missing = of.params.len().saturating_sub(args.len());
+        let missing = def.params.len().saturating_sub(args.len());
         let args = args.iter().cloned().chain(std::iter::repeat_n(Ty::Unknown, missing));
         Ty::Local(index, args.collect())
     }

@@ -12,51 +12,51 @@ use syn::parse::{ParseStream, Parser as _};
 const MAX_DEPTH: usize = 6_000;
 
 /// A parse error with its location.
-pub(super) struct Fault {
+pub(super) struct ParseError {
     pub(super) line: usize,
     pub(super) column: usize,
-    pub(super) why: String,
+    pub(super) message: String,
 }
 
 /// The syntax of a file.
-pub(super) fn file(text: &str) -> Result<syn::File, Fault> {
+pub(super) fn file(text: &str) -> Result<syn::File, ParseError> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     // A `#!/usr/bin/env` shebang is not an attribute. Its length is preserved, so that line numbers
     // stay correct.
-    let is_script = text.starts_with("#!") && !text[2..].trim_start().starts_with('[');
-    let text = if is_script { text.find('\n').map_or("", |end| &text[end..]) } else { text };
+    let has_shebang = text.starts_with("#!") && !text[2..].trim_start().starts_with('[');
+    let text = if has_shebang { text.find('\n').map_or("", |end| &text[end..]) } else { text };
     let tokens = TokenStream::from_str(text).map_err(|error| {
-        let place = error.span().start();
-        let why = "this is no Rust: a quote, bracket or character has no match".to_owned();
-        Fault { line: place.line, column: place.column + 1, why }
+        let location = error.span().start();
+        let message = "this is no Rust: a quote, bracket or character has no match".to_owned();
+        ParseError { line: location.line, column: location.column + 1, message }
     })?;
     if let Some((line, column)) = too_deep(&tokens) {
-        let why = format!("nested deeper than {MAX_DEPTH} steps: split it up");
-        return Err(Fault { line, column, why });
+        let message = format!("nested deeper than {MAX_DEPTH} steps: split it up");
+        return Err(ParseError { line, column, message });
     }
     let mut parsed: syn::File = syn::parse2(tokens).map_err(|error| {
-        let place = error.span().start();
-        Fault { line: place.line, column: place.column + 1, why: format!("{error}") }
+        let location = error.span().start();
+        ParseError { line: location.line, column: location.column + 1, message: format!("{error}") }
     })?;
-    open_wrappers(&mut parsed.items);
+    inline_item_macros(&mut parsed.items);
     Ok(parsed)
 }
 
 /// Inlines macro invocations that contain only items: `cfg_rt! { .. }`, `thread_local! { .. }`.
-fn open_wrappers(items: &mut Vec<Item>) {
-    let mut open: Vec<Item> = std::mem::take(items).into_iter().rev().collect();
-    while let Some(item) = open.pop() {
+fn inline_item_macros(items: &mut Vec<Item>) {
+    let mut stack: Vec<Item> = std::mem::take(items).into_iter().rev().collect();
+    while let Some(item) = stack.pop() {
         match item {
             Item::Macro(item) if item.ident.is_none() => {
                 let inside = all_items.parse2(item.mac.tokens.clone());
                 match inside {
-                    Ok(inside) if !inside.is_empty() => open.extend(inside.into_iter().rev()),
+                    Ok(inside) if !inside.is_empty() => stack.extend(inside.into_iter().rev()),
                     Ok(_) | Err(_) => items.push(Item::Macro(item)),
                 }
             }
             Item::Mod(mut item) => {
                 if let Some((_, inside)) = &mut item.content {
-                    open_wrappers(inside);
+                    inline_item_macros(inside);
                 }
                 items.push(Item::Mod(item));
             }
@@ -81,31 +81,31 @@ fn all_items(input: ParseStream<'_>) -> syn::Result<Vec<Item>> {
 /// its group and all enclosing groups.
 pub(super) fn too_deep(tokens: &TokenStream) -> Option<(usize, usize)> {
     // For each open group: the enclosing depth, the current run length, and the remaining tokens.
-    let mut open = vec![(0usize, 0usize, tokens.clone().into_iter().peekable())];
-    while let Some((outside, run, rest)) = open.last_mut() {
+    let mut stack = vec![(0usize, 0usize, tokens.clone().into_iter().peekable())];
+    while let Some((outside, run, rest)) = stack.last_mut() {
         let Some(token) = rest.next() else {
-            open.pop();
+            stack.pop();
             continue;
         };
         *run += 1;
         let depth = *outside + *run;
         if depth > MAX_DEPTH {
-            let place = token.span().start();
-            return Some((place.line, place.column + 1));
+            let location = token.span().start();
+            return Some((location.line, location.column + 1));
         }
         match token {
-            TokenTree::Punct(mark) if matches!(mark.as_char(), ',' | ';') => *run = 0,
+            TokenTree::Punct(punct) if matches!(punct.as_char(), ',' | ';') => *run = 0,
             TokenTree::Group(group) => {
                 // A `}` ends a statement unless the next token continues it.
-                let goes_on = match rest.peek() {
+                let continues = match rest.peek() {
                     Some(TokenTree::Ident(word)) => word == "else" || word == "as",
-                    Some(TokenTree::Punct(mark)) => mark.as_char() != '#',
+                    Some(TokenTree::Punct(punct)) => punct.as_char() != '#',
                     Some(TokenTree::Group(_) | TokenTree::Literal(_)) | None => false,
                 };
-                if group.delimiter() == Delimiter::Brace && !goes_on {
+                if group.delimiter() == Delimiter::Brace && !continues {
                     *run = 0;
                 }
-                open.push((depth, 0, group.stream().into_iter().peekable()));
+                stack.push((depth, 0, group.stream().into_iter().peekable()));
             }
             TokenTree::Ident(_) | TokenTree::Literal(_) | TokenTree::Punct(_) => {}
         }

@@ -95,17 +95,17 @@ impl SourceGraph {
     pub fn parts(&self, kind: PartKind) -> Parts {
         let names: Vec<String> =
             self.functions.iter().map(|function| part_name(function, kind)).collect();
-        let places: BTreeMap<&str, usize> = names
+        let indices: BTreeMap<&str, usize> = names
             .iter()
             .map(String::as_str)
             .collect::<BTreeSet<_>>()
             .into_iter()
             .zip(0..)
             .collect();
-        let mut files: Vec<BTreeSet<&Arc<str>>> = vec![BTreeSet::new(); places.len()];
-        let mut functions = vec![0; places.len()];
-        let of_function: Vec<usize> = names.iter().map(|name| places[name.as_str()]).collect();
-        for (function, part) in self.functions.iter().zip(&of_function) {
+        let mut files: Vec<BTreeSet<&Arc<str>>> = vec![BTreeSet::new(); indices.len()];
+        let mut functions = vec![0; indices.len()];
+        let function_parts: Vec<usize> = names.iter().map(|name| indices[name.as_str()]).collect();
+        for (function, part) in self.functions.iter().zip(&function_parts) {
             files[*part].insert(&function.file);
             functions[*part] += 1;
         }
@@ -113,13 +113,13 @@ impl SourceGraph {
         for call in self.calls.iter().filter(|call| is_drawn(call)) {
             // A trait call depends on the trait, not on its implementors.
             let (from, to) =
-                (of_function[call.from], of_function[call.declared.unwrap_or(call.to)]);
+                (function_parts[call.from], function_parts[call.declared.unwrap_or(call.to)]);
             if from != to {
-                let first = || Dependency { from, to, calls: 0, first: self.place(call) };
+                let first = || Dependency { from, to, calls: 0, first: self.call_site(call) };
                 uses.entry((from, to)).or_insert_with(first).calls += 1;
             }
         }
-        let parts = places.into_keys().zip(files).zip(functions);
+        let parts = indices.into_keys().zip(files).zip(functions);
         let parts = parts.map(|((name, files), functions)| Part {
             name: name.to_owned(),
             functions,
@@ -127,11 +127,11 @@ impl SourceGraph {
         });
         let (parts, uses): (Vec<Part>, Vec<Dependency>) =
             (parts.collect(), uses.into_values().collect());
-        let circles = cycles(parts.len(), &uses);
-        Parts { parts, uses, circles }
+        let cycles = cycles(parts.len(), &uses);
+        Parts { parts, uses, circles: cycles }
     }
 
-    fn place(&self, call: &Call) -> CallSite {
+    fn call_site(&self, call: &Call) -> CallSite {
         let name = |at: usize| self.functions[at].name.clone();
         CallSite {
             from: name(call.from),
@@ -160,10 +160,10 @@ impl Parts {
         names.extend(names.first().copied());
         let Dependency { from, to, calls, first } = &self.uses[cycle.weakest];
         let (from, to) = (&self.parts[*from].name, &self.parts[*to].name);
-        let places = if *calls == 1 { "one place" } else { "places" };
+        let indices = if *calls == 1 { "one place" } else { "places" };
         let count = if *calls == 1 { String::new() } else { format!("{calls} ") };
         format!(
-            "{}: {from} calls {to} at {count}{places}, first {} -> {} ({}:{})",
+            "{}: {from} calls {to} at {count}{indices}, first {} -> {} ({}:{})",
             names.join(" -> "),
             first.from,
             first.to,
@@ -190,33 +190,33 @@ impl Parts {
 
     fn without_shortcuts_up_to(&self, max_calls: usize) -> Parts {
         let back: BTreeSet<usize> = self.circles.iter().map(|cycle| cycle.weakest).collect();
-        let mut ways = Dependencies::new(self.parts.len());
-        let onward = self.uses.iter().enumerate().filter(|(at, _)| !back.contains(at));
-        onward.for_each(|(_, it)| ways.add(it));
+        let mut graph = Dependencies::new(self.parts.len());
+        let forward = self.uses.iter().enumerate().filter(|(at, _)| !back.contains(at));
+        forward.for_each(|(_, dependency)| graph.add(dependency));
         let mut in_cycles = BTreeSet::new();
         for Cycle { parts, .. } in &self.circles {
             in_cycles.extend(parts.iter().zip(parts.iter().cycle().skip(1)));
         }
-        let mut most = vec![0; self.parts.len()];
-        self.uses.iter().for_each(|edge| most[edge.from] = most[edge.from].max(edge.calls));
-        let stays: Vec<usize> = (0..self.uses.len())
+        let mut heaviest = vec![0; self.parts.len()];
+        self.uses.iter().for_each(|edge| heaviest[edge.from] = heaviest[edge.from].max(edge.calls));
+        let retained: Vec<usize> = (0..self.uses.len())
             .filter(|at| {
                 let Dependency { from, to, calls, .. } = &self.uses[*at];
-                let is_heavy = *calls > 1 && calls * 3 > most[*from] * 2;
+                let is_heavy = *calls > 1 && calls * 3 > heaviest[*from] * 2;
                 back.contains(at)
                     || in_cycles.contains(&(from, to))
                     || is_heavy
                     || *calls > max_calls
-                    || !ways.has_indirect_path(*from, *to)
+                    || !graph.has_indirect_path(*from, *to)
             })
             .collect();
         let cycle = |cycle: &Cycle| Cycle {
-            weakest: stays.partition_point(|at| *at < cycle.weakest),
+            weakest: retained.partition_point(|at| *at < cycle.weakest),
             parts: cycle.parts.clone(),
         };
         Parts {
             parts: self.parts.clone(),
-            uses: stays.iter().map(|at| self.uses[*at].clone()).collect(),
+            uses: retained.iter().map(|at| self.uses[*at].clone()).collect(),
             circles: self.circles.iter().map(cycle).collect(),
         }
     }
@@ -225,35 +225,34 @@ impl Parts {
     pub fn flow_graph(&self, title: impl Into<String>) -> FlowGraph {
         let mut graph = FlowGraph::new(title);
         let is_files = self.parts.iter().all(is_file);
-        graph.boxes_are = Some(if is_files { "file" } else { "module or crate" });
+        graph.node_noun = Some(if is_files { "file" } else { "module or crate" });
         let used: BTreeSet<usize> =
             self.uses.iter().flat_map(|edge| [edge.from, edge.to]).collect();
-        let weak: BTreeSet<usize> = self.circles.iter().map(|cycle| cycle.weakest).collect();
-        let mut places = HashMap::new();
+        let back_edges: BTreeSet<usize> = self.circles.iter().map(|cycle| cycle.weakest).collect();
+        let mut node_ids = HashMap::new();
         for (at, part) in self.parts.iter().enumerate() {
             // Isolated parts are drawn only if there is nothing else.
             if used.contains(&at) || used.is_empty() {
-                places.insert(at, graph.add_node(self.part_box(part)));
+                node_ids.insert(at, graph.add_node(self.part_node(part)));
             }
         }
         for (at, used) in self.uses.iter().enumerate() {
-            let tone = if weak.contains(&at) { Tone::Wrong } else { Tone::Plain };
-            let arrow =
-                FlowEdge { tone, count: used.calls as u64, ..FlowEdge::new(EdgeKind::Call) };
-            graph.add_edge(places[&used.from], places[&used.to], arrow);
+            let tone = if back_edges.contains(&at) { Tone::Wrong } else { Tone::Plain };
+            let edge = FlowEdge { tone, count: used.calls as u64, ..FlowEdge::new(EdgeKind::Call) };
+            graph.add_edge(node_ids[&used.from], node_ids[&used.to], edge);
         }
         graph
     }
 
-    fn part_box(&self, part: &Part) -> FlowNode {
+    fn part_node(&self, part: &Part) -> FlowNode {
         let separator = if is_file(part) { "/" } else { "::" };
         let file = part.files.iter().min_by_key(|file| file.len());
-        let is_around = |other: &Part| {
+        let is_descendant = |other: &Part| {
             other.name.strip_prefix(&part.name).is_some_and(|rest| rest.starts_with(separator))
         };
         let (owner, title) = match file {
             // The code in `lib.rs` is one more part of the crate, not the crate itself.
-            Some(file) if self.parts.iter().any(is_around) => {
+            Some(file) if self.parts.iter().any(is_descendant) => {
                 (&*part.name, file.rsplit(['/', '\\']).next().unwrap_or(file))
             }
             _ => part.name.rsplit_once(separator).unwrap_or(("", &part.name)),

@@ -2,7 +2,7 @@
 
 use std::rc::Rc;
 
-use super::tables::{Def, Space, Tables};
+use super::tables::{Def, Namespace, Tables};
 
 /// Longest chain of `use` that is followed.
 const MAX_DEPTH: usize = 24;
@@ -14,7 +14,7 @@ impl Tables<'_> {
         &self,
         module: usize,
         path: &'p [String],
-        space: Space,
+        space: Namespace,
     ) -> Option<(Def, &'p [String])> {
         let key = (module, path.to_vec(), space);
         let known = self.resolved.borrow().get(&key).cloned();
@@ -32,47 +32,47 @@ impl Tables<'_> {
         &self,
         module: usize,
         path: &'p [String],
-        space: Space,
+        space: Namespace,
         depth: usize,
     ) -> Option<(Def, &'p [String])> {
         let (first, mut rest) = path.split_first()?;
         if depth > MAX_DEPTH {
             return None;
         }
-        let wanted = if rest.is_empty() { space } else { Space::Type };
+        let namespace = if rest.is_empty() { space } else { Namespace::Type };
         let mut def = match first.as_str() {
             "crate" | "$crate" => Def::Module(self.modules[module].root),
-            "self" => Def::Module(self.around(module)),
-            "super" => Def::Module(self.modules[self.around(module)].parent?),
+            "self" => Def::Module(self.enclosing_module(module)),
+            "super" => Def::Module(self.modules[self.enclosing_module(module)].parent?),
             // `::std` is external.
             "" => {
-                let (name, behind) = rest.split_first()?;
-                rest = behind;
+                let (name, after) = rest.split_first()?;
+                rest = after;
                 Def::Module(*self.crates.get(name.as_str())?)
             }
-            name => self.lookup(module, name, wanted, depth + 1)?,
+            name => self.lookup(module, name, namespace, depth + 1)?,
         };
         while let Def::Module(inner) = def {
-            let Some((name, behind)) = rest.split_first() else { break };
-            let wanted = if behind.is_empty() { space } else { Space::Type };
-            rest = behind;
+            let Some((name, after)) = rest.split_first() else { break };
+            let namespace = if after.is_empty() { space } else { Namespace::Type };
+            rest = after;
             def = match name.as_str() {
                 "super" => Def::Module(self.modules[inner].parent?),
                 "self" => Def::Module(inner),
-                name => self.lookup_in(inner, name, wanted, depth + 1)?,
+                name => self.lookup_in(inner, name, namespace, depth + 1)?,
             };
         }
         // A variant is the segment after its type.
-        if let (Def::Type(index), Some((name, behind))) = (&def, rest.split_first())
+        if let (Def::Type(index), Some((name, after))) = (&def, rest.split_first())
             && self.types[*index].names.contains_key(name.as_str())
         {
-            return Some((Def::Variant(*index, name.as_str().into()), behind));
+            return Some((Def::Variant(*index, name.as_str().into()), after));
         }
         Some((def, rest))
     }
 
     /// Returns the enclosing module of a function's block scope.
-    fn around(&self, module: usize) -> usize {
+    fn enclosing_module(&self, module: usize) -> usize {
         let mut at = module;
         while let (true, Some(parent)) = (self.modules[at].is_block, self.modules[at].parent) {
             at = parent;
@@ -81,7 +81,7 @@ impl Tables<'_> {
     }
 
     /// Looks up a name in the scope of a module.
-    fn lookup(&self, module: usize, name: &str, space: Space, depth: usize) -> Option<Def> {
+    fn lookup(&self, module: usize, name: &str, space: Namespace, depth: usize) -> Option<Def> {
         let mut at = Some(module);
         while let Some(index) = at {
             if let Some(found) = self.lookup_in(index, name, space, depth) {
@@ -90,16 +90,16 @@ impl Tables<'_> {
             at = self.modules[index].parent.filter(|_| self.modules[index].is_block);
         }
         // Macros are textually scoped: visible after their definition, including in inner modules.
-        if space == Space::Macro
+        if space == Namespace::Macro
             && let Some(parent) = self.modules[module].parent
         {
             return self.lookup(parent, name, space, depth);
         }
-        self.crates.get(name).filter(|_| space == Space::Type).map(|root| Def::Module(*root))
+        self.crates.get(name).filter(|_| space == Namespace::Type).map(|root| Def::Module(*root))
     }
 
     /// Looks up a name that a module defines or imports.
-    fn lookup_in(&self, module: usize, name: &str, space: Space, depth: usize) -> Option<Def> {
+    fn lookup_in(&self, module: usize, name: &str, space: Namespace, depth: usize) -> Option<Def> {
         // Visit cyclic glob imports once per name.
         let key = (module, Rc::from(name), space);
         if depth > MAX_DEPTH || !self.visited.borrow_mut().insert(key.clone()) {
@@ -112,15 +112,15 @@ impl Tables<'_> {
         found
     }
 
-    fn find_in(&self, module: usize, name: &str, space: Space, depth: usize) -> Option<Def> {
+    fn find_in(&self, module: usize, name: &str, space: Namespace, depth: usize) -> Option<Def> {
         let known = &self.modules[module];
         let own = known.names.get(name).into_iter().flatten();
-        for def in own.filter(|def| def.is_in(space)) {
+        for def in own.filter(|def| def.is_in_namespace(space)) {
             match def {
                 Def::Use(path) => {
                     // An external import of its own name: `use tracing;`.
-                    let is_itself = path.len() == 1 && path[0] == name;
-                    let found = match is_itself {
+                    let is_self_import = path.len() == 1 && path[0] == name;
+                    let found = match is_self_import {
                         true => self.crates.get(name).map(|root| Def::Module(*root)),
                         false => self
                             .follow(module, path, space, depth + 1)
@@ -128,10 +128,10 @@ impl Tables<'_> {
                             .map(|(def, _)| def),
                     };
                     match found {
-                        Some(def) if def.is_in(space) => return Some(def),
+                        Some(def) if def.is_in_namespace(space) => return Some(def),
                         // It may be in another name space of the same path.
                         Some(_) => {}
-                        None if self.leads_out(module, path) => {
+                        None if self.is_external_path(module, path) => {
                             return path.last().map(|last| Def::Foreign(last.as_str().into()));
                         }
                         None => {}
@@ -141,7 +141,7 @@ impl Tables<'_> {
             }
         }
         known.globs.iter().find_map(|path| {
-            match self.follow(module, path, Space::Type, depth + 1) {
+            match self.follow(module, path, Namespace::Type, depth + 1) {
                 Some((Def::Module(inner), [])) if inner != module => {
                     self.lookup_in(inner, name, space, depth + 1)
                 }
@@ -155,15 +155,15 @@ impl Tables<'_> {
     }
 
     /// Whether a path's first segment is external.
-    fn leads_out(&self, module: usize, path: &[String]) -> bool {
+    fn is_external_path(&self, module: usize, path: &[String]) -> bool {
         match path.first().map(String::as_str) {
             None | Some("crate" | "self" | "super" | "$crate") => false,
             Some("") => path.get(1).is_none_or(|name| !self.crates.contains_key(name)),
             Some(first) => {
-                let is_here = self.modules[module].names.get(first).is_some_and(|defs| {
+                let is_local = self.modules[module].names.get(first).is_some_and(|defs| {
                     defs.iter().any(|def| matches!(def, Def::Module(_) | Def::Type(_)))
                 });
-                !is_here && !self.crates.contains_key(first)
+                !is_local && !self.crates.contains_key(first)
             }
         }
     }

@@ -109,7 +109,7 @@ pub(super) fn add_data_types(tables: &Tables<'_>, outlines: &mut Outlines) {
             TypeSyntax::Struct(item) => data.fields = field_ranges(&item.fields),
             TypeSyntax::Enum(item) => {
                 for variant in &item.variants {
-                    let name = super::collect::text(&variant.ident);
+                    let name = super::collect::ident_text(&variant.ident);
                     let (Some(variant_id), Some(fields)) =
                         (declared.names.get(&name), declared.variants.get(&name))
                     else {
@@ -150,7 +150,7 @@ fn field_ranges(fields: &syn::Fields) -> Vec<TextRange> {
     let mut ranges = Vec::with_capacity(list.len());
     for pair in list.pairs() {
         let separator = pair.punct().map_or(delimiters.close(), |comma| comma.spans[0]);
-        if !super::cfg::is_left_out(&pair.value().attrs) {
+        if !super::cfg::is_excluded(&pair.value().attrs) {
             ranges.push(TextRange::new(start, separator.start()));
         }
         start = separator.end();

@@ -55,12 +55,12 @@ pub(super) fn has_method(wrapper: &str, name: &str) -> bool {
 }
 
 /// Returns the item type of iterating over a value with `for`.
-pub(super) fn item(ty: &Ty) -> Ty {
+pub(super) fn item_type(ty: &Ty) -> Ty {
     match ty {
         Ty::Foreign(name, args) => match kind(name) {
             Kind::Map => Ty::Tuple(args.clone()),
             Kind::List | Kind::Iterator | Kind::Option | Kind::Result => ty.argument(0),
-            _ if super::lookup::is_wrapper(name) => item(&ty.argument(0)),
+            _ if super::lookup::is_wrapper(name) => item_type(&ty.argument(0)),
             _ if matches!(&**name, "Receiver" | "IterMut" | "Iter") => ty.argument(0),
             _ if ty.is_opaque() => Ty::opaque(),
             _ => Ty::Unknown,
@@ -70,7 +70,7 @@ pub(super) fn item(ty: &Ty) -> Ty {
 }
 
 /// Returns the return type of a closure argument.
-fn given(args: &[Ty], at: usize) -> Ty {
+fn closure_output(args: &[Ty], at: usize) -> Ty {
     match args.get(at) {
         Some(Ty::Function(signature)) => signature.output.clone(),
         _ => Ty::Unknown,
@@ -78,7 +78,7 @@ fn given(args: &[Ty], at: usize) -> Ty {
 }
 
 /// Returns the return type of an external type's method, as far as it is known.
-pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
+pub(super) fn method_result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
     // Delegate to the contents of a guard or box, unless the method applies to any value.
     if matches!(method, "get_mut" | "into_inner")
         && let Ty::Foreign(name, held) = receiver
@@ -86,7 +86,7 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
         && let Some(held) = held.first()
     {
         return match held {
-            Ty::Foreign(..) => result(held, method, args),
+            Ty::Foreign(..) => method_result(held, method, args),
             held => held.clone(),
         };
     }
@@ -116,7 +116,7 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
             | "instrument"
             | "in_current_span"
             | "into_inner"
-    ) && !(matches!(method, "get_mut" | "into_inner") && has_places(receiver))
+    ) && !(matches!(method, "get_mut" | "into_inner") && is_indexed(receiver))
     {
         return match (receiver, method) {
             (Ty::Foreign(name, _), "into_inner" | "get_mut" | "borrow" | "borrow_mut")
@@ -163,7 +163,7 @@ pub(super) fn result(receiver: &Ty, method: &str, args: &[Ty]) -> Ty {
 }
 
 /// Whether this is an indexed container, whose `get_mut` returns an element.
-fn has_places(ty: &Ty) -> bool {
+fn is_indexed(ty: &Ty) -> bool {
     matches!(ty, Ty::Foreign(name, _) if matches!(kind(name), Kind::List | Kind::Map))
 }
 
@@ -182,7 +182,7 @@ fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Op
         }
         ("Receiver", "try_iter" | "iter") => Ty::iterator(receiver.argument(0)),
         ("PoisonError", "get_mut") => receiver.argument(0),
-        ("bool", "then") => Ty::option(given(args, 0)),
+        ("bool", "then") => Ty::option(closure_output(args, 0)),
         ("bool", "then_some") => Ty::option(args.first()?.clone()),
         (_, "chars" | "lines" | "bytes" | "split" | "split_whitespace" | "char_indices") => {
             Ty::iterator(Ty::opaque())
@@ -190,7 +190,9 @@ fn other_method_type(name: &str, receiver: &Ty, method: &str, args: &[Ty]) -> Op
         (_, "map" | "rev" | "step_by" | "filter") if receiver.is_opaque() => {
             Ty::iterator(Ty::opaque())
         }
-        (name, _) if super::lookup::is_wrapper(name) => result(&receiver.argument(0), method, args),
+        (name, _) if super::lookup::is_wrapper(name) => {
+            method_result(&receiver.argument(0), method, args)
+        }
         _ => return None,
     })
 }
@@ -199,18 +201,18 @@ fn option_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
     let inner = || receiver.argument(0);
     Some(match method {
         "unwrap" | "expect" | "unwrap_or" | "unwrap_or_else" | "unwrap_or_default"
-        | "get_or_insert_with" | "insert" | "get_or_insert" => known_of(inner(), args),
+        | "get_or_insert_with" | "insert" | "get_or_insert" => inner_or_fallback(inner(), args),
         "take" | "filter" | "or" | "or_else" | "xor" | "replace" | "inspect" | "take_if" => {
             receiver.clone()
         }
-        "map" => Ty::option(given(args, 0)),
-        "and_then" => given(args, 0),
-        "map_or" | "map_or_else" => match given(args, 1) {
+        "map" => Ty::option(closure_output(args, 0)),
+        "and_then" => closure_output(args, 0),
+        "map_or" | "map_or_else" => match closure_output(args, 1) {
             Ty::Unknown => args.first()?.clone(),
             ty => ty,
         },
         "ok_or" => Ty::foreign("Result", [inner(), args.first()?.clone()]),
-        "ok_or_else" => Ty::foreign("Result", [inner(), given(args, 0)]),
+        "ok_or_else" => Ty::foreign("Result", [inner(), closure_output(args, 0)]),
         "iter" | "iter_mut" | "into_iter" => Ty::iterator(inner()),
         "flatten" => inner(),
         "transpose" => {
@@ -223,7 +225,7 @@ fn option_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
 }
 
 /// Returns the contained type if known, else the type of the fallback argument.
-fn known_of(inner: Ty, args: &[Ty]) -> Ty {
+fn inner_or_fallback(inner: Ty, args: &[Ty]) -> Ty {
     match (&inner, args.first()) {
         (Ty::Unknown, Some(Ty::Function(signature))) => signature.output.clone(),
         (Ty::Unknown, Some(other)) => other.clone(),
@@ -232,24 +234,24 @@ fn known_of(inner: Ty, args: &[Ty]) -> Ty {
 }
 
 fn result_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> {
-    let (good, bad) = (|| receiver.argument(0), || receiver.argument(1));
+    let (ok, err) = (|| receiver.argument(0), || receiver.argument(1));
     Some(match method {
         "unwrap" | "expect" | "unwrap_or" | "unwrap_or_else" | "unwrap_or_default" => {
-            known_of(good(), args)
+            inner_or_fallback(ok(), args)
         }
-        "ok" => Ty::option(good()),
-        "err" => Ty::option(bad()),
-        "unwrap_err" | "expect_err" => bad(),
-        "map" => Ty::foreign("Result", [given(args, 0), bad()]),
-        "map_err" => Ty::foreign("Result", [good(), given(args, 0)]),
-        "and_then" => given(args, 0),
+        "ok" => Ty::option(ok()),
+        "err" => Ty::option(err()),
+        "unwrap_err" | "expect_err" => err(),
+        "map" => Ty::foreign("Result", [closure_output(args, 0), err()]),
+        "map_err" => Ty::foreign("Result", [ok(), closure_output(args, 0)]),
+        "and_then" => closure_output(args, 0),
         "or_else" | "inspect" | "inspect_err" => receiver.clone(),
-        "map_or" | "map_or_else" => match given(args, 1) {
+        "map_or" | "map_or_else" => match closure_output(args, 1) {
             Ty::Unknown => args.first()?.clone(),
             ty => ty,
         },
-        "iter" | "into_iter" => Ty::iterator(good()),
-        "transpose" => Ty::option(Ty::foreign("Result", [good().argument(0), bad()])),
+        "iter" | "into_iter" => Ty::iterator(ok()),
+        "transpose" => Ty::option(Ty::foreign("Result", [ok().argument(0), err()])),
         "is_ok" | "is_err" | "is_ok_and" | "is_err_and" => Ty::foreign("bool", []),
         _ => return None,
     })
@@ -310,23 +312,23 @@ fn iterator_method_type(receiver: &Ty, method: &str, args: &[Ty]) -> Option<Ty> 
         "filter" | "rev" | "skip" | "take" | "chain" | "step_by" | "inspect" | "take_while"
         | "skip_while" | "peekable" | "cycle" | "into_iter" | "iter" | "boxed" | "dedup"
         | "sorted" | "sorted_by_key" | "sorted_by" => receiver.clone(),
-        "map" | "then" => Ty::iterator(given(args, 0)),
-        "filter_map" | "map_while" => Ty::iterator(given(args, 0).argument(0)),
-        "flat_map" => Ty::iterator(item(&given(args, 0))),
-        "flatten" => Ty::iterator(item(&inner())),
-        "scan" => Ty::iterator(given(args, 1).argument(0)),
+        "map" | "then" => Ty::iterator(closure_output(args, 0)),
+        "filter_map" | "map_while" => Ty::iterator(closure_output(args, 0).argument(0)),
+        "flat_map" => Ty::iterator(item_type(&closure_output(args, 0))),
+        "flatten" => Ty::iterator(item_type(&inner())),
+        "scan" => Ty::iterator(closure_output(args, 1).argument(0)),
         "enumerate" => Ty::iterator(pair(Ty::opaque(), inner())),
-        "zip" => Ty::iterator(pair(inner(), item(args.first()?))),
+        "zip" => Ty::iterator(pair(inner(), item_type(args.first()?))),
         "next" | "last" | "min" | "max" | "nth" | "min_by_key" | "max_by_key" | "min_by"
         | "max_by" | "find" | "peek" | "peek_mut" | "next_back" | "reduce" | "next_if"
         | "rfind" | "try_next" => Ty::option(inner()),
-        "find_map" => given(args, 0),
+        "find_map" => closure_output(args, 0),
         "fold" => match args.first()? {
-            Ty::Unknown => given(args, 1),
+            Ty::Unknown => closure_output(args, 1),
             first => first.clone(),
         },
-        "try_fold" => given(args, 1),
-        "try_for_each" => given(args, 0),
+        "try_fold" => closure_output(args, 1),
+        "try_for_each" => closure_output(args, 0),
         // The target collection depends on the context; it is usually a `Vec`.
         "collect" => Ty::foreign("Vec", [inner()]),
         "partition" => pair(Ty::foreign("Vec", [inner()]), Ty::foreign("Vec", [inner()])),
@@ -377,7 +379,7 @@ pub(super) fn closure_inputs(receiver: &Ty, method: &str, at: usize) -> Vec<Ty> 
 
 /// Returns the type built by an external constructor: `Vec::new()`, `Arc::new(x)`,
 /// `String::from(x)`.
-pub(super) fn constructed(name: &str, function: &str, args: &[Ty]) -> Ty {
+pub(super) fn constructor_result(name: &str, function: &str, args: &[Ty]) -> Ty {
     let first = || args.first().cloned().unwrap_or(Ty::Unknown);
     match (name, function) {
         ("Arc" | "Rc", "clone" | "as_ref") => first(),
@@ -394,9 +396,9 @@ pub(super) fn constructed(name: &str, function: &str, args: &[Ty]) -> Ty {
             }
         }
         ("Vec" | "VecDeque" | "HashSet" | "BTreeSet" | "BinaryHeap", "from" | "from_iter") => {
-            Ty::foreign(name, [item(&first())])
+            Ty::foreign(name, [item_type(&first())])
         }
-        ("HashMap" | "BTreeMap", "from" | "from_iter") => match item(&first()) {
+        ("HashMap" | "BTreeMap", "from" | "from_iter") => match item_type(&first()) {
             Ty::Tuple(parts) => Ty::Foreign(name.into(), parts),
             _ => Ty::foreign(name, [Ty::Unknown, Ty::Unknown]),
         },

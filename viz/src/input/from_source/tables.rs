@@ -26,20 +26,20 @@ pub(super) enum Def {
 
 /// The Rust namespace in which a name is looked up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Space {
+pub(super) enum Namespace {
     Type,
     Value,
     Macro,
 }
 
 impl Def {
-    pub(super) fn is_in(&self, space: Space) -> bool {
+    pub(super) fn is_in_namespace(&self, space: Namespace) -> bool {
         match self {
-            Def::Module(_) | Def::Trait(_) => space == Space::Type,
+            Def::Module(_) | Def::Trait(_) => space == Namespace::Type,
             // A tuple struct is a function as well.
-            Def::Type(_) | Def::Variant(..) => space != Space::Macro,
-            Def::Function(_) | Def::Constant(_) => space == Space::Value,
-            Def::Macro(_) => space == Space::Macro,
+            Def::Type(_) | Def::Variant(..) => space != Namespace::Macro,
+            Def::Function(_) | Def::Constant(_) => space == Namespace::Value,
+            Def::Macro(_) => space == Namespace::Macro,
             Def::Use(_) | Def::Foreign(_) => true,
         }
     }
@@ -97,7 +97,7 @@ pub(super) struct TraitDef<'a> {
     pub(super) methods: HashMap<Rc<str>, usize>,
     pub(super) assoc: HashMap<Rc<str>, Rc<[TraitRef]>>,
     /// The trait itself and its supertraits in the source, nearest first.
-    pub(super) with_supers: Vec<usize>,
+    pub(super) supertraits: Vec<usize>,
     /// Indices of its implementations.
     pub(super) impls: Vec<usize>,
 }
@@ -143,11 +143,11 @@ pub(super) struct FnDef<'a> {
 
 /// The lookup key for a type's methods.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub(super) enum Key {
+pub(super) enum ReceiverKey {
     Local(usize),
     Foreign(Rc<str>),
     /// A type parameter: a blanket impl for every type that satisfies its bounds.
-    Any,
+    Blanket,
 }
 
 /// A macro by example: the paths that it calls, and the macros that it uses.
@@ -161,7 +161,7 @@ pub(super) struct MacroDef {
 }
 
 /// A path in a module.
-pub(super) type PathKey = (usize, Vec<String>, Space);
+pub(super) type PathKey = (usize, Vec<String>, Namespace);
 
 /// All tables.
 #[derive(Default)]
@@ -175,8 +175,8 @@ pub(super) struct Tables<'a> {
     pub(super) functions: Vec<FnDef<'a>>,
     pub(super) macros: Vec<MacroDef>,
     pub(super) constants: Vec<(usize, &'a syn::Type, Ty, usize)>,
-    pub(super) methods: HashMap<Key, HashMap<Rc<str>, Vec<usize>>>,
-    pub(super) impls_of: HashMap<Key, Vec<usize>>,
+    pub(super) methods: HashMap<ReceiverKey, HashMap<Rc<str>, Vec<usize>>>,
+    pub(super) impls_of: HashMap<ReceiverKey, Vec<usize>>,
     /// All methods of a name, those that take `self`.
     pub(super) by_name: HashMap<Rc<str>, Vec<usize>>,
     /// The items inside of a function's block.
@@ -184,8 +184,8 @@ pub(super) struct Tables<'a> {
     /// Cache of resolved paths, with the number of remaining segments.
     pub(super) resolved: RefCell<HashMap<PathKey, Option<(Def, usize)>>>,
     /// Lookups visited while resolving the current path.
-    pub(super) visited: RefCell<HashSet<(usize, Rc<str>, Space)>>,
+    pub(super) visited: RefCell<HashSet<(usize, Rc<str>, Namespace)>>,
     pub(super) names: Vec<Name>,
     /// The public form of each function, by index.
-    pub(super) shown: Vec<Function>,
+    pub(super) public_functions: Vec<Function>,
 }

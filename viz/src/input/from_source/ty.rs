@@ -48,7 +48,7 @@ pub(super) enum TraitRef {
 }
 
 /// Substitutions for generic parameters.
-pub(super) type Known = HashMap<usize, Ty>;
+pub(super) type Substitutions = HashMap<usize, Ty>;
 
 impl Ty {
     /// Returns an external type that contains no source type.
@@ -60,8 +60,8 @@ impl Ty {
         Ty::Foreign(name.into(), args.into())
     }
 
-    pub(super) fn option(of: Ty) -> Ty {
-        Ty::foreign("Option", [of])
+    pub(super) fn option(inner: Ty) -> Ty {
+        Ty::foreign("Option", [inner])
     }
 
     pub(super) fn iterator(item: Ty) -> Ty {
@@ -91,69 +91,85 @@ impl Ty {
     }
 
     /// Substitutes the known generic parameters.
-    pub(super) fn with(&self, known: &Known) -> Ty {
-        if known.is_empty() {
+    pub(super) fn substitute(&self, substitutions: &Substitutions) -> Ty {
+        if substitutions.is_empty() {
             return self.clone();
         }
-        let all = |types: &[Ty]| -> Rc<[Ty]> { types.iter().map(|ty| ty.with(known)).collect() };
+        let all = |types: &[Ty]| -> Rc<[Ty]> {
+            types.iter().map(|ty| ty.substitute(substitutions)).collect()
+        };
         match self {
-            Ty::Param(index) => known.get(index).cloned().unwrap_or_else(|| self.clone()),
+            Ty::Param(index) => substitutions.get(index).cloned().unwrap_or_else(|| self.clone()),
             Ty::Local(index, args) if !args.is_empty() => Ty::Local(*index, all(args)),
             Ty::Foreign(name, args) if !args.is_empty() => Ty::Foreign(name.clone(), all(args)),
             Ty::Tuple(parts) => Ty::Tuple(all(parts)),
-            Ty::Function(signature) => Ty::Function(Rc::new(signature.with(known))),
-            Ty::Assoc(base, name) => Ty::Assoc(Rc::new(base.with(known)), name.clone()),
-            Ty::Bound(bounds) => Ty::Bound(bounds.iter().map(|bound| bound.with(known)).collect()),
+            Ty::Function(signature) => Ty::Function(Rc::new(signature.substitute(substitutions))),
+            Ty::Assoc(base, name) => {
+                Ty::Assoc(Rc::new(base.substitute(substitutions)), name.clone())
+            }
+            Ty::Bound(bounds) => {
+                Ty::Bound(bounds.iter().map(|bound| bound.substitute(substitutions)).collect())
+            }
             Ty::Unknown | Ty::Local(..) | Ty::Foreign(..) => self.clone(),
         }
     }
 }
 
 impl Signature {
-    fn with(&self, known: &Known) -> Signature {
+    fn substitute(&self, substitutions: &Substitutions) -> Signature {
         Signature {
-            inputs: self.inputs.iter().map(|ty| ty.with(known)).collect(),
-            output: self.output.with(known),
+            inputs: self.inputs.iter().map(|ty| ty.substitute(substitutions)).collect(),
+            output: self.output.substitute(substitutions),
             is_known: self.is_known,
         }
     }
 }
 
 impl TraitRef {
-    fn with(&self, known: &Known) -> TraitRef {
+    fn substitute(&self, substitutions: &Substitutions) -> TraitRef {
         match self {
-            TraitRef::Local(index, fixed) => {
-                let fixed = fixed.iter().map(|(name, ty)| (name.clone(), ty.with(known)));
-                TraitRef::Local(*index, fixed.collect())
+            TraitRef::Local(index, bindings) => {
+                let bindings =
+                    bindings.iter().map(|(name, ty)| (name.clone(), ty.substitute(substitutions)));
+                TraitRef::Local(*index, bindings.collect())
             }
-            TraitRef::Foreign(name, args) => {
-                TraitRef::Foreign(name.clone(), args.iter().map(|ty| ty.with(known)).collect())
+            TraitRef::Foreign(name, args) => TraitRef::Foreign(
+                name.clone(),
+                args.iter().map(|ty| ty.substitute(substitutions)).collect(),
+            ),
+            TraitRef::Call(signature) => {
+                TraitRef::Call(Rc::new(signature.substitute(substitutions)))
             }
-            TraitRef::Call(signature) => TraitRef::Call(Rc::new(signature.with(known))),
         }
     }
 }
 
 /// Unifies `pattern` with `actual`, binding the parameters in `pattern`.
-pub(super) fn unify(pattern: &Ty, actual: &Ty, known: &mut Known) {
+pub(super) fn unify(pattern: &Ty, actual: &Ty, substitutions: &mut Substitutions) {
     match (pattern, actual) {
         (_, Ty::Unknown) => {}
         (Ty::Param(index), _) => {
-            known.entry(*index).or_insert_with(|| actual.clone());
+            substitutions.entry(*index).or_insert_with(|| actual.clone());
         }
-        (Ty::Local(a, left), Ty::Local(b, right)) if a == b => each(left, right, known),
-        (Ty::Foreign(a, left), Ty::Foreign(b, right)) if a == b => each(left, right, known),
+        (Ty::Local(a, left), Ty::Local(b, right)) if a == b => {
+            unify_all(left, right, substitutions)
+        }
+        (Ty::Foreign(a, left), Ty::Foreign(b, right)) if a == b => {
+            unify_all(left, right, substitutions)
+        }
         // Dereference a wrapper if the callee expects its contents.
-        (Ty::Local(..), Ty::Foreign(_, args)) if args.len() == 1 => unify(pattern, &args[0], known),
-        (Ty::Tuple(left), Ty::Tuple(right)) => each(left, right, known),
+        (Ty::Local(..), Ty::Foreign(_, args)) if args.len() == 1 => {
+            unify(pattern, &args[0], substitutions)
+        }
+        (Ty::Tuple(left), Ty::Tuple(right)) => unify_all(left, right, substitutions),
         (Ty::Function(left), Ty::Function(right)) => {
-            each(&left.inputs, &right.inputs, known);
-            unify(&left.output, &right.output, known);
+            unify_all(&left.inputs, &right.inputs, substitutions);
+            unify(&left.output, &right.output, substitutions);
         }
         (Ty::Bound(bounds), Ty::Function(right)) => {
             for bound in bounds.iter() {
                 if let TraitRef::Call(left) = bound {
-                    unify(&left.output, &right.output, known);
+                    unify(&left.output, &right.output, substitutions);
                 }
             }
         }
@@ -161,8 +177,8 @@ pub(super) fn unify(pattern: &Ty, actual: &Ty, known: &mut Known) {
     }
 }
 
-fn each(left: &[Ty], right: &[Ty], known: &mut Known) {
+fn unify_all(left: &[Ty], right: &[Ty], substitutions: &mut Substitutions) {
     for (left, right) in left.iter().zip(right) {
-        unify(left, right, known);
+        unify(left, right, substitutions);
     }
 }

@@ -1,16 +1,16 @@
 //! Builds a [`FlowGraph`] from recorded spans, with call counts and latencies.
 //!
 //! Three passes make the result independent of span order: select the spans (`scope`), map them and
-//! their events to nodes (`places`), then add edges for parents, links and events (`arrows`). If
+//! their events to nodes (`node_map`), then add edges for parents, links and events (`edges`). If
 //! operations with the same name call each other, the last two passes are repeated with a
-//! distinguishing attribute (`subjects`). Attribute, event and link names follow
+//! distinguishing attribute (`discriminators`). Attribute, event and link names follow
 //! [`raftlens_tracer::conventions`].
 
-mod arrows;
-mod places;
+mod discriminators;
+mod edges;
+mod node_map;
 mod roots;
 mod scope;
-mod subjects;
 mod times;
 mod workers;
 
@@ -19,10 +19,10 @@ use raftlens_tracer::sorting::Order as _;
 use thiserror::Error;
 
 use crate::graph::flow_graph::FlowGraph;
-use places::Places;
+use discriminators::Discriminators;
+use node_map::NodeMap;
 pub use roots::{RootOperation, root_operations};
 use scope::Scope;
-use subjects::Subjects;
 
 /// Selects the spans to draw.
 #[derive(Clone, Debug, Default)]
@@ -101,19 +101,19 @@ impl FlowGraph {
         runs: [&TraceSet; 2],
         options: &Options,
     ) -> [Result<FlowGraph, FromTraceError>; 2] {
-        let mut subjects = Subjects::default();
+        let mut discriminators = Discriminators::default();
         for traces in runs {
             if let Ok(scope) = Scope::new(traces, options, |_| true) {
-                subjects.add(&Subjects::find(
+                discriminators.add(&Discriminators::find(
                     traces,
                     &scope,
-                    &flow(traces, options, &scope, &subjects),
+                    &build_graph(traces, options, &scope, &discriminators),
                 ));
             }
         }
         runs.map(|traces| {
             let scope = Scope::new(traces, options, |_| true)?;
-            selected(flow(traces, options, &scope, &subjects).0, options)
+            apply_node_filter(build_graph(traces, options, &scope, &discriminators).0, options)
         })
     }
 
@@ -123,30 +123,30 @@ impl FlowGraph {
         is_wanted: impl Fn(&Span) -> bool,
     ) -> Result<FlowGraph, FromTraceError> {
         let scope = Scope::new(traces, options, is_wanted)?;
-        let drawn = flow(traces, options, &scope, &Subjects::default());
-        let subjects = Subjects::find(traces, &scope, &drawn);
-        if subjects.is_empty() {
-            return selected(drawn.0, options);
+        let built = build_graph(traces, options, &scope, &Discriminators::default());
+        let discriminators = Discriminators::find(traces, &scope, &built);
+        if discriminators.is_empty() {
+            return apply_node_filter(built.0, options);
         }
-        selected(flow(traces, options, &scope, &subjects).0, options)
+        apply_node_filter(build_graph(traces, options, &scope, &discriminators).0, options)
     }
 }
 
 /// Builds the graph of the spans in `scope`, and the map from spans to nodes.
-fn flow(
+fn build_graph(
     traces: &TraceSet,
     options: &Options,
     scope: &Scope<'_>,
-    subjects: &Subjects,
-) -> (FlowGraph, Places) {
+    discriminators: &Discriminators,
+) -> (FlowGraph, NodeMap) {
     let mut graph = FlowGraph::new(options.title.clone());
-    let places = Places::new(&mut graph, traces, scope, subjects);
-    arrows::add(&mut graph, traces, scope, &places);
-    (graph, places)
+    let node_map = NodeMap::new(&mut graph, traces, scope, discriminators);
+    edges::add(&mut graph, traces, scope, &node_map);
+    (graph, node_map)
 }
 
 /// Restricts the graph to the requested nodes, if any.
-fn selected(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceError> {
+fn apply_node_filter(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceError> {
     match &options.boxes {
         Some(wanted) => select(&graph, wanted),
         None => Ok(graph),
@@ -157,27 +157,26 @@ fn selected(graph: FlowGraph, options: &Options) -> Result<FlowGraph, FromTraceE
 fn select(graph: &FlowGraph, wanted: &[String]) -> Result<FlowGraph, FromTraceError> {
     let titles: Vec<&String> =
         wanted.iter().filter(|name| graph.find_identity(name).is_none()).collect();
-    let selected = graph.select(|flow_box| {
-        wanted.contains(&flow_box.identity) || titles.contains(&&flow_box.title)
-    });
+    let selected =
+        graph.select(|node| wanted.contains(&node.identity) || titles.contains(&&node.title));
     if selected.node_count() > 0 {
         return Ok(selected);
     }
     let first = wanted.first().map_or("", String::as_str);
-    let known = graph.nodes().map(|(_, flow_box)| flow_box.identity.as_str());
-    Err(FromTraceError::NoBoxSelected { asked: wanted.len(), near: near_names(first, known) })
+    let known = graph.nodes().map(|(_, node)| node.identity.as_str());
+    Err(FromTraceError::NoBoxSelected { asked: wanted.len(), near: similar_names(first, known) })
 }
 
 /// Returns up to five of `known` that are most similar to `name`, best first.
-pub(crate) fn near_names<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Vec<String> {
+pub(crate) fn similar_names<'a>(name: &str, known: impl Iterator<Item = &'a str>) -> Vec<String> {
     let wanted = name.to_lowercase();
     let mut scored: Vec<(f64, &str)> = known
         .map(|candidate| {
             let lower = candidate.to_lowercase();
             // Users type the function without its type, so the part after `::` is compared too.
             let tail = lower.rsplit("::").next().unwrap_or(&lower);
-            let likeness = strsim::jaro_winkler(&wanted, &lower);
-            (likeness.max(strsim::jaro_winkler(&wanted, tail)), candidate)
+            let similarity = strsim::jaro_winkler(&wanted, &lower);
+            (similarity.max(strsim::jaro_winkler(&wanted, tail)), candidate)
         })
         .collect();
     scored.order_by(|a, b| b.0.total_cmp(&a.0).then(a.1.cmp(b.1)));

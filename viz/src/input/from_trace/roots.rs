@@ -34,24 +34,24 @@ impl RootOperation {
 ///
 /// A trace's root is its first span without a parent, or else its first span.
 pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
-    let mut first: HashMap<TraceId, (&Span, usize)> = HashMap::new();
+    let mut roots: HashMap<TraceId, (&Span, usize)> = HashMap::new();
     for span in &traces.spans {
         let key = |span: &Span| (span.parent_span_id.is_some(), span.start_ns, span.span_id);
-        let (known, count) = first.entry(span.trace_id).or_insert((span, 0));
+        let (known, count) = roots.entry(span.trace_id).or_insert((span, 0));
         *count += 1;
         if key(span) < key(known) {
             *known = span;
         }
     }
-    let mut firsts: Vec<(&Span, usize)> = first.into_values().collect();
-    firsts.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
-    let mut places: HashMap<(&str, String), usize> = HashMap::new();
+    let mut roots: Vec<(&Span, usize)> = roots.into_values().collect();
+    roots.sort_by_key(|(span, _)| (span.start_ns, span.trace_id));
+    let mut indices: HashMap<(&str, String), usize> = HashMap::new();
     let mut found: Vec<(OperationName, RootOperation)> = Vec::new();
-    for (span, spans) in firsts {
+    for (span, spans) in roots {
         let resource = traces.resources.get(span.resource as usize);
         let service = resource.and_then(|resource| resource.service_name()).unwrap_or("");
         let shape = shape(&span.name).unwrap_or_else(|| span.name.to_string());
-        let place = *places.entry((service, shape)).or_insert_with(|| {
+        let index = *indices.entry((service, shape)).or_insert_with(|| {
             let operation = RootOperation {
                 service: service.to_owned(),
                 name: String::new(),
@@ -62,7 +62,7 @@ pub fn root_operations(traces: &TraceSet) -> Vec<RootOperation> {
             found.push((OperationName::new(span.name.clone()), operation));
             found.len() - 1
         });
-        let (name, operation) = &mut found[place];
+        let (name, operation) = &mut found[index];
         name.add(&span.name);
         operation.traces.insert(span.trace_id);
         operation.total_ns += u128::from(span.duration_ns());

@@ -13,7 +13,7 @@ use raftlens_tracer::operation_names::is_name_of;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
-use super::{FromTraceError, Options, near_names};
+use super::{FromTraceError, Options, similar_names};
 
 /// The selected spans, and an index of all input spans by ID.
 pub(super) struct Scope<'a> {
@@ -60,12 +60,12 @@ impl<'a> Scope<'a> {
 
     fn index(&mut self) {
         let (all, state) = (self.all, &self.state);
-        let hash = |index: &u32| state.hash_one(id_of(all, *index));
+        let hash = |index: &u32| state.hash_one(span_key(all, *index));
         // More spans than a `u32` can index would not fit in memory.
         for (index, span) in (0..u32::MAX).zip(all) {
             let id = (span.trace_id, span.span_id);
             // For duplicate IDs the first span wins; a duplicate is drawn but is never a parent.
-            let same = |known: &u32| id_of(all, *known) == id;
+            let same = |known: &u32| span_key(all, *known) == id;
             self.by_id.entry(state.hash_one(id), same, hash).or_insert(index);
         }
     }
@@ -73,7 +73,8 @@ impl<'a> Scope<'a> {
     /// The span with this id, if it is in the input.
     pub(super) fn index_of(&self, trace_id: TraceId, span_id: SpanId) -> Option<usize> {
         let id = (trace_id, span_id);
-        let found = self.by_id.find(self.state.hash_one(id), |known| id_of(self.all, *known) == id);
+        let found =
+            self.by_id.find(self.state.hash_one(id), |known| span_key(self.all, *known) == id);
         found.map(|known| *known as usize)
     }
 
@@ -89,25 +90,25 @@ impl<'a> Scope<'a> {
                 || span.text(conventions::FUNCTION) == Some(root)
                 || span.kind == SpanKind::Client && is_name_of(root, &span.operation())
         };
-        let mut open: Vec<usize> =
+        let mut stack: Vec<usize> =
             self.spans.iter().copied().filter(|index| is_root(&traces.spans[*index])).collect();
-        if open.is_empty() {
+        if stack.is_empty() {
             let names = self.spans.iter().flat_map(|index| {
                 let span = &traces.spans[*index];
                 [Some(&*span.name), span.text(conventions::FUNCTION)].into_iter().flatten()
             });
             return Err(FromTraceError::RootNotFound {
                 root: root.to_owned(),
-                near: near_names(root, names),
+                near: similar_names(root, names),
             });
         }
-        let next = self.followers(traces);
-        let mut reached: BTreeSet<usize> = open.iter().copied().collect();
+        let next = self.successors(traces);
+        let mut reached: BTreeSet<usize> = stack.iter().copied().collect();
         // Links may form cycles between traces; each span is entered once.
-        while let Some(index) = open.pop() {
-            for follower in next.get(&index).into_iter().flatten() {
-                if reached.insert(*follower) {
-                    open.push(*follower);
+        while let Some(index) = stack.pop() {
+            for successor in next.get(&index).into_iter().flatten() {
+                if reached.insert(*successor) {
+                    stack.push(*successor);
                 }
             }
         }
@@ -115,7 +116,7 @@ impl<'a> Scope<'a> {
     }
 
     /// For each span, its children and the spans that link to it.
-    fn followers(&self, traces: &TraceSet) -> HashMap<usize, Vec<usize>> {
+    fn successors(&self, traces: &TraceSet) -> HashMap<usize, Vec<usize>> {
         let mut next: HashMap<usize, Vec<usize>> = HashMap::new();
         for index in &self.spans {
             let span = &traces.spans[*index];
@@ -136,12 +137,12 @@ fn sort_by_start(traces: &TraceSet, spans: &mut [usize]) {
     let mut starts: Vec<(u64, usize)> =
         spans.iter().map(|index| (traces.spans[*index].start_ns, *index)).collect();
     starts.order_by(|a, b| a.0.cmp(&b.0).then_with(|| ids(a.1).cmp(&ids(b.1))));
-    for (place, (_, index)) in spans.iter_mut().zip(starts) {
-        *place = index;
+    for (slot, (_, index)) in spans.iter_mut().zip(starts) {
+        *slot = index;
     }
 }
 
-fn id_of(all: &[Span], index: u32) -> (TraceId, SpanId) {
+fn span_key(all: &[Span], index: u32) -> (TraceId, SpanId) {
     let span = &all[index as usize];
     (span.trace_id, span.span_id)
 }

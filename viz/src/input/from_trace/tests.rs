@@ -65,23 +65,23 @@ fn set(spans: Vec<Span>) -> TraceSet {
 }
 
 /// `tail -kind/via-> head:port count p50` for each edge.
-fn arrows(graph: &FlowGraph) -> Vec<String> {
-    let line = |(_, from, to, arrow): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
-        let kind = if arrow.kind == EdgeKind::Call { "call" } else { "data" };
-        let via = arrow.via.as_ref().map(|via| format!("/{via}")).unwrap_or_default();
-        let port = arrow.to_port.as_ref().map(|port| format!(":{port}")).unwrap_or_default();
+fn edges(graph: &FlowGraph) -> Vec<String> {
+    let line = |(_, from, to, edge): (_, _, _, &crate::graph::flow_graph::FlowEdge)| {
+        let kind = if edge.kind == EdgeKind::Call { "call" } else { "data" };
+        let via = edge.via.as_ref().map(|via| format!("/{via}")).unwrap_or_default();
+        let port = edge.to_port.as_ref().map(|port| format!(":{port}")).unwrap_or_default();
         let (tail, head) = (&graph.node(from).identity, &graph.node(to).identity);
-        let p50 = arrow.latency.p50_ns().unwrap();
-        format!("{tail} -{kind}{via}-> {head}{port} {} {p50}", arrow.count)
+        let p50 = edge.latency.p50_ns().unwrap();
+        format!("{tail} -{kind}{via}-> {head}{port} {} {p50}", edge.count)
     };
     graph.edges().map(line).collect()
 }
 
-fn boxes(graph: &FlowGraph) -> Vec<String> {
-    let line = |flow_box: &crate::graph::flow_graph::FlowNode| {
-        format!("{}/{} {}", flow_box.owner.join("/"), flow_box.title, flow_box.calls)
+fn nodes(graph: &FlowGraph) -> Vec<String> {
+    let line = |node: &crate::graph::flow_graph::FlowNode| {
+        format!("{}/{} {}", node.owner.join("/"), node.title, node.calls)
     };
-    graph.nodes().map(|(_, flow_box)| line(flow_box)).collect()
+    graph.nodes().map(|(_, node)| line(node)).collect()
 }
 
 fn draw(spans: Vec<Span>) -> FlowGraph {
@@ -96,9 +96,9 @@ fn children_are_calls_and_times_are_those_of_the_callee() {
         span(4, 2, "b", "Peer|Peer::inspect", (60, 90)),
         span(5, 4, "c", "Lease|Lease::inspect", (70, 71)),
     ]);
-    assert_eq!(boxes(&graph), ["Peer/propose 1", "Peer/inspect 2", "Lease/inspect 1"]);
+    assert_eq!(nodes(&graph), ["Peer/propose 1", "Peer/inspect 2", "Lease/inspect 1"]);
     assert_eq!(
-        arrows(&graph),
+        edges(&graph),
         ["Peer::propose -call-> Peer::inspect 2 30", "Peer::inspect -call-> Lease::inspect 1 1"]
     );
 }
@@ -115,8 +115,8 @@ fn the_order_of_the_input_does_not_matter() {
     let forwards = draw(spans.clone());
     spans.reverse();
     let backwards = draw(spans);
-    assert_eq!(boxes(&forwards), boxes(&backwards));
-    assert_eq!(arrows(&forwards), arrows(&backwards));
+    assert_eq!(nodes(&forwards), nodes(&backwards));
+    assert_eq!(edges(&forwards), edges(&backwards));
 }
 
 #[test]
@@ -131,7 +131,7 @@ fn titles_keep_the_type_unless_a_cluster_says_it() {
         "LocalReader/leader lease/ReadDelegate::execute 1",
         "store/GET /users::all 1",
     ];
-    assert_eq!(boxes(&graph), expected);
+    assert_eq!(nodes(&graph), expected);
 }
 
 #[test]
@@ -141,7 +141,7 @@ fn links_are_data_and_wait_from_the_end_or_the_start() {
     let mut during = span(3, 0, "b", "P|b", (15, 40));
     during.links = vec![link(1, "batch"), link(99, "apply")];
     let graph = draw(vec![span(1, 0, "a", "P|a", (10, 20)), after, during]);
-    assert_eq!(arrows(&graph), ["a -data/batch-> b 1 5", "a -data/mailbox-> b 1 10"]);
+    assert_eq!(edges(&graph), ["a -data/batch-> b 1 5", "a -data/mailbox-> b 1 10"]);
     assert_eq!(graph.left_out, Omitted { unknown_links: 1, ..Omitted::default() });
 }
 
@@ -164,7 +164,7 @@ fn events_are_branches_values_and_records() {
     let answer = span(2, 0, "answer", "Peer|Peer::answer", (300, 310));
     let graph = draw(vec![inspect, answer]);
     assert_eq!(
-        arrows(&graph),
+        edges(&graph),
         [
             "Peer::inspect -data-> LeaseState::Valid 1 10",
             "LeaseState::Valid -call-> ReadLocal 1 7",
@@ -202,7 +202,7 @@ fn a_root_takes_its_subtree_and_what_follows() {
     ]);
     let options = Options { root: Some("read".to_owned()), ..Options::default() };
     let graph = FlowGraph::from_trace(&traces, &options).unwrap();
-    assert_eq!(boxes(&graph), ["P/read 1", "P/propose 1", "P/apply 1", "P/answer 1"]);
+    assert_eq!(nodes(&graph), ["P/read 1", "P/propose 1", "P/apply 1", "P/answer 1"]);
     let options = Options { root: Some("P::reed".to_owned()), ..Options::default() };
     let error = FlowGraph::from_trace(&traces, &options).unwrap_err();
     let FromTraceError::RootNotFound { near, .. } = &error else { panic!("{error}") };
@@ -217,11 +217,11 @@ fn a_selection_is_an_induced_subgraph() {
         span(3, 2, "c", "P|P::c", (2, 7)),
     ]);
     let select = |names: &[&str]| {
-        let boxes = Some(names.iter().map(|name| (*name).to_owned()).collect());
-        FlowGraph::from_trace(&traces, &Options { boxes, ..Options::default() })
+        let nodes = Some(names.iter().map(|name| (*name).to_owned()).collect());
+        FlowGraph::from_trace(&traces, &Options { boxes: nodes, ..Options::default() })
     };
-    assert_eq!(arrows(&select(&["P::b", "c"]).unwrap()), ["P::b -call-> P::c 1 5"]);
-    assert_eq!(arrows(&select(&["P::a", "P::c"]).unwrap()), Vec::<String>::new());
+    assert_eq!(edges(&select(&["P::b", "c"]).unwrap()), ["P::b -call-> P::c 1 5"]);
+    assert_eq!(edges(&select(&["P::a", "P::c"]).unwrap()), Vec::<String>::new());
     let error = select(&["P::d"]).unwrap_err();
     assert!(matches!(error, FromTraceError::NoBoxSelected { asked: 1, .. }), "{error}");
 }
@@ -243,9 +243,9 @@ fn span_order_affects_only_node_order() {
         span(2, 1, "b", "P|b", (10, 80)),
         span(3, 2, "c", "P|c", (20, 70)),
     ];
-    let mut forwards = arrows(&draw(spans.clone()));
+    let mut forwards = edges(&draw(spans.clone()));
     spans.reverse();
-    let mut backwards = arrows(&draw(spans));
+    let mut backwards = edges(&draw(spans));
     forwards.sort();
     backwards.sort();
     assert_eq!(forwards, backwards);
@@ -264,16 +264,16 @@ fn steps(key: &str, values: [&str; 3]) -> FlowGraph {
 
 #[test]
 fn same_named_spans_are_split_by_a_distinguishing_attribute() {
-    let told = steps("step.filter", ["session check", "token check", "render"]);
+    let reported = steps("step.filter", ["session check", "token check", "render"]);
     assert_eq!(
-        boxes(&told),
+        nodes(&reported),
         ["store/GET /cart 1", "store/session check 1", "store/token check 1", "store/render 1"]
     );
-    assert_eq!(told.nodes().nth(1).unwrap().1.identity, "pipeline.step session check");
+    assert_eq!(reported.nodes().nth(1).unwrap().1.identity, "pipeline.step session check");
     // IDs and cyclic values do not identify the work.
     for values in [["8123", "77", "9"], ["left", "right", "left"]] {
         let same = steps("step.mark", values);
-        assert_eq!(boxes(&same), ["store/GET /cart 1", "store/pipeline.step 3"], "{values:?}");
+        assert_eq!(nodes(&same), ["store/GET /cart 1", "store/pipeline.step 3"], "{values:?}");
     }
 }
 
@@ -290,8 +290,8 @@ fn two_runs_have_the_same_nodes_for_the_same_work() {
     };
     let (before, after) = (run(&["parse"]), run(&["parse", "plan"]));
     let [before, after] = FlowGraph::from_two_runs([&before, &after], &Options::default());
-    assert_eq!(boxes(&before.unwrap()), ["store/parse 1"]);
-    assert_eq!(boxes(&after.unwrap()), ["store/parse 1", "store/plan 1"]);
+    assert_eq!(nodes(&before.unwrap()), ["store/parse 1"]);
+    assert_eq!(nodes(&after.unwrap()), ["store/parse 1", "store/plan 1"]);
 }
 
 #[test]
@@ -306,5 +306,5 @@ fn method_only_span_names_use_the_call_target() {
     };
     let graph = draw(vec![span(1, 0, "GET /cart", "", (0, 10)), call, other]);
     let expected = ["store/GET /cart 1", "store/GET prices/price/* 1", "store/GET stock/item/* 1"];
-    assert_eq!(boxes(&graph), expected);
+    assert_eq!(nodes(&graph), expected);
 }

@@ -2,7 +2,7 @@
 
 use raftlens_tracer::model::{Span, SpanKind, TraceSet};
 
-use super::places::Places;
+use super::node_map::NodeMap;
 use super::scope::Scope;
 use crate::graph::flow_graph::FlowGraph;
 use crate::graph::latency::Latency;
@@ -28,16 +28,16 @@ pub(super) fn add(
     graph: &mut FlowGraph,
     traces: &TraceSet,
     scope: &Scope<'_>,
-    places: &Places,
+    node_map: &NodeMap,
     coverage: &[Coverage],
 ) {
     let mut self_times = vec![Latency::new(); graph.node_count()];
     for index in &scope.spans {
-        let Some(place) = places.of_span(*index) else { continue };
+        let Some(node_id) = node_map.span_node(*index) else { continue };
         let span = &traces.spans[*index];
         let mut waited_ns = 0u64;
         for (name, wait_ns) in waits(span) {
-            let waits = graph.timings.waits.entry(place).or_default();
+            let waits = graph.timings.waits.entry(node_id).or_default();
             waits.entry(name.to_owned()).or_default().record(wait_ns);
             waited_ns = waited_ns.saturating_add(wait_ns);
         }
@@ -49,7 +49,7 @@ pub(super) fn add(
         };
         let inside_ns = if waited_ns > 0 && !follows_earlier() { waited_ns } else { 0 };
         let uncovered_ns = span.duration_ns().saturating_sub(coverage[*index].total_ns);
-        self_times[place.index()].record(uncovered_ns.saturating_sub(inside_ns));
+        self_times[node_id.index()].record(uncovered_ns.saturating_sub(inside_ns));
     }
     let ids: Vec<_> = graph.nodes().map(|(id, _)| id).collect();
     graph.timings.self_times =
@@ -87,7 +87,7 @@ mod tests {
     use raftlens_tracer::model::{Attribute, Resource, SpanId, TraceId, Value};
 
     use super::*;
-    use crate::graph::heat::{Heat, Heated};
+    use crate::graph::heat::{Heat, HeatMap};
     use crate::{DrawOptions, Options, draw};
 
     const MS: u64 = 1_000_000;
@@ -127,12 +127,12 @@ mod tests {
             span(3, 1, "b", (40, 99)),
         ]);
         assert_eq!(["wrap", "a", "b"].map(|name| self_ms(&graph, name)), [2, 79, 59]);
-        let heated = Heated::new(&graph, Heat::Share);
-        assert_eq!((heated.of_box(0), heated.of_box(1)), (Some(0), Some(4)));
+        let heat_map = HeatMap::new(&graph, Heat::Share);
+        assert_eq!((heat_map.node_step(0), heat_map.node_step(1)), (Some(0), Some(4)));
     }
 
     #[test]
-    fn a_recorded_wait_is_a_node_and_no_self_time() {
+    fn a_recorded_wait_is_a_node_and_not_self_time() {
         let wait =
             |key: &str, ms: u64| Attribute { key: key.into(), value: Value::Int((ms * MS) as i64) };
         let attributes = vec![wait("wait.row_lock_ns", 90), wait("wait.pool_ns", 1)];

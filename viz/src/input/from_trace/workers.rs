@@ -9,9 +9,9 @@ use raftlens_tracer::model::{Span, SpanId, SpanKind, TraceId, TraceSet};
 use super::RootOperation;
 
 /// Minimum number of concurrent traces to treat as workers; fewer are independent requests.
-const ACTIONS_MIN: usize = 20;
+const MIN_ACTIONS: usize = 20;
 /// A phase lasts at least 1/N of its run, and there are at most N phases.
-const PHASE_PARTS: usize = 100;
+const MAX_PHASES: usize = 100;
 
 impl RootOperation {
     /// If this is a single run and most other traces are work by the same service during it,
@@ -20,11 +20,11 @@ impl RootOperation {
     pub fn with_workers(&self, traces: &TraceSet) -> Option<(TraceSet, usize)> {
         let run = *self.traces.iter().next().filter(|_| self.traces.len() == 1)?;
         let is_long =
-            |it: &Span| u128::from(it.duration_ns()) * PHASE_PARTS as u128 >= self.total_ns;
+            |span: &Span| u128::from(span.duration_ns()) * MAX_PHASES as u128 >= self.total_ns;
         let mut phases: Vec<&Span> =
             traces.spans.iter().filter(|span| span.trace_id == run && is_long(span)).collect();
         phases.sort_unstable_by_key(|phase| (Reverse(phase.duration_ns()), phase.span_id));
-        phases.truncate(PHASE_PARTS);
+        phases.truncate(MAX_PHASES);
         let phase_of = |action: &Span| {
             let service =
                 traces.resources.get(action.resource as usize)?.service_name().unwrap_or("");
@@ -39,7 +39,7 @@ impl RootOperation {
             .iter()
             .filter(|span| span.trace_id != run && span.parent_span_id.is_none());
         let actions: HashMap<TraceId, SpanId> = others.clone().filter_map(phase_of).collect();
-        if actions.len() < ACTIONS_MIN.max(others.count() / 2) {
+        if actions.len() < MIN_ACTIONS.max(others.count() / 2) {
             return None;
         }
         let in_run = |span: &Span| match actions.get(&span.trace_id) {
@@ -67,7 +67,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn actions_stand_below_their_phase_and_requests_do_not() {
+    fn worker_traces_are_reparented_under_their_phase_but_requests_are_not() {
         let span = |id: u64, name: &str, start_ns, end_ns| Span {
             trace_id: TraceId(id.into()),
             span_id: SpanId(id),

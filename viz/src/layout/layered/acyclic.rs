@@ -16,22 +16,26 @@ const MAX_SCC_SIZE: usize = 150;
 /// Returns whether to reverse each edge `(tail, head, weight)` of a graph with `nodes` nodes.
 ///
 /// Self-loops are never reversed.
-pub(crate) fn reversed(nodes: usize, arrows: &[(usize, usize, f64)]) -> Vec<bool> {
+pub(crate) fn reversed(nodes: usize, edges: &[(usize, usize, f64)]) -> Vec<bool> {
     let mut out: Vec<Vec<usize>> = vec![Vec::new(); nodes];
     let mut has_caller = vec![false; nodes];
-    for (index, (from, to, _)) in arrows.iter().enumerate() {
+    for (index, (from, to, _)) in edges.iter().enumerate() {
         if from != to {
             out[*from].push(index);
             has_caller[*to] = true;
         }
     }
-    let mut place = walk(&out, &has_caller, arrows);
-    improve(&mut place, arrows);
-    arrows.iter().map(|(from, to, _)| from != to && place[*from] > place[*to]).collect()
+    let mut position = reverse_postorder(&out, &has_caller, edges);
+    reduce_back_edges(&mut position, edges);
+    edges.iter().map(|(from, to, _)| from != to && position[*from] > position[*to]).collect()
 }
 
 /// Runs a depth-first search; returns each node's index in reverse postorder.
-fn walk(out: &[Vec<usize>], has_caller: &[bool], arrows: &[(usize, usize, f64)]) -> Vec<usize> {
+fn reverse_postorder(
+    out: &[Vec<usize>],
+    has_caller: &[bool],
+    edges: &[(usize, usize, f64)],
+) -> Vec<usize> {
     let nodes = out.len();
     let mut seen = vec![false; nodes];
     let mut post = Vec::with_capacity(nodes);
@@ -41,61 +45,61 @@ fn walk(out: &[Vec<usize>], has_caller: &[bool], arrows: &[(usize, usize, f64)])
             continue;
         }
         seen[start] = true;
-        let mut open = vec![(start, 0)];
-        while let Some((node, next)) = open.last_mut() {
-            let Some(arrow) = out[*node].get(*next) else {
+        let mut stack = vec![(start, 0)];
+        while let Some((node, next)) = stack.last_mut() {
+            let Some(edge) = out[*node].get(*next) else {
                 post.push(*node);
-                open.pop();
+                stack.pop();
                 continue;
             };
             *next += 1;
-            let head = arrows[*arrow].1;
+            let head = edges[*edge].1;
             if !seen[head] {
                 seen[head] = true;
-                open.push((head, 0));
+                stack.push((head, 0));
             }
         }
     }
-    let mut place = vec![0; nodes];
+    let mut position = vec![0; nodes];
     for (index, node) in post.iter().rev().enumerate() {
-        place[*node] = index;
+        position[*node] = index;
     }
-    place
+    position
 }
 
 /// Reduces the reversed edges within each strongly connected component.
-fn improve(place: &mut [usize], arrows: &[(usize, usize, f64)]) {
-    if !arrows.iter().any(|(from, to, _)| place[*from] > place[*to]) {
+fn reduce_back_edges(position: &mut [usize], edges: &[(usize, usize, f64)]) {
+    if !edges.iter().any(|(from, to, _)| position[*from] > position[*to]) {
         return;
     }
-    let mut graph = DiGraph::<(), ()>::with_capacity(place.len(), arrows.len());
-    let ids: Vec<_> = place.iter().map(|_| graph.add_node(())).collect();
-    for (from, to, _) in arrows {
+    let mut graph = DiGraph::<(), ()>::with_capacity(position.len(), edges.len());
+    let ids: Vec<_> = position.iter().map(|_| graph.add_node(())).collect();
+    for (from, to, _) in edges {
         graph.add_edge(ids[*from], ids[*to], ());
     }
-    for knot in kosaraju_scc(&graph) {
-        if (3..=MAX_SCC_SIZE).contains(&knot.len()) {
-            let mut order: Vec<usize> = knot.iter().map(|node| node.index()).collect();
-            order.order_by_key(|node| place[*node]);
-            let mut places: Vec<usize> = order.iter().map(|node| place[*node]).collect();
-            places.sort_unstable();
+    for scc in kosaraju_scc(&graph) {
+        if (3..=MAX_SCC_SIZE).contains(&scc.len()) {
+            let mut order: Vec<usize> = scc.iter().map(|node| node.index()).collect();
+            order.order_by_key(|node| position[*node]);
+            let mut positions: Vec<usize> = order.iter().map(|node| position[*node]).collect();
+            positions.sort_unstable();
             let is_entered = |node: &&usize| {
-                arrows.iter().any(|(from, to, _)| to == *node && !order.contains(from))
+                edges.iter().any(|(from, to, _)| to == *node && !order.contains(from))
             };
             let entries = order.iter().filter(is_entered).count();
-            insertion_search(&mut order, arrows, entries <= 1);
-            for (node, at) in order.iter().zip(places) {
-                place[*node] = at;
+            insertion_search(&mut order, edges, entries <= 1);
+            for (node, at) in order.iter().zip(positions) {
+                position[*node] = at;
             }
         }
     }
 }
 
 /// Moves one node at a time to its best position, until no move helps.
-fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keeps_first: bool) {
+fn insertion_search(order: &mut Vec<usize>, edges: &[(usize, usize, f64)], keeps_first: bool) {
     let index_of = |order: &[usize], node: usize| order.iter().position(|at| *at == node);
     let mut inner: Vec<(usize, usize, f64)> = Vec::new();
-    for (from, to, weight) in arrows {
+    for (from, to, weight) in edges {
         if from != to
             && let (Some(from), Some(to)) = (index_of(order, *from), index_of(order, *to))
         {
@@ -104,9 +108,9 @@ fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keep
         }
     }
     let count = order.len();
-    let mut pull = vec![0.0f64; count * count];
+    let mut weights = vec![0.0f64; count * count];
     for (from, to, cost) in &inner {
-        pull[from * count + to] += cost;
+        weights[from * count + to] += cost;
     }
     let mut sequence: Vec<usize> = (0..count).collect();
     for _ in 0..8 {
@@ -119,14 +123,14 @@ fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keep
             let mut change = 0.0;
             for to in (usize::from(keeps_first)..at).rev() {
                 let other = sequence[to];
-                change += pull[other * count + node] - pull[node * count + other];
+                change += weights[other * count + node] - weights[node * count + other];
                 if change < best {
                     (best, best_at) = (change, to);
                 }
             }
             change = 0.0;
             for (to, other) in sequence.iter().enumerate().skip(at + 1) {
-                change += pull[node * count + other] - pull[other * count + node];
+                change += weights[node * count + other] - weights[other * count + node];
                 if change < best {
                     (best, best_at) = (change, to);
                 }
@@ -148,38 +152,38 @@ fn insertion_search(order: &mut Vec<usize>, arrows: &[(usize, usize, f64)], keep
 mod tests {
     use super::*;
 
-    fn turned_count(nodes: usize, arrows: &[(usize, usize)]) -> usize {
-        let arrows: Vec<_> = arrows.iter().map(|(from, to)| (*from, *to, 1.0)).collect();
-        let reversed = reversed(nodes, &arrows);
+    fn reversed_count(nodes: usize, edges: &[(usize, usize)]) -> usize {
+        let edges: Vec<_> = edges.iter().map(|(from, to)| (*from, *to, 1.0)).collect();
+        let reversed = reversed(nodes, &edges);
         let mut graph = DiGraph::<(), ()>::new();
         let ids: Vec<_> = (0..nodes).map(|_| graph.add_node(())).collect();
-        for ((from, to, _), reversed) in arrows.iter().zip(&reversed) {
+        for ((from, to, _), reversed) in edges.iter().zip(&reversed) {
             if from != to {
                 let (from, to) = if *reversed { (to, from) } else { (from, to) };
                 graph.add_edge(ids[*from], ids[*to], ());
             }
         }
         assert!(!petgraph::algo::is_cyclic_directed(&graph));
-        reversed.iter().filter(|is_turned| **is_turned).count()
+        reversed.iter().filter(|is_reversed| **is_reversed).count()
     }
 
     #[test]
     fn an_acyclic_graph_has_no_reversed_edges() {
-        assert_eq!(turned_count(4, &[(0, 1), (1, 2), (0, 2), (3, 2)]), 0);
-        assert_eq!(turned_count(2, &[(0, 0), (0, 1), (1, 1)]), 0);
+        assert_eq!(reversed_count(4, &[(0, 1), (1, 2), (0, 2), (3, 2)]), 0);
+        assert_eq!(reversed_count(2, &[(0, 0), (0, 1), (1, 1)]), 0);
     }
 
     #[test]
     fn the_back_edge_to_the_entry_is_reversed() {
-        let arrows = [(0, 1, 1.0), (1, 2, 1.0), (2, 0, 1.0)];
-        assert_eq!(reversed(3, &arrows), [false, false, true]);
+        let edges = [(0, 1, 1.0), (1, 2, 1.0), (2, 0, 1.0)];
+        assert_eq!(reversed(3, &edges), [false, false, true]);
     }
 
     #[test]
     fn local_search_reverses_fewer_edges_than_dfs() {
         // The search visits 0 1 2 3 and reverses 3 -> 1, 2 -> 1; entering 2 and 3 first reverses
         // only 1 -> 2.
-        let arrows = [(0, 1), (1, 2), (2, 3), (2, 1), (3, 1), (0, 2), (0, 3)];
-        assert_eq!(turned_count(4, &arrows), 1);
+        let edges = [(0, 1), (1, 2), (2, 3), (2, 1), (3, 1), (0, 2), (0, 3)];
+        assert_eq!(reversed_count(4, &edges), 1);
     }
 }

@@ -14,11 +14,11 @@ const CLUSTER_PAD: f64 = 9.0;
 const TITLE_PAD: f64 = 4.0;
 
 /// Gap between a title and an edge beside it, in points.
-const BESIDE_TITLE: f64 = 10.0;
+const TITLE_EDGE_GAP: f64 = 10.0;
 
 /// A side of a node, relative to the rank direction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum Face {
     /// Towards earlier ranks: where calls come in.
     Front,
     /// Towards later ranks: where calls go out.
@@ -34,7 +34,7 @@ pub(crate) enum End {
 pub(crate) struct Port {
     pub(crate) along: (f64, f64),
     pub(crate) across: (f64, f64),
-    pub(crate) side: Option<End>,
+    pub(crate) side: Option<Face>,
 }
 
 /// A node in the normalized frame.
@@ -51,13 +51,13 @@ pub(crate) struct Node {
 
 /// A cluster's padding and minimum size.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Pads {
+pub(crate) struct ClusterPadding {
     pub(crate) front: f64,
     pub(crate) back: f64,
     pub(crate) before: f64,
     pub(crate) after: f64,
-    pub(crate) least_along: f64,
-    pub(crate) least_across: f64,
+    pub(crate) min_along: f64,
+    pub(crate) min_across: f64,
     /// Size of the title (along, across), which precedes the contents on the `across` axis; zero
     /// for none.
     pub(crate) title: (f64, f64),
@@ -68,7 +68,7 @@ pub(crate) struct Pads {
     pub(crate) entry: f64,
 }
 
-impl Pads {
+impl ClusterPadding {
     /// Returns the title's rectangle in a cluster with these bounds.
     pub(crate) fn title_in(&self, along: (f64, f64), across: (f64, f64)) -> Option<Rect> {
         let (width, height) = self.title;
@@ -86,7 +86,7 @@ impl Pads {
 pub(crate) struct Frame {
     direction: Direction,
     pub(crate) nodes: Vec<Node>,
-    pub(crate) pads: Vec<Pads>,
+    pub(crate) padding: Vec<ClusterPadding>,
     /// Label sizes: along, across.
     pub(crate) labels: Vec<Option<(f64, f64)>>,
     /// The `across` coordinates of node centres in a previous layout.
@@ -97,21 +97,22 @@ impl Frame {
     /// Converts the sizes of `graph` to the normalized frame.
     pub(crate) fn new(graph: &SizedGraph) -> Frame {
         let direction = graph.hints.direction;
-        let turn = |size: Size| reversed(direction, size.width, size.height);
+        let to_frame = |size: Size| to_frame_axes(direction, size.width, size.height);
         let nodes = graph.boxes.iter().map(|sized| {
-            let (along, across) = turn(sized.size);
+            let (along, across) = to_frame(sized.size);
             let ports = sized.ports.iter().map(|port| {
                 let Rect { x, y, width, height } = port.area;
-                let (from, size) = (reversed(direction, x, y), reversed(direction, width, height));
+                let (from, size) =
+                    (to_frame_axes(direction, x, y), to_frame_axes(direction, width, height));
                 let far = if is_mirrored(direction) { along - from.0 - size.0 } else { from.0 };
                 // Clamp ports, so that edges always attach to the node itself.
-                let within = |from: f64, size: f64, most: f64| {
-                    (from.clamp(0.0, most), (from + size).clamp(0.0, most))
+                let clamp = |from: f64, size: f64, max: f64| {
+                    (from.clamp(0.0, max), (from + size).clamp(0.0, max))
                 };
                 Port {
-                    along: within(far, size.0, along),
-                    across: within(from.1, size.1, across),
-                    side: port.side.map(|side| end_of(direction, side)),
+                    along: clamp(far, size.0, along),
+                    across: clamp(from.1, size.1, across),
+                    side: port.side.map(|side| face_of(direction, side)),
                 }
             });
             Node {
@@ -121,7 +122,7 @@ impl Frame {
                 ports: ports.collect(),
                 anchor: sized
                     .anchor
-                    .filter(|_| !is_upright(direction))
+                    .filter(|_| !is_vertical(direction))
                     .map(|anchor| anchor.min(across)),
                 outline: sized.outline,
             }
@@ -130,25 +131,29 @@ impl Frame {
         Frame {
             direction,
             nodes: nodes.collect(),
-            pads: graph.clusters.iter().map(|cluster| pads(direction, cluster.title)).collect(),
-            labels: graph.arrows.iter().map(|arrow| arrow.label.map(turn)).collect(),
+            padding: graph
+                .clusters
+                .iter()
+                .map(|cluster| cluster_padding(direction, cluster.title))
+                .collect(),
+            labels: graph.arrows.iter().map(|edge| edge.label.map(to_frame)).collect(),
             previous: previous
-                .map(|at| at.map(|at| if is_upright(direction) { at.x } else { at.y }))
+                .map(|at| at.map(|at| if is_vertical(direction) { at.x } else { at.y }))
                 .collect(),
         }
     }
 
     /// Converts an aspect ratio from width / height to along / across.
-    pub(crate) fn aspect(&self, asked: Option<f64>) -> Option<f64> {
-        let asked = asked.filter(|asked| asked.is_finite() && *asked > 0.0)?;
-        Some(if is_upright(self.direction) { 1.0 / asked } else { asked }.clamp(1e-3, 1e3))
+    pub(crate) fn aspect(&self, requested: Option<f64>) -> Option<f64> {
+        let requested = requested.filter(|requested| requested.is_finite() && *requested > 0.0)?;
+        Some(if is_vertical(self.direction) { 1.0 / requested } else { requested }.clamp(1e-3, 1e3))
     }
 
     /// Transforms a layout back in place, and translates it to the origin.
     pub(crate) fn restore(&self, placed: &mut Placed) {
         let point = |at: Point| {
             let along = if is_mirrored(self.direction) { -at.x } else { at.x };
-            if is_upright(self.direction) {
+            if is_vertical(self.direction) {
                 Point { x: at.y, y: along }
             } else {
                 Point { x: along, y: at.y }
@@ -164,19 +169,19 @@ impl Frame {
                 height: (near.y - far.y).abs(),
             }
         };
-        for place in placed.boxes.iter_mut().chain(&mut placed.clusters) {
-            *place = rect(place);
+        for position in placed.boxes.iter_mut().chain(&mut placed.clusters) {
+            *position = rect(position);
         }
         for PlacedEdge { points, label } in &mut placed.arrows {
             points.iter_mut().for_each(|at| *at = point(*at));
             *label = label.as_ref().map(rect);
         }
-        placed.fit();
+        placed.normalize();
     }
 }
 
 /// Whether the rank direction is vertical.
-fn is_upright(direction: Direction) -> bool {
+fn is_vertical(direction: Direction) -> bool {
     matches!(direction, Direction::TopDown | Direction::BottomUp)
 }
 
@@ -185,50 +190,51 @@ fn is_mirrored(direction: Direction) -> bool {
     matches!(direction, Direction::RightLeft | Direction::BottomUp)
 }
 
-fn reversed(direction: Direction, x: f64, y: f64) -> (f64, f64) {
-    if is_upright(direction) { (y, x) } else { (x, y) }
+fn to_frame_axes(direction: Direction, x: f64, y: f64) -> (f64, f64) {
+    if is_vertical(direction) { (y, x) } else { (x, y) }
 }
 
-fn end_of(direction: Direction, side: Side) -> End {
-    let (is_along, is_far) = match (is_upright(direction), side) {
+fn face_of(direction: Direction, side: Side) -> Face {
+    let (is_along, is_far) = match (is_vertical(direction), side) {
         (false, Side::West) | (true, Side::North) => (true, false),
         (false, Side::East) | (true, Side::South) => (true, true),
         (false, Side::North) | (true, Side::West) => (false, false),
         (false, Side::South) | (true, Side::East) => (false, true),
     };
     match (is_along, is_far != (is_along && is_mirrored(direction))) {
-        (true, false) => End::Front,
-        (true, true) => End::Back,
-        (false, false) => End::Before,
-        (false, true) => End::After,
+        (true, false) => Face::Front,
+        (true, true) => Face::Back,
+        (false, false) => Face::Before,
+        (false, true) => Face::After,
     }
 }
 
 /// Computes padding with the title at the top left, for any rank direction.
-fn pads(direction: Direction, title: Size) -> Pads {
+fn cluster_padding(direction: Direction, title: Size) -> ClusterPadding {
     let top = if title.height > 0.0 { title.height + TITLE_PAD } else { CLUSTER_PAD };
-    let (wide, high) = (title.width + 2.0 * CLUSTER_PAD, top + CLUSTER_PAD);
-    let mut pads = Pads {
+    let (min_width, min_height) = (title.width + 2.0 * CLUSTER_PAD, top + CLUSTER_PAD);
+    let mut padding = ClusterPadding {
         front: CLUSTER_PAD,
         back: CLUSTER_PAD,
         before: CLUSTER_PAD,
         after: CLUSTER_PAD,
-        least_along: if is_upright(direction) { high } else { wide },
-        least_across: if is_upright(direction) { wide } else { high },
+        min_along: if is_vertical(direction) { min_height } else { min_width },
+        min_across: if is_vertical(direction) { min_width } else { min_height },
         title: (0.0, 0.0),
         title_at_back: is_mirrored(direction),
         entry: 0.0,
     };
     if title.width > 0.0 && title.height > 0.0 {
-        pads.title = reversed(direction, title.width + CLUSTER_PAD, title.height + TITLE_PAD / 2.0);
+        padding.title =
+            to_frame_axes(direction, title.width + CLUSTER_PAD, title.height + TITLE_PAD / 2.0);
         if direction == Direction::TopDown {
-            pads.entry = title.width + CLUSTER_PAD + BESIDE_TITLE;
+            padding.entry = title.width + CLUSTER_PAD + TITLE_EDGE_GAP;
         }
     }
     match direction {
-        Direction::LeftRight | Direction::RightLeft => pads.before = top,
-        Direction::TopDown => pads.front = top,
-        Direction::BottomUp => pads.back = top,
+        Direction::LeftRight | Direction::RightLeft => padding.before = top,
+        Direction::TopDown => padding.front = top,
+        Direction::BottomUp => padding.back = top,
     }
-    pads
+    padding
 }

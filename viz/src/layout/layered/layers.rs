@@ -5,19 +5,19 @@
 //! and its label goes in the middle rank. A cluster with no item in a rank that it spans gets a
 //! placeholder there, which keeps other items out.
 
-use crate::layout::layered::net::Net;
+use crate::layout::layered::component::Component;
 use crate::layout::layered::rank::Ranking;
 
 /// Gap between two parallel edges, in points.
-pub(crate) const ARROW_GAP: f64 = 7.0;
+pub(crate) const EDGE_GAP: f64 = 7.0;
 /// Space that a self-loop needs beside its node, in points.
-pub(crate) const LOOP_ROOM: f64 = 11.0;
+pub(crate) const LOOP_SPACE: f64 = 11.0;
 
 /// The kind of an item in a rank.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// A node of the component.
-    Box(usize),
+    Node(usize),
     /// A dummy node of an edge.
     Dummy(usize),
     /// The label of an edge.
@@ -41,26 +41,26 @@ pub(crate) struct Item {
 
 /// A segment of an edge between two adjacent ranks.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Link {
+pub(crate) struct Segment {
     /// Item in the earlier rank, and in the later one.
     pub(crate) ends: [u32; 2],
     /// Attachment order on each of its items, from 0 to 63 on the `across` axis.
-    pub(crate) keys: [u8; 2],
-    pub(crate) arrow: u32,
+    pub(crate) port_keys: [u8; 2],
+    pub(crate) edge: u32,
     /// The endpoints of its edge.
-    pub(crate) tips: [u32; 2],
+    pub(crate) edge_ends: [u32; 2],
 }
 
-impl Link {
+impl Segment {
     /// Returns its sort keys in both ranks, given the item positions.
-    pub(crate) fn values(&self, places: &[u32]) -> [u32; 2] {
-        [0, 1].map(|end| places[self.ends[end] as usize] * 64 + u32::from(self.keys[end]))
+    pub(crate) fn sort_keys(&self, positions: &[u32]) -> [u32; 2] {
+        [0, 1].map(|end| positions[self.ends[end] as usize] * 64 + u32::from(self.port_keys[end]))
     }
 }
 
 /// Ranks that a cluster spans.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Span {
+pub(crate) struct RankSpan {
     pub(crate) first: usize,
     pub(crate) last: usize,
 }
@@ -71,13 +71,13 @@ pub(crate) struct Layers {
     pub(crate) items: Vec<Item>,
     /// Items of each rank, in their order across.
     pub(crate) ranks: Vec<Vec<u32>>,
-    pub(crate) links: Vec<Link>,
+    pub(crate) segments: Vec<Segment>,
     /// Links of each item towards earlier ranks, and towards later ones.
-    pub(crate) links_in: Vec<Vec<u32>>,
-    pub(crate) links_out: Vec<Vec<u32>>,
+    pub(crate) segments_in: Vec<Vec<u32>>,
+    pub(crate) segments_out: Vec<Vec<u32>>,
     /// Items of each edge, from the earlier rank to the later; empty for a flat edge.
     pub(crate) chains: Vec<Vec<u32>>,
-    pub(crate) spans: Vec<Span>,
+    pub(crate) spans: Vec<RankSpan>,
     /// Number of self-loops of each node.
     pub(crate) loops: Vec<usize>,
 }
@@ -85,25 +85,25 @@ pub(crate) struct Layers {
 impl Layers {
     /// Builds the layers of a ranked component, with each rank in creation order.
     ///
-    /// `leaves` specifies for each edge whether it exits its tail's clusters immediately and enters
+    /// `exits_early` specifies for each edge whether it exits its tail's clusters immediately and enters
     /// its head's as late as possible.
-    pub(crate) fn new(net: &Net, ranking: &Ranking, leaves: &[bool]) -> Layers {
+    pub(crate) fn new(component: &Component, ranking: &Ranking, exits_early: &[bool]) -> Layers {
         let mut layers = Layers {
             ranks: vec![Vec::new(); ranking.count],
-            chains: vec![Vec::new(); net.arrows.len()],
-            spans: spans(net, ranking),
-            loops: vec![0; net.nodes.len()],
+            chains: vec![Vec::new(); component.edges.len()],
+            spans: spans(component, ranking),
+            loops: vec![0; component.nodes.len()],
             ..Layers::default()
         };
-        let mut extra = vec![0.0f64; net.nodes.len()];
-        for arrow in net.arrows.iter().filter(|arrow| arrow.from == arrow.to) {
-            layers.loops[arrow.from] += 1;
-            extra[arrow.from] += LOOP_ROOM + arrow.label.map_or(0.0, |label| label.1 + 2.0);
+        let mut extra = vec![0.0f64; component.nodes.len()];
+        for edge in component.edges.iter().filter(|edge| edge.from == edge.to) {
+            layers.loops[edge.from] += 1;
+            extra[edge.from] += LOOP_SPACE + edge.label.map_or(0.0, |label| label.1 + 2.0);
         }
-        for (index, node) in net.nodes.iter().enumerate() {
+        for (index, node) in component.nodes.iter().enumerate() {
             let half = node.across / 2.0;
             layers.add(Item {
-                kind: Kind::Box(index),
+                kind: Kind::Node(index),
                 rank: ranking.rank[index],
                 cluster: node.cluster,
                 before: half,
@@ -111,10 +111,10 @@ impl Layers {
                 along: node.along,
             });
         }
-        for (index, leaves) in leaves.iter().enumerate().take(net.arrows.len()) {
-            layers.chain(net, ranking, index, *leaves);
+        for (index, exits_early) in exits_early.iter().enumerate().take(component.edges.len()) {
+            layers.add_chain(component, ranking, index, *exits_early);
         }
-        layers.hold(net);
+        layers.add_placeholders(component);
         layers
     }
 
@@ -122,15 +122,21 @@ impl Layers {
         let id = self.items.len() as u32;
         self.ranks[item.rank].push(id);
         self.items.push(item);
-        self.links_in.push(Vec::new());
-        self.links_out.push(Vec::new());
+        self.segments_in.push(Vec::new());
+        self.segments_out.push(Vec::new());
         id
     }
 
     /// Adds the chain of one edge.
-    fn chain(&mut self, net: &Net, ranking: &Ranking, index: usize, leaves: bool) {
-        let arrow = &net.arrows[index];
-        let (mut ends, mut ports) = ((arrow.from, arrow.to), (arrow.from_port, arrow.to_port));
+    fn add_chain(
+        &mut self,
+        component: &Component,
+        ranking: &Ranking,
+        index: usize,
+        exits_early: bool,
+    ) {
+        let edge = &component.edges[index];
+        let (mut ends, mut ports) = ((edge.from, edge.to), (edge.from_port, edge.to_port));
         if ranking.reversed[index] {
             (ends, ports) = ((ends.1, ends.0), (ports.1, ports.0));
         }
@@ -138,13 +144,17 @@ impl Layers {
         if first == last {
             return;
         }
-        let clusters = (net.nodes[ends.0].cluster, net.nodes[ends.1].cluster);
-        let shared = net.shared(clusters.0, clusters.1);
+        let clusters = (component.nodes[ends.0].cluster, component.nodes[ends.1].cluster);
+        let shared = component.common_ancestor(clusters.0, clusters.1);
         let label_rank = usize::midpoint(first, last);
         let mut chain = vec![ends.0 as u32];
         for rank in first + 1..last {
-            let cluster = if leaves { shared } else { self.passes(net, clusters, shared, rank) };
-            let label = arrow.label.filter(|_| rank == label_rank);
+            let cluster = if exits_early {
+                shared
+            } else {
+                self.cluster_at_rank(component, clusters, shared, rank)
+            };
+            let label = edge.label.filter(|_| rank == label_rank);
             let half = label.map_or(0.0, |label| label.1 / 2.0);
             chain.push(self.add(Item {
                 kind: if label.is_some() { Kind::Label(index) } else { Kind::Dummy(index) },
@@ -157,7 +167,7 @@ impl Layers {
         }
         chain.push(ends.1 as u32);
         let key = |node: usize, port: Option<usize>| {
-            let node = &net.nodes[node];
+            let node = &component.nodes[node];
             let middle = port
                 .map(|port| f64::midpoint(node.ports[port].across.0, node.ports[port].across.1))
                 .or(node.anchor)
@@ -165,16 +175,16 @@ impl Layers {
             (middle / node.across.max(1.0) * 63.0).round().clamp(0.0, 63.0) as u8
         };
         let keys = (key(ends.0, ports.0), key(ends.1, ports.1));
-        for (place, pair) in chain.windows(2).enumerate() {
-            let id = self.links.len() as u32;
+        for (position, pair) in chain.windows(2).enumerate() {
+            let id = self.segments.len() as u32;
             let keys = [
-                if place == 0 { keys.0 } else { 32 },
-                if place + 2 == chain.len() { keys.1 } else { 32 },
+                if position == 0 { keys.0 } else { 32 },
+                if position + 2 == chain.len() { keys.1 } else { 32 },
             ];
-            let (ends, tips) = ([pair[0], pair[1]], [arrow.from as u32, arrow.to as u32]);
-            self.links.push(Link { ends, keys, arrow: index as u32, tips });
-            self.links_out[pair[0] as usize].push(id);
-            self.links_in[pair[1] as usize].push(id);
+            let (ends, edge_ends) = ([pair[0], pair[1]], [edge.from as u32, edge.to as u32]);
+            self.segments.push(Segment { ends, port_keys: keys, edge: index as u32, edge_ends });
+            self.segments_out[pair[0] as usize].push(id);
+            self.segments_in[pair[1] as usize].push(id);
         }
         self.chains[index] = chain;
     }
@@ -182,19 +192,20 @@ impl Layers {
     /// Returns the cluster in which an edge crosses `rank`. It stays in its tail's clusters as long
     /// as they last and enters its head's as soon as they start; where both are present, it runs
     /// between them.
-    fn passes(
+    fn cluster_at_rank(
         &self,
-        net: &Net,
+        component: &Component,
         (tail, head): (Option<usize>, Option<usize>),
         shared: Option<usize>,
         rank: usize,
     ) -> Option<usize> {
         let covers = |cluster: &usize| {
-            let Span { first, last } = self.spans[*cluster];
+            let RankSpan { first, last } = self.spans[*cluster];
             (first..=last).contains(&rank)
         };
-        let within =
-            |end: Option<usize>| net.path(end).take_while(|at| Some(*at) != shared).find(covers);
+        let within = |end: Option<usize>| {
+            component.ancestors(end).take_while(|at| Some(*at) != shared).find(covers)
+        };
         match (within(tail), within(head)) {
             (Some(found), None) | (None, Some(found)) => Some(found),
             (None, None) | (Some(_), Some(_)) => shared,
@@ -202,22 +213,22 @@ impl Layers {
     }
 
     /// Adds placeholders where a cluster has no item in a rank that it spans.
-    fn hold(&mut self, net: &Net) {
-        let mut is_held: Vec<Vec<bool>> =
+    fn add_placeholders(&mut self, component: &Component) {
+        let mut has_item: Vec<Vec<bool>> =
             self.spans.iter().map(|span| vec![false; span.last + 1 - span.first]).collect();
         for item in &self.items {
-            for cluster in net.path(item.cluster) {
-                is_held[cluster][item.rank - self.spans[cluster].first] = true;
+            for cluster in component.ancestors(item.cluster) {
+                has_item[cluster][item.rank - self.spans[cluster].first] = true;
             }
         }
         // Inner clusters first: their placeholders also serve the outer ones.
-        for cluster in (0..net.clusters.len()).rev() {
+        for cluster in (0..component.clusters.len()).rev() {
             for rank in self.spans[cluster].first..=self.spans[cluster].last {
-                if is_held[cluster][rank - self.spans[cluster].first] {
+                if has_item[cluster][rank - self.spans[cluster].first] {
                     continue;
                 }
-                for outer in net.path(Some(cluster)) {
-                    is_held[outer][rank - self.spans[outer].first] = true;
+                for outer in component.ancestors(Some(cluster)) {
+                    has_item[outer][rank - self.spans[outer].first] = true;
                 }
                 self.add(Item {
                     kind: Kind::Placeholder,
@@ -232,35 +243,35 @@ impl Layers {
     }
 
     /// Whether an item is a real node.
-    pub(crate) fn is_box(&self, item: u32) -> bool {
-        matches!(self.items[item as usize].kind, Kind::Box(_))
+    pub(crate) fn is_node(&self, item: u32) -> bool {
+        matches!(self.items[item as usize].kind, Kind::Node(_))
     }
 
     /// Returns each item's position in its rank.
-    pub(crate) fn places(&self) -> Vec<u32> {
-        let mut places = vec![0; self.items.len()];
-        self.write_places(&mut places);
-        places
+    pub(crate) fn positions(&self) -> Vec<u32> {
+        let mut positions = vec![0; self.items.len()];
+        self.write_positions(&mut positions);
+        positions
     }
 
     /// Writes each item's position in its rank.
-    pub(crate) fn write_places(&self, places: &mut [u32]) {
+    pub(crate) fn write_positions(&self, positions: &mut [u32]) {
         for rank in &self.ranks {
-            for (place, item) in rank.iter().enumerate() {
-                places[*item as usize] = place as u32;
+            for (position, item) in rank.iter().enumerate() {
+                positions[*item as usize] = position as u32;
             }
         }
     }
 }
 
 /// Returns the ranks that each cluster spans, based on its nodes.
-fn spans(net: &Net, ranking: &Ranking) -> Vec<Span> {
-    let mut spans = vec![Span { first: usize::MAX, last: 0 }; net.clusters.len()];
-    for (node, sized) in net.nodes.iter().enumerate() {
+fn spans(component: &Component, ranking: &Ranking) -> Vec<RankSpan> {
+    let mut spans = vec![RankSpan { first: usize::MAX, last: 0 }; component.clusters.len()];
+    for (node, sized) in component.nodes.iter().enumerate() {
         let rank = ranking.rank[node];
-        for cluster in net.path(sized.cluster) {
+        for cluster in component.ancestors(sized.cluster) {
             let span = &mut spans[cluster];
-            *span = Span { first: span.first.min(rank), last: span.last.max(rank) };
+            *span = RankSpan { first: span.first.min(rank), last: span.last.max(rank) };
         }
     }
     spans

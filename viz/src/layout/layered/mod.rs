@@ -12,9 +12,9 @@
 //! reading order, and edges are routed around nodes and unrelated clusters as obstacles.
 
 mod acyclic;
+mod component;
 mod frame;
 mod layers;
-mod net;
 mod order;
 mod pack;
 mod place;
@@ -23,21 +23,21 @@ mod route;
 mod simplex;
 
 use super::geometry::{Placed, PlacedEdge, Point, Rect, Size, SizedGraph, SizedNode, Splines};
+use component::Component;
 use frame::Frame;
 use layers::Layers;
-use net::Net;
 use place::across::Across;
-use place::{across, along, ends};
+use place::{across, along, ports};
 use rank::Ranking;
 use route::Scene;
 
 /// Default node separation within a rank, in points.
-const BOX_GAP: f64 = 16.0;
+const NODE_GAP: f64 = 16.0;
 /// Default rank separation, in points.
 const RANK_GAP: f64 = 36.0;
 
 /// Maximum factor by which `across` edge length may grow to keep nodes in input order.
-const MAX_STRETCHED: f64 = 1.3;
+const MAX_LENGTH_RATIO: f64 = 1.3;
 
 /// Lays out a validated graph.
 pub(crate) fn place(graph: &SizedGraph) -> Placed {
@@ -66,34 +66,36 @@ pub(crate) fn place(graph: &SizedGraph) -> Placed {
 /// Like [`place`], for a graph without empty clusters.
 fn place_filled(graph: &SizedGraph) -> Placed {
     let frame = Frame::new(graph);
-    let nets = Net::parts(graph, &frame);
+    let components = Component::split(graph, &frame);
     let gaps = (
-        graph.hints.box_gap.filter(|gap| gap.is_finite()).unwrap_or(BOX_GAP).clamp(4.0, 500.0),
+        graph.hints.box_gap.filter(|gap| gap.is_finite()).unwrap_or(NODE_GAP).clamp(4.0, 500.0),
         graph.hints.rank_gap.filter(|gap| gap.is_finite()).unwrap_or(RANK_GAP).clamp(16.0, 2000.0),
     );
-    let mut parts: Vec<Placed> =
-        nets.iter().map(|net| part(net, gaps, graph.hints.splines)).collect();
-    parts.iter_mut().for_each(Placed::fit);
-    let places = pack::pack(&parts, frame.aspect(graph.hints.aspect));
+    let mut layouts: Vec<Placed> = components
+        .iter()
+        .map(|component| place_component(component, gaps, graph.hints.splines))
+        .collect();
+    layouts.iter_mut().for_each(Placed::normalize);
+    let offsets = pack::pack(&layouts, frame.aspect(graph.hints.aspect));
     let mut placed = Placed {
         size: Size::default(),
         boxes: vec![Rect::default(); graph.boxes.len()],
         clusters: vec![Rect::default(); graph.clusters.len()],
         arrows: vec![PlacedEdge::default(); graph.arrows.len()],
     };
-    for ((net, part), (dx, dy)) in nets.iter().zip(parts).zip(places) {
-        for (rect, origin) in part.boxes.iter().zip(&net.origins) {
+    for ((component, layout), (dx, dy)) in components.iter().zip(layouts).zip(offsets) {
+        for (rect, origin) in layout.boxes.iter().zip(&component.global_indices) {
             placed.boxes[*origin] = rect.moved(dx, dy);
         }
-        for (rect, cluster) in part.clusters.iter().zip(&net.clusters) {
-            placed.clusters[cluster.origin] = rect.moved(dx, dy);
+        for (rect, cluster) in layout.clusters.iter().zip(&component.clusters) {
+            placed.clusters[cluster.global_index] = rect.moved(dx, dy);
         }
-        for (mut arrow, sized) in part.arrows.into_iter().zip(&net.arrows) {
-            for at in &mut arrow.points {
+        for (mut edge, sized) in layout.arrows.into_iter().zip(&component.edges) {
+            for at in &mut edge.points {
                 *at = Point { x: at.x + dx, y: at.y + dy };
             }
-            arrow.label = arrow.label.map(|rect| rect.moved(dx, dy));
-            placed.arrows[sized.origin] = arrow;
+            edge.label = edge.label.map(|rect| rect.moved(dx, dy));
+            placed.arrows[sized.global_index] = edge;
         }
     }
     frame.restore(&mut placed);
@@ -101,12 +103,16 @@ fn place_filled(graph: &SizedGraph) -> Placed {
 }
 
 /// Lays out one connected component.
-fn part(net: &Net, (box_gap, rank_gap): (f64, f64), splines: Splines) -> Placed {
-    let ranking = rank::rank(net);
-    let Spread { layers, offsets, across } = spread(net, &ranking, box_gap);
-    let along = along::place(net, &layers, rank_gap);
+fn place_component(
+    component: &Component,
+    (node_gap, rank_gap): (f64, f64),
+    splines: Splines,
+) -> Placed {
+    let ranking = rank::rank(component);
+    let PlacedOrdering { layers, offsets, across } = order_and_place(component, &ranking, node_gap);
+    let along = along::place(component, &layers, rank_gap);
     let scene = Scene {
-        net,
+        net: component,
         ranking: &ranking,
         layers: &layers,
         offsets: &offsets,
@@ -117,32 +123,33 @@ fn part(net: &Net, (box_gap, rank_gap): (f64, f64), splines: Splines) -> Placed 
 }
 
 /// An ordering with its `across` coordinates.
-struct Spread {
+struct PlacedOrdering {
     layers: Layers,
     offsets: Vec<[f64; 2]>,
     across: Across,
 }
 
-impl Spread {
+impl PlacedOrdering {
     /// Returns the total `across` distance of all edges.
-    fn stretch(&self) -> f64 {
-        self.across.stretch(&self.layers, &self.offsets)
+    fn across_length(&self) -> f64 {
+        self.across.across_length(&self.layers, &self.offsets)
     }
 }
 
 /// Orders the ranks of a component, staying close to the input order unless that lengthens edges
 /// much, and avoiding long detours with little benefit.
-fn spread(net: &Net, ranking: &Ranking, box_gap: f64) -> Spread {
+fn order_and_place(component: &Component, ranking: &Ranking, node_gap: f64) -> PlacedOrdering {
     let placed = |layers: Layers| {
-        let offsets = ends::offsets(net, ranking, &layers);
-        let across = across::place(net, &layers, &offsets, box_gap);
-        Spread { layers, offsets, across }
+        let offsets = ports::offsets(component, ranking, &layers);
+        let across = across::place(component, &layers, &offsets, node_gap);
+        PlacedOrdering { layers, offsets, across }
     };
-    let (found, settled) = order::order(net, ranking);
+    let (found, stable) = order::order(component, ranking);
     let found = placed(found);
-    let most = MAX_STRETCHED * found.stretch();
-    let settled = settled.into_iter().map(placed).find(|spread| spread.stretch() <= most);
-    let chosen = settled.unwrap_or(found);
-    let shorter = order::shorten::shorten(net, &chosen.layers, &chosen.across).map(placed);
-    shorter.filter(|spread| spread.stretch() < chosen.stretch()).unwrap_or(chosen)
+    let max_length = MAX_LENGTH_RATIO * found.across_length();
+    let stable =
+        stable.into_iter().map(placed).find(|ordering| ordering.across_length() <= max_length);
+    let chosen = stable.unwrap_or(found);
+    let shorter = order::shorten::shorten(component, &chosen.layers, &chosen.across).map(placed);
+    shorter.filter(|ordering| ordering.across_length() < chosen.across_length()).unwrap_or(chosen)
 }

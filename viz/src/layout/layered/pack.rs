@@ -10,71 +10,77 @@ use crate::layout::verify::crosses;
 /// Gap between components, in points.
 const GAP: f64 = 24.0;
 /// Row lengths tried.
-const TRIES: usize = 24;
+const ROW_LENGTH_CANDIDATES: usize = 24;
 
 /// Returns each component's offset (along, across). `aspect` is along / across.
-pub(crate) fn pack(parts: &[Placed], aspect: Option<f64>) -> Vec<(f64, f64)> {
-    let area = |at: &usize| parts[*at].size.width * parts[*at].size.height;
-    let Some(largest) = (0..parts.len()).rev().max_by(|a, b| area(a).total_cmp(&area(b))) else {
+pub(crate) fn pack(components: &[Placed], aspect: Option<f64>) -> Vec<(f64, f64)> {
+    let area = |at: &usize| components[*at].size.width * components[*at].size.height;
+    let Some(largest) = (0..components.len()).rev().max_by(|a, b| area(a).total_cmp(&area(b)))
+    else {
         return Vec::new();
     };
-    let corners = corners(parts, largest);
-    let in_rows: Vec<usize> = (0..parts.len()).filter(|at| corners[*at].is_none()).collect();
-    let sizes: Vec<Size> = in_rows.iter().map(|at| parts[*at].size).collect();
-    let mut places = vec![(0.0, 0.0); parts.len()];
-    for (at, place) in in_rows.iter().zip(pack_rows(&sizes, aspect)) {
-        places[*at] = place;
+    let corners = corners(components, largest);
+    let in_rows: Vec<usize> = (0..components.len()).filter(|at| corners[*at].is_none()).collect();
+    let sizes: Vec<Size> = in_rows.iter().map(|at| components[*at].size).collect();
+    let mut offsets = vec![(0.0, 0.0); components.len()];
+    for (at, offset) in in_rows.iter().zip(pack_rows(&sizes, aspect)) {
+        offsets[*at] = offset;
     }
-    let (along, across) = places[largest];
-    for (place, corner) in places.iter_mut().zip(corners) {
+    let (along, across) = offsets[largest];
+    for (offset, corner) in offsets.iter_mut().zip(corners) {
         if let Some((x, y)) = corner {
-            *place = (along + x, across + y);
+            *offset = (along + x, across + y);
         }
     }
-    places
+    offsets
 }
 
 /// Returns each component's position in a free corner of the largest one, if it fits.
-fn corners(parts: &[Placed], largest: usize) -> Vec<Option<(f64, f64)>> {
-    let around = &parts[largest];
+fn corners(components: &[Placed], largest: usize) -> Vec<Option<(f64, f64)>> {
+    let host = &components[largest];
     // Never use the corner where reading starts.
     let mut free = vec![(true, false), (false, true), (true, true)];
-    let mut corners = vec![None; parts.len()];
-    for (at, part) in parts.iter().enumerate().filter(|(at, _)| *at != largest) {
+    let mut corners = vec![None; components.len()];
+    for (at, component) in components.iter().enumerate().filter(|(at, _)| *at != largest) {
         if free.is_empty() {
             break;
         }
-        let Size { width, height } = part.size;
-        let (along, across) = (around.size.width - width, around.size.height - height);
+        let Size { width, height } = component.size;
+        let (along, across) = (host.size.width - width, host.size.height - height);
         let found = free.iter().position(|(is_last_along, is_last_across)| {
             let x = if *is_last_along { along } else { 0.0 };
             let y = if *is_last_across { across } else { 0.0 };
             let is_free =
-                along >= 0.0 && across >= 0.0 && is_free(around, &Rect { x, y, width, height });
+                along >= 0.0 && across >= 0.0 && is_free(host, &Rect { x, y, width, height });
             if is_free {
                 corners[at] = Some((x, y));
             }
             is_free
         });
-        if let Some(taken) = found {
-            free.remove(taken);
+        if let Some(occupied) = found {
+            free.remove(occupied);
         }
     }
     corners
 }
 
 /// Whether a rectangle is clear of everything in a component.
-fn is_free(part: &Placed, place: &Rect) -> bool {
-    let room = Rect {
-        x: place.x - GAP,
-        y: place.y - GAP,
-        width: place.width + 2.0 * GAP,
-        height: place.height + 2.0 * GAP,
+fn is_free(component: &Placed, area: &Rect) -> bool {
+    let padded = Rect {
+        x: area.x - GAP,
+        y: area.y - GAP,
+        width: area.width + 2.0 * GAP,
+        height: area.height + 2.0 * GAP,
     };
-    let labels = part.arrows.iter().filter_map(|arrow| arrow.label.as_ref());
-    let mut lines = part.arrows.iter().flat_map(|arrow| arrow.points.windows(2));
-    !part.boxes.iter().chain(&part.clusters).chain(labels).any(|rect| rect.overlaps(&room, 0.0))
-        && !lines.any(|ends| crosses(&ends[0], &ends[1], &room))
+    let labels = component.arrows.iter().filter_map(|edge| edge.label.as_ref());
+    let mut lines = component.arrows.iter().flat_map(|edge| edge.points.windows(2));
+    !component
+        .boxes
+        .iter()
+        .chain(&component.clusters)
+        .chain(labels)
+        .any(|rect| rect.overlaps(&padded, 0.0))
+        && !lines.any(|ends| crosses(&ends[0], &ends[1], &padded))
 }
 
 /// Shelf-packs the components into rows.
@@ -82,40 +88,40 @@ fn pack_rows(sizes: &[Size], aspect: Option<f64>) -> Vec<(f64, f64)> {
     let longest = sizes.iter().map(|size| size.width).fold(0.0, f64::max);
     let total: f64 = sizes.iter().map(|size| size.width + GAP).sum();
     let mut best: Option<(f64, Vec<(f64, f64)>)> = None;
-    for step in 0..TRIES {
-        let share = step as f64 / (TRIES - 1) as f64;
-        let limit = longest + (total - longest) * share * share;
-        let (places, whole) = rows(sizes, limit);
-        let ratio = whole.width / whole.height.max(1.0);
-        let area = whole.width * whole.height;
-        let unlike = match aspect {
+    for step in 0..ROW_LENGTH_CANDIDATES {
+        let fraction = step as f64 / (ROW_LENGTH_CANDIDATES - 1) as f64;
+        let limit = longest + (total - longest) * fraction * fraction;
+        let (offsets, total_size) = rows(sizes, limit);
+        let ratio = total_size.width / total_size.height.max(1.0);
+        let area = total_size.width * total_size.height;
+        let aspect_penalty = match aspect {
             Some(aspect) => (ratio / aspect).ln().abs().exp(),
             // Screens are wider than high, but not by much.
             None => 1.0 + 0.1 * (ratio / 1.6).ln().abs(),
         };
-        if best.as_ref().is_none_or(|(least, _)| area * unlike < *least - 1e-6) {
-            best = Some((area * unlike, places));
+        if best.as_ref().is_none_or(|(min, _)| area * aspect_penalty < *min - 1e-6) {
+            best = Some((area * aspect_penalty, offsets));
         }
     }
-    best.map_or_else(Vec::new, |(_, places)| places)
+    best.map_or_else(Vec::new, |(_, offsets)| offsets)
 }
 
 /// Packs rows no longer than `limit`; also returns their total size.
 fn rows(sizes: &[Size], limit: f64) -> (Vec<(f64, f64)>, Size) {
-    let mut places = Vec::with_capacity(sizes.len());
-    let (mut along, mut across, mut high) = (0.0, 0.0, 0.0f64);
-    let mut whole = Size::default();
+    let mut offsets = Vec::with_capacity(sizes.len());
+    let (mut along, mut across, mut row_height) = (0.0, 0.0, 0.0f64);
+    let mut total_size = Size::default();
     for size in sizes {
         if along > 0.0 && along + size.width > limit + 1e-6 {
-            (along, across, high) = (0.0, across + high + GAP, 0.0);
+            (along, across, row_height) = (0.0, across + row_height + GAP, 0.0);
         }
-        places.push((along, across));
-        whole.width = whole.width.max(along + size.width);
-        whole.height = whole.height.max(across + size.height);
+        offsets.push((along, across));
+        total_size.width = total_size.width.max(along + size.width);
+        total_size.height = total_size.height.max(across + size.height);
         along += size.width + GAP;
-        high = high.max(size.height);
+        row_height = row_height.max(size.height);
     }
-    (places, whole)
+    (offsets, total_size)
 }
 
 #[cfg(test)]
@@ -124,8 +130,8 @@ mod tests {
     use crate::layout::geometry::PlacedEdge;
     use crate::layout::{Point, Rect};
 
-    fn part(width: f64, height: f64, boxes: &[Rect]) -> Placed {
-        Placed { size: Size { width, height }, boxes: boxes.to_vec(), ..Placed::default() }
+    fn component(width: f64, height: f64, nodes: &[Rect]) -> Placed {
+        Placed { size: Size { width, height }, boxes: nodes.to_vec(), ..Placed::default() }
     }
 
     fn rect(x: f64, y: f64, width: f64, height: f64) -> Rect {
@@ -133,38 +139,38 @@ mod tests {
     }
 
     /// One node in the starting corner and one in the opposite corner.
-    fn around() -> Placed {
-        part(900.0, 600.0, &[rect(0.0, 0.0, 200.0, 60.0), rect(700.0, 540.0, 200.0, 60.0)])
+    fn host() -> Placed {
+        component(900.0, 600.0, &[rect(0.0, 0.0, 200.0, 60.0), rect(700.0, 540.0, 200.0, 60.0)])
     }
 
     #[test]
-    fn small_parts_stand_in_free_corners_of_the_largest() {
-        let small = part(100.0, 50.0, &[rect(0.0, 0.0, 100.0, 50.0)]);
-        let places = pack(&[small.clone(), around(), small.clone()], None);
-        assert_eq!(places, [(800.0, 0.0), (0.0, 0.0), (0.0, 550.0)]);
+    fn small_components_fill_free_corners_of_the_largest() {
+        let small = component(100.0, 50.0, &[rect(0.0, 0.0, 100.0, 50.0)]);
+        let offsets = pack(&[small.clone(), host(), small.clone()], None);
+        assert_eq!(offsets, [(800.0, 0.0), (0.0, 0.0), (0.0, 550.0)]);
         // A third one finds no corner.
-        let places = pack(&[small.clone(), around(), small.clone(), small], None);
-        assert!(places[3].0 >= 900.0 || places[3].1 >= 600.0, "{places:?}");
+        let offsets = pack(&[small.clone(), host(), small.clone(), small], None);
+        assert!(offsets[3].0 >= 900.0 || offsets[3].1 >= 600.0, "{offsets:?}");
     }
 
     #[test]
     fn a_corner_with_a_node_or_edge_is_not_free() {
-        let small = part(100.0, 50.0, &[]);
-        let mut crossed = around();
+        let small = component(100.0, 50.0, &[]);
+        let mut crossed = host();
         let points = vec![Point { x: 200.0, y: 30.0 }, Point { x: 890.0, y: 30.0 }];
         crossed.arrows.push(PlacedEdge { points, label: None });
         assert_eq!(pack(&[crossed, small], None), [(0.0, 0.0), (0.0, 550.0)]);
     }
 
     #[test]
-    fn parts_of_one_size_stand_beside_each_other() {
-        let same = part(100.0, 50.0, &[rect(0.0, 0.0, 100.0, 50.0)]);
-        let places = pack(&vec![same; 4], None);
+    fn equal_components_do_not_overlap() {
+        let same = component(100.0, 50.0, &[rect(0.0, 0.0, 100.0, 50.0)]);
+        let offsets = pack(&vec![same; 4], None);
         let apart = |a: &(f64, f64), b: &(f64, f64)| {
             (a.0 - b.0).abs() >= 100.0 + GAP || (a.1 - b.1).abs() >= 50.0 + GAP
         };
-        for (at, place) in places.iter().enumerate() {
-            assert!(places[at + 1..].iter().all(|other| apart(place, other)), "{places:?}");
+        for (at, offset) in offsets.iter().enumerate() {
+            assert!(offsets[at + 1..].iter().all(|other| apart(offset, other)), "{offsets:?}");
         }
         assert_eq!(pack(&[], None), []);
     }

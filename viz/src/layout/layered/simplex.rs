@@ -12,7 +12,7 @@
 pub(crate) struct Arc {
     pub(crate) from: u32,
     pub(crate) to: u32,
-    pub(crate) least: i64,
+    pub(crate) min_length: i64,
     pub(crate) weight: i64,
 }
 
@@ -34,46 +34,46 @@ pub(crate) fn solve(
     }
     let mut simplex = Simplex::new(nodes, arcs);
     match start.filter(|start| start.len() == nodes) {
-        Some(start) => simplex.place = start,
-        None => simplex.longest_paths(),
+        Some(start) => simplex.position = start,
+        None => simplex.init_longest_path(),
     }
-    simplex.tight_tree();
-    let mut left = pivots;
-    while left > 0 {
-        let Some(leave) = simplex.leaving() else { break };
-        let Some(enter) = simplex.entering(leave) else {
+    simplex.feasible_tree();
+    let mut remaining_pivots = pivots;
+    while remaining_pivots > 0 {
+        let Some(leave) = simplex.leave_edge() else { break };
+        let Some(enter) = simplex.enter_edge(leave) else {
             // No arc connects the two sides in that direction, so the cut value cannot be used.
-            simplex.cut[leave as usize] = 0;
+            simplex.cut_values[leave as usize] = 0;
             continue;
         };
         simplex.pivot(leave, enter);
-        left -= 1;
+        remaining_pivots -= 1;
     }
     simplex.normalize();
-    simplex.place
+    simplex.position
 }
 
 struct Simplex<'a> {
     arcs: &'a [Arc],
     /// Incident arcs of each node, in CSR form: `near[start[n]..start[n + 1]]`.
     start: Vec<u32>,
-    near: Vec<u32>,
-    place: Vec<i64>,
+    incident: Vec<u32>,
+    position: Vec<i64>,
     /// Tree arcs, and each one's index in that list.
     tree: Vec<u32>,
     in_tree: Vec<u32>,
-    cut: Vec<i64>,
+    cut_values: Vec<i64>,
     /// The rooted tree: each node's parent arc and depth.
     parent: Vec<u32>,
     depth: Vec<u32>,
     /// The subtree below the leaving arc, and the round in which each node was last marked.
-    under: Vec<u32>,
+    subtree: Vec<u32>,
     marked: Vec<u32>,
     round: u32,
     /// Tree arcs at each node.
-    tree_near: Vec<Vec<u32>>,
+    incident_tree_arcs: Vec<Vec<u32>>,
     roots: Vec<u32>,
-    search: usize,
+    search_start: usize,
 }
 
 impl<'a> Simplex<'a> {
@@ -87,62 +87,63 @@ impl<'a> Simplex<'a> {
             start[index + 1] += start[index];
         }
         let mut fill = start.clone();
-        let mut near = vec![0u32; arcs.len() * 2];
+        let mut incident = vec![0u32; arcs.len() * 2];
         for (index, arc) in arcs.iter().enumerate() {
             for end in [arc.from, arc.to] {
-                near[fill[end as usize] as usize] = index as u32;
+                incident[fill[end as usize] as usize] = index as u32;
                 fill[end as usize] += 1;
             }
         }
         Simplex {
             arcs,
             start,
-            near,
-            place: vec![0; nodes],
+            incident,
+            position: vec![0; nodes],
             tree: Vec::with_capacity(nodes),
             in_tree: vec![NONE; arcs.len()],
-            cut: vec![0; arcs.len()],
+            cut_values: vec![0; arcs.len()],
             parent: vec![NONE; nodes],
             depth: vec![0; nodes],
-            under: Vec::new(),
+            subtree: Vec::new(),
             marked: vec![0; nodes],
             round: 0,
-            tree_near: vec![Vec::new(); nodes],
+            incident_tree_arcs: vec![Vec::new(); nodes],
             roots: Vec::new(),
-            search: 0,
+            search_start: 0,
         }
     }
 
-    fn at(&self, node: u32) -> &[u32] {
-        &self.near[self.start[node as usize] as usize..self.start[node as usize + 1] as usize]
+    fn incident_arcs(&self, node: u32) -> &[u32] {
+        &self.incident[self.start[node as usize] as usize..self.start[node as usize + 1] as usize]
     }
 
     fn slack(&self, arc: u32) -> i64 {
-        let Arc { from, to, least, .. } = self.arcs[arc as usize];
-        self.place[to as usize] - self.place[from as usize] - least
+        let Arc { from, to, min_length, .. } = self.arcs[arc as usize];
+        self.position[to as usize] - self.position[from as usize] - min_length
     }
 
     /// Computes an initial feasible solution by longest-path ranking.
-    fn longest_paths(&mut self) {
-        let nodes = self.place.len();
-        let mut waits = vec![0u32; nodes];
+    fn init_longest_path(&mut self) {
+        let nodes = self.position.len();
+        let mut in_degree = vec![0u32; nodes];
         for arc in self.arcs {
-            waits[arc.to as usize] += 1;
+            in_degree[arc.to as usize] += 1;
         }
         let mut ready: Vec<u32> =
-            (0..nodes as u32).filter(|node| waits[*node as usize] == 0).collect();
+            (0..nodes as u32).filter(|node| in_degree[*node as usize] == 0).collect();
         let mut next = 0;
         while let Some(node) = ready.get(next).copied() {
             next += 1;
             for index in self.start[node as usize]..self.start[node as usize + 1] {
-                let Arc { from, to, least, .. } = self.arcs[self.near[index as usize] as usize];
+                let Arc { from, to, min_length, .. } =
+                    self.arcs[self.incident[index as usize] as usize];
                 if from != node {
                     continue;
                 }
-                let place = self.place[from as usize] + least;
-                self.place[to as usize] = self.place[to as usize].max(place);
-                waits[to as usize] -= 1;
-                if waits[to as usize] == 0 {
+                let position = self.position[from as usize] + min_length;
+                self.position[to as usize] = self.position[to as usize].max(position);
+                in_degree[to as usize] -= 1;
+                if in_degree[to as usize] == 0 {
                     ready.push(to);
                 }
             }
@@ -153,26 +154,26 @@ impl<'a> Simplex<'a> {
     ///
     /// Subtrees grow independently and are then merged by shifting the smaller one. That keeps the
     /// work near `n log n`, whereas growing a single tree would take `n` passes over the graph.
-    fn tight_tree(&mut self) {
-        let nodes = self.place.len();
+    fn feasible_tree(&mut self) {
+        let nodes = self.position.len();
         let mut group: Vec<u32> = vec![NONE; nodes];
         let mut members: Vec<Vec<u32>> = Vec::new();
         for node in 0..nodes as u32 {
             if group[node as usize] != NONE {
                 continue;
             }
-            let mine = members.len() as u32;
-            group[node as usize] = mine;
+            let subtree = members.len() as u32;
+            group[node as usize] = subtree;
             let mut list = vec![node];
             let mut next = 0;
             while let Some(at) = list.get(next).copied() {
                 next += 1;
                 for index in self.start[at as usize]..self.start[at as usize + 1] {
-                    let arc = self.near[index as usize];
+                    let arc = self.incident[index as usize];
                     let Arc { from, to, .. } = self.arcs[arc as usize];
                     let other = if from == at { to } else { from };
                     if group[other as usize] == NONE && self.slack(arc) == 0 {
-                        group[other as usize] = mine;
+                        group[other as usize] = subtree;
                         list.push(other);
                         self.add_to_tree(arc);
                     }
@@ -186,31 +187,31 @@ impl<'a> Simplex<'a> {
             .enumerate()
             .map(|(group, list)| std::cmp::Reverse((list.len(), group as u32)))
             .collect();
-        while let Some(std::cmp::Reverse((size, mine))) = heap.pop() {
-            if members[mine as usize].len() != size || size == 0 {
+        while let Some(std::cmp::Reverse((size, subtree))) = heap.pop() {
+            if members[subtree as usize].len() != size || size == 0 {
                 continue;
             }
             let mut best: Option<(i64, u32)> = None;
-            for node in &members[mine as usize] {
-                for arc in self.at(*node) {
+            for node in &members[subtree as usize] {
+                for arc in self.incident_arcs(*node) {
                     let Arc { from, to, .. } = self.arcs[*arc as usize];
                     if group[from as usize] == group[to as usize] {
                         continue;
                     }
                     let slack = self.slack(*arc);
-                    if best.is_none_or(|(least, _)| slack < least) {
+                    if best.is_none_or(|(min_length, _)| slack < min_length) {
                         best = Some((slack, *arc));
                     }
                 }
             }
             let Some((slack, arc)) = best else { continue };
             let Arc { from, to, .. } = self.arcs[arc as usize];
-            let is_from = group[from as usize] == mine;
+            let is_from = group[from as usize] == subtree;
             let shift = if is_from { slack } else { -slack };
             let other = group[if is_from { to } else { from } as usize];
-            let list = std::mem::take(&mut members[mine as usize]);
+            let list = std::mem::take(&mut members[subtree as usize]);
             for node in &list {
-                self.place[*node as usize] += shift;
+                self.position[*node as usize] += shift;
                 group[*node as usize] = other;
             }
             members[other as usize].extend(list);
@@ -220,34 +221,34 @@ impl<'a> Simplex<'a> {
         self.roots = members.iter().filter_map(|list| list.first().copied()).collect();
         for root in 0..self.roots.len() {
             let root = self.roots[root];
-            self.hang(root, NONE, 0);
+            self.attach_subtree(root, NONE, 0);
         }
-        self.first_cuts();
+        self.init_cut_values();
     }
 
     fn add_to_tree(&mut self, arc: u32) {
         self.in_tree[arc as usize] = self.tree.len() as u32;
         self.tree.push(arc);
         let Arc { from, to, .. } = self.arcs[arc as usize];
-        self.tree_near[from as usize].push(arc);
-        self.tree_near[to as usize].push(arc);
+        self.incident_tree_arcs[from as usize].push(arc);
+        self.incident_tree_arcs[to as usize].push(arc);
     }
 
     /// Re-roots the subtree beyond `parent` at `top` and attaches it by that arc.
-    fn hang(&mut self, top: u32, parent: u32, depth: u32) {
+    fn attach_subtree(&mut self, top: u32, parent: u32, depth: u32) {
         self.parent[top as usize] = parent;
         self.depth[top as usize] = depth;
-        let mut open = vec![top];
-        while let Some(node) = open.pop() {
+        let mut stack = vec![top];
+        while let Some(node) = stack.pop() {
             let depth = self.depth[node as usize] + 1;
-            for arc in &self.tree_near[node as usize] {
+            for arc in &self.incident_tree_arcs[node as usize] {
                 if *arc == self.parent[node as usize] {
                     continue;
                 }
                 let child = self.other_end(*arc, node);
                 self.parent[child as usize] = *arc;
                 self.depth[child as usize] = depth;
-                open.push(child);
+                stack.push(child);
             }
         }
     }
@@ -258,13 +259,13 @@ impl<'a> Simplex<'a> {
     }
 
     /// All cut values, leaves first.
-    fn first_cuts(&mut self) {
-        let mut order: Vec<u32> = (0..self.place.len() as u32).collect();
+    fn init_cut_values(&mut self) {
+        let mut order: Vec<u32> = (0..self.position.len() as u32).collect();
         order.sort_unstable_by_key(|node| std::cmp::Reverse(self.depth[*node as usize]));
         for node in order {
             let arc = self.parent[node as usize];
             if arc != NONE {
-                self.cut[arc as usize] = self.cut_value(arc, node);
+                self.cut_values[arc as usize] = self.cut_value(arc, node);
             }
         }
     }
@@ -273,14 +274,14 @@ impl<'a> Simplex<'a> {
     fn cut_value(&self, arc: u32, node: u32) -> i64 {
         let is_head = self.arcs[arc as usize].to == node;
         let mut sum = 0;
-        for other in self.at(node) {
+        for other in self.incident_arcs(node) {
             let Arc { to, weight, .. } = self.arcs[*other as usize];
             // An arc into `node`'s side counts positively if the tree arc's head is there.
             let is_in = (to == node) == is_head;
             if *other == arc {
                 sum += weight;
             } else if self.in_tree[*other as usize] != NONE {
-                let below = self.cut[*other as usize];
+                let below = self.cut_values[*other as usize];
                 sum += if is_in { weight - below } else { below - weight };
             } else {
                 sum += if is_in { weight } else { -weight };
@@ -290,23 +291,25 @@ impl<'a> Simplex<'a> {
     }
 
     /// Picks the leaving arc: the most negative cut value among the next few negative ones.
-    fn leaving(&mut self) -> Option<u32> {
-        const LOOK: usize = 30;
+    fn leave_edge(&mut self) -> Option<u32> {
+        const SEARCH_SIZE: usize = 30;
         let count = self.tree.len();
         let mut best: Option<u32> = None;
         let mut found = 0;
         for step in 0..count {
-            let index = (self.search + step) % count;
+            let index = (self.search_start + step) % count;
             let arc = self.tree[index];
-            if self.cut[arc as usize] >= 0 {
+            if self.cut_values[arc as usize] >= 0 {
                 continue;
             }
-            if best.is_none_or(|best| self.cut[arc as usize] < self.cut[best as usize]) {
+            if best
+                .is_none_or(|best| self.cut_values[arc as usize] < self.cut_values[best as usize])
+            {
                 best = Some(arc);
             }
             found += 1;
-            if found == LOOK {
-                self.search = (index + 1) % count;
+            if found == SEARCH_SIZE {
+                self.search_start = (index + 1) % count;
                 break;
             }
         }
@@ -314,52 +317,52 @@ impl<'a> Simplex<'a> {
     }
 
     /// Returns the child endpoint of a tree arc.
-    fn below(&self, arc: u32) -> u32 {
+    fn child_end(&self, arc: u32) -> u32 {
         let Arc { from, to, .. } = self.arcs[arc as usize];
         if self.parent[from as usize] == arc { from } else { to }
     }
 
     /// Marks the nodes under `top`, and lists them.
-    fn mark_under(&mut self, top: u32) {
+    fn mark_subtree(&mut self, top: u32) {
         self.round += 1;
-        self.under.clear();
-        self.under.push(top);
+        self.subtree.clear();
+        self.subtree.push(top);
         let mut next = 0;
-        while let Some(node) = self.under.get(next).copied() {
+        while let Some(node) = self.subtree.get(next).copied() {
             next += 1;
             self.marked[node as usize] = self.round;
-            for arc in &self.tree_near[node as usize] {
+            for arc in &self.incident_tree_arcs[node as usize] {
                 if *arc != self.parent[node as usize] {
                     let Arc { from, to, .. } = self.arcs[*arc as usize];
-                    self.under.push(if from == node { to } else { from });
+                    self.subtree.push(if from == node { to } else { from });
                 }
             }
         }
     }
 
-    fn is_under(&self, node: u32) -> bool {
+    fn is_in_subtree(&self, node: u32) -> bool {
         self.marked[node as usize] == self.round
     }
 
     /// Picks the entering arc: the one of least slack from the head component of `leave` to its
     /// tail component.
-    fn entering(&mut self, leave: u32) -> Option<u32> {
-        let top = self.below(leave);
+    fn enter_edge(&mut self, leave: u32) -> Option<u32> {
+        let top = self.child_end(leave);
         let wants_out = self.arcs[leave as usize].to == top;
-        self.mark_under(top);
+        self.mark_subtree(top);
         let mut best: Option<(i64, u32)> = None;
-        for node in &self.under {
-            for arc in self.at(*node) {
+        for node in &self.subtree {
+            for arc in self.incident_arcs(*node) {
                 let Arc { from, to, .. } = self.arcs[*arc as usize];
                 let is_out = from == *node;
-                if is_out != wants_out || self.is_under(if is_out { to } else { from }) {
+                if is_out != wants_out || self.is_in_subtree(if is_out { to } else { from }) {
                     continue;
                 }
                 if self.in_tree[*arc as usize] != NONE {
                     continue;
                 }
                 let slack = self.slack(*arc);
-                if best.is_none_or(|(least, _)| slack < least) {
+                if best.is_none_or(|(min_length, _)| slack < min_length) {
                     best = Some((slack, *arc));
                     if slack == 0 {
                         return Some(*arc);
@@ -370,36 +373,36 @@ impl<'a> Simplex<'a> {
         best.map(|(_, arc)| arc)
     }
 
-    /// Exchanges one tree arc for another: shifts the subtree that [`Self::entering`] marked,
+    /// Exchanges one tree arc for another: shifts the subtree that [`Self::enter_edge`] marked,
     /// updates the cut values, and re-attaches the subtree by the entering arc.
     fn pivot(&mut self, leave: u32, enter: u32) {
         let slack = self.slack(enter);
-        let top = self.below(leave);
+        let top = self.child_end(leave);
         if slack > 0 {
             // Shift by the entering arc's slack, towards its other endpoint.
             let shift = if self.arcs[leave as usize].from == top { -slack } else { slack };
-            for node in &self.under {
-                self.place[*node as usize] += shift;
+            for node in &self.subtree {
+                self.position[*node as usize] += shift;
             }
         }
-        let cut = self.cut[leave as usize];
+        let cut = self.cut_values[leave as usize];
         let Arc { from: tail, to: head, .. } = self.arcs[enter as usize];
         self.update_cut_values(tail, head, cut);
-        self.cut[enter as usize] = -cut;
-        self.cut[leave as usize] = 0;
-        let place = self.in_tree[leave as usize];
-        self.tree[place as usize] = enter;
-        self.in_tree[enter as usize] = place;
+        self.cut_values[enter as usize] = -cut;
+        self.cut_values[leave as usize] = 0;
+        let position = self.in_tree[leave as usize];
+        self.tree[position as usize] = enter;
+        self.in_tree[enter as usize] = position;
         self.in_tree[leave as usize] = NONE;
         let Arc { from, to, .. } = self.arcs[leave as usize];
         for end in [from, to] {
-            self.tree_near[end as usize].retain(|arc| *arc != leave);
+            self.incident_tree_arcs[end as usize].retain(|arc| *arc != leave);
         }
         for end in [tail, head] {
-            self.tree_near[end as usize].push(enter);
+            self.incident_tree_arcs[end as usize].push(enter);
         }
-        let (inside, outside) = if self.is_under(tail) { (tail, head) } else { (head, tail) };
-        self.hang(inside, enter, self.depth[outside as usize] + 1);
+        let (inside, outside) = if self.is_in_subtree(tail) { (tail, head) } else { (head, tail) };
+        self.attach_subtree(inside, enter, self.depth[outside as usize] + 1);
     }
 
     /// Updates the cut values on the tree path from `tail` to `head`.
@@ -410,8 +413,8 @@ impl<'a> Simplex<'a> {
             let node = if is_up { &mut up } else { &mut down };
             let arc = self.parent[*node as usize];
             let Arc { from, to, .. } = self.arcs[arc as usize];
-            let agrees = (*node == from) == is_up;
-            self.cut[arc as usize] += if agrees { cut } else { -cut };
+            let is_aligned = (*node == from) == is_up;
+            self.cut_values[arc as usize] += if is_aligned { cut } else { -cut };
             *node = if *node == from { to } else { from };
         }
     }
@@ -423,7 +426,7 @@ impl<'a> Simplex<'a> {
             let mut next = 0;
             while let Some(node) = list.get(next).copied() {
                 next += 1;
-                for arc in &self.tree_near[node as usize] {
+                for arc in &self.incident_tree_arcs[node as usize] {
                     let Arc { from, to, .. } = self.arcs[*arc as usize];
                     let other = if from == node { to } else { from };
                     if self.parent[other as usize] == *arc {
@@ -431,9 +434,10 @@ impl<'a> Simplex<'a> {
                     }
                 }
             }
-            let least = list.iter().map(|node| self.place[*node as usize]).min().unwrap_or(0);
+            let min_length =
+                list.iter().map(|node| self.position[*node as usize]).min().unwrap_or(0);
             for node in list {
-                self.place[node as usize] -= least;
+                self.position[node as usize] -= min_length;
             }
         }
     }

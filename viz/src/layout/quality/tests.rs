@@ -5,13 +5,13 @@ use crate::layout::geometry::{PlacedEdge, Size, SizedCluster, SizedEdge, SizedNo
 
 /// Two edges cross between four nodes at the corners of a square; node 4 is in a cluster.
 fn square() -> (SizedGraph, Placed) {
-    let mut boxes = vec![SizedNode::default(); 5];
-    boxes[4].cluster = Some(0);
-    let arrow = |from, to| SizedEdge { from, to, ..SizedEdge::default() };
+    let mut nodes = vec![SizedNode::default(); 5];
+    nodes[4].cluster = Some(0);
+    let edge = |from, to| SizedEdge { from, to, ..SizedEdge::default() };
     let graph = SizedGraph {
-        boxes,
+        boxes: nodes,
         clusters: vec![SizedCluster::default()],
-        arrows: vec![arrow(0, 3), arrow(1, 2)],
+        arrows: vec![edge(0, 3), edge(1, 2)],
         ..SizedGraph::default()
     };
     let rect = |x: f64, y: f64| Rect { x, y, width: 20.0, height: 20.0 };

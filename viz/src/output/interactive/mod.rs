@@ -20,12 +20,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_chart_stays_as_it_is_before_the_script() {
-        let drawn = interactive("<svg>\n <text>&lt;/svg&gt;</text>\n</svg>\n");
-        assert!(drawn.starts_with("<svg>\n <text>&lt;/svg&gt;</text>\n <script>"), "{drawn}");
-        assert!(drawn.ends_with("]]></script>\n</svg>\n"), "{drawn}");
-        assert_eq!(drawn.matches("]]>").count(), 1);
+    fn the_script_is_appended_to_the_unchanged_chart() {
+        let svg = interactive("<svg>\n <text>&lt;/svg&gt;</text>\n</svg>\n");
+        assert!(svg.starts_with("<svg>\n <text>&lt;/svg&gt;</text>\n <script>"), "{svg}");
+        assert!(svg.ends_with("]]></script>\n</svg>\n"), "{svg}");
+        assert_eq!(svg.matches("]]>").count(), 1);
         // The SVG and HTML namespace URIs, which are never fetched.
-        assert_eq!(drawn.matches("//").count(), 1, "a comment, or something that is loaded");
+        assert_eq!(svg.matches("//").count(), 1, "a comment, or something that is loaded");
     }
 }

@@ -3,7 +3,7 @@
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::polygons::{corners, room};
+use super::polygons::{scale_factor, vertices};
 use crate::graph::authored::{Align, AuthoredNode, Cell, Rgba, Shape};
 use crate::graph::style::{NOTE_SIZE, TITLE_SIZE};
 use crate::graph::text::Line;
@@ -12,17 +12,17 @@ use crate::layout::{Outline, Rect, Size, SizedNode};
 use super::{MIN_WIDTH, NOTE_LINE, PAD_X, PAD_Y, TITLE_LINE};
 
 /// Maximum line width; authors insert their own line breaks.
-const ROOM: f64 = 900.0;
+const MAX_LINE_WIDTH: f64 = 900.0;
 /// Maximum lines per cell; the last one indicates truncation.
-const LINES: usize = 120;
+const MAX_LINES: usize = 120;
 /// Gap between a node's concentric outlines, in points.
 pub(crate) const OUTLINE_GAP: f64 = 4.0;
 /// Size of a point-shaped node.
-const DOT: f64 = 8.0;
+const POINT_SIZE: f64 = 8.0;
 
 /// A laid-out cell of a node.
 #[derive(Clone, Debug, PartialEq)]
-pub(crate) struct DrawnCell {
+pub(crate) struct PlacedCell {
     /// Relative to the node's top-left corner.
     pub(crate) area: Rect,
     pub(crate) lines: Vec<(Line, Align)>,
@@ -33,8 +33,8 @@ pub(crate) struct DrawnCell {
 
 /// All cells of an authored node, outermost first, with its measurements below them.
 #[derive(Clone, Debug, PartialEq, Default)]
-pub(crate) struct DrawnCells {
-    pub(crate) cells: Vec<DrawnCell>,
+pub(crate) struct PlacedCells {
+    pub(crate) cells: Vec<PlacedCell>,
     /// The text area, which is smaller than the node for ellipses and diamonds.
     pub(crate) inner: Rect,
     /// Whether the text is directly in the node rather than in cells.
@@ -44,75 +44,80 @@ pub(crate) struct DrawnCells {
 }
 
 /// A cell with its minimum size.
-struct Need<'a> {
+struct MeasuredCell<'a> {
     cell: &'a Cell,
     lines: Vec<(Line, Align)>,
-    parts: Vec<Need<'a>>,
+    children: Vec<MeasuredCell<'a>>,
     columns: Vec<f64>,
     rows: Vec<f64>,
     size: Size,
 }
 
 /// Lays out an authored node, with the `notes` lines below its text.
-pub(crate) fn authored(drawn: &AuthoredNode, notes: &[Line]) -> (SizedNode, DrawnCells) {
-    if drawn.shape == Shape::Point {
-        let size = Size { width: DOT, height: DOT };
+pub(crate) fn authored(authored: &AuthoredNode, notes: &[Line]) -> (SizedNode, PlacedCells) {
+    if authored.shape == Shape::Point {
+        let size = Size { width: POINT_SIZE, height: POINT_SIZE };
         let sized = SizedNode { size, outline: Outline::Ellipse, ..SizedNode::default() };
-        return (sized, DrawnCells::default());
+        return (sized, PlacedCells::default());
     }
-    let size = drawn.font_tenths.map_or(TITLE_SIZE, |tenths| f64::from(tenths) / 10.0);
+    let size = authored.font_tenths.map_or(TITLE_SIZE, |tenths| f64::from(tenths) / 10.0);
     let scale = size / TITLE_SIZE;
-    let need = need(&drawn.cell, size);
-    let noted = NOTE_LINE * notes.len() as f64;
-    let widest = notes.iter().map(|note| note.room + 2.0 * PAD_X).fold(need.size.width, f64::max);
-    let inner =
-        Size { width: widest.ceil().max(MIN_WIDTH), height: (need.size.height + noted).ceil() };
-    let is_plain = drawn.cell.grid.is_empty();
-    let least = Size { width: f64::from(drawn.least.0), height: f64::from(drawn.least.1) };
+    let measured = measure_cell(&authored.cell, size);
+    let notes_height = NOTE_LINE * notes.len() as f64;
+    let widest =
+        notes.iter().map(|note| note.max_width + 2.0 * PAD_X).fold(measured.size.width, f64::max);
+    let inner = Size {
+        width: widest.ceil().max(MIN_WIDTH),
+        height: (measured.size.height + notes_height).ceil(),
+    };
+    let is_plain = authored.cell.grid.is_empty();
+    let min_size = Size { width: f64::from(authored.least.0), height: f64::from(authored.least.1) };
     // Cells stretch to fill an oversized node; for curved shapes, only the outline grows.
-    let corners = corners(drawn);
-    let is_filled = fills(drawn.shape) && corners.is_none();
-    let inner = if is_filled { larger(inner, least) } else { inner };
+    let corners = vertices(authored);
+    let is_filled = is_rectangular(authored.shape) && corners.is_none();
+    let inner = if is_filled { max_size(inner, min_size) } else { inner };
     let (size, outline) = match corners {
         Some(corners) => {
-            let by = room(&corners);
-            let size =
-                Size { width: (inner.width * by).ceil(), height: (inner.height * by).ceil() };
+            let factor = scale_factor(&corners);
+            let size = Size {
+                width: (inner.width * factor).ceil(),
+                height: (inner.height * factor).ceil(),
+            };
             (size, Outline::Rect)
         }
-        None => outlined(drawn.shape, inner, is_plain),
+        None => outer_size(authored.shape, inner, is_plain),
     };
-    let more = 2.0 * OUTLINE_GAP * f64::from(drawn.outlines.saturating_sub(1));
+    let more = 2.0 * OUTLINE_GAP * f64::from(authored.outlines.saturating_sub(1));
     let size = Size { width: size.width + more, height: size.height + more };
-    let size = larger(size, least);
+    let size = max_size(size, min_size);
     let corner = ((size.width - inner.width) / 2.0, (size.height - inner.height) / 2.0);
     let inner = Rect { x: corner.0, y: corner.1, width: inner.width, height: inner.height };
     let mut cells = Vec::new();
-    let area = Rect { height: inner.height - noted, ..inner };
-    place(&need, area, &mut cells);
+    let area = Rect { height: inner.height - notes_height, ..inner };
+    place(&measured, area, &mut cells);
     (
         SizedNode { size, outline, ..SizedNode::default() },
-        DrawnCells { cells, inner, is_plain, scale },
+        PlacedCells { cells, inner, is_plain, scale },
     )
 }
 
 /// Whether a shape's content extends to its outline.
-fn fills(shape: Shape) -> bool {
+fn is_rectangular(shape: Shape) -> bool {
     matches!(
         shape,
         Shape::Box | Shape::Record | Shape::RoundRecord | Shape::Plain | Shape::Underline
     )
 }
 
-fn larger(size: Size, least: Size) -> Size {
-    Size { width: size.width.max(least.width), height: size.height.max(least.height) }
+fn max_size(size: Size, min_size: Size) -> Size {
+    Size { width: size.width.max(min_size.width), height: size.height.max(min_size.height) }
 }
 
 /// Returns the outer size of a shape that encloses `inner`.
-fn outlined(shape: Shape, inner: Size, is_plain: bool) -> (Size, Outline) {
+fn outer_size(shape: Shape, inner: Size, is_plain: bool) -> (Size, Outline) {
     let Size { width, height } = inner;
     let grown = |x: f64, y: f64| Size { width: (width * x).ceil(), height: (height * y).ceil() };
-    let wider = |by: f64| Size { width: width + by, height };
+    let wider = |factor: f64| Size { width: width + factor, height };
     match shape {
         // Text between the padding of its lines may reach into the curve a little.
         Shape::Ellipse if is_plain => {
@@ -141,41 +146,46 @@ fn outlined(shape: Shape, inner: Size, is_plain: bool) -> (Size, Outline) {
     }
 }
 
-fn need(cell: &Cell, size: f64) -> Need<'_> {
+fn measure_cell(cell: &Cell, size: f64) -> MeasuredCell<'_> {
     if cell.grid.is_empty() {
         let mut lines: Vec<(Line, Align)> = cell
             .lines
             .iter()
-            .take(LINES)
-            .map(|line| (Line::shortened(&line.text, size, ROOM), line.align))
+            .take(MAX_LINES)
+            .map(|line| (Line::truncated(&line.text, size, MAX_LINE_WIDTH), line.align))
             .collect();
-        if cell.lines.len() > LINES {
+        if cell.lines.len() > MAX_LINES {
             lines.push((Line::new("…", size), Align::Center));
         }
-        let widest = lines.iter().map(|(line, _)| line.room).fold(0.0, f64::max);
-        let room = Size {
+        let widest = lines.iter().map(|(line, _)| line.max_width).fold(0.0, f64::max);
+        let min_size = Size {
             width: (widest + 2.0 * PAD_X).ceil(),
             height: TITLE_LINE * size / TITLE_SIZE * lines.len().max(1) as f64 + 2.0 * PAD_Y,
         };
-        return Need {
+        return MeasuredCell {
             cell,
             lines,
-            parts: Vec::new(),
+            children: Vec::new(),
             columns: Vec::new(),
             rows: Vec::new(),
-            size: room,
+            size: min_size,
         };
     }
-    let parts: Vec<Need<'_>> = cell.grid.iter().map(|part| need(&part.cell, size)).collect();
-    let spans = |of: fn(&crate::graph::authored::GridCell) -> (usize, usize),
+    let children: Vec<MeasuredCell<'_>> =
+        cell.grid.iter().map(|part| measure_cell(&part.cell, size)).collect();
+    let spans = |track_range: fn(&crate::graph::authored::GridCell) -> (usize, usize),
                  side: fn(&Size) -> f64| {
-        let wanted = cell.grid.iter().zip(&parts).map(|(part, need)| (of(part), side(&need.size)));
+        let wanted = cell
+            .grid
+            .iter()
+            .zip(&children)
+            .map(|(part, measured)| (track_range(part), side(&measured.size)));
         tracks(wanted.collect())
     };
     let columns = spans(|part| (part.at.0, part.span.0.max(1)), |size| size.width);
     let rows = spans(|part| (part.at.1, part.span.1.max(1)), |size| size.height);
-    let room = Size { width: columns.iter().sum(), height: rows.iter().sum() };
-    Need { cell, lines: Vec::new(), parts, columns, rows, size: room }
+    let min_size = Size { width: columns.iter().sum(), height: rows.iter().sum() };
+    MeasuredCell { cell, lines: Vec::new(), children, columns, rows, size: min_size }
 }
 
 /// Computes column widths or row heights. Single-span cells are sized first; any shortfall of
@@ -184,41 +194,41 @@ fn tracks(mut wanted: Vec<((usize, usize), f64)>) -> Vec<f64> {
     let count = wanted.iter().map(|((at, span), _)| at + span).max().unwrap_or(0);
     let mut tracks = vec![0.0f64; count];
     wanted.order_by_key(|((_, span), _)| *span);
-    for ((at, span), room) in wanted {
+    for ((at, span), extent) in wanted {
         let part = &mut tracks[at..at + span];
-        let lacking = room - part.iter().sum::<f64>();
-        if lacking > 0.0 {
-            part.iter_mut().for_each(|track| *track += lacking / span as f64);
+        let shortfall = extent - part.iter().sum::<f64>();
+        if shortfall > 0.0 {
+            part.iter_mut().for_each(|track| *track += shortfall / span as f64);
         }
     }
     tracks
 }
 
 /// Assigns areas to a cell and its children, distributing spare space evenly.
-fn place(need: &Need<'_>, area: Rect, out: &mut Vec<DrawnCell>) {
-    out.push(DrawnCell {
+fn place(measured: &MeasuredCell<'_>, area: Rect, out: &mut Vec<PlacedCell>) {
+    out.push(PlacedCell {
         area,
-        lines: need.lines.clone(),
-        port: need.cell.port.clone(),
-        fill: need.cell.fill,
-        has_border: need.cell.has_border,
+        lines: measured.lines.clone(),
+        port: measured.cell.port.clone(),
+        fill: measured.cell.fill,
+        has_border: measured.cell.has_border,
     });
-    if need.parts.is_empty() {
+    if measured.children.is_empty() {
         return;
     }
-    let edges = |tracks: &[f64], start: f64, whole: f64| -> Vec<f64> {
+    let boundaries = |tracks: &[f64], start: f64, whole: f64| -> Vec<f64> {
         let more = (whole - tracks.iter().sum::<f64>()).max(0.0) / tracks.len() as f64;
         let mut at = start;
-        let mut edges = vec![at];
-        edges.extend(tracks.iter().map(|track| {
+        let mut boundaries = vec![at];
+        boundaries.extend(tracks.iter().map(|track| {
             at += track + more;
             at
         }));
-        edges
+        boundaries
     };
-    let columns = edges(&need.columns, area.x, area.width);
-    let rows = edges(&need.rows, area.y, area.height);
-    for (part, inner) in need.cell.grid.iter().zip(&need.parts) {
+    let columns = boundaries(&measured.columns, area.x, area.width);
+    let rows = boundaries(&measured.rows, area.y, area.height);
+    for (part, inner) in measured.cell.grid.iter().zip(&measured.children) {
         let (left, top) = (columns[part.at.0], rows[part.at.1]);
         let right = columns[part.at.0 + part.span.0.max(1)];
         let bottom = rows[part.at.1 + part.span.1.max(1)];

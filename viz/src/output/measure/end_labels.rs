@@ -2,13 +2,13 @@
 
 use super::LABEL_LINE;
 use crate::graph::flow_graph::{FlowEdge, FlowGraph, NodeId};
-use crate::graph::style::ARROW_LABEL_SIZE;
+use crate::graph::style::EDGE_LABEL_SIZE;
 use crate::graph::text::Line;
 use crate::input::from_dot::end_label_lines;
 use crate::layout::{Point, Rect, Size};
 
 /// Longest line of such a label, in points.
-const ROOM: f64 = 120.0;
+const MAX_LINE_WIDTH: f64 = 120.0;
 /// Distance along the edge from its end, in points: just past an arrowhead.
 pub(super) const OFFSET: f64 = 9.0;
 
@@ -19,19 +19,19 @@ const MAX_TRIES: usize = 16;
 pub(super) fn split(
     graph: &FlowGraph,
     (from, to): (NodeId, NodeId),
-    arrow: &FlowEdge,
+    edge: &FlowEdge,
     mut lines: Vec<Line>,
 ) -> ([Vec<Line>; 2], Vec<Line>) {
-    let short = |text: &str| Line::shortened(text, ARROW_LABEL_SIZE, ROOM);
-    let [tail, head] = arrow.authored.as_deref().map_or([0, 0], end_label_lines);
-    if tail + head == 0 || tail + head > arrow.words.len().min(lines.len()) {
+    let short = |text: &str| Line::truncated(text, EDGE_LABEL_SIZE, MAX_LINE_WIDTH);
+    let [tail, head] = edge.authored.as_deref().map_or([0, 0], end_label_lines);
+    if tail + head == 0 || tail + head > edge.words.len().min(lines.len()) {
         return (
-            [Vec::new(), graph.head_label(from, to, arrow).map(short).into_iter().collect()],
+            [Vec::new(), graph.head_label(from, to, edge).map(short).into_iter().collect()],
             lines,
         );
     }
-    let words = arrow.words.len().min(lines.len());
-    let head = lines.drain(words - head..words).map(|line| short(&line.text)).collect();
+    let label_lines = edge.words.len().min(lines.len());
+    let head = lines.drain(label_lines - head..label_lines).map(|line| short(&line.text)).collect();
     let tail = lines.drain(..tail).map(|line| short(&line.text)).collect();
     ([tail, head], lines)
 }
@@ -45,19 +45,19 @@ pub(super) fn size(lines: &[Line]) -> Size {
 }
 
 /// Returns a label's position beside the end of an edge; `points` start at that end. The label
-/// moves along the edge until it is clear of `taken`: the node there and the labels around it.
+/// moves along the edge until it is clear of `occupied`: the node there and the labels around it.
 pub(crate) fn place<'a>(
     lines: &[Line],
     points: impl Iterator<Item = &'a Point>,
-    taken: &[Rect],
+    occupied: &[Rect],
 ) -> Option<Rect> {
     if lines.is_empty() {
         return None;
     }
     let points: Vec<Point> = points.copied().collect();
     let Size { width, height } = size(lines);
-    let beside = |step: usize| {
-        let (at, dx, dy) = walk(&points, OFFSET * (1 + step / 2) as f64)?;
+    let candidate = |step: usize| {
+        let (at, dx, dy) = point_at_distance(&points, OFFSET * (1 + step / 2) as f64)?;
         // Half the label's extent along the edge, and across it.
         let along = (dx.abs() * width + dy.abs() * height) / 2.0;
         let across = (dy.abs() * width + dx.abs() * height) / 2.0 + 1.0;
@@ -67,12 +67,12 @@ pub(crate) fn place<'a>(
         Some(Rect { x: x - width / 2.0, y: y - height / 2.0, width, height })
     };
     let is_free =
-        |rect: &Rect| !taken.iter().take(MAX_TRIES).any(|other| other.overlaps(rect, -1.0));
-    (0..MAX_TRIES).filter_map(beside).find(is_free).or_else(|| beside(0))
+        |rect: &Rect| !occupied.iter().take(MAX_TRIES).any(|other| other.overlaps(rect, -1.0));
+    (0..MAX_TRIES).filter_map(candidate).find(is_free).or_else(|| candidate(0))
 }
 
 /// Returns the point at `distance` along a polyline, or its end, and the direction there.
-fn walk(points: &[Point], mut distance: f64) -> Option<(Point, f64, f64)> {
+fn point_at_distance(points: &[Point], mut distance: f64) -> Option<(Point, f64, f64)> {
     let mut last = None;
     for pair in points.windows(2) {
         let length = (pair[1].x - pair[0].x).hypot(pair[1].y - pair[0].y);

@@ -5,14 +5,14 @@ use std::collections::HashMap;
 use crate::graph::flow_graph::{Cluster, FlowEdge, FlowGraph};
 use crate::layout::{EdgeHints, Hints, Rect, Side, SizedNode, SizedPort};
 
-use super::cells::DrawnCells;
+use super::cells::PlacedCells;
 
 /// Returns the graph-level hints. The direction defaults to left to right.
 pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
     let Some(authored) = &graph.authored else {
         return Hints {
             direction: graph.direction().unwrap_or_default(),
-            box_gap: graph.annotations.box_gap,
+            box_gap: graph.annotations.node_gap,
             ..Hints::default()
         };
     };
@@ -30,8 +30,8 @@ pub(super) fn for_graph(graph: &FlowGraph) -> Hints {
 }
 
 /// Returns the hints of one edge, with clusters as indices.
-pub(super) fn of_arrow(arrow: &FlowEdge, clusters: &[Cluster]) -> EdgeHints {
-    let Some(authored) = &arrow.authored else { return EdgeHints::default() };
+pub(super) fn for_edge(edge: &FlowEdge, clusters: &[Cluster]) -> EdgeHints {
+    let Some(authored) = &edge.authored else { return EdgeHints::default() };
     let index = |path: &Option<Vec<String>>| {
         let path = path.as_ref()?;
         clusters.iter().position(|cluster| cluster.path == *path)
@@ -56,12 +56,12 @@ impl Ports {
     pub(super) fn index(
         &mut self,
         sized: &mut SizedNode,
-        drawn: &DrawnCells,
+        cells: &PlacedCells,
         name: Option<&str>,
         side: Option<Side>,
     ) -> Option<usize> {
         let cell = name
-            .and_then(|name| drawn.cells.iter().find(|cell| cell.port.as_deref() == Some(name)));
+            .and_then(|name| cells.cells.iter().find(|cell| cell.port.as_deref() == Some(name)));
         if cell.is_none() && side.is_none() {
             return None;
         }

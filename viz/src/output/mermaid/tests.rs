@@ -22,7 +22,7 @@ fn a_chart_is_written_with_clusters_kinds_and_links() {
     .unwrap();
     let mut graph = FlowGraph::from(&chart);
     let first = graph.edges().next().unwrap().0;
-    graph.arrow_mut(first).record(1_500);
+    graph.edge_mut(first).record(1_500);
     assert_eq!(
         mermaid(&graph),
         r##"---
@@ -81,23 +81,23 @@ fn faults(text: &str) -> Vec<String> {
             found.push(format!("quotes: {line}"));
             continue;
         };
-        let words: Vec<&str> = plain.split_whitespace().collect();
-        let is_box = ["[Q]", "([Q])", "[/Q/]", "[[Q]]"]
+        let text: Vec<&str> = plain.split_whitespace().collect();
+        let is_node = ["[Q]", "([Q])", "[/Q/]", "[[Q]]"]
             .iter()
-            .any(|shape| words.len() == 1 && words[0].strip_suffix(shape).is_some_and(is_id));
-        let is_right = match words.as_slice() {
+            .any(|shape| text.len() == 1 && text[0].strip_suffix(shape).is_some_and(is_id));
+        let is_right = match text.as_slice() {
             ["subgraph", title] => title.strip_suffix("[Q]").is_some_and(is_id),
             ["end"] => true,
             [from, "-->" | "-.->" | "-->|Q|" | "-.->|Q|", to] => is_id(from) && is_id(to),
             ["classDef", _, ..] | ["%%", ..] => true,
             ["class", ids, _] => ids.split(',').all(is_id),
             ["click", id, "href", "Q", "Q"] => is_id(id),
-            ["linkStyle", place, look] => {
-                place.parse::<usize>().is_ok() && look.starts_with("stroke:#")
+            ["linkStyle", place, style] => {
+                place.parse::<usize>().is_ok() && style.starts_with("stroke:#")
             }
-            _ => is_box,
+            _ => is_node,
         };
-        depth += match words.first() {
+        depth += match text.first() {
             Some(&"subgraph") => 1,
             Some(&"end") => -1,
             _ => 0,
@@ -127,7 +127,7 @@ fn no_label_gets_out_of_its_quotes() {
         "名前 \u{5d0}\u{5d1}",
     ];
     let mut graph = FlowGraph::new("---\ntitle: \"x\"\n--- %%");
-    let boxes: Vec<NodeId> = hostile
+    let nodes: Vec<NodeId> = hostile
         .iter()
         .map(|text| {
             graph.add_node(FlowNode {
@@ -141,11 +141,14 @@ fn no_label_gets_out_of_its_quotes() {
             })
         })
         .collect();
-    for (index, pair) in boxes.windows(2).enumerate() {
-        let words = vec![hostile[index].to_owned()];
-        let arrow =
-            FlowEdge { words, provenance: Provenance::Removed, ..FlowEdge::new(EdgeKind::Data) };
-        graph.add_edge(pair[0], pair[1], arrow);
+    for (index, pair) in nodes.windows(2).enumerate() {
+        let text = vec![hostile[index].to_owned()];
+        let edge = FlowEdge {
+            words: text,
+            provenance: Provenance::Removed,
+            ..FlowEdge::new(EdgeKind::Data)
+        };
+        graph.add_edge(pair[0], pair[1], edge);
     }
     let text = mermaid(&graph);
     assert_eq!(faults(&text), Vec::<String>::new(), "{text}");

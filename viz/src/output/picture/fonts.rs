@@ -7,13 +7,13 @@ use std::sync::Arc;
 
 use resvg::usvg::{FontFamily, FontResolver, FontSelectionFn, FontStyle, fontdb};
 
-use crate::graph::style::ASKED_FAMILY;
+use crate::graph::style::PRIMARY_FAMILY;
 
 /// A subset of Liberation Sans (Latin, Greek, Cyrillic) with the metrics used for measurement. It
 /// makes text render on machines without fonts, and identically everywhere.
-static OWN: &[u8] = include_bytes!("../../../fonts/RaftlensSans.ttf");
+static BUNDLED_FONT: &[u8] = include_bytes!("../../../fonts/RaftlensSans.ttf");
 /// Its family name, which differs from the original's as the licence requires.
-const OWN_FAMILY: &str = "Raftlens Sans";
+const BUNDLED_FAMILY: &str = "Raftlens Sans";
 
 /// Font sources for PNG and PDF.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -36,25 +36,25 @@ impl PictureFonts {
     /// All fonts that may be used; never empty.
     pub(super) fn database(&self) -> Arc<fontdb::Database> {
         let mut fonts = fontdb::Database::new();
-        fonts.load_font_data(OWN.to_vec());
+        fonts.load_font_data(BUNDLED_FONT.to_vec());
         if self.system {
             fonts.load_system_fonts();
         }
-        for folder in &self.folders {
-            fonts.load_fonts_dir(folder);
+        for dir in &self.folders {
+            fonts.load_fonts_dir(dir);
         }
-        drop_heavy(&mut fonts);
+        drop_styled_faces(&mut fonts);
         // This is every element's last fallback, and the system's default may name a missing
         // family.
-        fonts.set_sans_serif_family(OWN_FAMILY);
-        fonts.set_serif_family(OWN_FAMILY);
+        fonts.set_sans_serif_family(BUNDLED_FAMILY);
+        fonts.set_serif_family(BUNDLED_FAMILY);
         Arc::new(fonts)
     }
 
     /// Returns the font selection function.
     pub(super) fn selector(&self) -> FontSelectionFn<'static> {
         let family = self.family.clone();
-        let usual = FontResolver::default_font_selector();
+        let default_selector = FontResolver::default_font_selector();
         Box::new(move |font, fonts| {
             let first = match font.families().first() {
                 Some(FontFamily::Named(name)) => Some(name.as_str()),
@@ -64,14 +64,14 @@ impl PictureFonts {
             let is_regular = font.style() == FontStyle::Normal && font.weight() < 600;
             let wanted = match &family {
                 Some(family) => Some(family.as_str()),
-                None if first == Some(ASKED_FAMILY) && is_regular => Some(OWN_FAMILY),
+                None if first == Some(PRIMARY_FAMILY) && is_regular => Some(BUNDLED_FAMILY),
                 None => None,
             };
             let found = wanted.and_then(|name| {
                 let families = [fontdb::Family::Name(name)];
                 fonts.query(&fontdb::Query { families: &families, ..fontdb::Query::default() })
             });
-            found.or_else(|| usual(font, fonts))
+            found.or_else(|| default_selector(font, fonts))
         })
     }
 }
@@ -80,18 +80,18 @@ impl PictureFonts {
 ///
 /// A missing glyph is taken from the first face that has it, which may be bold, whereas charts use
 /// only regular text.
-fn drop_heavy(fonts: &mut fontdb::Database) {
-    let is_upright = |face: &fontdb::FaceInfo| {
+fn drop_styled_faces(fonts: &mut fontdb::Database) {
+    let is_regular = |face: &fontdb::FaceInfo| {
         (face.weight, face.style) == (fontdb::Weight::NORMAL, fontdb::Style::Normal)
     };
     let family = |face: &fontdb::FaceInfo| face.families.first().map(|(name, _)| name.clone());
-    let upright: HashSet<_> = fonts.faces().filter(|face| is_upright(face)).map(family).collect();
-    let heavy: Vec<fontdb::ID> = fonts
+    let regular: HashSet<_> = fonts.faces().filter(|face| is_regular(face)).map(family).collect();
+    let styled: Vec<fontdb::ID> = fonts
         .faces()
-        .filter(|face| !is_upright(face) && upright.contains(&family(face)))
+        .filter(|face| !is_regular(face) && regular.contains(&family(face)))
         .map(|face| face.id)
         .collect();
-    for id in heavy {
+    for id in styled {
         fonts.remove_face(id);
     }
 }

@@ -5,29 +5,29 @@
 
 use super::markup::{Markup, number};
 use crate::graph::authored::{Align, AuthoredNode, AuthoredStyle, Rgba, Shape};
-use crate::graph::style::{BoxStyle, INK, QUIET};
+use crate::graph::style::{NodeStyle, SECONDARY_TEXT, TEXT};
 use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
-use crate::output::measure::cells::{CELL_LINE, CELL_NOTE, DrawnCell, DrawnCells, OUTLINE_GAP};
-use crate::output::measure::polygons::corners;
-use crate::output::measure::{BoxText, PAD_X, PAD_Y};
+use crate::output::measure::cells::{CELL_LINE, CELL_NOTE, OUTLINE_GAP, PlacedCell, PlacedCells};
+use crate::output::measure::polygons::vertices;
+use crate::output::measure::{NodeText, PAD_X, PAD_Y};
 
 /// Draws the node at `rect`.
 pub(super) fn write(
     out: &mut Markup,
     rect: &Rect,
-    (drawn, text): (&AuthoredNode, &BoxText),
-    look: BoxStyle,
+    (authored, text): (&AuthoredNode, &NodeText),
+    appearance: NodeStyle,
 ) {
     let Some(cells) = &text.cells else { return };
-    outline(out, rect, drawn, look);
-    for inner in 1..drawn.outlines {
-        let by = OUTLINE_GAP * f64::from(inner);
-        let (width, height) = (rect.width - 2.0 * by, rect.height - 2.0 * by);
-        let inner = Rect { x: rect.x + by, y: rect.y + by, width, height };
-        outline(out, &inner, drawn, look);
+    outline(out, rect, authored, appearance);
+    for inner in 1..authored.outlines {
+        let inset = OUTLINE_GAP * f64::from(inner);
+        let (width, height) = (rect.width - 2.0 * inset, rect.height - 2.0 * inset);
+        let inner = Rect { x: rect.x + inset, y: rect.y + inset, width, height };
+        outline(out, &inner, authored, appearance);
     }
-    let ink = ink(&drawn.look);
+    let text_color = text_color(&authored.look);
     for (index, cell) in cells.cells.iter().enumerate() {
         let area = cell.area.moved(rect.x, rect.y);
         let is_whole = index == 0;
@@ -35,17 +35,18 @@ pub(super) fn write(
             out.rect("cell", &area, 0.0, &[("style", &format!("fill:{}", css(fill)))]);
         }
         if cell.has_border && !is_whole {
-            let border = border(drawn.shape, &area, &cells.inner.moved(rect.x, rect.y));
-            let style = line_style(&drawn.look, false);
-            let look = [("fill", "none"), ("stroke", look.line.light), ("style", &style)];
+            let border = border(authored.shape, &area, &cells.inner.moved(rect.x, rect.y));
+            let style = line_style(&authored.look, false);
+            let style = [("fill", "none"), ("stroke", appearance.stroke.light), ("style", &style)];
             let mut attributes = vec![("class", "rule"), ("d", &border)];
-            attributes.extend(look);
+            attributes.extend(style);
             out.empty("path", &attributes);
         }
-        let ink = cell.fill.map_or(ink.clone(), |fill| Some(readable(fill)));
-        lines(out, &area, cell, cells.scale, ink.as_deref());
+        let text_color =
+            cell.fill.map_or(text_color.clone(), |fill| Some(contrasting_text_color(fill)));
+        lines(out, &area, cell, cells.scale, text_color.as_deref());
     }
-    notes(out, rect, cells, &text.notes, ink.as_deref());
+    notes(out, rect, cells, &text.notes, text_color.as_deref());
 }
 
 /// Formats a CSS colour from validated numbers only.
@@ -58,58 +59,58 @@ pub(super) fn css(color: Rgba) -> String {
 }
 
 /// Returns the authored line style as CSS; `is_filled` is whether the element may be filled.
-pub(super) fn line_style(look: &AuthoredStyle, is_filled: bool) -> String {
+pub(super) fn line_style(style: &AuthoredStyle, is_filled: bool) -> String {
     let mut parts = Vec::new();
-    if is_filled && let Some(fill) = look.fill {
+    if is_filled && let Some(fill) = style.fill {
         parts.push(format!("fill:{}", css(fill)));
     } else if !is_filled {
         parts.push("fill:none".to_owned());
     }
-    parts.extend(look.line.map(|line| format!("stroke:{}", css(line))));
-    if look.is_dashed {
+    parts.extend(style.line.map(|line| format!("stroke:{}", css(line))));
+    if style.is_dashed {
         parts.push("stroke-dasharray:5 3".to_owned());
-    } else if look.is_dotted {
+    } else if style.is_dotted {
         parts.push("stroke-dasharray:1.5 2.5".to_owned());
     }
-    let pen = look.pen_tenths.map(|tenths| f64::from(tenths) / 10.0);
-    let pen = pen.or(look.is_bold.then_some(2.0));
-    parts.extend(pen.map(|pen| format!("stroke-width:{}", number(pen))));
+    let stroke_width = style.pen_tenths.map(|tenths| f64::from(tenths) / 10.0);
+    let stroke_width = stroke_width.or(style.is_bold.then_some(2.0));
+    parts.extend(stroke_width.map(|stroke_width| format!("stroke-width:{}", number(stroke_width))));
     parts.join(";")
 }
 
 /// Returns the text colour: the authored one, or else one that contrasts with the authored fill.
-fn ink(look: &AuthoredStyle) -> Option<String> {
-    look.ink.map(css).or_else(|| look.fill.map(readable))
+fn text_color(style: &AuthoredStyle) -> Option<String> {
+    style.ink.map(css).or_else(|| style.fill.map(contrasting_text_color))
 }
 
 /// Returns dark text for a light background, and light text for a dark one.
-pub(super) fn readable(ground: Rgba) -> String {
-    let [r, g, b] = ground.rgb.map(u32::from);
+pub(super) fn contrasting_text_color(background: Rgba) -> String {
+    let [r, g, b] = background.rgb.map(u32::from);
     // Luma weights, in thousandths.
-    let bright = (r * 299 + g * 587 + b * 114) / 1000;
-    if bright > 140 || ground.alpha < 128 { INK.light.to_owned() } else { "#ffffff".to_owned() }
+    let luma = (r * 299 + g * 587 + b * 114) / 1000;
+    if luma > 140 || background.alpha < 128 { TEXT.light.to_owned() } else { "#ffffff".to_owned() }
 }
 
-fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredNode, look: BoxStyle) {
-    let is_filled = drawn.shape != Shape::Plain || drawn.look.fill.is_some();
-    let style = line_style(&drawn.look, is_filled);
-    let ground = match drawn.shape {
-        Shape::Point => look.line.light,
-        _ => look.fill.light,
+fn outline(out: &mut Markup, rect: &Rect, authored: &AuthoredNode, appearance: NodeStyle) {
+    let is_filled = authored.shape != Shape::Plain || authored.look.fill.is_some();
+    let style = line_style(&authored.look, is_filled);
+    let background = match authored.shape {
+        Shape::Point => appearance.stroke.light,
+        _ => appearance.fill.light,
     };
-    let style = match (drawn.shape, drawn.look.fill, drawn.look.line) {
+    let style = match (authored.shape, authored.look.fill, authored.look.line) {
         // A point is filled with its stroke colour.
         (Shape::Point, None, line) => {
-            let color = line.map_or_else(|| look.line.light.to_owned(), css);
+            let color = line.map_or_else(|| appearance.stroke.light.to_owned(), css);
             format!("fill:{color};{style}")
         }
         _ => style,
     };
-    let style = match drawn.outlines {
+    let style = match authored.outlines {
         0 => format!("{style};stroke:none"),
         _ => style,
     };
-    let mut attributes = vec![("fill", ground), ("stroke", look.line.light)];
+    let mut attributes = vec![("fill", background), ("stroke", appearance.stroke.light)];
     if !style.is_empty() {
         attributes.push(("style", style.as_str()));
     }
@@ -121,16 +122,16 @@ fn outline(out: &mut Markup, rect: &Rect, drawn: &AuthoredNode, look: BoxStyle) 
         format!("M{}Z", corners.join("L"))
     };
     let slant = (rect.height / 2.0).min(20.0) / rect.width.max(1.0);
-    let corners = corners(drawn);
-    let path = match drawn.shape {
+    let corners = vertices(authored);
+    let path = match authored.shape {
         _ if corners.is_some() => polygon(&corners.unwrap_or_default()),
-        Shape::Box | Shape::Record if !drawn.look.is_rounded => {
+        Shape::Box | Shape::Record if !authored.look.is_rounded => {
             return out.rect("shape", rect, 0.0, &attributes);
         }
         Shape::Box | Shape::Record | Shape::RoundRecord => {
             return out.rect("shape", rect, 6.0, &attributes);
         }
-        Shape::Plain if drawn.look.fill.is_some() => {
+        Shape::Plain if authored.look.fill.is_some() => {
             return out.rect(
                 "shape",
                 rect,
@@ -203,7 +204,7 @@ fn border(shape: Shape, area: &Rect, inner: &Rect) -> String {
 }
 
 /// Writes a cell's lines, vertically centred.
-fn lines(out: &mut Markup, area: &Rect, cell: &DrawnCell, scale: f64, ink: Option<&str>) {
+fn lines(out: &mut Markup, area: &Rect, cell: &PlacedCell, scale: f64, text_color: Option<&str>) {
     let (step, size) = (CELL_LINE.0 * scale, CELL_LINE.1 * scale);
     let height = step * cell.lines.len() as f64;
     let mut y = area.center().y - height / 2.0;
@@ -214,18 +215,24 @@ fn lines(out: &mut Markup, area: &Rect, cell: &DrawnCell, scale: f64, ink: Optio
             Align::Left => (area.x + PAD_X, None),
             Align::Right => (area.right() - PAD_X, Some("end")),
         };
-        text(out, line, Point { x, y: y + step * 0.78 }, anchor, ("title", size, ink));
+        text(out, line, Point { x, y: y + step * 0.78 }, anchor, ("title", size, text_color));
         y += step;
     }
 }
 
 /// Writes the measurements, below everything else.
-fn notes(out: &mut Markup, rect: &Rect, cells: &DrawnCells, notes: &[Line], ink: Option<&str>) {
+fn notes(
+    out: &mut Markup,
+    rect: &Rect,
+    cells: &PlacedCells,
+    notes: &[Line],
+    text_color: Option<&str>,
+) {
     let inner = cells.inner.moved(rect.x, rect.y);
     let top = inner.bottom() - PAD_Y / 2.0 - CELL_NOTE.0 * notes.len() as f64;
     for (index, note) in notes.iter().enumerate() {
         let at = Point { x: inner.center().x, y: top + CELL_NOTE.0 * (index as f64 + 0.78) };
-        text(out, note, at, Some("middle"), ("note", CELL_NOTE.1, ink));
+        text(out, note, at, Some("middle"), ("note", CELL_NOTE.1, text_color));
     }
 }
 
@@ -235,15 +242,16 @@ pub(super) fn text(
     line: &Line,
     at: Point,
     anchor: Option<&str>,
-    (class, size, ink): (&str, f64, Option<&str>),
+    (class, size, text_color): (&str, f64, Option<&str>),
 ) {
     if line.text.trim().is_empty() {
         return;
     }
     let (x, y) = (number(at.x), number(at.y));
     let (width, size) = (number(line.width), number(size));
-    let fill = ink.unwrap_or(if class == "note" { QUIET.light } else { INK.light });
-    let style = ink.map(|ink| format!("fill:{ink}"));
+    let fill =
+        text_color.unwrap_or(if class == "note" { SECONDARY_TEXT.light } else { TEXT.light });
+    let style = text_color.map(|text_color| format!("fill:{text_color}"));
     let mut attributes = vec![("class", class), ("x", x.as_str()), ("y", y.as_str())];
     attributes.extend([("textLength", width.as_str()), ("lengthAdjust", "spacingAndGlyphs")]);
     attributes.extend([("font-size", size.as_str()), ("fill", fill)]);

@@ -10,42 +10,44 @@ const MAX_LENGTH: usize = 80;
 
 /// The IDs of all nodes and edges.
 pub(super) struct Ids {
-    boxes: Vec<String>,
-    arrows: Vec<String>,
+    nodes: Vec<String>,
+    edges: Vec<String>,
 }
 
 impl Ids {
     pub(super) fn new(graph: &FlowGraph) -> Ids {
         let mut taken = HashSet::new();
-        let names = dot::box_names(graph);
-        let boxes: Vec<String> =
-            names.iter().map(|name| unique(format!("box-{}", word(name)), &mut taken)).collect();
-        let arrow = |(from, to, kind): (NodeId, NodeId, EdgeKind)| {
+        let names = dot::node_names(graph);
+        let nodes: Vec<String> = names
+            .iter()
+            .map(|name| unique(format!("box-{}", sanitize(name)), &mut taken))
+            .collect();
+        let edge = |(from, to, kind): (NodeId, NodeId, EdgeKind)| {
             let kind = match kind {
                 EdgeKind::Call => "call",
                 EdgeKind::Data => "data",
             };
-            let (tail, head) = (&boxes[from.index()][4..], &boxes[to.index()][4..]);
+            let (tail, head) = (&nodes[from.index()][4..], &nodes[to.index()][4..]);
             unique(format!("{kind}-{tail}--{head}"), &mut taken)
         };
-        let ends = graph.edges().map(|(_, from, to, arrow)| (from, to, arrow.kind));
-        let arrows = ends.map(arrow).collect();
-        Ids { boxes, arrows }
+        let ends = graph.edges().map(|(_, from, to, edge)| (from, to, edge.kind));
+        let edges = ends.map(edge).collect();
+        Ids { nodes, edges }
     }
 
     /// Returns a node's ID, e.g. `box-Peer.inspect`.
-    pub(super) fn of_box(&self, index: usize) -> &str {
-        &self.boxes[index]
+    pub(super) fn node(&self, index: usize) -> &str {
+        &self.nodes[index]
     }
 
     /// Returns an edge's ID, e.g. `call-Peer.propose--Peer.inspect`.
-    pub(super) fn of_arrow(&self, index: usize) -> &str {
-        &self.arrows[index]
+    pub(super) fn edge(&self, index: usize) -> &str {
+        &self.edges[index]
     }
 }
 
 /// Reduces a name to letters, digits and hyphens, which are safe in selectors and URL fragments.
-fn word(name: &str) -> String {
+fn sanitize(name: &str) -> String {
     let clean = name.replace("::", ".");
     let keep = |c: char| if c.is_ascii_alphanumeric() || ".-_".contains(c) { c } else { '_' };
     clean.chars().take(MAX_LENGTH).map(keep).collect()
@@ -53,11 +55,11 @@ fn word(name: &str) -> String {
 
 /// Returns `id`, with a numeric suffix if it is already taken.
 fn unique(id: String, taken: &mut HashSet<String>) -> String {
-    let mut tried = id.clone();
+    let mut candidate = id.clone();
     let mut number = 2;
-    while !taken.insert(tried.clone()) {
-        tried = format!("{id}-{number}");
+    while !taken.insert(candidate.clone()) {
+        candidate = format!("{id}-{number}");
         number += 1;
     }
-    tried
+    candidate
 }

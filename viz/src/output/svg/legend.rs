@@ -1,13 +1,13 @@
 //! The legend: a sample of each element kind in the chart, and notes on anything not drawn.
 
-use super::Tint;
-use super::markup::{Markup, TextLook};
-use super::{arrows, boxes};
+use super::Shading;
+use super::markup::{Markup, TextStyle};
+use super::{edges, nodes};
 use crate::graph::annotations::Mark;
 use crate::graph::flow_graph::{ChartKind, EdgeKind, FlowEdge, FlowGraph, NodeKind, Omitted, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
-use crate::graph::style::{self, BOX_STYLES, QUIET};
+use crate::graph::style::{self, NODE_STYLES, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::layout::{Point, Rect};
 
@@ -18,20 +18,21 @@ const BASELINE: f64 = SIZE * 0.36;
 const SAMPLE: f64 = 30.0;
 const GAP: f64 = 22.0;
 /// Gap between the chart and the legend, in points.
-const ABOVE: f64 = 18.0;
+const TOP_GAP: f64 = 18.0;
 
-const WORDS_LOOK: TextLook = TextLook { class: "words", size: SIZE, fill: QUIET.light };
+const CAPTION_STYLE: TextStyle =
+    TextStyle { class: "words", size: SIZE, fill: SECONDARY_TEXT.light };
 
 /// A sample with its caption.
 struct Entry {
     sample: Sample,
-    words: Line,
+    caption: Line,
 }
 
 enum Sample {
-    Box(NodeKind),
-    Arrow((EdgeKind, Tone), f64),
-    Wrong,
+    Node(NodeKind),
+    Edge((EdgeKind, Tone), f64),
+    Error,
     Mark(Mark),
     Provenance(Provenance),
     Faint,
@@ -40,8 +41,8 @@ enum Sample {
 }
 
 /// Returns the top of the row whose text is on `baseline`.
-pub(super) fn above(baseline: f64) -> f64 {
-    baseline - BASELINE - ROW / 2.0 - ABOVE
+pub(super) fn row_top(baseline: f64) -> f64 {
+    baseline - BASELINE - ROW / 2.0 - TOP_GAP
 }
 
 /// All entries, broken into rows.
@@ -51,16 +52,16 @@ pub(super) struct Legend {
 
 impl Legend {
     /// Builds the legend of `graph`, in rows of at most `width`.
-    pub(super) fn new(graph: &FlowGraph, tint: &Tint, width: f64) -> Legend {
+    pub(super) fn new(graph: &FlowGraph, shading: &Shading, width: f64) -> Legend {
         let mut rows: Vec<Vec<Entry>> = Vec::new();
         let mut used = f64::INFINITY;
-        for entry in entries(graph, tint) {
-            let needs = entry.width();
-            if used + needs > width {
+        for entry in entries(graph, shading) {
+            let entry_width = entry.width();
+            if used + entry_width > width {
                 rows.push(Vec::new());
                 used = 0.0;
             }
-            used += needs;
+            used += entry_width;
             if let Some(row) = rows.last_mut() {
                 row.push(entry);
             }
@@ -70,7 +71,7 @@ impl Legend {
 
     /// Returns the height, including the gap above.
     pub(super) fn height(&self) -> f64 {
-        if self.rows.is_empty() { 0.0 } else { ABOVE + ROW * self.rows.len() as f64 }
+        if self.rows.is_empty() { 0.0 } else { TOP_GAP + ROW * self.rows.len() as f64 }
     }
 
     /// Width of the widest row.
@@ -86,7 +87,7 @@ impl Legend {
         }
         out.open("g", &[("class", "legend")]);
         for (index, row) in self.rows.iter().enumerate() {
-            let y = corner.y + ABOVE + ROW * index as f64;
+            let y = corner.y + TOP_GAP + ROW * index as f64;
             let mut x = corner.x;
             for entry in row {
                 entry.write(out, Point { x, y });
@@ -99,8 +100,8 @@ impl Legend {
 
 impl Entry {
     /// Measures the caption, so that rows can be wrapped before drawing.
-    fn new(sample: Sample, words: &str) -> Entry {
-        Entry { sample, words: Line::new(words, SIZE) }
+    fn new(sample: Sample, caption: &str) -> Entry {
+        Entry { sample, caption: Line::new(caption, SIZE) }
     }
 
     /// Returns the sample's width, including the gap to its caption.
@@ -110,34 +111,34 @@ impl Entry {
 
     /// Width by the widest font, so that entries do not run into each other in any viewer.
     fn width(&self) -> f64 {
-        self.sample_width() + self.words.room + GAP
+        self.sample_width() + self.caption.max_width + GAP
     }
 
     /// Draws the sample with the same code as the chart, so the two always match.
     fn write(&self, out: &mut Markup, corner: Point) {
         let middle = corner.y + ROW / 2.0;
         match &self.sample {
-            Sample::Box(kind) => {
-                let look = style::box_style(kind);
+            Sample::Node(kind) => {
+                let style = style::node_style(kind);
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
-                out.open("g", &[("class", look.class)]);
-                boxes::shape(out, &rect, kind, look);
+                out.open("g", &[("class", style.class)]);
+                nodes::shape(out, &rect, kind, style);
                 out.close("g");
             }
             Sample::Mark(mark) => {
-                let (look, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
+                let (style, stroke) = (style::mark_style(*mark), style::mark_stroke(*mark));
                 let rect = Rect { x: corner.x, y: middle - 7.0, width: SAMPLE, height: 14.0 };
-                out.open("g", &[("class", look.class), stroke]);
-                boxes::shape(out, &rect, &NodeKind::Function, look);
+                out.open("g", &[("class", style.class), stroke]);
+                nodes::shape(out, &rect, &NodeKind::Function, style);
                 out.close("g");
             }
-            Sample::Wrong => {
+            Sample::Error => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow data wrong")]);
-                arrows::line(out, &ends, style::WRONG.line.light, None, 2.6);
+                edges::line(out, &ends, style::ERROR.stroke.light, None, 2.6);
                 out.close("g");
             }
-            Sample::Arrow((kind, tone), width) => {
+            Sample::Edge((kind, tone), width) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 let class = match kind {
                     EdgeKind::Call => "arrow call",
@@ -145,24 +146,24 @@ impl Entry {
                 };
                 out.open("g", &[("class", class)]);
                 let dashed = (*kind == EdgeKind::Data).then_some("6 3");
-                let color = style::color_of(*kind, *tone).light;
-                arrows::line(out, &ends, color, dashed, *width);
+                let color = style::tone_color(*kind, *tone).light;
+                edges::line(out, &ends, color, dashed, *width);
                 out.close("g");
             }
             Sample::Provenance(provenance) => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
-                let arrow = FlowEdge { provenance: *provenance, ..FlowEdge::new(EdgeKind::Call) };
+                let edge = FlowEdge { provenance: *provenance, ..FlowEdge::new(EdgeKind::Call) };
                 let dashed = provenance.is_dashed().then_some("3 3");
-                let color = style::color_of_arrow(&arrow).light;
+                let color = style::effective_edge_color(&edge).light;
                 out.open("g", &[("class", &format!("arrow call {}", provenance.class()))]);
-                arrows::line(out, &ends, color, dashed, style::arrow_width(0.2));
+                edges::line(out, &ends, color, dashed, style::edge_width(0.2));
                 out.close("g");
             }
             Sample::Faint => {
                 let ends = [corner.x, corner.x + SAMPLE].map(|x| Point { x, y: middle });
                 out.open("g", &[("class", "arrow call faint"), ("opacity", "0.45")]);
-                let color = style::arrow_color(EdgeKind::Call).light;
-                arrows::line(out, &ends, color, None, style::arrow_width(0.0));
+                let color = style::edge_color(EdgeKind::Call).light;
+                edges::line(out, &ends, color, None, style::edge_width(0.0));
                 out.close("g");
             }
             Sample::Heat => {
@@ -178,16 +179,18 @@ impl Entry {
             Sample::None => {}
         }
         let at = Point { x: corner.x + self.sample_width(), y: middle + BASELINE };
-        out.text(WORDS_LOOK, &self.words, at);
+        out.text(CAPTION_STYLE, &self.caption, at);
     }
 }
 
 /// Returns entries only for elements that occur in this chart.
-fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
+fn entries(graph: &FlowGraph, shading: &Shading) -> Vec<Entry> {
     let mut entries = Vec::new();
     // Only the author knows what an authored chart's shapes and colours mean.
-    if graph.authored.is_some() && graph.edges().all(|(.., arrow)| arrow.count == 0) {
-        entries.extend(left_out(graph.left_out).map(|words| Entry::new(Sample::None, &words)));
+    if graph.authored.is_some() && graph.edges().all(|(.., edge)| edge.count == 0) {
+        entries.extend(
+            omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)),
+        );
         return entries;
     }
     let kinds = [
@@ -196,16 +199,16 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
         NodeKind::Variable,
         NodeKind::Struct { fields: Vec::new() },
     ];
-    for (kind, look) in kinds.into_iter().zip(BOX_STYLES) {
+    for (kind, style) in kinds.into_iter().zip(NODE_STYLES) {
         // The fields of a record do not matter here, only that it is one.
         let same =
             |other: &NodeKind| std::mem::discriminant(other) == std::mem::discriminant(&kind);
-        if graph.nodes().any(|(_, flow_box)| same(&flow_box.kind)) {
-            let words = match graph.reading {
-                ChartKind::Flow => graph.boxes_are.unwrap_or(look.name),
-                ChartKind::Time => in_time(&kind),
+        if graph.nodes().any(|(_, node)| same(&node.kind)) {
+            let caption = match graph.reading {
+                ChartKind::Flow => graph.node_noun.unwrap_or(style.name),
+                ChartKind::Time => timeline_caption(&kind),
             };
-            entries.push(Entry::new(Sample::Box(kind), words));
+            entries.push(Entry::new(Sample::Node(kind), caption));
         }
     }
     for mark in Mark::ALL {
@@ -213,54 +216,57 @@ fn entries(graph: &FlowGraph, tint: &Tint) -> Vec<Entry> {
             entries.push(Entry::new(Sample::Mark(mark), style::mark_style(mark).name));
         }
     }
-    let arrows = match graph.reading {
+    let edges = match graph.reading {
         ChartKind::Flow => [(EdgeKind::Call, "call"), (EdgeKind::Data, "data, hand-over")],
         ChartKind::Time => [(EdgeKind::Call, "next in this place"), (EdgeKind::Data, "message")],
     };
-    for (kind, words) in arrows {
-        let is_plain = |arrow: &FlowEdge| arrow.kind == kind && arrow.tone == Tone::Plain;
-        if graph.edges().any(|(.., arrow)| is_plain(arrow)) {
-            let sample = Sample::Arrow((kind, Tone::Plain), style::arrow_width(0.1));
-            entries.push(Entry::new(sample, words));
+    for (kind, caption) in edges {
+        let is_plain = |edge: &FlowEdge| edge.kind == kind && edge.tone == Tone::Plain;
+        if graph.edges().any(|(.., edge)| is_plain(edge)) {
+            let sample = Sample::Edge((kind, Tone::Plain), style::edge_width(0.1));
+            entries.push(Entry::new(sample, caption));
         }
     }
-    if graph.edges().any(|(.., arrow)| arrow.tone == Tone::Wrong) {
-        let words = match graph.reading {
+    if graph.edges().any(|(.., edge)| edge.tone == Tone::Wrong) {
+        let caption = match graph.reading {
             ChartKind::Flow => "leads back, in a circle",
-            ChartKind::Time => style::WRONG.name,
+            ChartKind::Time => style::ERROR.name,
         };
-        entries.push(Entry::new(Sample::Wrong, words));
+        entries.push(Entry::new(Sample::Error, caption));
     }
-    if graph.edges().any(|(.., arrow)| arrow.latency.p50_ns().is_some()) {
-        let hot = Sample::Arrow((EdgeKind::Call, Tone::Plain), style::arrow_width(1.0));
+    if graph.edges().any(|(.., edge)| edge.latency.p50_ns().is_some()) {
+        let hot = Sample::Edge((EdgeKind::Call, Tone::Plain), style::edge_width(1.0));
         entries.push(Entry::new(hot, "thicker: more of the time"));
         entries.push(Entry::new(Sample::None, "n× p50 / p99: how often, how long"));
-    } else if graph.edges().any(|(.., arrow)| arrow.count > 0) {
+    } else if graph.edges().any(|(.., edge)| edge.count > 0) {
         entries.push(Entry::new(Sample::None, "n×: how often"));
     }
     if !graph.collapsed_groups().is_empty() {
         entries.push(Entry::new(Sample::None, "n more: several in one, named by the tooltip"));
     }
-    entries.extend(tint.heated.words().map(|words| Entry::new(Sample::Heat, &words)));
-    for provenance in Provenance::SAID {
-        let boxes = graph.nodes().any(|(_, it)| it.provenance == provenance);
-        if boxes || graph.edges().any(|(.., it)| it.provenance == provenance) {
-            entries.push(Entry::new(Sample::Provenance(provenance), provenance.words()));
+    entries
+        .extend(shading.heat_map.legend_text().map(|caption| Entry::new(Sample::Heat, &caption)));
+    for provenance in Provenance::ALL_SET {
+        let nodes = graph.nodes().any(|(_, it)| it.provenance == provenance);
+        if nodes || graph.edges().any(|(.., it)| it.provenance == provenance) {
+            entries.push(Entry::new(Sample::Provenance(provenance), provenance.description()));
         }
     }
-    if tint.not_executed.any() && !graph.is_merged() {
+    if shading.not_executed.any() && !graph.is_merged() {
         entries.push(Entry::new(Sample::Faint, "faint: never taken in this run"));
     }
     if graph.repeated_calls().contains(&true) {
         entries.push(Entry::new(Sample::Faint, "another caller"));
     }
-    entries.extend(graph.annotations.legend.iter().map(|words| Entry::new(Sample::None, words)));
-    entries.extend(left_out(graph.left_out).map(|words| Entry::new(Sample::None, &words)));
+    entries
+        .extend(graph.annotations.legend.iter().map(|caption| Entry::new(Sample::None, caption)));
+    entries
+        .extend(omitted_caption(graph.left_out).map(|caption| Entry::new(Sample::None, &caption)));
     entries
 }
 
 /// Returns the name of a node kind in a timeline.
-fn in_time(kind: &NodeKind) -> &'static str {
+fn timeline_caption(kind: &NodeKind) -> &'static str {
     match kind {
         NodeKind::Function => "asked or answered",
         NodeKind::Case => "a change of state",
@@ -270,7 +276,7 @@ fn in_time(kind: &NodeKind) -> &'static str {
 }
 
 /// Describes the input that could not be drawn.
-fn left_out(left_out: Omitted) -> Option<String> {
+fn omitted_caption(left_out: Omitted) -> Option<String> {
     let parts: Vec<String> = [
         (
             left_out.unknown_parents,
@@ -294,8 +300,12 @@ fn left_out(left_out: Omitted) -> Option<String> {
     ]
     .into_iter()
     .filter(|(count, ..)| *count > 0)
-    .map(|(count, one, many)| {
-        format!("{} {}", crate::graph::units::count(count), if count == 1 { one } else { many })
+    .map(|(count, singular, plural)| {
+        format!(
+            "{} {}",
+            crate::graph::units::count(count),
+            if count == 1 { singular } else { plural }
+        )
     })
     .collect();
     (!parts.is_empty()).then(|| format!("not drawn: {}", parts.join(", ")))

@@ -5,7 +5,7 @@ use crate::layout::{Point, Rect};
 
 /// The style of a text line.
 #[derive(Clone, Copy)]
-pub(super) struct TextLook {
+pub(super) struct TextStyle {
     /// Class for the style sheet.
     pub(super) class: &'static str,
     /// Font size in points.
@@ -64,37 +64,37 @@ impl Markup {
     }
 
     /// A rectangle with round corners.
-    pub(super) fn rect(&mut self, class: &str, rect: &Rect, round: f64, look: &[(&str, &str)]) {
-        let sides = [rect.x, rect.y, rect.width, rect.height, round].map(number);
+    pub(super) fn rect(&mut self, class: &str, rect: &Rect, radius: f64, style: &[(&str, &str)]) {
+        let sides = [rect.x, rect.y, rect.width, rect.height, radius].map(number);
         let names = ["x", "y", "width", "height", "rx"];
         let mut attributes = vec![("class", class)];
         attributes.extend(names.into_iter().zip(sides.iter().map(String::as_str)));
-        if round == 0.0 {
+        if radius == 0.0 {
             attributes.pop();
         }
-        attributes.extend(look);
+        attributes.extend(style);
         self.empty("rect", &attributes);
     }
 
     /// A line of text that begins at `at`.
-    pub(super) fn text(&mut self, look: TextLook, line: &Line, at: Point) {
-        self.pinned(look, line, at, None);
+    pub(super) fn text(&mut self, style: TextStyle, line: &Line, at: Point) {
+        self.fixed_width_text(style, line, at, None);
     }
 
     /// A line of text whose middle is at `at`.
-    pub(super) fn centered(&mut self, look: TextLook, line: &Line, at: Point) {
-        self.pinned(look, line, at, Some(("text-anchor", "middle")));
+    pub(super) fn centered(&mut self, style: TextStyle, line: &Line, at: Point) {
+        self.fixed_width_text(style, line, at, Some(("text-anchor", "middle")));
     }
 
     /// A line of text that ends at `at`.
-    pub(super) fn ending(&mut self, look: TextLook, line: &Line, at: Point) {
-        self.pinned(look, line, at, Some(("text-anchor", "end")));
+    pub(super) fn right_aligned(&mut self, style: TextStyle, line: &Line, at: Point) {
+        self.fixed_width_text(style, line, at, Some(("text-anchor", "end")));
     }
 
     /// Text with its width fixed: a viewer with another font squeezes or stretches it.
-    fn pinned(
+    fn fixed_width_text(
         &mut self,
-        look: TextLook,
+        style: TextStyle,
         line: &Line,
         at: Point,
         anchor: Option<(&'static str, &'static str)>,
@@ -103,16 +103,16 @@ impl Markup {
             return;
         }
         let (x, y) = (number(at.x), number(at.y));
-        let (width, size) = (number(line.width), number(look.size));
-        let mut attributes = vec![("class", look.class), ("x", &x), ("y", &y)];
+        let (width, size) = (number(line.width), number(style.size));
+        let mut attributes = vec![("class", style.class), ("x", &x), ("y", &y)];
         attributes.extend([("textLength", width.as_str()), ("lengthAdjust", "spacingAndGlyphs")]);
-        attributes.extend([("font-size", size.as_str()), ("fill", look.fill)]);
+        attributes.extend([("font-size", size.as_str()), ("fill", style.fill)]);
         attributes.extend(anchor);
         self.start("text", &attributes);
         self.out.push('>');
         // A bidirectional isolate (UAX #9) preserves a line's order in every viewer. The
         // `direction` attribute would also flip its anchor, and not all viewers support it.
-        let isolate = match (line.is_right_to_left(), line.turns()) {
+        let isolate = match (line.is_right_to_left(), line.has_right_to_left()) {
             (true, _) => Some('\u{2067}'),
             (false, true) => Some('\u{2066}'),
             (false, false) => None,

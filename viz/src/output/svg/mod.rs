@@ -4,30 +4,30 @@
 //! variables with light and dark variants; viewers without CSS variables use the light colours,
 //! which are also set as presentation attributes. The file contains no scripts.
 
-mod arrows;
+mod arrowheads;
 mod authored;
-mod boxes;
-mod heads;
+mod edges;
 mod ids;
 mod legend;
 mod markup;
-mod sheet;
+mod nodes;
+mod stylesheet;
 
 use raftlens_tracer::sorting::Order as _;
 
 use crate::graph::describe;
 use crate::graph::flow_graph::{ChartKind, FlowGraph};
-use crate::graph::heat::{Heat, Heated};
+use crate::graph::heat::{Heat, HeatMap};
 use crate::graph::latency::Latency;
 use crate::graph::provenance::NotExecuted;
-use crate::graph::style::{self, CLUSTER_SIZE, GROUND, HEADING_SIZE, INK, QUIET};
+use crate::graph::style::{self, BACKGROUND, CLUSTER_SIZE, HEADING_SIZE, SECONDARY_TEXT, TEXT};
 use crate::graph::text::{Line, wrap};
 use crate::graph::units;
 use crate::layout::{Direction, Placed, Point, Rect, Size};
 use crate::output::draw_options::DrawOptions;
 use crate::output::measure::{CLUSTER_LINE, Scene};
 use ids::Ids;
-use markup::{Markup, TextLook, number};
+use markup::{Markup, TextStyle, number};
 
 /// Margin around the chart, in points.
 const MARGIN: f64 = 20.0;
@@ -38,30 +38,32 @@ const MIN_WIDTH: f64 = 420.0;
 /// Width that a timeline's title may claim beyond its columns.
 const MAX_HEADING: f64 = 640.0;
 /// Between the title and a legend on the same line.
-const BESIDE_HEADING: f64 = 36.0;
+const TITLE_LEGEND_GAP: f64 = 36.0;
 /// A portrait chart may be widened to this multiple of its height for that, since screens are
 /// landscape.
-const WIDENED: f64 = 1.5;
+const MAX_WIDENING: f64 = 1.5;
 /// Line height of the title.
 const HEADING_LINE: f64 = 21.0;
 
-const HEADING_LOOK: TextLook = TextLook { class: "heading", size: HEADING_SIZE, fill: INK.light };
-const CLUSTER_LOOK: TextLook = TextLook { class: "title", size: CLUSTER_SIZE, fill: QUIET.light };
+const HEADING_STYLE: TextStyle =
+    TextStyle { class: "heading", size: HEADING_SIZE, fill: TEXT.light };
+const CLUSTER_TITLE_STYLE: TextStyle =
+    TextStyle { class: "title", size: CLUSTER_SIZE, fill: SECONDARY_TEXT.light };
 
 /// Styling derived from measurements.
-struct Tint {
-    heated: Heated,
+struct Shading {
+    heat_map: HeatMap,
     not_executed: NotExecuted,
 }
 
-impl Tint {
-    fn new(graph: &FlowGraph, heat: Heat) -> Tint {
-        Tint { heated: Heated::new(graph, heat), not_executed: NotExecuted::new(graph) }
+impl Shading {
+    fn new(graph: &FlowGraph, heat: Heat) -> Shading {
+        Shading { heat_map: HeatMap::new(graph, heat), not_executed: NotExecuted::new(graph) }
     }
 }
 
 /// The page around the graph: the title above, and the legend beside it if it fits, else below.
-struct Sheet {
+struct PageLayout {
     heading: Vec<Line>,
     legend: legend::Legend,
     legend_at: Point,
@@ -70,19 +72,19 @@ struct Sheet {
     size: Size,
 }
 
-impl Sheet {
-    fn new(graph: &FlowGraph, placed: &Placed, tint: &Tint) -> Sheet {
-        let least = match graph.reading {
+impl PageLayout {
+    fn new(graph: &FlowGraph, placed: &Placed, shading: &Shading) -> PageLayout {
+        let min_width = match graph.reading {
             ChartKind::Flow => MIN_WIDTH,
             // A timeline with one or two columns is narrower than its text.
             ChartKind::Time => {
-                Line::new(&graph.title, HEADING_SIZE).room.clamp(MIN_WIDTH, MAX_HEADING)
+                Line::new(&graph.title, HEADING_SIZE).max_width.clamp(MIN_WIDTH, MAX_HEADING)
             }
         };
-        let inner = placed.size.width.max(least);
+        let inner = placed.size.width.max(min_width);
         let heading = match (graph.title.is_empty(), graph.reading) {
             (true, _) => Vec::new(),
-            (false, ChartKind::Flow) => vec![Line::shortened(&graph.title, HEADING_SIZE, inner)],
+            (false, ChartKind::Flow) => vec![Line::truncated(&graph.title, HEADING_SIZE, inner)],
             // A timeline's title describes what happened, and may be a full sentence.
             (false, ChartKind::Time) => wrap(&graph.title, HEADING_SIZE, inner, 3),
         };
@@ -92,34 +94,34 @@ impl Sheet {
         let size =
             |inner: f64, height: f64| Size { width: inner + 2.0 * MARGIN, height: height + MARGIN };
         if let ([title], ChartKind::Flow) = (&heading[..], graph.reading) {
-            let from = title.room + BESIDE_HEADING;
-            let legend = legend::Legend::new(graph, tint, f64::MAX);
-            let needs = from + legend.width();
-            if needs <= inner.max(placed.size.height * WIDENED) {
-                let y = legend::above(MARGIN + HEADING_SIZE);
+            let from = title.max_width + TITLE_LEGEND_GAP;
+            let legend = legend::Legend::new(graph, shading, f64::MAX);
+            let required_width = from + legend.width();
+            if required_width <= inner.max(placed.size.height * MAX_WIDENING) {
+                let y = legend::row_top(MARGIN + HEADING_SIZE);
                 let legend_at = Point { x: MARGIN + from, y };
-                return Sheet {
+                return PageLayout {
                     heading,
                     legend,
                     legend_at,
                     top,
-                    size: size(inner.max(needs), below),
+                    size: size(inner.max(required_width), below),
                 };
             }
         }
-        let legend = legend::Legend::new(graph, tint, inner);
+        let legend = legend::Legend::new(graph, shading, inner);
         let size = size(inner, below + legend.height());
-        Sheet { heading, legend, legend_at: Point { x: MARGIN, y: below }, top, size }
+        PageLayout { heading, legend, legend_at: Point { x: MARGIN, y: below }, top, size }
     }
 }
 
 /// Returns the size of the chart for `graph` laid out as `placed`, including title and legend.
 pub(crate) fn size(graph: &FlowGraph, placed: &Placed) -> Size {
-    Sheet::new(graph, placed, &Tint::new(graph, Heat::None)).size
+    PageLayout::new(graph, placed, &Shading::new(graph, Heat::None)).size
 }
 
 /// Returns the latency attributes of a node or edge, in nanoseconds, for scripts.
-fn times(latency: &Latency) -> Vec<(&'static str, String)> {
+fn latency_attributes(latency: &Latency) -> Vec<(&'static str, String)> {
     let times = [("data-p50-ns", latency.p50_ns()), ("data-p99-ns", latency.p99_ns())];
     times.into_iter().filter_map(|(key, ns)| ns.map(|ns| (key, ns.to_string()))).collect()
 }
@@ -132,31 +134,31 @@ pub(crate) fn write(
     options: &DrawOptions,
 ) -> String {
     let source_url = options.source_url.as_deref();
-    let tint = Tint::new(graph, options.heat);
+    let shading = Shading::new(graph, options.heat);
     // Measured before anything is written, because the root element states the height.
-    let sheet = Sheet::new(graph, placed, &tint);
-    let Size { width, height } = sheet.size;
+    let page = PageLayout::new(graph, placed, &shading);
+    let Size { width, height } = page.size;
     let mut out = Markup::new();
     open(&mut out, graph, scene, (width, height));
-    let ground = Rect { x: 0.0, y: 0.0, width, height };
-    out.rect("ground", &ground, 0.0, &[("fill", GROUND.light)]);
-    for (index, line) in sheet.heading.iter().enumerate() {
+    let background = Rect { x: 0.0, y: 0.0, width, height };
+    out.rect("ground", &background, 0.0, &[("fill", BACKGROUND.light)]);
+    for (index, line) in page.heading.iter().enumerate() {
         let at = Point { x: MARGIN, y: MARGIN + HEADING_SIZE + HEADING_LINE * index as f64 };
-        out.text(HEADING_LOOK, line, at);
+        out.text(HEADING_STYLE, line, at);
     }
     let left = number(MARGIN);
-    out.open("g", &[("transform", &format!("translate({left} {})", number(sheet.top)))]);
+    out.open("g", &[("transform", &format!("translate({left} {})", number(page.top)))]);
     let crossed = clusters(&mut out, graph, scene, placed);
     let ids = Ids::new(graph);
     // Edges go under nodes, so that no arrowhead covers a border; labels go on top of both.
-    arrows::write(&mut out, graph, placed, (&ids, source_url), &tint);
-    boxes::write(&mut out, graph, scene, placed, (&ids, source_url, &tint));
+    edges::write(&mut out, graph, placed, (&ids, source_url), &shading);
+    nodes::write(&mut out, graph, scene, placed, (&ids, source_url, &shading));
     for (depth, line, at) in crossed {
-        title_above_arrows(&mut out, depth, line, at);
+        title_above_edges(&mut out, depth, line, at);
     }
-    arrows::write_labels(&mut out, graph, scene, placed);
+    edges::write_labels(&mut out, graph, scene, placed);
     out.close("g");
-    sheet.legend.write(&mut out, sheet.legend_at);
+    page.legend.write(&mut out, page.legend_at);
     out.close("svg");
     out.finish()
 }
@@ -178,22 +180,22 @@ fn open(out: &mut Markup, graph: &FlowGraph, scene: &Scene, (width, height): (f6
         ],
     );
     let title = if graph.title.is_empty() { "Flow chart" } else { &graph.title };
-    out.element("title", &[("id", "chart-title")], &describe::cut(title));
+    out.element("title", &[("id", "chart-title")], &describe::truncate(title));
     let summary = summary(graph, scene.sized.hints.direction);
     out.element("desc", &[("id", "chart-desc")], &summary);
-    out.raw(&sheet::css(graph));
+    out.raw(&stylesheet::css(graph));
 }
 
 /// Summarizes the chart's size and reading direction.
 fn summary(graph: &FlowGraph, direction: Direction) -> String {
-    let (boxes, arrows) = (graph.node_count(), graph.edge_count());
-    let way = match (graph.reading, direction) {
+    let (nodes, edges) = (graph.node_count(), graph.edge_count());
+    let reading_direction = match (graph.reading, direction) {
         (ChartKind::Time, _) | (ChartKind::Flow, Direction::TopDown) => "top to bottom",
         (ChartKind::Flow, Direction::LeftRight) => "left to right",
         (ChartKind::Flow, Direction::RightLeft) => "right to left",
         (ChartKind::Flow, Direction::BottomUp) => "bottom to top",
     };
-    let how = match graph.reading {
+    let explanation = match graph.reading {
         ChartKind::Time => {
             ", each column one place. Grey arrows lead to what came next there, dashed green arrows \
              are messages, red is what must not be."
@@ -205,9 +207,9 @@ fn summary(graph: &FlowGraph, direction: Direction) -> String {
              taken and how long it took (p50 / p99)."
         }
     };
-    let boxes = units::counted(boxes, "box", "boxes");
-    let arrows = units::counted(arrows, "arrow", "arrows");
-    format!("{boxes} and {arrows}, read from {way}{how}")
+    let nodes = units::pluralize(nodes, "box", "boxes");
+    let edges = units::pluralize(edges, "arrow", "arrows");
+    format!("{nodes} and {edges}, read from {reading_direction}{explanation}")
 }
 
 /// Writes cluster backgrounds and titles below everything else, outermost first. Returns the titles
@@ -228,28 +230,31 @@ fn clusters<'a>(
             continue;
         }
         let class = format!("cluster depth{}", depth % style::CLUSTER_FILLS.len());
-        let path = describe::cut(&cluster.path.join(" / "));
+        let path = describe::truncate(&cluster.path.join(" / "));
         out.open("g", &[("class", &class), ("data-owner", &path)]);
         out.element("title", &[], &path);
-        let look =
+        let appearance =
             [("fill", style::cluster_fill(depth).light), ("stroke", style::CLUSTER_LINE.light)];
         let title = &scene.clusters[index];
-        let (at, is_free) = title_place(rect, title.width, placed);
+        let (at, is_free) = title_position(rect, title.width, placed);
         match authored.map(|authored| &authored.look) {
             None => {
-                out.rect("ground", rect, 8.0, &look);
+                out.rect("ground", rect, 8.0, &appearance);
                 match is_free {
-                    true => out.text(CLUSTER_LOOK, title, at),
+                    true => out.text(CLUSTER_TITLE_STYLE, title, at),
                     false => crossed.push((depth, title, at)),
                 }
             }
-            Some(author) => {
-                let style = authored::line_style(author, true);
-                let [fill, stroke] = look;
+            Some(authored) => {
+                let style = authored::line_style(authored, true);
+                let [fill, stroke] = appearance;
                 out.rect("ground", rect, 8.0, &[fill, stroke, ("style", &style)]);
-                let ink = author.ink.map(authored::css).or(author.fill.map(authored::readable));
-                let look = ("title", CLUSTER_SIZE, ink.as_deref());
-                authored::text(out, &scene.clusters[index], at, None, look);
+                let text_color = authored
+                    .ink
+                    .map(authored::css)
+                    .or(authored.fill.map(authored::contrasting_text_color));
+                let style = ("title", CLUSTER_SIZE, text_color.as_deref());
+                authored::text(out, &scene.clusters[index], at, None, style);
             }
         }
         out.close("g");
@@ -258,32 +263,32 @@ fn clusters<'a>(
 }
 
 /// Writes a title on its own background, like a label, where edges would cross it.
-fn title_above_arrows(out: &mut Markup, depth: usize, title: &Line, at: Point) {
+fn title_above_edges(out: &mut Markup, depth: usize, title: &Line, at: Point) {
     let level = depth % style::CLUSTER_FILLS.len();
-    let ground = Rect {
+    let background = Rect {
         x: at.x - 3.0,
         y: at.y - CLUSTER_SIZE,
         width: title.width + 6.0,
         height: CLUSTER_SIZE * 4.0 / 3.0,
     };
     out.open("g", &[("class", &format!("label on{level}"))]);
-    out.rect("behind", &ground, 2.0, &[("fill", style::cluster_fill(depth).light)]);
-    out.text(CLUSTER_LOOK, title, at);
+    out.rect("behind", &background, 2.0, &[("fill", style::cluster_fill(depth).light)]);
+    out.text(CLUSTER_TITLE_STYLE, title, at);
     out.close("g");
 }
 
 /// Returns the position of a cluster's title, and whether it is free: at the left, or in the first
 /// gap between edges that enter from above.
-fn title_place(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
+fn title_position(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
     const MARGIN: f64 = 10.0;
     /// Gap between text and an edge, in points.
     const GAP: f64 = 5.0;
     let baseline = rect.y + CLUSTER_LINE;
     let (top, bottom) = (baseline - CLUSTER_SIZE, baseline + CLUSTER_SIZE / 3.0);
     let (first, last) = (rect.x + MARGIN, rect.x + rect.width - MARGIN - width);
-    let segments = placed.arrows.iter().flat_map(|arrow| arrow.points.windows(2));
+    let segments = placed.arrows.iter().flat_map(|edge| edge.points.windows(2));
     let mut crossed: Vec<(f64, f64)> = segments
-        .filter_map(|ends| crossed_between(ends[0], ends[1], (top, bottom)))
+        .filter_map(|ends| x_range_between(ends[0], ends[1], (top, bottom)))
         .map(|(from, to)| (from - GAP, to + GAP))
         .filter(|(from, to)| *to > first && *from < last + width)
         .collect();
@@ -299,7 +304,7 @@ fn title_place(rect: &Rect, width: f64, placed: &Placed) -> (Point, bool) {
 }
 
 /// Returns the x range of a segment between two heights.
-fn crossed_between(one: Point, other: Point, (top, bottom): (f64, f64)) -> Option<(f64, f64)> {
+fn x_range_between(one: Point, other: Point, (top, bottom): (f64, f64)) -> Option<(f64, f64)> {
     let (upper, lower) = if one.y <= other.y { (one, other) } else { (other, one) };
     if upper.y > bottom || lower.y < top {
         return None;

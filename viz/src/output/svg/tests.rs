@@ -36,11 +36,11 @@ fn graph() -> FlowGraph {
                 calls: u64::MAX / 3,
                 ..FlowNode::default()
             });
-            let mut arrow = FlowEdge::new(EdgeKind::Call);
-            arrow.record(12_345_678);
-            arrow.record(u64::MAX);
+            let mut edge = FlowEdge::new(EdgeKind::Call);
+            edge.record(12_345_678);
+            edge.record(u64::MAX);
             if let Some(last) = last.replace(next) {
-                graph.add_edge(last, next, arrow);
+                graph.add_edge(last, next, edge);
             }
         }
     }
@@ -52,21 +52,21 @@ fn text_stays_inside_whatever_the_font() {
     let graph = graph();
     let scene = measure(&graph);
     let placed = Embedded.place(&scene.sized).unwrap();
-    for (text, rect) in scene.boxes.iter().zip(&placed.boxes) {
+    for (text, rect) in scene.nodes.iter().zip(&placed.boxes) {
         for line in text.title.iter().chain(&text.notes).chain(&text.fields) {
-            assert!(line.room <= rect.width - measure::PAD_X, "{line:?} in {rect:?}");
-            assert!(line.width <= line.room);
+            assert!(line.max_width <= rect.width - measure::PAD_X, "{line:?} in {rect:?}");
+            assert!(line.width <= line.max_width);
         }
         let rows = measure::FIELD_ROW * text.fields.len() as f64;
-        assert!(measure::head_height(text) + rows <= rect.height + 1e-9);
+        assert!(measure::header_height(text) + rows <= rect.height + 1e-9);
     }
-    for (lines, arrow) in scene.arrows.iter().zip(&placed.arrows) {
-        let rect = arrow.label.unwrap();
-        assert!(lines.iter().all(|line| line.room <= rect.width), "{lines:?} in {rect:?}");
+    for (lines, edge) in scene.edges.iter().zip(&placed.arrows) {
+        let rect = edge.label.unwrap();
+        assert!(lines.iter().all(|line| line.max_width <= rect.width), "{lines:?} in {rect:?}");
         assert!(measure::LABEL_LINE * lines.len() as f64 <= rect.height);
     }
     for (title, rect) in scene.clusters.iter().zip(&placed.clusters) {
-        assert!(title.room <= rect.width - 10.0, "{title:?} in {rect:?}");
+        assert!(title.max_width <= rect.width - 10.0, "{title:?} in {rect:?}");
     }
 }
 
@@ -83,12 +83,12 @@ fn every_text_is_pinned_and_inside_the_picture() {
     for text in texts {
         let number = |key: &str| -> f64 { text.attribute(key).unwrap().parse().unwrap() };
         let size = number("font-size");
-        let room = Line::new(text.text().unwrap_or(""), size).room;
+        let max_width = Line::new(text.text().unwrap_or(""), size).max_width;
         let left = match text.attribute("text-anchor") {
-            Some(_) => number("x") - room / 2.0,
+            Some(_) => number("x") - max_width / 2.0,
             None => number("x"),
         };
-        assert!(number("textLength") > 0.0 && left >= -MARGIN && left + room <= whole);
+        assert!(number("textLength") > 0.0 && left >= -MARGIN && left + max_width <= whole);
     }
 }
 
@@ -106,9 +106,9 @@ fn ids_are_unique_and_made_of_names() {
     add("x", "取");
     graph.add_edge(ends.0, ends.1, FlowEdge::new(EdgeKind::Call));
     let ids = Ids::new(&graph);
-    let all: Vec<&str> = (0..4).map(|index| ids.of_box(index)).collect();
+    let all: Vec<&str> = (0..4).map(|index| ids.node(index)).collect();
     assert_eq!(all, ["box-Peer.inspect", "box-Lease_Peer.inspect", "box-_", "box-_-2"]);
-    assert_eq!(ids.of_arrow(0), "call-Peer.inspect--Lease_Peer.inspect");
+    assert_eq!(ids.edge(0), "call-Peer.inspect--Lease_Peer.inspect");
 }
 
 #[test]
@@ -139,8 +139,8 @@ fn services(count: usize) -> FlowGraph {
     let called: Vec<_> = (0..count)
         .map(|it| add(&format!("a-service-with-a-rather-long-name-{it}"), &format!("Get{it}")))
         .collect();
-    for box_id in called {
-        graph.add_edge(first, box_id, FlowEdge::new(EdgeKind::Call));
+    for node_id in called {
+        graph.add_edge(first, node_id, FlowEdge::new(EdgeKind::Call));
     }
     graph.set_direction(Direction::TopDown);
     graph
@@ -153,7 +153,7 @@ fn edges_from_above_avoid_service_titles() {
         let scene = measure(&graph);
         let placed = Embedded.place(&scene.sized).unwrap();
         for (title, rect) in scene.clusters.iter().zip(&placed.clusters) {
-            let (at, is_free) = title_place(rect, title.width, &placed);
+            let (at, is_free) = title_position(rect, title.width, &placed);
             assert!(is_free, "{count}: {title:?} at {at:?} in {rect:?}");
         }
     }
@@ -168,20 +168,20 @@ fn an_edge_label_that_duplicates_its_node_is_omitted() {
     };
     let (one, other, called) = (add("one", 2), add("other", 3), add("called", 5));
     for (from, count) in [(one, 2), (other, 3)] {
-        let mut arrow = FlowEdge::new(EdgeKind::Call);
-        (0..count).for_each(|_| arrow.record(1_000));
-        graph.add_edge(from, called, arrow);
+        let mut edge = FlowEdge::new(EdgeKind::Call);
+        (0..count).for_each(|_| edge.record(1_000));
+        graph.add_edge(from, called, edge);
     }
-    assert!(measure(&graph).arrows.iter().all(|lines| lines.len() == 2));
-    let alone = graph.select(|flow_box| flow_box.title != "other");
-    assert_eq!(measure(&alone).arrows[0].len(), 2, "others have called it, too");
+    assert!(measure(&graph).edges.iter().all(|lines| lines.len() == 2));
+    let alone = graph.select(|node| node.title != "other");
+    assert_eq!(measure(&alone).edges[0].len(), 2, "others have called it, too");
     let mut whole = FlowGraph::new("one caller");
     let ends = ["a", "b"].map(|title| {
         let (identity, title) = (title.to_owned(), title.to_owned());
         whole.add_node(FlowNode { identity, title, calls: 1, ..FlowNode::default() })
     });
-    let mut arrow = FlowEdge::new(EdgeKind::Call);
-    arrow.record(1_000);
-    whole.add_edge(ends[0], ends[1], arrow);
-    assert!(measure(&whole).arrows[0].is_empty());
+    let mut edge = FlowEdge::new(EdgeKind::Call);
+    edge.record(1_000);
+    whole.add_edge(ends[0], ends[1], edge);
+    assert!(measure(&whole).edges[0].is_empty());
 }

@@ -49,8 +49,8 @@ impl<'a> SourceText<'a> {
                 };
                 part = part[end + 1..].trim_start();
             }
-            let is_glued = part.starts_with(['.', ')', '?']) || code.ends_with('(');
-            if !part.is_empty() && !code.is_empty() && !is_glued {
+            let needs_no_space = part.starts_with(['.', ')', '?']) || code.ends_with('(');
+            if !part.is_empty() && !code.is_empty() && !needs_no_space {
                 code.push(' ');
             }
             code.push_str(part);
@@ -61,13 +61,13 @@ impl<'a> SourceText<'a> {
 
     /// Returns the comment above the item whose name is on `line`, skipping its attributes.
     pub(super) fn item_comment(&self, line: u32) -> Option<Comment> {
-        let mut above = (line as usize).checked_sub(1)?;
-        while !self.line(above).starts_with("//") && self.line(above).ends_with(']') {
-            let start = (above.saturating_sub(MAX_SKIPPED_LINES)..=above)
+        let mut parent = (line as usize).checked_sub(1)?;
+        while !self.line(parent).starts_with("//") && self.line(parent).ends_with(']') {
+            let start = (parent.saturating_sub(MAX_SKIPPED_LINES)..=parent)
                 .rfind(|at| self.line(*at).starts_with("#["))?;
-            above = start.checked_sub(1)?;
+            parent = start.checked_sub(1)?;
         }
-        self.comment_ending_on(above)
+        self.comment_ending_on(parent)
     }
 
     /// Returns the comment above the statement that includes `line`.
@@ -125,13 +125,13 @@ fn without_comment(line: &str) -> &str {
 
 /// Returns the first sentence of `text`, with its final punctuation.
 pub(super) fn first_sentence(text: &str) -> &str {
-    let ends_sentence = |&(at, mark): &(usize, &str)| {
+    let ends_sentence = |&(at, punctuation): &(usize, &str)| {
         let is_abbreviation =
             ["e.g", "i.e", "etc", " vs"].iter().any(|word| text[..at].ends_with(word));
-        !mark.is_ascii() || (text[at + 1..].starts_with(' ') && !is_abbreviation)
+        !punctuation.is_ascii() || (text[at + 1..].starts_with(' ') && !is_abbreviation)
     };
     let end = text.match_indices(['.', '!', '?', '。', '！', '？']).find(ends_sentence);
-    end.map_or(text, |(at, mark)| &text[..at + mark.len()])
+    end.map_or(text, |(at, punctuation)| &text[..at + punctuation.len()])
 }
 
 /// Whether `comment` says no more than `name`, as "Checks the term." does for `check_term`.

@@ -117,8 +117,8 @@ impl HandOffs {
         }
         for (variant, sites) in self.receivers.iter_mut().filter(|(id, _)| enum_of(id).is_some()) {
             let count = |site: &Site| handled[&(enum_of(variant), site.0)].len();
-            let most = sites.iter().map(count).max().unwrap_or(0);
-            sites.retain(|site| 2 * count(site) >= most);
+            let max = sites.iter().map(count).max().unwrap_or(0);
+            sites.retain(|site| 2 * count(site) >= max);
         }
     }
 
@@ -133,8 +133,8 @@ impl HandOffs {
 fn message_enums(model: &SourceModel) -> BTreeSet<NameId> {
     let data = &model.outlines.data;
     let mut found = BTreeSet::new();
-    let mut open: Vec<NameId> = model.outlines.sent.iter().copied().collect();
-    while let Some(id) = open.pop() {
+    let mut stack: Vec<NameId> = model.outlines.sent.iter().copied().collect();
+    while let Some(id) = stack.pop() {
         let variants = || {
             data.get(&id).into_iter().flat_map(|data| &data.variants).filter_map(|id| data.get(id))
         };
@@ -142,7 +142,7 @@ fn message_enums(model: &SourceModel) -> BTreeSet<NameId> {
         let is_callback =
             2 * variants().filter(|variant| variant.holds_function).count() >= variants().count();
         if !is_callback && !naming::is_error_type(&model.graph.names[id].name) && found.insert(id) {
-            open.extend(variants().filter_map(|variant| variant.payload));
+            stack.extend(variants().filter_map(|variant| variant.payload));
         }
     }
     found

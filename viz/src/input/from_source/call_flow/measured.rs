@@ -14,11 +14,11 @@ impl SourceModel {
     /// Returns the name of the function with the most total time in `run`, if any span of `run` names
     /// exactly one function of the source.
     pub fn measured_root(&self, run: &FlowGraph) -> Option<String> {
-        let mut boxes: Vec<_> = run.nodes().map(|(_, measured)| measured).collect();
-        boxes.sort_by_key(|measured| std::cmp::Reverse(measured.latency.sum_ns()));
-        boxes.into_iter().find_map(|measured| {
+        let mut nodes: Vec<_> = run.nodes().map(|(_, measured)| measured).collect();
+        nodes.sort_by_key(|measured| std::cmp::Reverse(measured.latency.sum_ns()));
+        nodes.into_iter().find_map(|measured| {
             let name = function_name(&measured.identity);
-            match flow::named(&self.graph, name)[..] {
+            match flow::find_functions(&self.graph, name)[..] {
                 [only] => Some(self.graph.functions[only].name.clone()),
                 _ => None,
             }
@@ -31,29 +31,28 @@ impl FlowGraph {
     /// name in this graph. Returns the number of nodes that were measured.
     pub fn add_measurements(&mut self, run: &FlowGraph) -> usize {
         let mut by_name: HashMap<String, Vec<NodeId>> = HashMap::new();
-        for (id, flow_box) in
-            self.nodes().filter(|(_, flow_box)| flow_box.kind == NodeKind::Function)
-        {
-            by_name.entry(flow_box.identity.clone()).or_default().push(id);
+        for (id, node) in self.nodes().filter(|(_, node)| node.kind == NodeKind::Function) {
+            by_name.entry(node.identity.clone()).or_default().push(id);
             // A bare span name is more likely that of our own function than that of a foreign one.
-            let is_external = self.annotations.mark(&flow_box.identity) == Some(Mark::External);
-            if let Some((_, short)) = flow_box.identity.rsplit_once("::").filter(|_| !is_external) {
+            let is_external = self.annotations.mark(&node.identity) == Some(Mark::External);
+            if let Some((_, short)) = node.identity.rsplit_once("::").filter(|_| !is_external) {
                 by_name.entry(short.to_owned()).or_default().push(id);
             }
         }
         for (id, measured) in
             run.nodes().filter(|(_, measured)| measured.kind == NodeKind::Function)
         {
-            if let Some([place]) = by_name.get(function_name(&measured.identity)).map(Vec::as_slice)
+            if let Some([node_id]) =
+                by_name.get(function_name(&measured.identity)).map(Vec::as_slice)
             {
-                let flow_box = self.flow_box_mut(*place);
-                flow_box.calls += measured.calls;
-                flow_box.latency.merge(&measured.latency);
-                self.add_failures(*place, run.failures(id));
-                self.timings.merge_box(*place, &run.timings, id);
+                let node = self.node_mut(*node_id);
+                node.calls += measured.calls;
+                node.latency.merge(&measured.latency);
+                self.add_failures(*node_id, run.failures(id));
+                self.timings.merge_node(*node_id, &run.timings, id);
             }
         }
-        let measured = self.nodes().filter(|(_, flow_box)| flow_box.calls > 0).count();
+        let measured = self.nodes().filter(|(_, node)| node.calls > 0).count();
         if measured > 0 {
             self.annotations.legend.push("n× · p50 / p99: from the trace".to_owned());
         }

@@ -287,7 +287,7 @@ impl SourceModel {
     /// When a name in `options` matches nothing, or no path leads from the root to the target.
     pub fn call_flow(&self, options: &CallFlowOptions) -> Result<CallFlow, CallFlowError> {
         let find = |name: &Option<String>| {
-            name.as_deref().map(|name| flow::roots(&self.graph, name)).transpose()
+            name.as_deref().map(|name| flow::require_functions(&self.graph, name)).transpose()
         };
         let (roots, targets) = (find(&options.root)?, find(&options.to)?);
         let program = Program::new(self, options)?;

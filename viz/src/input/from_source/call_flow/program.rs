@@ -10,7 +10,7 @@ use super::relevance::{Noise, Relevance};
 use super::{CallFlowError, CallFlowOptions, SourceModel};
 use crate::input::from_source::naming;
 use crate::input::from_source::outline::{BlockKind, NameId, Outline, Step, StepKind};
-use crate::input::from_trace::near_names;
+use crate::input::from_trace::similar_names;
 
 /// A node of the graph.
 #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -30,7 +30,7 @@ pub(super) enum Node {
 
 impl Node {
     /// Returns the node whose box this one is drawn in.
-    pub(super) fn drawn_as(&self) -> Node {
+    pub(super) fn displayed_as(&self) -> Node {
         match self {
             Node::Handler((function, _)) => Node::Function(*function),
             other => other.clone(),
@@ -114,7 +114,7 @@ impl<'a> Program<'a> {
                 let known = model.graph.functions.iter().map(|function| function.name.as_str());
                 return Err(CallFlowError::NothingToHide {
                     name: name.clone(),
-                    near: near_names(name, known),
+                    near: similar_names(name, known),
                 });
             }
         }

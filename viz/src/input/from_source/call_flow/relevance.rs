@@ -97,17 +97,19 @@ impl<'a> Relevance<'a> {
                 implementations.entry(declared).or_default().insert(call.to);
             }
         }
-        let mut is_idle: HashMap<NameId, bool> = HashMap::new();
+        let mut is_null_object: HashMap<NameId, bool> = HashMap::new();
         for (function, outline) in model.graph.functions.iter().zip(&model.outlines.functions) {
             if let (Some(id), Some(_)) = (outline.self_type, &function.of_trait) {
                 let data = model.outlines.data.get(&id);
                 let is_unit =
                     data.is_some_and(|data| data.fields.is_empty() && data.variants.is_empty());
-                *is_idle.entry(id).or_insert(is_unit) &= outline.steps.is_empty();
+                *is_null_object.entry(id).or_insert(is_unit) &= outline.steps.is_empty();
             }
         }
-        let null_objects =
-            is_idle.into_iter().filter_map(|(id, is_idle)| is_idle.then_some(id)).collect();
+        let null_objects = is_null_object
+            .into_iter()
+            .filter_map(|(id, is_null_object)| is_null_object.then_some(id))
+            .collect();
         Relevance { model, callers, implementations, null_objects, bodies: RefCell::default() }
     }
 
@@ -180,7 +182,7 @@ impl<'a> Relevance<'a> {
     /// Rates a call that leaves the source; none for plumbing such as `clone` and `unwrap`.
     pub(super) fn boundary(boundary: &Boundary, step: &Step) -> Option<Rating> {
         let name = boundary.name.as_str();
-        let is_plumbing = name.starts_with(char::is_uppercase)
+        let is_boilerplate = name.starts_with(char::is_uppercase)
             || name.starts_with("__")
             // A method of a constant, such as the bits of a flag.
             || (!boundary.has_arguments && boundary.receiver.as_ref().is_some_and(|receiver| receiver.starts_with(char::is_uppercase)))
@@ -189,7 +191,7 @@ impl<'a> Relevance<'a> {
             || (is_std(name) && !naming::is_io(name))
             // A method at the end of a chain of foreign calls is a builder or an adapter.
             || (boundary.is_method && boundary.owner.is_none() && boundary.receiver.is_none() && !step.context.is_on_self);
-        if is_plumbing {
+        if is_boilerplate {
             return None;
         }
         let noise = if boundary.owner.as_deref().is_some_and(naming::is_logger) {

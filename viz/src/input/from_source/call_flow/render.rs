@@ -18,11 +18,11 @@ use crate::graph::text::{Line, wrap};
 use crate::input::from_source::outline::{BlockKind, NameId, Step, StepKind};
 
 /// Deepest nesting of frames; the conditions of deeper branches are not shown.
-const MAX_FRAMES: usize = 3;
+const MAX_BRANCH_DEPTH: usize = 3;
 /// Width of a note and of a frame's condition, in points of the widest font.
 /// A note must fit the room of any box, or it would be wrapped a second time.
-const NOTE_ROOM: f64 = 250.0;
-const CONDITION_ROOM: f64 = 400.0;
+const NOTE_WIDTH: f64 = 250.0;
+const CONDITION_WIDTH: f64 = 400.0;
 /// Most lines of a short and of a full note.
 const SHORT_LINES: usize = 3;
 const FULL_LINES: usize = 10;
@@ -33,7 +33,7 @@ const SHORT_FIELDS: usize = 6;
 struct Child {
     node: Node,
     /// The branches around all of its calls, outermost first.
-    frames: Vec<usize>,
+    branches: Vec<usize>,
     /// Index of the first of these calls in the parent's outline.
     step: Option<usize>,
     kind: Relation,
@@ -49,7 +49,7 @@ struct Renderer<'a> {
     /// The edges of all selected nodes, by the box that they leave.
     edges: HashMap<Node, Vec<Edge>>,
     texts: HashMap<&'a str, SourceText<'a>>,
-    places: HashMap<Node, NodeId>,
+    node_ids: HashMap<Node, NodeId>,
     identities: HashSet<String>,
 }
 
@@ -60,32 +60,35 @@ pub(super) fn render(
 ) -> FlowGraph {
     let mut renderer = Renderer::new(program, selection, options);
     let mut children: HashMap<Node, Vec<Node>> = HashMap::new();
-    let mut open: Vec<(Child, Option<Node>)> = Vec::new();
+    let mut stack: Vec<(Child, Option<Node>)> = Vec::new();
     let mut placed = HashSet::new();
-    for (node, parent) in selection.nodes.iter().filter(|(node, _)| placed.insert(node.drawn_as()))
+    for (node, parent) in
+        selection.nodes.iter().filter(|(node, _)| placed.insert(node.displayed_as()))
     {
         match parent {
-            Some(parent) => children.entry(parent.drawn_as()).or_default().push(node.drawn_as()),
+            Some(parent) => {
+                children.entry(parent.displayed_as()).or_default().push(node.displayed_as())
+            }
             None => {
                 let root = Child {
-                    node: node.drawn_as(),
-                    frames: Vec::new(),
+                    node: node.displayed_as(),
+                    branches: Vec::new(),
                     step: None,
                     kind: Relation::Call,
                     comment: None,
                 };
-                open.push((root, None));
+                stack.push((root, None));
             }
         }
     }
     // Depth first, so that the order of the boxes is the order of the source.
-    open.reverse();
+    stack.reverse();
     let mut order = Vec::new();
-    while let Some((child, parent)) = open.pop() {
-        renderer.add_box(&child, parent.as_ref());
+    while let Some((child, parent)) = stack.pop() {
+        renderer.add_node(&child, parent.as_ref());
         let below =
             renderer.children(&child.node, children.remove(&child.node).unwrap_or_default());
-        open.extend(below.into_iter().rev().map(|below| (below, Some(child.node.clone()))));
+        stack.extend(below.into_iter().rev().map(|below| (below, Some(child.node.clone()))));
         order.push(child.node);
     }
     order.iter().for_each(|node| renderer.add_other_edges(node));
@@ -105,10 +108,13 @@ impl<'a> Renderer<'a> {
     ) -> Renderer<'a> {
         let mut edges: HashMap<Node, Vec<Edge>> = HashMap::new();
         for (node, _) in &selection.nodes {
-            edges.entry(node.drawn_as()).or_default().extend(program.edges(node).iter().cloned());
+            edges
+                .entry(node.displayed_as())
+                .or_default()
+                .extend(program.edges(node).iter().cloned());
         }
         let graph = FlowGraph::new(options.title.clone());
-        let (texts, places, identities) = Default::default();
+        let (texts, indices, identities) = Default::default();
         Renderer {
             program,
             selection,
@@ -116,7 +122,7 @@ impl<'a> Renderer<'a> {
             graph,
             edges,
             texts,
-            places,
+            node_ids: indices,
             identities,
         }
     }
@@ -139,9 +145,9 @@ impl<'a> Renderer<'a> {
         let Some((function, _)) = parent.body() else { return children };
         let outline = self.program.outline(function);
         children.order_by_key(|child| {
-            let frames =
-                child.frames.iter().map(|block| (outline.blocks[*block].steps.start, *block));
-            frames.chain(child.step.map(|step| (step, usize::MAX))).collect::<Vec<_>>()
+            let branches =
+                child.branches.iter().map(|block| (outline.blocks[*block].steps.start, *block));
+            branches.chain(child.step.map(|step| (step, usize::MAX))).collect::<Vec<_>>()
         });
         // A comment belongs to the outermost call of its statement, which is evaluated last. The
         // comment above a branch goes to its first node unless the condition has a node.
@@ -154,7 +160,7 @@ impl<'a> Renderer<'a> {
         }
         for child in children.iter_mut().filter(|child| child.comment.is_none()) {
             let comment = child
-                .frames
+                .branches
                 .last()
                 .and_then(|block| text.statement_comment(outline.blocks[*block].line));
             child.comment = comment.filter(|comment| used.insert(comment.line));
@@ -164,44 +170,44 @@ impl<'a> Renderer<'a> {
 
     fn child(&self, parent: &Node, node: Node) -> Child {
         let mut calls: Vec<&Edge> =
-            self.edges[parent].iter().filter(|edge| edge.to.drawn_as() == node).collect();
+            self.edges[parent].iter().filter(|edge| edge.to.displayed_as() == node).collect();
         if calls.iter().any(|edge| edge.noise.is_none()) {
             calls.retain(|edge| edge.noise.is_none());
         }
         let first = calls.iter().min_by_key(|edge| edge.step);
         let (step, kind) = first.map_or((None, Relation::Call), |edge| (edge.step, edge.kind));
-        let frames =
-            calls.iter().map(|edge| self.frames(parent, edge)).reduce(|mut shared, other| {
+        let branches =
+            calls.iter().map(|edge| self.branches(parent, edge)).reduce(|mut shared, other| {
                 shared.truncate(shared.iter().zip(&other).take_while(|(a, b)| a == b).count());
                 shared
             });
-        Child { node, frames: frames.unwrap_or_default(), step, kind, comment: None }
+        Child { node, branches: branches.unwrap_or_default(), step, kind, comment: None }
     }
 
     /// Returns the branches between the body of `parent` and the step of `edge`, outermost first.
-    fn frames(&self, parent: &Node, edge: &Edge) -> Vec<usize> {
+    fn branches(&self, parent: &Node, edge: &Edge) -> Vec<usize> {
         let (Some((function, body)), Some(step)) = (parent.body(), edge.step) else {
             return Vec::new();
         };
         let outline = self.program.outline(function);
         let blocks =
             outline.ancestors(outline.steps[step].block).take_while(|block| *block != body);
-        let has_frame = |block: &usize| {
+        let has_cluster = |block: &usize| {
             !matches!(
                 outline.blocks[*block].kind,
                 BlockKind::Inline | BlockKind::Closure | BlockKind::Callback
             )
         };
-        let mut frames: Vec<usize> = blocks.filter(has_frame).collect();
-        frames.reverse();
-        frames.truncate(MAX_FRAMES);
-        frames
+        let mut branches: Vec<usize> = blocks.filter(has_cluster).collect();
+        branches.reverse();
+        branches.truncate(MAX_BRANCH_DEPTH);
+        branches
     }
 
     /// Returns the cluster path of nested frames of `function`, and records their titles.
-    fn cluster_path(&mut self, function: usize, frames: &[usize]) -> Vec<String> {
+    fn cluster_path(&mut self, function: usize, branches: &[usize]) -> Vec<String> {
         let mut path = Vec::new();
-        for index in frames {
+        for index in branches {
             let block = &self.program.outline(function).blocks[*index];
             let text = self.text(self.file(function));
             let code = |range| without_self(&text.code(range));
@@ -215,8 +221,9 @@ impl<'a> Renderer<'a> {
                 }
             };
             let suffix = if block.returns_early { " · returns" } else { "" };
-            let room = CONDITION_ROOM - Line::new(suffix, CLUSTER_SIZE).room;
-            let title = format!("{}{suffix}", Line::shortened(&condition, CLUSTER_SIZE, room).text);
+            let max_width = CONDITION_WIDTH - Line::new(suffix, CLUSTER_SIZE).max_width;
+            let title =
+                format!("{}{suffix}", Line::truncated(&condition, CLUSTER_SIZE, max_width).text);
             // The numbers keep equal conditions apart; the tooltip shows the whole condition.
             path.push(format!("{condition} (line {}, block {function}.{index})", block.line));
             self.graph.annotations.cluster_titles.insert(path.clone(), title);
@@ -224,27 +231,27 @@ impl<'a> Renderer<'a> {
         path
     }
 
-    fn add_box(&mut self, child: &Child, parent: Option<&Node>) {
+    fn add_node(&mut self, child: &Child, parent: Option<&Node>) {
         let caller = parent.and_then(Node::body).map(|(function, _)| function);
         let step =
             caller.zip(child.step).map(|(caller, step)| &self.program.outline(caller).steps[step]);
-        let mut flow_box = self.describe(&child.node, caller, step);
-        flow_box.identity = self.unique_identity(&child.node);
-        flow_box.owner =
-            caller.map(|caller| self.cluster_path(caller, &child.frames)).unwrap_or_default();
-        flow_box.note = self.note(&child.node, &flow_box, step, child.comment.as_ref());
-        let mark = match &child.node {
+        let mut flow_node = self.describe(&child.node, caller, step);
+        flow_node.identity = self.unique_identity(&child.node);
+        flow_node.owner =
+            caller.map(|caller| self.cluster_path(caller, &child.branches)).unwrap_or_default();
+        flow_node.note = self.note(&child.node, &flow_node, step, child.comment.as_ref());
+        let punct = match &child.node {
             Node::Boundary(..) => Some(Mark::External),
             Node::Function(function) if self.selection.targets.contains(function) => {
                 Some(Mark::Target)
             }
             _ => None,
         };
-        self.graph.annotations.marks.extend(mark.map(|mark| (flow_box.identity.clone(), mark)));
-        let place = self.graph.add_node(flow_box);
-        self.places.insert(child.node.clone(), place);
+        self.graph.annotations.marks.extend(punct.map(|punct| (flow_node.identity.clone(), punct)));
+        let node_id = self.graph.add_node(flow_node);
+        self.node_ids.insert(child.node.clone(), node_id);
         if let Some(parent) = parent {
-            self.graph.add_edge(self.places[parent], place, arrow(child.kind));
+            self.graph.add_edge(self.node_ids[parent], node_id, flow_edge(child.kind));
         }
     }
 
@@ -271,7 +278,7 @@ impl<'a> Renderer<'a> {
                     caller.is_some_and(|caller| graph.functions[caller].owner == declared.owner);
                 let short = name.rsplit("::").next().filter(|_| same_owner).unwrap_or(&name);
                 FlowNode {
-                    title: format!("{short}{}", self.more(node)),
+                    title: format!("{short}{}", self.omitted_suffix(node)),
                     ..at(&declared.file, declared.line)
                 }
             }
@@ -280,7 +287,7 @@ impl<'a> Renderer<'a> {
                 let short = declared.name.rsplit("::").next().unwrap_or(&declared.name);
                 let line = self.program.outline(*function).blocks[*block].line;
                 FlowNode {
-                    title: format!("closure in {short}{}", self.more(node)),
+                    title: format!("closure in {short}{}", self.omitted_suffix(node)),
                     ..at(&declared.file, line)
                 }
             }
@@ -288,7 +295,7 @@ impl<'a> Renderer<'a> {
                 let kind = NodeKind::Struct { fields: self.fields(*id) };
                 let declared = &graph.names[*id];
                 FlowNode {
-                    title: format!("{name}{}", self.more(node)),
+                    title: format!("{name}{}", self.omitted_suffix(node)),
                     kind,
                     ..at(&declared.file, declared.line)
                 }
@@ -308,11 +315,11 @@ impl<'a> Renderer<'a> {
     }
 
     /// Returns ` +N` if a call tree omits N callees of `node` that are not noise.
-    fn more(&mut self, node: &Node) -> String {
+    fn omitted_suffix(&mut self, node: &Node) -> String {
         let is_omitted = |edge: &&Edge| {
             edge.noise.is_none()
                 && edge.kind != Relation::Invoke
-                && !self.selection.boxes.contains(&edge.to.drawn_as())
+                && !self.selection.displayed.contains(&edge.to.displayed_as())
         };
         let omitted: HashSet<&Node> =
             self.edges[node].iter().filter(is_omitted).map(|edge| &edge.to).collect();
@@ -333,7 +340,7 @@ impl<'a> Renderer<'a> {
         let data = &model.outlines.data;
         let is_inlined = |payload: &NameId| {
             data.get(payload).is_some_and(|data| data.fields.len() > 1)
-                && !self.selection.boxes.contains(&Node::Data(*payload))
+                && !self.selection.displayed.contains(&Node::Data(*payload))
         };
         let id = data.get(&id).and_then(|data| data.payload).filter(is_inlined).unwrap_or(id);
         let ranges = data.get(&id).map_or(&[][..], |data| &data.fields);
@@ -360,7 +367,7 @@ impl<'a> Renderer<'a> {
     fn note(
         &mut self,
         node: &Node,
-        flow_box: &FlowNode,
+        flow_node: &FlowNode,
         step: Option<&Step>,
         at_call: Option<&Comment>,
     ) -> Option<String> {
@@ -377,15 +384,16 @@ impl<'a> Renderer<'a> {
                     self.text(self.file(function)).item_comment(graph.functions[function].line)
                 })
             }
-            Node::Data(id) => self.text(&graph.names[*id].file).item_comment(flow_box.line?),
+            Node::Data(id) => self.text(&graph.names[*id].file).item_comment(flow_node.line?),
             _ => None,
         };
         // A question above a call is the author's doubt, not a description.
         let at_call = at_call.filter(|comment| !comment.text.ends_with('?'));
         let comments = doc.iter().chain(at_call).map(|comment| comment.text.as_str());
-        let mut comments = comments.filter(|text| !repeats_name(text, &flow_box.identity));
-        let wrapped =
-            |text, lines| wrap(text, NOTE_SIZE, NOTE_ROOM, lines).into_iter().map(|line| line.text);
+        let mut comments = comments.filter(|text| !repeats_name(text, &flow_node.identity));
+        let wrapped = |text, lines| {
+            wrap(text, NOTE_SIZE, NOTE_WIDTH, lines).into_iter().map(|line| line.text)
+        };
         let mut lines: Vec<String> = match self.notes {
             Notes::Off => Vec::new(),
             Notes::Short => comments
@@ -401,7 +409,7 @@ impl<'a> Renderer<'a> {
 
     /// Adds the edges from `node` to boxes that are drawn below another node.
     fn add_other_edges(&mut self, node: &Node) {
-        let from = self.places[node];
+        let from = self.node_ids[node];
         let is_drawn = |edge: &&Edge| {
             // Two values of one struct have nothing else in common, unless it is a message.
             let is_shared = match &edge.to {
@@ -413,16 +421,16 @@ impl<'a> Renderer<'a> {
             self.selection.draws(edge) && is_shared && is_relevant
         };
         for edge in self.edges[node].iter().filter(is_drawn) {
-            let to = self.places[&edge.to.drawn_as()];
+            let to = self.node_ids[&edge.to.displayed_as()];
             if from != to && self.graph.edges_between(from, to).next().is_none() {
-                self.graph.add_edge(from, to, arrow(edge.kind));
+                self.graph.add_edge(from, to, flow_edge(edge.kind));
             }
         }
     }
 }
 
-fn arrow(kind: Relation) -> FlowEdge {
-    let (kind, via, words): (_, _, &[&str]) = match kind {
+fn flow_edge(kind: Relation) -> FlowEdge {
+    let (kind, via, label): (_, _, &[&str]) = match kind {
         Relation::Call | Relation::Build => (EdgeKind::Call, None, &[]),
         Relation::Dispatch => (EdgeKind::Call, None, &["trait"]),
         Relation::ByName => (EdgeKind::Call, None, &["by name"]),
@@ -431,6 +439,6 @@ fn arrow(kind: Relation) -> FlowEdge {
         Relation::Receive => (EdgeKind::Data, Some("message"), &["message", "(inferred)"]),
         Relation::Invoke => (EdgeKind::Data, Some("callback"), &["invokes", "(inferred)"]),
     };
-    let words = words.iter().map(|word| (*word).to_owned()).collect();
-    FlowEdge { via: via.map(str::to_owned), words, ..FlowEdge::new(kind) }
+    let label = label.iter().map(|word| (*word).to_owned()).collect();
+    FlowEdge { via: via.map(str::to_owned), words: label, ..FlowEdge::new(kind) }
 }

@@ -41,14 +41,14 @@ pub(super) struct Selection {
     pub(super) collapsed: Collapsed,
     /// The selected nodes, and the boxes that they are drawn in.
     selected: BTreeSet<Node>,
-    pub(super) boxes: BTreeSet<Node>,
+    pub(super) displayed: BTreeSet<Node>,
 }
 
 impl Selection {
     fn add(&mut self, node: &Node, parent: Option<&Node>) -> bool {
         let is_new = self.selected.insert(node.clone());
         if is_new {
-            self.boxes.insert(node.drawn_as());
+            self.displayed.insert(node.displayed_as());
             self.nodes.push((node.clone(), parent.cloned()));
         }
         is_new
@@ -77,8 +77,9 @@ pub(super) fn callees(
         }
     }
     for name in options.expand.iter().filter(|name| Noise::from_name(name).is_none()) {
-        let reached = search(&roots, |node| successors(program, node));
-        let functions = flow::roots(&program.model.graph, name)?.into_iter().map(Node::Function);
+        let reached = dijkstra(&roots, |node| successors(program, node));
+        let functions =
+            flow::require_functions(&program.model.graph, name)?.into_iter().map(Node::Function);
         let nearest = functions
             .filter(|node| reached.contains_key(node))
             .min_by_key(|node| reached[node].cost);
@@ -99,7 +100,7 @@ pub(super) fn callees(
         let is_subject = parent.is_none() || expanded.contains(node);
         next.push((node.clone(), if is_subject { 1.0 } else { 0.5 }, depth));
     }
-    while selection.boxes.len() < options.max_nodes {
+    while selection.displayed.len() < options.max_nodes {
         for (node, score, depth) in next.drain(..) {
             let is_expanded = expanded.contains(&node);
             if options.max_depth.is_some_and(|limit| depth >= limit) && !is_expanded {
@@ -158,8 +159,8 @@ fn count_collapsed(program: &Program<'_>, selection: &Selection) -> Collapsed {
     let mut reasons: BTreeMap<Node, Option<Noise>> = BTreeMap::new();
     for (node, _) in &selection.nodes {
         for edge in program.edges(node).iter().filter(|edge| edge.kind != Relation::Invoke) {
-            if !selection.boxes.contains(&edge.to.drawn_as()) {
-                let reason = reasons.entry(edge.to.drawn_as()).or_insert(edge.noise);
+            if !selection.displayed.contains(&edge.to.displayed_as()) {
+                let reason = reasons.entry(edge.to.displayed_as()).or_insert(edge.noise);
                 *reason = reason.and(edge.noise);
             }
         }
@@ -179,15 +180,13 @@ pub(super) fn paths(
 ) -> Option<Selection> {
     let nodes =
         |functions: &[usize]| functions.iter().copied().map(Node::Function).collect::<Vec<_>>();
-    let is_target = |node: &Node| matches!(node.drawn_as(), Node::Function(function) if targets.contains(&function));
-    let forward =
-        search(
-            &nodes(roots),
-            |node| if is_target(node) { Vec::new() } else { successors(program, node) },
-        );
+    let is_target = |node: &Node| matches!(node.displayed_as(), Node::Function(function) if targets.contains(&function));
+    let forward = dijkstra(&nodes(roots), |node| {
+        if is_target(node) { Vec::new() } else { successors(program, node) }
+    });
     let ends: Vec<Node> = forward.keys().filter(|node| is_target(node)).cloned().collect();
     let before = predecessors(program, forward.keys().filter(|node| !is_target(node)));
-    let backward = search(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut through: Vec<(u32, &Node)> =
         backward.iter().map(|(node, rest)| (forward[node].cost + rest.cost, node)).collect();
     through.order();
@@ -196,19 +195,20 @@ pub(super) fn paths(
     for (_, node) in through.iter().take_while(|(cost, _)| *cost <= cheapest + PATH_SLACK) {
         let mut path = path_to(&forward, node);
         path.extend(path_to(&backward, node).into_iter().rev().skip(1));
-        let added = path.iter().filter(|node| !selection.boxes.contains(&node.drawn_as())).count();
-        let is_simple =
-            path.iter().map(|node| node.drawn_as()).collect::<BTreeSet<_>>().len() == path.len();
+        let added =
+            path.iter().filter(|node| !selection.displayed.contains(&node.displayed_as())).count();
+        let is_simple = path.iter().map(|node| node.displayed_as()).collect::<BTreeSet<_>>().len()
+            == path.len();
         if selection.nodes.is_empty()
-            || (is_simple && selection.boxes.len() + added <= options.max_nodes)
+            || (is_simple && selection.displayed.len() + added <= options.max_nodes)
         {
             for (index, node) in path.iter().enumerate() {
                 selection.add(node, index.checked_sub(1).map(|previous| path[previous]));
             }
         }
     }
-    let on_paths: BTreeSet<Node> = backward.keys().map(Node::drawn_as).collect();
-    selection.collapsed.others = on_paths.len() - selection.boxes.len();
+    let on_paths: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    selection.collapsed.others = on_paths.len() - selection.displayed.len();
     Some(selection)
 }
 
@@ -220,27 +220,27 @@ pub(super) fn callers(
 ) -> Selection {
     let functions: Vec<Node> =
         (0..program.model.graph.functions.len()).map(Node::Function).collect();
-    let all = search(&functions, |node| successors(program, node));
+    let all = dijkstra(&functions, |node| successors(program, node));
     let before = predecessors(program, all.keys());
-    let is_target = |node: &&Node| matches!(node.drawn_as(), Node::Function(function) if targets.contains(&function));
+    let is_target = |node: &&Node| matches!(node.displayed_as(), Node::Function(function) if targets.contains(&function));
     let ends: Vec<Node> = all.keys().filter(is_target).cloned().collect();
-    let backward = search(&ends, |node| before.get(node).cloned().unwrap_or_default());
+    let backward = dijkstra(&ends, |node| before.get(node).cloned().unwrap_or_default());
     let mut nearest: Vec<(u32, &Node)> =
         backward.iter().map(|(node, found)| (found.cost, node)).collect();
     nearest.order();
     let mut selection = Selection { targets: targets.to_vec(), ..Selection::default() };
     for (_, node) in nearest {
-        let has_room = selection.boxes.len() < options.max_nodes.max(1)
-            || selection.boxes.contains(&node.drawn_as());
+        let fits = selection.displayed.len() < options.max_nodes.max(1)
+            || selection.displayed.contains(&node.displayed_as());
         let found = &backward[node];
         let is_connected =
             found.previous.as_ref().is_none_or(|callee| selection.selected.contains(callee));
-        if has_room && is_connected && options.max_depth.is_none_or(|limit| found.depth <= limit) {
+        if fits && is_connected && options.max_depth.is_none_or(|limit| found.depth <= limit) {
             selection.add(node, None);
         }
     }
-    let leading: BTreeSet<Node> = backward.keys().map(Node::drawn_as).collect();
-    selection.collapsed.others = leading.len() - selection.boxes.len();
+    let all_callers: BTreeSet<Node> = backward.keys().map(Node::displayed_as).collect();
+    selection.collapsed.others = all_callers.len() - selection.displayed.len();
     selection
 }
 
@@ -277,7 +277,7 @@ struct Reached {
     previous: Option<Node>,
 }
 
-fn search(starts: &[Node], next: impl Fn(&Node) -> Vec<(Node, u32)>) -> BTreeMap<Node, Reached> {
+fn dijkstra(starts: &[Node], next: impl Fn(&Node) -> Vec<(Node, u32)>) -> BTreeMap<Node, Reached> {
     let start =
         |node: &Node| Reverse((Reached { cost: 0, depth: 0, previous: None }, node.clone()));
     let mut queue: BinaryHeap<_> = starts.iter().map(start).collect();

@@ -82,8 +82,8 @@ fn model(source: &str) -> SourceModel {
 }
 
 fn options(root: &str, to: &str) -> CallFlowOptions {
-    let given = |name: &str| (!name.is_empty()).then(|| name.to_owned());
-    CallFlowOptions { root: given(root), to: given(to), ..CallFlowOptions::default() }
+    let actual = |name: &str| (!name.is_empty()).then(|| name.to_owned());
+    CallFlowOptions { root: actual(root), to: actual(to), ..CallFlowOptions::default() }
 }
 
 fn chart(source: &str, root: &str, to: &str) -> FlowGraph {
@@ -101,10 +101,10 @@ fn node<'a>(graph: &'a FlowGraph, identity: &str) -> &'a FlowNode {
 /// Returns the hand-offs as `tail -> head: label`.
 fn hand_offs(graph: &FlowGraph) -> Vec<String> {
     let name = |id| &graph.node(id).identity;
-    let dashed = graph.edges().filter(|(.., arrow)| arrow.kind == EdgeKind::Data);
+    let dashed = graph.edges().filter(|(.., edge)| edge.kind == EdgeKind::Data);
     dashed
-        .map(|(_, from, to, arrow)| {
-            format!("{} -> {}: {}", name(from), name(to), arrow.words.join(" "))
+        .map(|(_, from, to, edge)| {
+            format!("{} -> {}: {}", name(from), name(to), edge.words.join(" "))
         })
         .collect()
 }

@@ -20,7 +20,7 @@ use super::ScipError;
 use super::wire::{Field, Fields, text};
 
 /// A place in a file: line from 0, and column in units of the document's encoding.
-pub(super) type Place = (u32, u32);
+pub(super) type Position = (u32, u32);
 
 /// A SCIP index: a compiler front end's symbol information, as written by `rust-analyzer scip .`.
 #[derive(Clone, Debug, Default)]
@@ -36,14 +36,14 @@ pub struct ScipIndex {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Document {
     pub(super) path: String,
-    pub(super) columns: Columns,
+    pub(super) columns: ColumnEncoding,
     /// Function occurrences only.
     pub(super) occurrences: Vec<Occurrence>,
 }
 
 /// The unit of column numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Columns {
+pub(super) enum ColumnEncoding {
     #[default]
     Bytes,
     Utf16,
@@ -55,10 +55,10 @@ pub(super) enum Columns {
 pub(super) struct Occurrence {
     /// Index in [`ScipIndex::names`]; same-named functions have distinct indices.
     pub(super) symbol: usize,
-    pub(super) start: Place,
-    pub(super) end: Place,
+    pub(super) start: Position,
+    pub(super) end: Position,
     /// The whole function, where this is its definition.
-    pub(super) body: Option<(Place, Place)>,
+    pub(super) body: Option<(Position, Position)>,
     pub(super) is_definition: bool,
 }
 
@@ -71,16 +71,16 @@ impl ScipIndex {
     pub fn read(path: &Path) -> Result<ScipIndex, ScipError> {
         let io = |error| ScipError::Io { path: path.to_owned(), error };
         let bytes = std::fs::read(path).map_err(io)?;
-        let folder = path.parent().filter(|folder| !folder.as_os_str().is_empty());
-        ScipIndex::parse(&bytes, folder.unwrap_or(Path::new(".")))
+        let dir = path.parent().filter(|dir| !dir.as_os_str().is_empty());
+        ScipIndex::parse(&bytes, dir.unwrap_or(Path::new(".")))
     }
 
-    /// Parses an index. Its paths are resolved relative to `folder` first.
+    /// Parses an index. Its paths are resolved relative to `dir` first.
     ///
     /// # Errors
     /// Fails if `bytes` is not a SCIP index.
-    pub fn parse(bytes: &[u8], folder: &Path) -> Result<ScipIndex, ScipError> {
-        let mut index = ScipIndex { roots: vec![folder.to_owned()], ..ScipIndex::default() };
+    pub fn parse(bytes: &[u8], dir: &Path) -> Result<ScipIndex, ScipError> {
+        let mut index = ScipIndex { roots: vec![dir.to_owned()], ..ScipIndex::default() };
         let mut known: HashMap<&str, usize> = HashMap::new();
         let mut fields = Fields::new(bytes, 0);
         while let Some((number, field)) = fields.next()? {
@@ -101,7 +101,7 @@ impl ScipIndex {
         while let Some((number, field)) = fields.next()? {
             if let (3, Field::Bytes(uri, at)) = (number, field) {
                 let uri = text(uri, at)?;
-                self.roots.extend(uri.strip_prefix("file://").map(unescaped));
+                self.roots.extend(uri.strip_prefix("file://").map(percent_decode));
             }
         }
         Ok(())
@@ -123,9 +123,9 @@ impl ScipIndex {
                 }
                 (6, Field::Number(encoding)) => {
                     document.columns = match encoding {
-                        2 => Columns::Utf16,
-                        3 => Columns::Characters,
-                        _ => Columns::Bytes,
+                        2 => ColumnEncoding::Utf16,
+                        3 => ColumnEncoding::Characters,
+                        _ => ColumnEncoding::Bytes,
                     };
                 }
                 _ => {}
@@ -147,15 +147,15 @@ impl ScipIndex {
         let mut fields = Fields::new(bytes, offset);
         while let Some((number, field)) = fields.next()? {
             match (number, field) {
-                (1, Field::Bytes(numbers, at)) => range = places(numbers, at)?,
+                (1, Field::Bytes(numbers, at)) => range = packed_range(numbers, at)?,
                 (2, Field::Bytes(name, at)) => symbol = text(name, at)?,
                 (3, Field::Number(roles)) => is_definition = roles & 1 != 0,
-                (7, Field::Bytes(numbers, at)) => body = places(numbers, at)?,
+                (7, Field::Bytes(numbers, at)) => body = packed_range(numbers, at)?,
                 (8 | 9, Field::Bytes(message, at)) => {
-                    typed_range = Some(typed_places(message, at, number == 9)?);
+                    typed_range = Some(typed_range_message(message, at, number == 9)?);
                 }
                 (10 | 11, Field::Bytes(message, at)) => {
-                    typed_body = Some(typed_places(message, at, number == 11)?);
+                    typed_body = Some(typed_range_message(message, at, number == 11)?);
                 }
                 _ => {}
             }
@@ -173,7 +173,7 @@ impl ScipIndex {
 }
 
 /// A range of SCIP: line, column, line, column; three numbers if both are on one line.
-fn places(bytes: &[u8], offset: usize) -> Result<Option<(Place, Place)>, ScipError> {
+fn packed_range(bytes: &[u8], offset: usize) -> Result<Option<(Position, Position)>, ScipError> {
     Ok(match Fields::packed(bytes, offset)? {
         ([line, start, end, _], 3) => Some(((line, start), (line, end))),
         ([line, start, last, end], 4) => Some(((line, start), (last, end))),
@@ -183,14 +183,18 @@ fn places(bytes: &[u8], offset: usize) -> Result<Option<(Place, Place)>, ScipErr
 
 /// Parses a range message: line, column, column; or, for several lines, line, column, line, column.
 /// Zero fields are omitted on the wire.
-fn typed_places(bytes: &[u8], offset: usize, has_lines: bool) -> Result<(Place, Place), ScipError> {
+fn typed_range_message(
+    bytes: &[u8],
+    offset: usize,
+    has_lines: bool,
+) -> Result<(Position, Position), ScipError> {
     let mut numbers = [0; 4];
     let mut fields = Fields::new(bytes, offset);
     while let Some((number, field)) = fields.next()? {
-        let place =
+        let slot =
             usize::try_from(number).ok().and_then(|field| numbers.get_mut(field.checked_sub(1)?));
-        if let (Some(place), Field::Number(value)) = (place, field) {
-            *place = u32::try_from(value).unwrap_or(u32::MAX);
+        if let (Some(slot), Field::Number(value)) = (slot, field) {
+            *slot = u32::try_from(value).unwrap_or(u32::MAX);
         }
     }
     let [line, start, third, fourth] = numbers;
@@ -212,7 +216,7 @@ fn function_name(symbol: &str) -> Option<&str> {
 }
 
 /// Percent-decodes the path of a URI.
-fn unescaped(path: &str) -> PathBuf {
+fn percent_decode(path: &str) -> PathBuf {
     percent_encoding::percent_decode_str(path).decode_utf8_lossy().into_owned().into()
 }
 
@@ -262,7 +266,7 @@ mod tests {
 
     #[test]
     fn project_root_may_contain_spaces() {
-        assert_eq!(unescaped("/a%20b/%e8%AF%bb%"), PathBuf::from("/a b/读%"));
+        assert_eq!(percent_decode("/a%20b/%e8%AF%bb%"), PathBuf::from("/a b/读%"));
     }
 
     #[test]
@@ -276,9 +280,9 @@ mod tests {
             // A range of five numbers.
             (&[0x12, 0x09, 0x12, 0x07, 0x0a, 0x05, 1, 2, 3, 4, 5], "byte 10: "),
         ];
-        for (bytes, words) in rows {
+        for (bytes, expected) in rows {
             let error = ScipIndex::parse(bytes, Path::new(".")).expect_err("no index");
-            assert!(error.to_string().contains(words), "{bytes:?}: {error}");
+            assert!(error.to_string().contains(expected), "{bytes:?}: {error}");
         }
     }
 }

@@ -15,8 +15,8 @@
 //! changed since indexing) are left unchanged and counted.
 
 mod index;
-mod places;
 mod sites;
+mod symbols;
 mod wire;
 
 use std::collections::{HashMap, HashSet};
@@ -26,8 +26,8 @@ use thiserror::Error;
 
 use super::{Call, CallKind, External, SourceGraph};
 pub use index::ScipIndex;
-use places::Places;
 use sites::{Site, sites};
+use symbols::SymbolMap;
 
 /// Counts of the corrections made with an index.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -78,120 +78,132 @@ impl SourceGraph {
     /// Corrects the calls with `index`, which must come from the same source, and returns the
     /// counts of corrections.
     pub fn correct(&mut self, index: &ScipIndex) -> CorrectionCounts {
-        let places = Places::new(self, index);
-        let mut correction = Correction::new(self, &places);
-        for site in sites(self, index, &places) {
+        let symbols = SymbolMap::new(self, index);
+        let mut correction = Correction::new(self, &symbols);
+        for site in sites(self, index, &symbols) {
             correction.site(self, &site);
         }
-        let Correction { precise, wrong, resolved_indices, made, outside, inside, .. } = correction;
-        keep(&mut self.calls, |number, _| !wrong.contains(&number));
-        keep(&mut self.unresolved, |number, _| !resolved_indices.contains(&number));
-        keep(&mut self.external, |_, it| !inside.contains(&(it.from, it.line, it.name.clone())));
-        self.calls.extend(made);
-        self.external.extend(outside);
-        self.put_in_order();
-        precise
+        let Correction {
+            counts,
+            false_calls,
+            resolved_indices,
+            added_calls,
+            added_external,
+            false_external,
+            ..
+        } = correction;
+        retain_indexed(&mut self.calls, |number, _| !false_calls.contains(&number));
+        retain_indexed(&mut self.unresolved, |number, _| !resolved_indices.contains(&number));
+        retain_indexed(&mut self.external, |_, external| {
+            !false_external.contains(&(external.from, external.line, external.name.clone()))
+        });
+        self.calls.extend(added_calls);
+        self.external.extend(added_external);
+        self.sort_and_dedup();
+        counts
     }
 }
 
 /// Retains the elements of `all` whose index `is_kept` accepts.
-fn keep<T>(all: &mut Vec<T>, is_kept: impl Fn(usize, &T) -> bool) {
+fn retain_indexed<T>(all: &mut Vec<T>, is_kept: impl Fn(usize, &T) -> bool) {
     let mut numbers = 0..;
     all.retain(|element| numbers.next().is_some_and(|number| is_kept(number, element)));
 }
 
 /// State of an ongoing graph correction.
 struct Correction<'a> {
-    places: &'a Places<'a>,
-    precise: CorrectionCounts,
+    symbols: &'a SymbolMap<'a>,
+    counts: CorrectionCounts,
     /// Indices of unresolved calls, by caller and line.
-    open: HashMap<(usize, u32), Vec<usize>>,
+    unresolved_by_line: HashMap<(usize, u32), Vec<usize>>,
     /// Indices of those that are now resolved.
     resolved_indices: HashSet<usize>,
     /// Indices of false calls.
-    wrong: HashSet<usize>,
-    made: Vec<Call>,
-    outside: Vec<External>,
+    false_calls: HashSet<usize>,
+    added_calls: Vec<Call>,
+    added_external: Vec<External>,
     /// Calls wrongly classified as external: caller, line and name.
-    inside: HashSet<(usize, u32, String)>,
+    false_external: HashSet<(usize, u32, String)>,
 }
 
 impl<'a> Correction<'a> {
-    fn new(graph: &SourceGraph, places: &'a Places<'a>) -> Self {
-        let mut open: HashMap<(usize, u32), Vec<usize>> = HashMap::new();
+    fn new(graph: &SourceGraph, symbols: &'a SymbolMap<'a>) -> Self {
+        let mut unresolved_here: HashMap<(usize, u32), Vec<usize>> = HashMap::new();
         for (number, unresolved) in graph.unresolved.iter().enumerate() {
-            open.entry((unresolved.from, unresolved.line)).or_default().push(number);
+            unresolved_here.entry((unresolved.from, unresolved.line)).or_default().push(number);
         }
-        let (functions, known) = (places.functions, places.known);
+        let (functions, known) = (symbols.functions, symbols.known);
         Correction {
-            places,
-            precise: CorrectionCounts { functions, known, ..CorrectionCounts::default() },
-            open,
+            symbols,
+            counts: CorrectionCounts { functions, known, ..CorrectionCounts::default() },
+            unresolved_by_line: unresolved_here,
             resolved_indices: HashSet::new(),
-            wrong: HashSet::new(),
-            made: Vec::new(),
-            outside: Vec::new(),
-            inside: HashSet::new(),
+            false_calls: HashSet::new(),
+            added_calls: Vec::new(),
+            added_external: Vec::new(),
+            false_external: HashSet::new(),
         }
     }
 
     /// Corrects the calls of one name on one line.
     fn site(&mut self, graph: &mut SourceGraph, site: &Site) {
-        let ours: HashSet<usize> =
-            site.uses.iter().filter_map(|reference| reference.callee).collect();
+        let source_callees: HashSet<usize> =
+            site.references.iter().filter_map(|reference| reference.callee).collect();
         let mut known: HashSet<usize> = HashSet::new();
         for number in &site.calls {
             let call = &mut graph.calls[*number];
             let ends = [Some(call.to), call.declared];
-            let right: Vec<usize> =
-                ends.into_iter().flatten().filter(|end| ours.contains(end)).collect();
-            known.extend(&right);
+            let confirmed: Vec<usize> =
+                ends.into_iter().flatten().filter(|end| source_callees.contains(end)).collect();
+            known.extend(&confirmed);
             // A call generated by a macro may not appear in the file.
-            let can_be_wrong = self.places.is_known(call.to) && call.kind != CallKind::Macro;
-            if right.is_empty() && can_be_wrong {
-                self.wrong.insert(*number);
-                self.precise.taken_back += 1;
+            let is_refutable = self.symbols.is_known(call.to) && call.kind != CallKind::Macro;
+            if confirmed.is_empty() && is_refutable {
+                self.false_calls.insert(*number);
+                self.counts.taken_back += 1;
                 let (from, name, line) = (site.from, site.name.clone(), site.line);
-                let is_outside = site.uses.iter().any(|of| of.callee.is_none());
-                self.outside.extend(is_outside.then_some(External { from, name, line }));
-            } else if !right.is_empty() && call.is_by_name {
+                let is_external =
+                    site.references.iter().any(|reference| reference.callee.is_none());
+                self.added_external.extend(is_external.then_some(External { from, name, line }));
+            } else if !confirmed.is_empty() && call.is_by_name {
                 call.is_by_name = false;
-                self.precise.confirmed += 1;
+                self.counts.confirmed += 1;
             }
         }
-        for of in &site.uses {
-            match of.callee {
+        for reference in &site.references {
+            match reference.callee {
                 Some(callee) if known.insert(callee) => {
                     match self.mark_resolved(graph, site) {
-                        true => self.precise.resolved += 1,
-                        false => self.precise.added += 1,
+                        true => self.counts.resolved += 1,
+                        false => self.counts.added += 1,
                     }
-                    self.add(graph, site, callee, of.kind);
+                    self.add(graph, site, callee, reference.kind);
                 }
                 // A repeat on the same line.
-                Some(_) => self.precise.resolved += usize::from(self.mark_resolved(graph, site)),
+                Some(_) => self.counts.resolved += usize::from(self.mark_resolved(graph, site)),
                 None if self.mark_resolved(graph, site) => {
-                    self.precise.resolved_outside += 1;
+                    self.counts.resolved_outside += 1;
                     let (from, name, line) = (site.from, site.name.clone(), site.line);
-                    self.outside.push(External { from, name, line });
+                    self.added_external.push(External { from, name, line });
                 }
                 None => {}
             }
         }
-        if site.uses.iter().all(|of| of.callee.is_some()) {
-            self.inside.insert((site.from, site.line, site.name.clone()));
+        if site.references.iter().all(|reference| reference.callee.is_some()) {
+            self.false_external.insert((site.from, site.line, site.name.clone()));
         }
     }
 
     /// Marks an unresolved call of this name on this line as resolved; returns whether there was
     /// one.
     fn mark_resolved(&mut self, graph: &SourceGraph, site: &Site) -> bool {
-        let open = self.open.get(&(site.from, site.line)).map_or(&[][..], Vec::as_slice);
-        let is_it = |number: &&usize| {
-            last(&graph.unresolved[**number].text) == site.name
+        let unresolved_here =
+            self.unresolved_by_line.get(&(site.from, site.line)).map_or(&[][..], Vec::as_slice);
+        let is_match = |number: &&usize| {
+            last_segment(&graph.unresolved[**number].text) == site.name
                 && !self.resolved_indices.contains(number)
         };
-        let found = open.iter().find(is_it).copied();
+        let found = unresolved_here.iter().find(is_match).copied();
         found.is_some_and(|number| self.resolved_indices.insert(number))
     }
 
@@ -208,18 +220,18 @@ impl<'a> Correction<'a> {
         };
         let implementations = match graph.functions[callee].has_body {
             true => Vec::new(),
-            false => self.places.implementations(graph, callee),
+            false => self.symbols.implementations(graph, callee),
         };
         if implementations.is_empty() {
-            self.made.push(call(callee, kind, None));
+            self.added_calls.push(call(callee, kind, None));
         }
         let kind = if kind == CallKind::Value { kind } else { CallKind::Trait };
-        self.made.extend(implementations.into_iter().map(|to| call(to, kind, Some(callee))));
+        self.added_calls.extend(implementations.into_iter().map(|to| call(to, kind, Some(callee))));
     }
 }
 
 /// Returns the name after the path or receiver: `get` for `Cart::get` and `.get()`.
-fn last(text: &str) -> &str {
+fn last_segment(text: &str) -> &str {
     let text = text.strip_suffix("()").unwrap_or(text);
     text.rsplit(['.', ':']).next().unwrap_or(text)
 }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::index::{Columns, Document, Occurrence, Place, ScipIndex};
-use super::places::{Places, own_name};
+use super::index::{ColumnEncoding, Document, Occurrence, Position, ScipIndex};
+use super::symbols::{SymbolMap, short_name};
 use crate::input::from_source::{CallKind, SourceGraph};
 
 /// A name in one line of a function.
@@ -15,13 +15,13 @@ pub(super) struct Site {
     pub(super) line: u32,
     pub(super) name: String,
     /// The referent of each occurrence of the name.
-    pub(super) uses: Vec<Use>,
+    pub(super) references: Vec<Reference>,
     /// Indices of the known calls at this site.
     pub(super) calls: Vec<usize>,
 }
 
 /// The referent of a name.
-pub(super) struct Use {
+pub(super) struct Reference {
     /// The function, if it is one of the source.
     pub(super) callee: Option<usize>,
     /// The syntactic form of the call.
@@ -30,12 +30,12 @@ pub(super) struct Use {
 
 /// Returns all sites where a function of `graph` references a function, sorted by function, line
 /// and name.
-pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, places: &Places<'_>) -> Vec<Site> {
+pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, symbols: &SymbolMap<'_>) -> Vec<Site> {
     let mut sites: BTreeMap<(usize, u32, &str), Site> = BTreeMap::new();
-    for (document, file) in &places.documents {
+    for (document, file) in &symbols.documents {
         let text = std::fs::read_to_string(file).unwrap_or_default();
         let lines: Vec<&str> = text.lines().collect();
-        let bodies = bodies(document, places);
+        let bodies = bodies(document, symbols);
         for occurrence in document.occurrences.iter().filter(|occurrence| !occurrence.is_definition)
         {
             let (line, name) = (occurrence.start.0 + 1, index.names[occurrence.symbol].as_str());
@@ -46,14 +46,15 @@ pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, places: &Places<'_>)
                 from,
                 line,
                 name: name.to_owned(),
-                uses: Vec::new(),
+                references: Vec::new(),
                 calls: Vec::new(),
             });
-            site.uses.push(Use { callee: places.function_of(occurrence.symbol), kind });
+            site.references
+                .push(Reference { callee: symbols.function_of(occurrence.symbol), kind });
         }
     }
     for (number, call) in graph.calls.iter().enumerate() {
-        let name = own_name(&graph.functions[call.to].name);
+        let name = short_name(&graph.functions[call.to].name);
         if let Some(site) = sites.get_mut(&(call.from, call.line, name)) {
             site.calls.push(number);
         }
@@ -62,11 +63,11 @@ pub(super) fn sites(graph: &SourceGraph, index: &ScipIndex, places: &Places<'_>)
 }
 
 /// Returns a document's functions with their text ranges, sorted by start.
-fn bodies(document: &Document, places: &Places<'_>) -> Vec<(Place, Place, usize)> {
+fn bodies(document: &Document, symbols: &SymbolMap<'_>) -> Vec<(Position, Position, usize)> {
     let defined = document.occurrences.iter().filter(|occurrence| occurrence.is_definition);
-    let body = |of: &Occurrence| {
-        let (start, end) = of.body?;
-        Some((start, end, places.function_of(of.symbol)?))
+    let body = |occurrence: &Occurrence| {
+        let (start, end) = occurrence.body?;
+        Some((start, end, symbols.function_of(occurrence.symbol)?))
     };
     let mut bodies: Vec<_> = defined.filter_map(body).collect();
     bodies.order();
@@ -74,27 +75,28 @@ fn bodies(document: &Document, places: &Places<'_>) -> Vec<(Place, Place, usize)
 }
 
 /// Returns the innermost function around a position.
-fn innermost(bodies: &[(Place, Place, usize)], place: Place) -> Option<usize> {
-    let begun = bodies.partition_point(|(start, ..)| *start <= place);
-    let around = bodies[..begun].iter().rev().find(|(_, end, _)| place < *end);
+fn innermost(bodies: &[(Position, Position, usize)], position: Position) -> Option<usize> {
+    let started = bodies.partition_point(|(start, ..)| *start <= position);
+    let around = bodies[..started].iter().rev().find(|(_, end, _)| position < *end);
     around.map(|(.., function)| *function)
 }
 
 /// Classifies a reference by the text around it on its line. Returns `None` in an import, or if the
 /// name is not there: for an operator, or after the file has changed.
-fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: Columns) -> Option<CallKind> {
+fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: ColumnEncoding) -> Option<CallKind> {
     let line = lines.get(at.start.0 as usize)?;
-    let (start, end) = (byte_of(line, at.start.1, columns), byte_of(line, at.end.1, columns));
+    let (start, end) =
+        (byte_offset(line, at.start.1, columns), byte_offset(line, at.end.1, columns));
     let is_import = line.trim_start().starts_with("use ");
     if is_import || at.start.0 != at.end.0 || line.get(start..end)? != name {
         return None;
     }
     let before = line.get(..start)?.trim_end();
-    let mut behind = line.get(end..)?.trim_start();
-    if let Some(generics) = behind.strip_prefix("::<") {
-        behind = behind_brackets(generics).trim_start();
+    let mut after = line.get(end..)?.trim_start();
+    if let Some(generics) = after.strip_prefix("::<") {
+        after = after_generics(generics).trim_start();
     }
-    Some(match (behind.starts_with('('), before.ends_with('.')) {
+    Some(match (after.starts_with('('), before.ends_with('.')) {
         (true, true) => CallKind::Method,
         (true, false) => CallKind::Direct,
         (false, _) => CallKind::Value,
@@ -102,7 +104,7 @@ fn kind(lines: &[&str], at: &Occurrence, name: &str, columns: Columns) -> Option
 }
 
 /// Returns the text after the `>` that closes a `<` preceding `text`.
-fn behind_brackets(text: &str) -> &str {
+fn after_generics(text: &str) -> &str {
     let mut depth = 1;
     let mut last = ' ';
     for (at, character) in text.char_indices() {
@@ -120,18 +122,20 @@ fn behind_brackets(text: &str) -> &str {
 }
 
 /// Converts a column to a byte offset in its line.
-fn byte_of(line: &str, column: u32, columns: Columns) -> usize {
+fn byte_offset(line: &str, column: u32, columns: ColumnEncoding) -> usize {
     let column = column as usize;
     match columns {
-        Columns::Bytes => column,
-        Columns::Characters => line.char_indices().nth(column).map_or(line.len(), |(at, _)| at),
-        Columns::Utf16 => {
+        ColumnEncoding::Bytes => column,
+        ColumnEncoding::Characters => {
+            line.char_indices().nth(column).map_or(line.len(), |(at, _)| at)
+        }
+        ColumnEncoding::Utf16 => {
             let mut units = 0;
             let mut characters = line.char_indices();
             let found = characters.find(|(_, character)| {
-                let is_there = units >= column;
+                let is_present = units >= column;
                 units += character.len_utf16();
-                is_there
+                is_present
             });
             found.map_or(line.len(), |(at, _)| at)
         }
@@ -157,9 +161,9 @@ mod tests {
             let at = line.find(name).unwrap_or_default();
             let before = &line[..at];
             let counts = [
-                (Columns::Bytes, at, name.len()),
-                (Columns::Utf16, before.encode_utf16().count(), name.len()),
-                (Columns::Characters, before.chars().count(), name.len()),
+                (ColumnEncoding::Bytes, at, name.len()),
+                (ColumnEncoding::Utf16, before.encode_utf16().count(), name.len()),
+                (ColumnEncoding::Characters, before.chars().count(), name.len()),
             ];
             for (columns, start, length) in counts {
                 let occurrence = Occurrence {
@@ -177,11 +181,11 @@ mod tests {
     }
 
     #[test]
-    fn a_place_belongs_to_the_innermost_function_around_it() {
+    fn a_position_belongs_to_the_innermost_function() {
         let bodies = [((1, 0), (9, 1), 7), ((2, 4), (3, 5), 8), ((11, 0), (12, 1), 9)];
         let rows = [((1, 3), Some(7)), ((2, 9), Some(8)), ((5, 0), Some(7)), ((10, 0), None)];
-        for (place, expected) in rows {
-            assert_eq!(innermost(&bodies, place), expected, "{place:?}");
+        for (position, expected) in rows {
+            assert_eq!(innermost(&bodies, position), expected, "{position:?}");
         }
     }
 }

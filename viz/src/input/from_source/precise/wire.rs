@@ -33,31 +33,33 @@ impl<'a> Fields<'a> {
             return Ok(None);
         }
         let start = self.at;
-        let tag = self.number()?;
+        let tag = self.varint()?;
         let field = match tag & 7 {
-            0 => Field::Number(self.number()?),
+            0 => Field::Number(self.varint()?),
             1 => self.take(8).map(|_| Field::Fixed)?,
             2 => {
-                let length = usize::try_from(self.number()?).unwrap_or(usize::MAX);
+                let length = usize::try_from(self.varint()?).unwrap_or(usize::MAX);
                 let (at, bytes) = (self.at, self.take(length)?);
                 Field::Bytes(bytes, self.offset + at)
             }
             5 => self.take(4).map(|_| Field::Fixed)?,
-            _ => return Err(self.fault(start, "this is no field of a protobuf message")),
+            _ => return Err(self.error(start, "this is no field of a protobuf message")),
         };
         Ok(Some((tag >> 3, field)))
     }
 
     /// Packed numbers, of which no message of SCIP has more than four.
     pub(super) fn packed(bytes: &'a [u8], offset: usize) -> Result<([u32; 4], usize), ScipError> {
-        let mut of = Fields::new(bytes, offset);
+        let mut reader = Fields::new(bytes, offset);
         let (mut numbers, mut count) = ([0; 4], 0);
-        while of.at < of.bytes.len() {
-            let start = of.at;
-            let number = of.number()?;
+        while reader.at < reader.bytes.len() {
+            let start = reader.at;
+            let number = reader.varint()?;
             match (numbers.get_mut(count), u32::try_from(number)) {
-                (Some(place), Ok(number)) => *place = number,
-                _ => return Err(of.fault(start, "a range has three or four numbers of 32 bits")),
+                (Some(slot), Ok(number)) => *slot = number,
+                _ => {
+                    return Err(reader.error(start, "a range has three or four numbers of 32 bits"));
+                }
             }
             count += 1;
         }
@@ -65,12 +67,12 @@ impl<'a> Fields<'a> {
     }
 
     /// Reads a varint.
-    fn number(&mut self) -> Result<u64, ScipError> {
+    fn varint(&mut self) -> Result<u64, ScipError> {
         let start = self.at;
         let mut number = 0u64;
         for shift in (0..64).step_by(7) {
             let Some(byte) = self.bytes.get(self.at) else {
-                return Err(self.fault(start, "the file ends within a number"));
+                return Err(self.error(start, "the file ends within a number"));
             };
             self.at += 1;
             number |= u64::from(byte & 0x7f) << shift;
@@ -78,7 +80,7 @@ impl<'a> Fields<'a> {
                 return Ok(number);
             }
         }
-        Err(self.fault(start, "a number has more than 64 bits"))
+        Err(self.error(start, "a number has more than 64 bits"))
     }
 
     fn take(&mut self, length: usize) -> Result<&'a [u8], ScipError> {
@@ -88,11 +90,11 @@ impl<'a> Fields<'a> {
                 self.at += length;
                 Ok(bytes)
             }
-            None => Err(self.fault(self.at, "a field is longer than what is around it")),
+            None => Err(self.error(self.at, "a field is longer than what is around it")),
         }
     }
 
-    fn fault(&self, at: usize, why: &'static str) -> ScipError {
+    fn error(&self, at: usize, why: &'static str) -> ScipError {
         ScipError::Damaged { byte: self.offset + at, why }
     }
 }

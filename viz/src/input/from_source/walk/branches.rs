@@ -3,7 +3,7 @@
 use proc_macro2::LineColumn;
 use syn::{Expr, ExprIf, ExprMatch, Pat, Stmt};
 
-use super::pattern::merge;
+use super::pattern::merge_types;
 use super::{Walker, line};
 use crate::input::from_source::outline::{Block, BlockKind, NameId, TextRange};
 use crate::input::from_source::ty::Ty;
@@ -21,7 +21,7 @@ impl Walker<'_, '_> {
             _ => None,
         };
         self.scoped(|walker| {
-            let mentions = walker.noted.mentions.len();
+            let mentions = walker.collected.mentions.len();
             walker.condition(&expr.cond);
             let block = Block {
                 kind: match (pattern.is_some_and(only_unwraps), is_else_if) {
@@ -49,7 +49,7 @@ impl Walker<'_, '_> {
                     walker.in_block(block, |walker| walker.expr(branch)).1
                 }
             });
-            either(then, otherwise)
+            branch_type(then, otherwise)
         })
     }
 
@@ -69,7 +69,7 @@ impl Walker<'_, '_> {
             let closing = body.map(|body| body.brace_token.span.close());
             previous_end =
                 arm.comma.as_ref().map(|comma| comma.spans[0]).or(closing).map(|end| end.end());
-            if cfg::is_left_out(&arm.attrs) {
+            if cfg::is_excluded(&arm.attrs) {
                 continue;
             }
             let block = Block {
@@ -84,7 +84,7 @@ impl Walker<'_, '_> {
             };
             let (_, ty) = self.in_block(block, |walker| {
                 walker.scoped(|walker| {
-                    let mentions = walker.noted.mentions.len();
+                    let mentions = walker.collected.mentions.len();
                     walker.bind(&arm.pat, &value);
                     let (block, variants) =
                         (walker.recorder.block, walker.variants_since(mentions));
@@ -92,7 +92,7 @@ impl Walker<'_, '_> {
                     walker.expr(&arm.body)
                 })
             });
-            result = either(result, Some(ty));
+            result = branch_type(result, Some(ty));
         }
         result
     }
@@ -107,7 +107,7 @@ impl Walker<'_, '_> {
 
     /// Returns the variants that were mentioned since there were `mentions` mentions.
     fn variants_since(&self, mentions: usize) -> Vec<NameId> {
-        let mentioned = self.noted.mentions[mentions..].iter().map(|mention| mention.to);
+        let mentioned = self.collected.mentions[mentions..].iter().map(|mention| mention.to);
         mentioned.filter(|id| self.tables.names[*id].kind == NameKind::Variant).collect()
     }
 }
@@ -146,11 +146,11 @@ fn ends_with_return(block: &syn::Block) -> bool {
 }
 
 /// Returns the type of a branching: that of the first branch whose type is known.
-fn either(first: Ty, second: Option<Ty>) -> Ty {
+fn branch_type(first: Ty, second: Option<Ty>) -> Ty {
     match (first, second) {
         (Ty::Unknown, Some(second)) => second,
         // An empty list or `None` in one branch is less informative than the other branch.
-        (first, Some(second)) => merge(&first, &second),
+        (first, Some(second)) => merge_types(&first, &second),
         (first, None) => first,
     }
 }

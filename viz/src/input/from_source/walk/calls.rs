@@ -2,17 +2,17 @@
 
 use syn::{Expr, ExprCall, ExprMethodCall, GenericArgument};
 
-use super::path::Named;
-use super::pattern::merge;
+use super::path::PathTarget;
+use super::pattern::merge_types;
 use super::record::CallRole;
-use super::{At, Walker, line, path_line};
-use crate::input::from_source::collect::text;
-use crate::input::from_source::lookup::Found;
+use super::{CallInfo, Walker, line, path_line};
+use crate::input::from_source::collect::ident_text;
+use crate::input::from_source::lookup::MethodResolution;
 use crate::input::from_source::outline::StepKind;
 use crate::input::from_source::std_names::is_std;
 use crate::input::from_source::std_types;
-use crate::input::from_source::tables::{Key, Owner};
-use crate::input::from_source::ty::{Known, Ty, unify};
+use crate::input::from_source::tables::{Owner, ReceiverKey};
+use crate::input::from_source::ty::{Substitutions, Ty, unify};
 use crate::input::from_source::{CallKind, UnresolvedReason};
 
 type Args = syn::punctuated::Punctuated<Expr, syn::Token![,]>;
@@ -25,106 +25,111 @@ impl Walker<'_, '_> {
             callee = &inner.expr;
         }
         let Expr::Path(path) = callee else {
-            let at = At { line: line(call.paren_token.span.open()), kind: CallKind::Direct };
+            let at = CallInfo { line: line(call.paren_token.span.open()), kind: CallKind::Direct };
             let ty = self.expr(callee);
             let args = self.arguments(&call.args, &self.inputs_of(&ty));
             self.call_step(StepKind::Invoke, at.line);
             return self.value_call(&ty, &args, "a value", at);
         };
-        let at = At { line: path_line(&path.path), kind: CallKind::Direct };
+        let at = CallInfo { line: path_line(&path.path), kind: CallKind::Direct };
         self.announce_call(&path.path);
         let uses = self.recorder.parameter_uses;
-        match self.named(path) {
-            Named::Variable(ty) => {
+        match self.resolve_path(path) {
+            PathTarget::Variable(ty) => {
                 let name = path.path.get_ident().map(|ident| ident.to_string()).unwrap_or_default();
                 let args = self.arguments(&call.args, &self.inputs_of(&ty));
                 if self.is_parameter(&name) {
                     self.call_step(StepKind::InvokeParameter, at.line);
-                } else if !matches!(&ty, Ty::Function(made) if made.is_known) {
+                } else if !matches!(&ty, Ty::Function(value) if value.is_known) {
                     self.call_step(StepKind::Invoke, at.line);
                 }
                 self.value_call(&ty, &args, &name, at)
             }
-            Named::Function(index) => {
+            PathTarget::Function(index) => {
                 let inputs = self.tables.functions[index].inputs.clone();
                 let args = self.arguments(&call.args, &inputs);
-                self.edge(index, at, None, false);
-                self.returned(index, None, &args)
+                self.record_call(index, at, None, false);
+                self.return_type(index, None, &args)
             }
-            Named::Member(ty, name) => self.member_call(&ty, &name, &call.args, at),
-            Named::OfTrait(of, name) => match self.tables.declared(of, &name) {
+            PathTarget::Member(ty, name) => self.member_call(&ty, &name, &call.args, at),
+            PathTarget::TraitMember(owner, name) => match self.tables.trait_method(owner, &name) {
                 Some(declared) => {
                     let args = self.arguments(&call.args, &[]);
-                    let this = &self.tables.functions[declared];
-                    let receiver = args.first().filter(|_| this.has_self);
+                    let def = &self.tables.functions[declared];
+                    let receiver = args.first().filter(|_| def.has_self);
                     match receiver.map(|ty| self.tables.method(self.module, ty, &name)) {
-                        Some(Found::Function(index, ty)) => {
+                        Some(MethodResolution::Function(index, ty)) => {
                             // The path names the trait, even if other traits have such a method.
                             let named = match ty {
                                 Ty::Local(local, _) => self
                                     .tables
                                     .trait_methods(local, &name)
-                                    .find(|(candidate, _)| *candidate == of),
+                                    .find(|(candidate, _)| *candidate == owner),
                                 _ => None,
                             };
-                            self.edge(
+                            self.record_call(
                                 named.map_or(index, |(_, function)| function),
                                 at,
                                 None,
                                 false,
                             );
                         }
-                        _ => self.dispatch(declared, at),
+                        _ => self.record_trait_call(declared, at),
                     }
-                    self.returned(declared, receiver.cloned().as_ref(), &args)
+                    self.return_type(declared, receiver.cloned().as_ref(), &args)
                 }
                 None => {
                     self.arguments(&call.args, &[]);
-                    self.outside(&name, at.line);
+                    self.record_external(&name, at.line);
                     Ty::Unknown
                 }
             },
-            Named::Struct(index) => {
-                self.mention(index, "", at.line);
+            PathTarget::Struct(index) => {
+                self.record_mention(index, "", at.line);
                 let fields = self.tables.types[index].fields.clone();
                 self.announce_role(CallRole::Store(None));
-                let made = self.made(index, &fields, &call.args);
+                let value = self.constructor_call(index, &fields, &call.args);
                 self.build_step(index, "", at.line, uses);
-                made
+                value
             }
-            Named::Variant(index, variant) => {
-                self.mention(index, &variant, at.line);
+            PathTarget::Variant(index, variant) => {
+                self.record_mention(index, &variant, at.line);
                 let fields = self.tables.types[index].variants.get(&variant).cloned();
                 let slot = self.touch_slot(index, &variant);
                 self.announce_role(CallRole::Store(slot));
-                let made = self.made(index, &fields.unwrap_or_default(), &call.args);
+                let value = self.constructor_call(index, &fields.unwrap_or_default(), &call.args);
                 self.build_step(index, &variant, at.line, uses);
-                made
+                value
             }
-            Named::Constant(index) => {
+            PathTarget::Constant(index) => {
                 let ty = self.tables.constants[index].2.clone();
                 let args = self.arguments(&call.args, &self.inputs_of(&ty));
                 self.value_call(&ty, &args, "a constant", at)
             }
-            Named::Outside(above, name) => {
-                self.outside_call(above.as_deref(), &name, &call.args, at)
+            PathTarget::External(qualifier, name) => {
+                self.external_call(qualifier.as_deref(), &name, &call.args, at)
             }
-            Named::Nothing => {
+            PathTarget::Unresolved => {
                 self.arguments(&call.args, &[]);
                 let names = crate::input::from_source::lower::segments(&path.path);
-                self.unresolved(names.join("::"), at.line, UnresolvedReason::Path);
+                self.record_unresolved(names.join("::"), at.line, UnresolvedReason::Path);
                 Ty::Unknown
             }
         }
     }
 
     /// Handles the construction of a tuple struct or variant.
-    fn made(&mut self, index: usize, fields: &[(std::rc::Rc<str>, Ty)], args: &Args) -> Ty {
-        let wanted: Vec<Ty> = fields.iter().map(|(_, ty)| ty.clone()).collect();
-        let given = self.arguments(args, &wanted);
-        let mut known = Known::new();
-        for (wanted, given) in wanted.iter().zip(&given) {
-            unify(wanted, given, &mut known);
+    fn constructor_call(
+        &mut self,
+        index: usize,
+        fields: &[(std::rc::Rc<str>, Ty)],
+        args: &Args,
+    ) -> Ty {
+        let expected: Vec<Ty> = fields.iter().map(|(_, ty)| ty.clone()).collect();
+        let actual = self.arguments(args, &expected);
+        let mut known = Substitutions::new();
+        for (expected, actual) in expected.iter().zip(&actual) {
+            unify(expected, actual, &mut known);
         }
         let params = self.tables.types[index].params.iter();
         let args = params.map(|param| known.get(param).cloned().unwrap_or(Ty::Unknown));
@@ -132,8 +137,8 @@ impl Walker<'_, '_> {
     }
 
     /// Handles a call of a function value.
-    fn value_call(&mut self, ty: &Ty, _args: &[Ty], name: &str, at: At) -> Ty {
-        let mut ty = self.as_outside(&self.looked_through(ty));
+    fn value_call(&mut self, ty: &Ty, _args: &[Ty], name: &str, at: CallInfo) -> Ty {
+        let mut ty = self.as_external(&self.unwrap_wrappers(ty));
         if let Ty::Foreign(_, args) = &ty
             && let [inner @ Ty::Function(_)] = &args[..]
         {
@@ -142,38 +147,38 @@ impl Walker<'_, '_> {
         match &ty {
             Ty::Function(signature) => {
                 if !signature.is_known {
-                    self.unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
+                    self.record_unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
                 }
-                self.tables.normal(&signature.output)
+                self.tables.normalize(&signature.output)
             }
             _ => {
-                self.unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
+                self.record_unresolved(name.to_owned(), at.line, UnresolvedReason::Value);
                 Ty::Unknown
             }
         }
     }
 
     /// `Type::f(..)`.
-    fn member_call(&mut self, ty: &Ty, name: &str, args: &Args, at: At) -> Ty {
-        let ty = &self.tables.normal(ty);
+    fn member_call(&mut self, ty: &Ty, name: &str, args: &Args, at: CallInfo) -> Ty {
+        let ty = &self.tables.normalize(ty);
         match self.tables.method(self.module, ty, name) {
-            Found::Function(index, _) => {
-                let known = self.known_of(index, ty);
+            MethodResolution::Function(index, _) => {
+                let known = self.receiver_substitutions(index, ty);
                 let inputs = self.inputs_with_self(index, &known);
                 let args = self.arguments(args, &inputs);
                 // The argument decides between `From<A>` and `From<B>`.
-                let index = self.overload(index, name, &args);
-                self.edge(index, at, None, false);
-                self.returned(index, Some(ty), &args)
+                let index = self.select_overload(index, name, &args);
+                self.record_call(index, at, None, false);
+                self.return_type(index, Some(ty), &args)
             }
-            Found::Trait(declared, _) => {
+            MethodResolution::Trait(declared, _) => {
                 let args = self.arguments(args, &[]);
-                self.dispatch(declared, at);
-                self.returned(declared, Some(ty), &args)
+                self.record_trait_call(declared, at);
+                self.return_type(declared, Some(ty), &args)
             }
-            Found::Outside(_) | Found::Unknown => {
+            MethodResolution::External(_) | MethodResolution::Unknown => {
                 let args = self.arguments(args, &[]);
-                self.outside(name, at.line);
+                self.record_external(name, at.line);
                 self.boundary_step(self.owner_name(ty), name, at.line, false);
                 match (ty, name) {
                     (Ty::Local(..), "default" | "from" | "clone" | "from_iter") => ty.clone(),
@@ -181,7 +186,7 @@ impl Walker<'_, '_> {
                         Ty::foreign("Result", [ty.clone(), Ty::Unknown])
                     }
                     (Ty::Foreign(outer, _), _) => {
-                        merge(ty, &std_types::constructed(outer, name, &args))
+                        merge_types(ty, &std_types::constructor_result(outer, name, &args))
                     }
                     _ => Ty::Unknown,
                 }
@@ -190,10 +195,10 @@ impl Walker<'_, '_> {
     }
 
     /// Types of the arguments of `f`, with `self` first where it has one.
-    fn inputs_with_self(&self, index: usize, known: &Known) -> Vec<Ty> {
-        let this = &self.tables.functions[index];
-        let own = this.inputs.iter().map(|ty| ty.with(known));
-        match this.has_self {
+    fn inputs_with_self(&self, index: usize, known: &Substitutions) -> Vec<Ty> {
+        let def = &self.tables.functions[index];
+        let own = def.inputs.iter().map(|ty| ty.substitute(known));
+        match def.has_self {
             true => std::iter::once(Ty::Unknown).chain(own).collect(),
             false => own.collect(),
         }
@@ -201,22 +206,23 @@ impl Walker<'_, '_> {
 
     /// Selects, among several impls of one trait for one type, the function that accepts these
     /// arguments.
-    fn overload(&self, index: usize, name: &str, args: &[Ty]) -> usize {
-        let Owner::Impl(of) = self.tables.functions[index].owner else { return index };
-        let key = match &self.tables.impls[of].self_ty {
-            Ty::Local(index, _) => Key::Local(*index),
-            Ty::Foreign(name, _) => Key::Foreign(name.clone()),
+    fn select_overload(&self, index: usize, name: &str, args: &[Ty]) -> usize {
+        let Owner::Impl(owner) = self.tables.functions[index].owner else { return index };
+        let key = match &self.tables.impls[owner].self_ty {
+            Ty::Local(index, _) => ReceiverKey::Local(*index),
+            Ty::Foreign(name, _) => ReceiverKey::Foreign(name.clone()),
             _ => return index,
         };
         let all = self.tables.methods.get(&key).and_then(|methods| methods.get(name));
         let Some(all) = all.filter(|all| all.len() > 1) else { return index };
         let fits = |function: &&usize| {
-            let this = &self.tables.functions[**function];
-            let given = if this.has_self { args.get(1..).unwrap_or(&[]) } else { args };
-            this.inputs.len() == given.len()
-                && this.inputs.iter().zip(given).all(|(wanted, given)| {
-                    let (wanted, given) = (self.looked_through(wanted), self.looked_through(given));
-                    match (&wanted, &given) {
+            let def = &self.tables.functions[**function];
+            let actual = if def.has_self { args.get(1..).unwrap_or(&[]) } else { args };
+            def.inputs.len() == actual.len()
+                && def.inputs.iter().zip(actual).all(|(expected, actual)| {
+                    let (expected, actual) =
+                        (self.unwrap_wrappers(expected), self.unwrap_wrappers(actual));
+                    match (&expected, &actual) {
                         (Ty::Local(a, _), Ty::Local(b, _)) => a == b,
                         (Ty::Foreign(a, _), Ty::Foreign(b, _)) => a == b,
                         (Ty::Local(..), Ty::Foreign(..)) | (Ty::Foreign(..), Ty::Local(..)) => {
@@ -230,43 +236,51 @@ impl Walker<'_, '_> {
     }
 
     /// Handles a call of an external function.
-    fn outside_call(&mut self, above: Option<&str>, name: &str, args: &Args, at: At) -> Ty {
-        if let Some(above) = above {
-            let ty = Ty::Foreign(above.into(), std::rc::Rc::new([]));
-            if let found @ (Found::Function(..) | Found::Trait(..)) =
+    fn external_call(
+        &mut self,
+        qualifier: Option<&str>,
+        name: &str,
+        args: &Args,
+        at: CallInfo,
+    ) -> Ty {
+        if let Some(qualifier) = qualifier {
+            let ty = Ty::Foreign(qualifier.into(), std::rc::Rc::new([]));
+            if let found @ (MethodResolution::Function(..) | MethodResolution::Trait(..)) =
                 self.tables.method(self.module, &ty, name)
             {
                 let args = self.arguments(args, &[]);
                 let index = match found {
-                    Found::Function(index, _) => {
-                        let index = self.overload(index, name, &args);
-                        self.edge(index, at, None, false);
+                    MethodResolution::Function(index, _) => {
+                        let index = self.select_overload(index, name, &args);
+                        self.record_call(index, at, None, false);
                         index
                     }
-                    Found::Trait(index, _) => {
-                        self.dispatch(index, at);
+                    MethodResolution::Trait(index, _) => {
+                        self.record_trait_call(index, at);
                         index
                     }
-                    Found::Outside(_) | Found::Unknown => return Ty::Unknown,
+                    MethodResolution::External(_) | MethodResolution::Unknown => {
+                        return Ty::Unknown;
+                    }
                 };
-                return self.returned(index, Some(&ty), &args);
+                return self.return_type(index, Some(&ty), &args);
             }
         }
         let args = self.arguments(args, &[]);
         let first = || args.first().cloned().unwrap_or(Ty::Unknown);
-        match (above, name) {
+        match (qualifier, name) {
             (_, "Some") => return Ty::option(first()),
             (_, "Ok") => return Ty::foreign("Result", [first(), Ty::Unknown]),
             (_, "Err") => return Ty::foreign("Result", [Ty::Unknown, first()]),
             _ => {}
         }
-        self.outside(name, at.line);
-        self.boundary_step(above.map(str::to_owned), name, at.line, false);
-        match (above, name) {
+        self.record_external(name, at.line);
+        self.boundary_step(qualifier.map(str::to_owned), name, at.line, false);
+        match (qualifier, name) {
             (_, "replace" | "take" | "identity" | "black_box" | "min" | "max") => first(),
             (_, "from_fn" | "repeat_with") => match (name, &first()) {
-                ("repeat_with", Ty::Function(made)) => Ty::iterator(made.output.clone()),
-                (_, Ty::Function(made)) => Ty::iterator(made.output.argument(0)),
+                ("repeat_with", Ty::Function(signature)) => Ty::iterator(signature.output.clone()),
+                (_, Ty::Function(signature)) => Ty::iterator(signature.output.argument(0)),
                 _ => Ty::Unknown,
             },
             (_, "successors" | "once" | "repeat" | "repeat_n") => match name {
@@ -275,20 +289,20 @@ impl Walker<'_, '_> {
             },
             (_, "zip") => {
                 let second = args.get(1).cloned().unwrap_or(Ty::Unknown);
-                let (a, b) = (std_types::item(&first()), std_types::item(&second));
+                let (a, b) = (std_types::item_type(&first()), std_types::item_type(&second));
                 Ty::iterator(Ty::Tuple(std::rc::Rc::new([a, b])))
             }
             (_, "spawn") => Ty::foreign(
                 "JoinHandle",
                 [match first() {
-                    Ty::Function(made) => made.output.clone(),
+                    Ty::Function(signature) => signature.output.clone(),
                     future => future.argument(0),
                 }],
             ),
             (_, "spawn_blocking" | "timeout" | "block_on" | "pin" | "scope" | "catch_unwind") => {
                 args.last().cloned().unwrap_or(Ty::Unknown)
             }
-            (Some(above), _) => std_types::constructed(above, name, &args),
+            (Some(qualifier), _) => std_types::constructor_result(qualifier, name, &args),
             (None, _) if args.iter().all(Ty::is_opaque) => Ty::opaque(),
             (None, _) => Ty::Unknown,
         }
@@ -299,43 +313,43 @@ impl Walker<'_, '_> {
         let (slots, pending) = (self.recorder.outline.slots.len(), self.recorder.closures.len());
         let receiver = self.expr(&call.receiver);
         self.recorder.closures.truncate(pending);
-        let receiver = self.tables.normal(&receiver);
-        let name = text(&call.method);
-        let at = At { line: line(call.method.span()), kind: CallKind::Method };
+        let receiver = self.tables.normalize(&receiver);
+        let name = ident_text(&call.method);
+        let at = CallInfo { line: line(call.method.span()), kind: CallKind::Method };
         self.announce_method(call, &name, &receiver, slots);
         match self.tables.method(self.module, &receiver, &name) {
-            Found::Function(index, of) => {
-                let known = self.known_of(index, &of);
+            MethodResolution::Function(index, owner) => {
+                let known = self.receiver_substitutions(index, &owner);
                 let inputs: Vec<Ty> = {
-                    let this = &self.tables.functions[index];
-                    this.inputs.iter().map(|ty| ty.with(&known)).collect()
+                    let def = &self.tables.functions[index];
+                    def.inputs.iter().map(|ty| ty.substitute(&known)).collect()
                 };
                 let args = self.arguments(&call.args, &inputs);
-                let mut all = vec![of.clone()];
+                let mut all = vec![owner.clone()];
                 all.extend(args);
-                let index = self.overload(index, &name, &all);
+                let index = self.select_overload(index, &name, &all);
                 // An unknown wrapper holds a value with such a method.
                 let is_by_name = matches!(&receiver, Ty::Foreign(outer, _) if &**outer == "?");
-                self.edge(index, at, None, is_by_name);
-                self.returned(index, Some(&of), &all)
+                self.record_call(index, at, None, is_by_name);
+                self.return_type(index, Some(&owner), &all)
             }
-            Found::Trait(declared, of) => {
+            MethodResolution::Trait(declared, owner) => {
                 let inputs = self.tables.functions[declared].inputs.clone();
-                let mut all = vec![of.clone()];
+                let mut all = vec![owner.clone()];
                 all.extend(self.arguments(&call.args, &inputs));
-                self.dispatch(declared, at);
-                self.returned(declared, Some(&of), &all)
+                self.record_trait_call(declared, at);
+                self.return_type(declared, Some(&owner), &all)
             }
-            Found::Outside(_) => self.outside_method(call, &receiver, &name),
-            Found::Unknown => self.method_of_unknown(call, &name, at),
+            MethodResolution::External(_) => self.external_method(call, &receiver, &name),
+            MethodResolution::Unknown => self.method_on_unknown_receiver(call, &name, at),
         }
     }
 
-    fn outside_method(&mut self, call: &ExprMethodCall, receiver: &Ty, name: &str) -> Ty {
-        let outer = self.as_outside(receiver);
+    fn external_method(&mut self, call: &ExprMethodCall, receiver: &Ty, name: &str) -> Ty {
+        let outer = self.as_external(receiver);
         let args =
             self.arguments_with(&call.args, |at| std_types::closure_inputs(&outer, name, at));
-        self.outside(name, line(call.method.span()));
+        self.record_external(name, line(call.method.span()));
         self.boundary_step(self.owner_name(receiver), name, line(call.method.span()), false);
         // Infer a list's element type from what is inserted.
         if let Expr::Path(path) = &*call.receiver
@@ -343,24 +357,24 @@ impl Walker<'_, '_> {
             && matches!(name, "push" | "push_back" | "push_front" | "insert" | "extend")
         {
             let filled = match name {
-                "extend" => args.iter().map(std_types::item).collect(),
+                "extend" => args.iter().map(std_types::item_type).collect(),
                 _ => args.clone(),
             };
             if let Ty::Foreign(outer, known) = receiver
                 && known.len() == filled.len()
             {
-                let learned = Ty::Foreign(outer.clone(), filled.into());
-                self.learn(&text(variable), &learned);
+                let inferred = Ty::Foreign(outer.clone(), filled.into());
+                self.refine_variable(&ident_text(variable), &inferred);
             }
         }
-        let found = std_types::result(&outer, name, &args);
+        let found = std_types::method_result(&outer, name, &args);
         let turbofish = call.turbofish.as_ref().and_then(|generics| generics.args.first());
         match turbofish {
             Some(GenericArgument::Type(ty)) => {
                 let written = self.tables.lower(ty, self.scope());
                 match name {
                     "parse" => Ty::foreign("Result", [written, Ty::Unknown]),
-                    "collect" | "into" | "sum" | "product" => merge(&written, &found),
+                    "collect" | "into" | "sum" | "product" => merge_types(&written, &found),
                     _ => found,
                 }
             }
@@ -369,7 +383,12 @@ impl Walker<'_, '_> {
     }
 
     /// Resolves a method on a receiver of unknown type, which succeeds only if the name is unique.
-    fn method_of_unknown(&mut self, call: &ExprMethodCall, name: &str, at: At) -> Ty {
+    fn method_on_unknown_receiver(
+        &mut self,
+        call: &ExprMethodCall,
+        name: &str,
+        at: CallInfo,
+    ) -> Ty {
         let args = self.arguments(&call.args, &[]);
         let count = call.args.len();
         let tables = self.tables;
@@ -382,13 +401,13 @@ impl Walker<'_, '_> {
             .filter(|index| tables.functions[*index].inputs.len() == count)
             .collect();
         if candidates.is_empty() {
-            self.outside(name, at.line);
+            self.record_external(name, at.line);
             self.boundary_step(None, name, at.line, false);
-            let unknown = std_types::result(&Ty::Unknown, name, &args);
+            let unknown = std_types::method_result(&Ty::Unknown, name, &args);
             return unknown;
         }
         if is_std(name) {
-            self.unresolved(format!(".{name}()"), at.line, UnresolvedReason::StdName);
+            self.record_unresolved(format!(".{name}()"), at.line, UnresolvedReason::StdName);
             self.boundary_step(None, name, at.line, true);
             return Ty::Unknown;
         }
@@ -399,20 +418,20 @@ impl Walker<'_, '_> {
             && declared.iter().all(|other| *other == Some(*first))
         {
             for to in tables.implementations(*first) {
-                self.edge(to, At { kind: CallKind::Trait, ..at }, Some(*first), true);
+                self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(*first), true);
             }
-            return self.returned(*first, None, &args);
+            return self.return_type(*first, None, &args);
         }
         match candidates.as_slice() {
             [only] => {
-                self.edge(*only, at, None, true);
+                self.record_call(*only, at, None, true);
                 let mut all = vec![Ty::Unknown];
                 all.extend(args);
-                self.returned(*only, None, &all)
+                self.return_type(*only, None, &all)
             }
             several => {
-                let why = UnresolvedReason::Receiver { candidates: several.len() };
-                self.unresolved(format!(".{name}()"), at.line, why);
+                let reason = UnresolvedReason::Receiver { candidates: several.len() };
+                self.record_unresolved(format!(".{name}()"), at.line, reason);
                 self.boundary_step(None, name, at.line, true);
                 Ty::Unknown
             }
@@ -423,17 +442,17 @@ impl Walker<'_, '_> {
     fn declaration(&self, index: usize, name: &str) -> Option<usize> {
         match self.tables.functions[index].owner {
             Owner::Trait(_) => Some(index),
-            Owner::Impl(of) => {
-                let of = self.tables.impls[of].of_trait?;
-                self.tables.declared(of, name)
+            Owner::Impl(owner) => {
+                let owner = self.tables.impls[owner].of_trait?;
+                self.tables.trait_method(owner, name)
             }
             Owner::Module => None,
         }
     }
 
-    /// Infers argument types; `wanted` supplies the parameter types of closures.
-    pub(super) fn arguments(&mut self, args: &Args, wanted: &[Ty]) -> Vec<Ty> {
-        let inputs: Vec<Vec<Ty>> = wanted.iter().map(|ty| self.inputs_of(ty)).collect();
+    /// Infers argument types; `expected` supplies the parameter types of closures.
+    pub(super) fn arguments(&mut self, args: &Args, expected: &[Ty]) -> Vec<Ty> {
+        let inputs: Vec<Vec<Ty>> = expected.iter().map(|ty| self.inputs_of(ty)).collect();
         self.arguments_with(args, |at| inputs.get(at).cloned().unwrap_or_default())
     }
 
@@ -450,12 +469,12 @@ impl Walker<'_, '_> {
 
     /// Returns the substitutions for a method's enclosing generic parameters when it is called on
     /// `receiver`.
-    pub(super) fn known_of(&self, index: usize, receiver: &Ty) -> Known {
-        let mut known = Known::new();
+    pub(super) fn receiver_substitutions(&self, index: usize, receiver: &Ty) -> Substitutions {
+        let mut known = Substitutions::new();
         match self.tables.functions[index].owner {
-            Owner::Impl(of) => unify(&self.tables.impls[of].self_ty, receiver, &mut known),
-            Owner::Trait(of) => {
-                known.insert(self.tables.traits[of].self_param, receiver.clone());
+            Owner::Impl(owner) => unify(&self.tables.impls[owner].self_ty, receiver, &mut known),
+            Owner::Trait(owner) => {
+                known.insert(self.tables.traits[owner].self_param, receiver.clone());
             }
             Owner::Module => {}
         }
@@ -464,21 +483,22 @@ impl Walker<'_, '_> {
 
     /// Infers a function's return type from its receiver and arguments; the arguments start with
     /// `self`.
-    fn returned(&self, index: usize, receiver: Option<&Ty>, args: &[Ty]) -> Ty {
-        let this = &self.tables.functions[index];
-        let mut known = receiver.map(|ty| self.known_of(index, ty)).unwrap_or_default();
-        let given = if this.has_self { args.get(1..).unwrap_or(&[]) } else { args };
-        for (wanted, given) in this.inputs.iter().zip(given) {
-            unify(wanted, given, &mut known);
+    fn return_type(&self, index: usize, receiver: Option<&Ty>, args: &[Ty]) -> Ty {
+        let def = &self.tables.functions[index];
+        let mut known =
+            receiver.map(|ty| self.receiver_substitutions(index, ty)).unwrap_or_default();
+        let actual = if def.has_self { args.get(1..).unwrap_or(&[]) } else { args };
+        for (expected, actual) in def.inputs.iter().zip(actual) {
+            unify(expected, actual, &mut known);
             // `F: Fn() -> T`: the closure's return type binds `T`.
-            if let (Ty::Param(param), Ty::Function(made)) = (wanted, given) {
+            if let (Ty::Param(param), Ty::Function(constructed)) = (expected, actual) {
                 for bound in self.tables.params[*param].bounds.iter() {
                     if let crate::input::from_source::ty::TraitRef::Call(signature) = bound {
-                        unify(&signature.output, &made.output, &mut known);
+                        unify(&signature.output, &constructed.output, &mut known);
                     }
                 }
             }
         }
-        self.tables.normal(&this.output.with(&known))
+        self.tables.normalize(&def.output.substitute(&known))
     }
 }

@@ -25,9 +25,13 @@ impl Walker<'_, '_> {
         }
         self.expansions += 1;
         self.expanding.push(index);
-        let noted = &self.noted;
-        let before =
-            (noted.calls.len(), noted.mentions.len(), noted.external.len(), noted.unresolved.len());
+        let collected = &self.collected;
+        let before = (
+            collected.calls.len(),
+            collected.mentions.len(),
+            collected.external.len(),
+            collected.record_unresolved.len(),
+        );
         let outer = (self.recorder.macro_line, self.recorder.context.is_expanded);
         (self.recorder.macro_line, self.recorder.context.is_expanded) =
             (outer.0.or(Some(line)), true);
@@ -37,28 +41,29 @@ impl Walker<'_, '_> {
             }
             match syn::Block::parse_within.parse2(body.clone()) {
                 Ok(statements) => drop(self.scoped(|walker| walker.statements(&statements))),
-                Err(_) => self.pieces(&body, "", line),
+                Err(_) => self.walk_arguments(&body, "", line),
             }
         }
         (self.recorder.macro_line, self.recorder.context.is_expanded) = outer;
-        self.noted.calls.truncate(before.0);
-        self.noted.mentions.truncate(before.1);
-        self.noted.external.truncate(before.2);
-        self.noted.unresolved.truncate(before.3);
+        self.collected.calls.truncate(before.0);
+        self.collected.mentions.truncate(before.1);
+        self.collected.external.truncate(before.2);
+        self.collected.record_unresolved.truncate(before.3);
         self.expanding.pop();
     }
 }
 
 /// Returns the body of the first rule that fits `tokens`, or else the bodies of all rules.
 fn bodies(rules: &[(TokenStream, TokenStream)], tokens: &TokenStream) -> Vec<TokenStream> {
-    let given = super::macros::split(tokens.clone());
-    let given: Vec<Vec<TokenTree>> = given.into_iter().filter(|piece| !piece.is_empty()).collect();
+    let actual = super::macros::split(tokens.clone());
+    let actual: Vec<Vec<TokenTree>> =
+        actual.into_iter().filter(|fragment| !fragment.is_empty()).collect();
     for (matcher, body) in rules {
-        if let Some(names) = fragment_names(matcher).filter(|names| names.len() == given.len()) {
-            let has_no_call = |(_, piece): &(String, Vec<TokenTree>)| {
-                !piece.iter().any(|token| matches!(token, TokenTree::Group(_)))
+        if let Some(names) = fragment_names(matcher).filter(|names| names.len() == actual.len()) {
+            let has_no_call = |(_, fragment): &(String, Vec<TokenTree>)| {
+                !fragment.iter().any(|token| matches!(token, TokenTree::Group(_)))
             };
-            let arguments = names.into_iter().zip(given).filter(has_no_call).collect();
+            let arguments = names.into_iter().zip(actual).filter(has_no_call).collect();
             return vec![substitute(body.clone(), &arguments)];
         }
     }
@@ -67,19 +72,19 @@ fn bodies(rules: &[(TokenStream, TokenStream)], tokens: &TokenStream) -> Vec<Tok
 
 /// Returns the names in a matcher of the form `$a:expr, $b:ident`.
 fn fragment_names(matcher: &TokenStream) -> Option<Vec<String>> {
-    let pieces = super::macros::split(matcher.clone());
-    let name = |piece: &Vec<TokenTree>| match &piece[..] {
+    let arguments = super::macros::split(matcher.clone());
+    let name = |fragment: &Vec<TokenTree>| match &fragment[..] {
         [TokenTree::Punct(_), TokenTree::Ident(name), TokenTree::Punct(_), TokenTree::Ident(_)] => {
             Some(name.to_string())
         }
         _ => None,
     };
-    pieces.iter().filter(|piece| !piece.is_empty()).map(name).collect()
+    arguments.iter().filter(|fragment| !fragment.is_empty()).map(name).collect()
 }
 
 /// Replaces the metavariables in `body`; one without an argument becomes a placeholder name.
 fn substitute(body: TokenStream, arguments: &Arguments) -> TokenStream {
-    let is_punct = |token: &TokenTree, marks: &str| matches!(token, TokenTree::Punct(mark) if marks.contains(mark.as_char()));
+    let is_punct = |token: &TokenTree, puncts: &str| matches!(token, TokenTree::Punct(punct) if puncts.contains(punct.as_char()));
     let mut result: Vec<TokenTree> = Vec::new();
     let mut tokens = body.into_iter().peekable();
     while let Some(token) = tokens.next() {

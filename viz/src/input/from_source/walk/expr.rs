@@ -4,15 +4,15 @@ use std::rc::Rc;
 
 use syn::{Block, Expr, Member, Stmt, UnOp};
 
-use super::pattern::{merge, unknown_of};
+use super::pattern::{merge_types, unknown_part};
 use super::{MAX_DEPTH, Walker, line, path_line};
 use crate::input::from_source::CallKind;
 use crate::input::from_source::cfg;
-use crate::input::from_source::collect::text;
+use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::lower::segments;
 use crate::input::from_source::outline::BlockKind;
 use crate::input::from_source::std_types;
-use crate::input::from_source::ty::{Known, Signature, Ty, unify};
+use crate::input::from_source::ty::{Signature, Substitutions, Ty, unify};
 
 impl Walker<'_, '_> {
     /// Walks a block in its own scope; its type is that of its last expression.
@@ -25,7 +25,7 @@ impl Walker<'_, '_> {
         for statement in statements {
             let pending = self.recorder.closures.len();
             last = match statement {
-                Stmt::Local(local) if cfg::is_left_out(&local.attrs) => continue,
+                Stmt::Local(local) if cfg::is_excluded(&local.attrs) => continue,
                 Stmt::Local(local) => {
                     let found = match &local.init {
                         Some(init) => {
@@ -51,7 +51,7 @@ impl Walker<'_, '_> {
                     self.expr(expr);
                     Ty::Tuple(Rc::new([]))
                 }
-                Stmt::Macro(statement) if cfg::is_left_out(&statement.attrs) => continue,
+                Stmt::Macro(statement) if cfg::is_excluded(&statement.attrs) => continue,
                 Stmt::Macro(statement) => self.macro_call(&statement.mac),
             };
             if !matches!(statement, Stmt::Expr(_, None)) {
@@ -66,12 +66,12 @@ impl Walker<'_, '_> {
             return Ty::Unknown;
         }
         self.depth += 1;
-        let ty = self.expr_inside(expr);
+        let ty = self.expr_kind(expr);
         self.depth -= 1;
         ty
     }
 
-    fn expr_inside(&mut self, expr: &Expr) -> Ty {
+    fn expr_kind(&mut self, expr: &Expr) -> Ty {
         match expr {
             Expr::Paren(expr) => self.expr(&expr.expr),
             Expr::Group(expr) => self.expr(&expr.expr),
@@ -97,13 +97,13 @@ impl Walker<'_, '_> {
             }
             Expr::Await(expr) => {
                 let base = self.expr(&expr.base);
-                match self.as_outside(&base) {
+                match self.as_external(&base) {
                     Ty::Foreign(name, args) if &*name == "Future" => {
                         args.first().cloned().unwrap_or(Ty::Unknown)
                     }
                     Ty::Foreign(name, args) if &*name == "JoinHandle" => {
-                        let good = args.first().cloned().unwrap_or(Ty::Unknown);
-                        Ty::foreign("Result", [good, Ty::opaque()])
+                        let ok = args.first().cloned().unwrap_or(Ty::Unknown);
+                        Ty::foreign("Result", [ok, Ty::opaque()])
                     }
                     Ty::Local(..) => match self.tables.assoc(&base, "Output", 0) {
                         Ty::Assoc(..) => Ty::Unknown,
@@ -120,7 +120,7 @@ impl Walker<'_, '_> {
                     }
                     // An alias of `Result` that is not known by its name.
                     Ty::Foreign(_, args) if !args.is_empty() => args[0].clone(),
-                    other => unknown_of(&other),
+                    other => unknown_part(&other),
                 }
             }
             Expr::Closure(expr) => self.closure(expr, &[]),
@@ -137,9 +137,9 @@ impl Walker<'_, '_> {
                 Ty::opaque()
             }),
             Expr::ForLoop(expr) => {
-                let of = self.expr(&expr.expr);
-                self.receive_from(&of);
-                let item = std_types::item(&self.as_outside(&of));
+                let def = self.expr(&expr.expr);
+                self.receive_from(&def);
+                let item = std_types::item_type(&self.as_external(&def));
                 self.scoped(|walker| {
                     walker.bind(&expr.pat, &item);
                     walker.block(&expr.body);
@@ -156,7 +156,7 @@ impl Walker<'_, '_> {
                 if let Expr::Path(path) = &*expr.left
                     && let Some(name) = path.path.get_ident()
                 {
-                    self.learn(&text(name), &right);
+                    self.refine_variable(&ident_text(name), &right);
                 }
                 let slots = self.recorder.outline.slots.len();
                 self.expr(&expr.left);
@@ -249,32 +249,34 @@ impl Walker<'_, '_> {
     }
 
     /// Sets the type of a variable whose type was unknown.
-    pub(super) fn learn(&mut self, name: &str, ty: &Ty) {
-        if let Some((_, known)) = self.variables.iter_mut().rev().find(|(it, _)| &**it == name) {
-            *known = merge(known, ty);
+    pub(super) fn refine_variable(&mut self, name: &str, ty: &Ty) {
+        if let Some((_, known)) =
+            self.variables.iter_mut().rev().find(|(variable, _)| &**variable == name)
+        {
+            *known = merge_types(known, ty);
         }
     }
 
     /// Returns the type of a field access.
     pub(super) fn field(&mut self, base: &Ty, member: &Member) -> Ty {
         let name: Rc<str> = match member {
-            Member::Named(name) => text(name),
+            Member::Named(name) => ident_text(name),
             Member::Unnamed(index) => index.index.to_string().as_str().into(),
         };
         let at = match member {
             Member::Named(name) => line(name.span()),
             Member::Unnamed(index) => line(index.span),
         };
-        let mut base = self.tables.normal(base);
+        let mut base = self.tables.normalize(base);
         for _ in 0..8 {
             match &base {
                 Ty::Local(index, args) => {
-                    let of = &self.tables.types[*index];
-                    if let Some((_, ty)) = of.fields.iter().find(|(known, _)| *known == name) {
-                        let known: Known =
-                            of.params.iter().copied().zip(args.iter().cloned()).collect();
-                        let ty = self.tables.normal(&ty.with(&known));
-                        self.mention(*index, &format!(".{name}"), at);
+                    let def = &self.tables.types[*index];
+                    if let Some((_, ty)) = def.fields.iter().find(|(known, _)| *known == name) {
+                        let known: Substitutions =
+                            def.params.iter().copied().zip(args.iter().cloned()).collect();
+                        let ty = self.tables.normalize(&ty.substitute(&known));
+                        self.record_mention(*index, &format!(".{name}"), at);
                         return ty;
                     }
                     base = match self.tables.assoc(&base, "Target", 0) {
@@ -297,7 +299,7 @@ impl Walker<'_, '_> {
                     }
                     _ => return Ty::opaque(),
                 },
-                other => return unknown_of(other),
+                other => return unknown_part(other),
             }
         }
         Ty::Unknown
@@ -308,7 +310,7 @@ impl Walker<'_, '_> {
     }
 
     fn indexed(&self, base: &Ty, index: &Ty) -> Ty {
-        let base = match self.looked_through(base) {
+        let base = match self.unwrap_wrappers(base) {
             Ty::Local(..) => match self.tables.assoc(base, "Output", 0) {
                 Ty::Assoc(..) => return Ty::Unknown,
                 output => return output,
@@ -318,8 +320,8 @@ impl Walker<'_, '_> {
         match (&base, index) {
             (Ty::Foreign(..), Ty::Foreign(name, _)) if &**name == "Range" => base,
             (Ty::Foreign(_, args), _) if args.len() == 2 => args[1].clone(),
-            (Ty::Foreign(..), _) => match std_types::item(&base) {
-                Ty::Unknown => unknown_of(&base),
+            (Ty::Foreign(..), _) => match std_types::item_type(&base) {
+                Ty::Unknown => unknown_part(&base),
                 item => item,
             },
             _ => Ty::Unknown,
@@ -334,30 +336,30 @@ impl Walker<'_, '_> {
             self.tables.types[*index].variants.contains_key(last.as_str()).then_some(last.as_str())
         });
         let uses = self.recorder.parameter_uses;
-        let mut known = Known::new();
+        let mut known = Substitutions::new();
         for field in &expr.fields {
             let pending = self.recorder.closures.len();
             let name = match &field.member {
-                Member::Named(name) => text(name),
+                Member::Named(name) => ident_text(name),
                 Member::Unnamed(index) => index.index.to_string().as_str().into(),
             };
-            let wanted = found.as_ref().and_then(|(_, fields)| {
+            let expected = found.as_ref().and_then(|(_, fields)| {
                 fields.iter().find(|(known, _)| *known == name).map(|(_, ty)| ty.clone())
             });
-            let given = match (&field.expr, &wanted) {
-                (Expr::Closure(closure), Some(wanted)) => {
-                    let inputs = self.inputs_of(wanted);
+            let actual = match (&field.expr, &expected) {
+                (Expr::Closure(closure), Some(expected)) => {
+                    let inputs = self.inputs_of(expected);
                     self.closure(closure, &inputs)
                 }
                 (value, _) => self.expr(value),
             };
-            if let (Some((index, _)), Some(wanted)) = (&found, wanted) {
-                if self.tables.holds_function(&wanted) {
+            if let (Some((index, _)), Some(expected)) = (&found, expected) {
+                if self.tables.holds_function(&expected) {
                     let slot = self.touch_slot(*index, variant.unwrap_or(&format!(".{name}")));
                     self.store_closures(pending, slot);
                 }
                 self.recorder.closures.truncate(pending);
-                unify(&wanted, &given, &mut known);
+                unify(&expected, &actual, &mut known);
             }
         }
         if let Some(rest) = &expr.rest {
@@ -385,7 +387,7 @@ impl Walker<'_, '_> {
         match ty {
             Ty::Function(signature) => signature.inputs.clone(),
             Ty::Foreign(_, args) if args.len() == 1 => self.inputs_of(&args[0]),
-            Ty::Param(_) | Ty::Bound(_) => match self.as_outside(ty) {
+            Ty::Param(_) | Ty::Bound(_) => match self.as_external(ty) {
                 Ty::Function(signature) => signature.inputs.clone(),
                 _ => Vec::new(),
             },
@@ -395,7 +397,7 @@ impl Walker<'_, '_> {
 
     /// Walks a closure with the parameter types `inputs`, as far as they are known.
     pub(super) fn closure(&mut self, closure: &syn::ExprClosure, inputs: &[Ty]) -> Ty {
-        self.closures += 1;
+        self.closure_depth += 1;
         let (bound, output) = self.scoped(|walker| {
             let mut bound = Vec::new();
             for (at, pat) in closure.inputs.iter().enumerate() {
@@ -406,7 +408,7 @@ impl Walker<'_, '_> {
             let at = line(closure.inputs_begin.spans[0]);
             (bound, walker.in_closure(BlockKind::Closure, at, |walker| walker.expr(&closure.body)))
         });
-        self.closures -= 1;
+        self.closure_depth -= 1;
         let output = match &closure.output {
             syn::ReturnType::Default => output,
             syn::ReturnType::Type(_, ty) => self.tables.lower(ty, self.scope()),

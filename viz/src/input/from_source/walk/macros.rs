@@ -9,9 +9,9 @@ use syn::parse::{Parse as _, ParseStream, Parser as _};
 use syn::punctuated::Punctuated;
 use syn::{Expr, Macro, Pat, Token};
 
-use super::{At, Walker, path_line};
+use super::{CallInfo, Walker, path_line};
 use crate::input::from_source::lower::segments;
-use crate::input::from_source::tables::{Def, Space};
+use crate::input::from_source::tables::{Def, Namespace};
 use crate::input::from_source::ty::Ty;
 use crate::input::from_source::{CallKind, UnresolvedReason, naming};
 
@@ -21,12 +21,12 @@ impl Walker<'_, '_> {
             return Ty::Unknown;
         }
         self.depth += 1;
-        let ty = self.macro_inside(call);
+        let ty = self.walk_macro(call);
         self.depth -= 1;
         ty
     }
 
-    fn macro_inside(&mut self, call: &Macro) -> Ty {
+    fn walk_macro(&mut self, call: &Macro) -> Ty {
         let names = segments(&call.path);
         let at = path_line(&call.path);
         let name = names.last().map(String::as_str).unwrap_or_default();
@@ -35,7 +35,7 @@ impl Walker<'_, '_> {
         let ty = self.macro_arguments(call, &names, at);
         if !self.recorder.context.is_logging
             && let Some((Def::Macro(index), [])) =
-                self.tables.resolve(self.module, &names, Space::Macro)
+                self.tables.resolve(self.module, &names, Namespace::Macro)
         {
             self.expand(index, &call.tokens, at);
         }
@@ -45,24 +45,24 @@ impl Walker<'_, '_> {
 
     fn macro_arguments(&mut self, call: &Macro, names: &[String], at: u32) -> Ty {
         let name = names.last().map(String::as_str).unwrap_or_default();
-        let records = usize::from(is_recording(name));
-        self.records += records;
-        let is_own = self.expansion(self.module, names, at, &mut HashSet::new());
+        let logging = usize::from(is_logging_macro(name));
+        self.logging_depth += logging;
+        let is_own = self.record_expansion_calls(self.module, names, at, &mut HashSet::new());
         if !is_own {
-            self.outside(&format!("{name}!"), at);
+            self.record_external(&format!("{name}!"), at);
         }
         match name {
             "matches" | "assert_matches" => self.matches(&call.tokens, name, at),
-            "vec" if records == 0 => {
+            "vec" if logging == 0 => {
                 let item = self.list(&call.tokens).unwrap_or_else(|| {
-                    self.pieces(&call.tokens, name, at);
+                    self.walk_arguments(&call.tokens, name, at);
                     Ty::Unknown
                 });
                 return Ty::foreign("Vec", [item]);
             }
-            _ => self.pieces(&call.tokens, name, at),
+            _ => self.walk_arguments(&call.tokens, name, at),
         }
-        self.records -= records;
+        self.logging_depth -= logging;
         match name {
             "try_join" | "join" | "select" => Ty::Unknown,
             // Methods are rarely called on a macro's result.
@@ -71,7 +71,7 @@ impl Walker<'_, '_> {
     }
 
     /// Records the calls in the expansion of a source macro. Returns whether it is one.
-    fn expansion(
+    fn record_expansion_calls(
         &mut self,
         module: usize,
         names: &[String],
@@ -79,20 +79,22 @@ impl Walker<'_, '_> {
         seen: &mut HashSet<usize>,
     ) -> bool {
         let tables = self.tables;
-        let Some((Def::Macro(index), [])) = tables.resolve(module, names, Space::Macro) else {
+        let Some((Def::Macro(index), [])) = tables.resolve(module, names, Namespace::Macro) else {
             return false;
         };
         if !seen.insert(index) {
             return true;
         }
-        let of = &tables.macros[index];
-        for path in &of.calls {
-            if let Some((Def::Function(to), [])) = tables.resolve(of.module, path, Space::Value) {
-                self.edge(to, At { line: at, kind: CallKind::Macro }, None, false);
+        let def = &tables.macros[index];
+        for path in &def.calls {
+            if let Some((Def::Function(to), [])) =
+                tables.resolve(def.module, path, Namespace::Value)
+            {
+                self.record_call(to, CallInfo { line: at, kind: CallKind::Macro }, None, false);
             }
         }
-        for inner in &of.macros {
-            self.expansion(of.module, inner, at, seen);
+        for inner in &def.macros {
+            self.record_expansion_calls(def.module, inner, at, seen);
         }
         true
     }
@@ -135,13 +137,13 @@ impl Walker<'_, '_> {
                     walker.expr(guard);
                 }
             }),
-            Err(_) => self.pieces(tokens, name, at),
+            Err(_) => self.walk_arguments(tokens, name, at),
         }
     }
 
     /// Walks comma-separated arguments; those that are not expressions are searched for nested
     /// ones.
-    pub(super) fn pieces(&mut self, tokens: &TokenStream, name: &str, at: u32) {
+    pub(super) fn walk_arguments(&mut self, tokens: &TokenStream, name: &str, at: u32) {
         let parser = Punctuated::<Expr, Token![,]>::parse_terminated;
         if let Ok(all) = parser.parse2(tokens.clone()) {
             for expr in &all {
@@ -153,33 +155,33 @@ impl Walker<'_, '_> {
             }
             return;
         }
-        for piece in split(tokens.clone()) {
-            self.piece(&piece, name, at);
+        for argument in split(tokens.clone()) {
+            self.walk_argument(&argument, name, at);
         }
     }
 
-    fn piece(&mut self, piece: &[TokenTree], name: &str, at: u32) {
+    fn walk_argument(&mut self, argument: &[TokenTree], name: &str, at: u32) {
         let stream = |tokens: &[TokenTree]| tokens.iter().cloned().collect::<TokenStream>();
         // `%value`, `?value`, `name: value` and `name = %value` of tracing.
-        let is_mark = |token: &TokenTree, mark: char| matches!(token, TokenTree::Punct(it) if it.as_char() == mark);
-        let mut rest = piece;
-        for mark in ['=', ':'] {
-            if let Some(place) = rest.iter().position(|token| is_mark(token, mark)) {
-                let is_name = rest[..place].iter().all(|token| {
+        let is_punct = |token: &TokenTree, punct: char| matches!(token, TokenTree::Punct(it) if it.as_char() == punct);
+        let mut rest = argument;
+        for punct in ['=', ':'] {
+            if let Some(position) = rest.iter().position(|token| is_punct(token, punct)) {
+                let is_name = rest[..position].iter().all(|token| {
                     matches!(token, TokenTree::Ident(_) | TokenTree::Literal(_))
-                        || is_mark(token, '.')
+                        || is_punct(token, '.')
                 });
                 if is_name
-                    && place > 0
-                    && !rest.get(place + 1).is_some_and(|token| is_mark(token, mark))
+                    && position > 0
+                    && !rest.get(position + 1).is_some_and(|token| is_punct(token, punct))
                 {
-                    rest = &rest[place + 1..];
+                    rest = &rest[position + 1..];
                     break;
                 }
             }
         }
         let rest = match rest {
-            [first, behind @ ..] if is_mark(first, '%') || is_mark(first, '?') => behind,
+            [first, after @ ..] if is_punct(first, '%') || is_punct(first, '?') => after,
             rest => rest,
         };
         if rest.is_empty() {
@@ -193,9 +195,9 @@ impl Walker<'_, '_> {
             self.scoped(|walker| walker.statements(&statements));
             return;
         }
-        for (place, token) in rest.iter().enumerate() {
+        for (position, token) in rest.iter().enumerate() {
             let TokenTree::Group(group) = token else { continue };
-            let before = place.checked_sub(1).and_then(|before| rest.get(before));
+            let before = position.checked_sub(1).and_then(|before| rest.get(before));
             let is_call = group.delimiter() == Delimiter::Parenthesis
                 && matches!(before, Some(TokenTree::Ident(_)));
             if is_call {
@@ -203,11 +205,11 @@ impl Walker<'_, '_> {
                     "{name}!(.. {}(..) ..)",
                     before.map_or(String::new(), |token| token.to_string())
                 );
-                self.unresolved(text, at, UnresolvedReason::Macro);
+                self.record_unresolved(text, at, UnresolvedReason::Macro);
             }
             self.depth += 1;
             if self.depth < super::MAX_DEPTH {
-                self.pieces(&group.stream(), name, at);
+                self.walk_arguments(&group.stream(), name, at);
             }
             self.depth -= 1;
         }
@@ -215,32 +217,32 @@ impl Walker<'_, '_> {
 }
 
 /// Whether a macro of this name only logs or records, without other effects.
-fn is_recording(name: &str) -> bool {
+fn is_logging_macro(name: &str) -> bool {
     name.ends_with("span")
         || matches!(name, "trace" | "debug" | "info" | "warn" | "error" | "event" | "log" | "crit")
 }
 
 /// Tokens between commas, semicolons and `=>`.
 pub(super) fn split(tokens: TokenStream) -> Vec<Vec<TokenTree>> {
-    let mut pieces = vec![Vec::new()];
+    let mut arguments = vec![Vec::new()];
     let mut tokens = tokens.into_iter().peekable();
     while let Some(token) = tokens.next() {
-        let is_arrow = matches!(&token, TokenTree::Punct(mark) if mark.as_char() == '=')
-            && matches!(tokens.peek(), Some(TokenTree::Punct(mark)) if mark.as_char() == '>');
+        let is_fat_arrow = matches!(&token, TokenTree::Punct(punct) if punct.as_char() == '=')
+            && matches!(tokens.peek(), Some(TokenTree::Punct(punct)) if punct.as_char() == '>');
         match &token {
-            TokenTree::Punct(mark) if matches!(mark.as_char(), ',' | ';') => {
-                pieces.push(Vec::new());
+            TokenTree::Punct(punct) if matches!(punct.as_char(), ',' | ';') => {
+                arguments.push(Vec::new());
             }
-            _ if is_arrow => {
+            _ if is_fat_arrow => {
                 tokens.next();
-                pieces.push(Vec::new());
+                arguments.push(Vec::new());
             }
             _ => {
-                if let Some(last) = pieces.last_mut() {
+                if let Some(last) = arguments.last_mut() {
                     last.push(token);
                 }
             }
         }
     }
-    pieces
+    arguments
 }

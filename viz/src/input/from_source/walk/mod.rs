@@ -12,7 +12,7 @@ mod record;
 use std::rc::Rc;
 use std::sync::Arc;
 
-use super::declare::surroundings;
+use super::declare::enclosing_scope;
 use super::lower::Scope;
 use super::outline::{Outlines, StepContext, StepKind};
 use super::signatures::signature;
@@ -26,61 +26,61 @@ const MAX_DEPTH: usize = 4_000;
 
 /// The results collected from function bodies.
 #[derive(Debug, Default)]
-pub(super) struct Noted {
+pub(super) struct Collected {
     pub(super) calls: Vec<Call>,
     pub(super) mentions: Vec<Mention>,
     pub(super) external: Vec<External>,
-    pub(super) unresolved: Vec<Unresolved>,
+    pub(super) record_unresolved: Vec<Unresolved>,
     pub(super) outlines: Outlines,
 }
 
 /// Walks the body of one function.
-pub(super) fn function(tables: &Tables<'_>, index: usize, noted: &mut Noted) {
-    let this = &tables.functions[index];
-    let module = tables.blocks.get(&index).copied().unwrap_or(this.module);
-    let (self_ty, _) = surroundings(tables, this.owner);
+pub(super) fn function(tables: &Tables<'_>, index: usize, collected: &mut Collected) {
+    let def = &tables.functions[index];
+    let module = tables.blocks.get(&index).copied().unwrap_or(def.module);
+    let (self_ty, _) = enclosing_scope(tables, def.owner);
     let mut recorder = Recorder::default();
-    recorder.outline = signature(tables, this, self_ty.as_ref());
-    let Some(body) = this.body else { return noted.outlines.functions.push(recorder.outline) };
+    recorder.outline = signature(tables, def, self_ty.as_ref());
+    let Some(body) = def.body else { return collected.outlines.functions.push(recorder.outline) };
     let mut walker = Walker {
         recorder,
         expansions: 0,
         expanding: Vec::new(),
         tables,
-        noted,
+        collected,
         function: index,
         module,
-        file: tables.shown[index].file.clone(),
+        file: tables.public_functions[index].file.clone(),
         self_ty,
-        generics: &this.generics,
+        generics: &def.generics,
         variables: Vec::new(),
-        closures: 0,
-        records: 0,
+        closure_depth: 0,
+        logging_depth: 0,
         depth: 0,
     };
-    if this.has_self
+    if def.has_self
         && let Some(self_ty) = &walker.self_ty
     {
         walker.variables.push(("self".into(), self_ty.clone()));
     }
-    let typed = this.signature.inputs.iter().filter_map(|input| match input {
+    let typed = def.signature.inputs.iter().filter_map(|input| match input {
         syn::FnArg::Typed(input) => Some(input),
         syn::FnArg::Receiver(_) => None,
     });
-    for (input, ty) in typed.zip(&this.inputs) {
+    for (input, ty) in typed.zip(&def.inputs) {
         walker.bind(&input.pat, ty);
     }
     walker.recorder.parameters = walker.variables.len();
     walker.block(body);
     let mut outline = walker.recorder.outline;
     outline.blocks[0].steps = 0..outline.steps.len();
-    noted.outlines.functions.push(outline);
+    collected.outlines.functions.push(outline);
 }
 
 /// A walk through one body.
 pub(super) struct Walker<'t, 'a> {
     tables: &'t Tables<'a>,
-    noted: &'t mut Noted,
+    collected: &'t mut Collected,
     function: usize,
     module: usize,
     file: Arc<str>,
@@ -89,9 +89,9 @@ pub(super) struct Walker<'t, 'a> {
     /// Variables in scope, innermost last.
     variables: Vec<(Rc<str>, Ty)>,
     /// Number of enclosing closures.
-    closures: usize,
+    closure_depth: usize,
     /// Number of enclosing logging or tracing macros.
-    records: usize,
+    logging_depth: usize,
     depth: usize,
     recorder: Recorder,
     /// Number of macros expanded in this body, and the macros being expanded.
@@ -101,7 +101,7 @@ pub(super) struct Walker<'t, 'a> {
 
 /// A call site being recorded.
 #[derive(Clone, Copy)]
-struct At {
+struct CallInfo {
     line: u32,
     kind: CallKind,
 }
@@ -116,7 +116,7 @@ impl<'t> Walker<'t, '_> {
     }
 
     /// Records a call.
-    fn edge(&mut self, to: usize, at: At, declared: Option<usize>, is_by_name: bool) {
+    fn record_call(&mut self, to: usize, at: CallInfo, declared: Option<usize>, is_by_name: bool) {
         let step = StepKind::Call { to, declared, is_by_name };
         match at.kind {
             CallKind::Callback | CallKind::Value | CallKind::Macro => {
@@ -127,42 +127,50 @@ impl<'t> Walker<'t, '_> {
         // A call in a closure runs when the closure does; `declared` still identifies the possible
         // callees.
         let kind = match at.kind {
-            CallKind::Direct | CallKind::Method if self.records > 0 => CallKind::Macro,
-            CallKind::Direct | CallKind::Method if self.closures > 0 => CallKind::Closure,
+            CallKind::Direct | CallKind::Method if self.logging_depth > 0 => CallKind::Macro,
+            CallKind::Direct | CallKind::Method if self.closure_depth > 0 => CallKind::Closure,
             kind => kind,
         };
         let (from, file) = (self.function, self.file.clone());
-        self.noted.calls.push(Call { from, to, kind, declared, is_by_name, file, line: at.line });
+        self.collected.calls.push(Call {
+            from,
+            to,
+            kind,
+            declared,
+            is_by_name,
+            file,
+            line: at.line,
+        });
     }
 
     /// Records a trait call to every possible implementation.
-    fn dispatch(&mut self, declared: usize, at: At) {
+    fn record_trait_call(&mut self, declared: usize, at: CallInfo) {
         for to in self.tables.implementations(declared) {
-            self.edge(to, At { kind: CallKind::Trait, ..at }, Some(declared), false);
+            self.record_call(to, CallInfo { kind: CallKind::Trait, ..at }, Some(declared), false);
         }
     }
 
-    fn mention(&mut self, ty: usize, name: &str, line: u32) {
+    fn record_mention(&mut self, ty: usize, name: &str, line: u32) {
         self.touch_slot(ty, name);
         if let Some(to) = self.tables.types[ty].names.get(name) {
-            self.noted.mentions.push(Mention { from: self.function, to: *to, line });
+            self.collected.mentions.push(Mention { from: self.function, to: *to, line });
         }
     }
 
-    fn outside(&mut self, name: &str, line: u32) {
+    fn record_external(&mut self, name: &str, line: u32) {
         let name = name.to_owned();
-        self.noted.external.push(External { from: self.function, name, line });
+        self.collected.external.push(External { from: self.function, name, line });
     }
 
-    fn unresolved(&mut self, text: String, line: u32, why: UnresolvedReason) {
+    fn record_unresolved(&mut self, text: String, line: u32, reason: UnresolvedReason) {
         let (from, file) = (self.function, self.file.clone());
-        self.noted.unresolved.push(Unresolved { from, text, file, line, why });
+        self.collected.record_unresolved.push(Unresolved { from, text, file, line, why: reason });
     }
 
     /// Converts a type known only by its trait bounds to the equivalent external type: an
     /// `Iterator` bound yields items.
-    fn as_outside(&self, ty: &Ty) -> Ty {
-        let of_bounds = |bounds: &[TraitRef]| {
+    fn as_external(&self, ty: &Ty) -> Ty {
+        let from_bounds = |bounds: &[TraitRef]| {
             let found = bounds.iter().find_map(|bound| match bound {
                 TraitRef::Foreign(name, args) if !args.is_empty() => {
                     Some(Ty::Foreign(name.clone(), args.clone()))
@@ -173,14 +181,14 @@ impl<'t> Walker<'t, '_> {
             found.unwrap_or_else(|| ty.clone())
         };
         match ty {
-            Ty::Param(index) => of_bounds(&self.tables.params[*index].bounds),
-            Ty::Bound(bounds) => of_bounds(bounds),
+            Ty::Param(index) => from_bounds(&self.tables.params[*index].bounds),
+            Ty::Bound(bounds) => from_bounds(bounds),
             Ty::Local(..) => match self.tables.assoc(ty, "Item", 0) {
                 Ty::Assoc(..) => ty.clone(),
                 item => Ty::iterator(item),
             },
             Ty::Assoc(base, name) => match self.tables.assoc(base, name, 1) {
-                Ty::Bound(bounds) => of_bounds(&bounds),
+                Ty::Bound(bounds) => from_bounds(&bounds),
                 _ => ty.clone(),
             },
             other => other.clone(),

@@ -4,16 +4,16 @@ use std::rc::Rc;
 
 use syn::ExprPath;
 
-use super::{At, Walker, path_line};
+use super::{CallInfo, Walker, path_line};
 use crate::input::from_source::CallKind;
-use crate::input::from_source::collect::text;
-use crate::input::from_source::lookup::Found;
+use crate::input::from_source::collect::ident_text;
+use crate::input::from_source::lookup::MethodResolution;
 use crate::input::from_source::lower::segments;
-use crate::input::from_source::tables::{Def, Space};
-use crate::input::from_source::ty::{Known, Signature, Ty};
+use crate::input::from_source::tables::{Def, Namespace};
+use crate::input::from_source::ty::{Signature, Substitutions, Ty};
 
 /// The referent of a path.
-pub(super) enum Named {
+pub(super) enum PathTarget {
     /// A variable of this type.
     Variable(Ty),
     /// A free function.
@@ -21,39 +21,42 @@ pub(super) enum Named {
     /// A function, constant or associated type of a type: `Peer::new`.
     Member(Ty, String),
     /// A member of a trait: `Engine::snapshot`.
-    OfTrait(usize, String),
+    TraitMember(usize, String),
     /// A tuple struct or unit struct.
     Struct(usize),
     /// A variant.
     Variant(usize, Rc<str>),
     Constant(usize),
     /// An external item: the name of its type, if any, and its own name.
-    Outside(Option<String>, String),
+    External(Option<String>, String),
     /// A path into the source that does not resolve.
-    Nothing,
+    Unresolved,
 }
 
 impl Walker<'_, '_> {
     /// Resolves a path in an expression.
-    pub(super) fn named(&self, expr: &ExprPath) -> Named {
+    pub(super) fn resolve_path(&self, expr: &ExprPath) -> PathTarget {
         let names = segments(&expr.path);
-        let Some(last) = names.last().cloned() else { return Named::Nothing };
-        if let Some(of) = &expr.qself {
-            let ty = self.tables.lower(&of.ty, self.scope());
+        let Some(last) = names.last().cloned() else { return PathTarget::Unresolved };
+        if let Some(owner) = &expr.qself {
+            let ty = self.tables.lower(&owner.ty, self.scope());
             // `<T as Trait>::f`: if the type is unknown, the trait determines the possible callees.
-            let above: Vec<String> = names[..names.len() - 1].to_vec();
+            let qualifier: Vec<String> = names[..names.len() - 1].to_vec();
             if let Some((Def::Trait(index), [])) =
-                self.tables.resolve(self.module, &above, Space::Type)
-                && !matches!(self.tables.method(self.module, &ty, &last), Found::Function(..))
+                self.tables.resolve(self.module, &qualifier, Namespace::Type)
+                && !matches!(
+                    self.tables.method(self.module, &ty, &last),
+                    MethodResolution::Function(..)
+                )
             {
-                return Named::OfTrait(index, last);
+                return PathTarget::TraitMember(index, last);
             }
-            return Named::Member(ty, last);
+            return PathTarget::Member(ty, last);
         }
         if let [name] = names.as_slice()
             && let Some(ty) = self.variable(name)
         {
-            return Named::Variable(ty.clone());
+            return PathTarget::Variable(ty.clone());
         }
         let generic = self.generics.iter().rev().find(|(known, _)| *known == names[0]);
         let base = match (&self.self_ty, generic) {
@@ -64,10 +67,10 @@ impl Walker<'_, '_> {
         if let Some(base) = base {
             return self.member_of(base, &names[1..]);
         }
-        match self.tables.resolve(self.module, &names, Space::Value) {
-            Some((Def::Function(index), [])) => Named::Function(index),
-            Some((Def::Constant(index), [])) => Named::Constant(index),
-            Some((Def::Variant(of, variant), [])) => Named::Variant(of, variant),
+        match self.tables.resolve(self.module, &names, Namespace::Value) {
+            Some((Def::Function(index), [])) => PathTarget::Function(index),
+            Some((Def::Constant(index), [])) => PathTarget::Constant(index),
+            Some((Def::Variant(owner, variant), [])) => PathTarget::Variant(owner, variant),
             Some((Def::Type(index), rest)) => {
                 let at = expr.path.segments.len().saturating_sub(rest.len() + 1);
                 let args = expr
@@ -75,41 +78,41 @@ impl Walker<'_, '_> {
                     .segments
                     .get(at)
                     .map(|segment| self.tables.arguments(&segment.arguments, self.scope(), 0));
-                let ty = self.tables.type_of(index, &args.unwrap_or_default());
+                let ty = self.tables.instantiate(index, &args.unwrap_or_default());
                 match (rest, &ty) {
-                    ([], Ty::Local(index, _)) => Named::Struct(*index),
-                    ([], _) => Named::Nothing,
+                    ([], Ty::Local(index, _)) => PathTarget::Struct(*index),
+                    ([], _) => PathTarget::Unresolved,
                     _ => self.member_of(ty, rest),
                 }
             }
-            Some((Def::Trait(index), [name])) => Named::OfTrait(index, name.clone()),
+            Some((Def::Trait(index), [name])) => PathTarget::TraitMember(index, name.clone()),
             Some((Def::Foreign(name), rest)) => match rest {
-                [] => Named::Outside(None, name.to_string()),
-                [.., last] => Named::Outside(Some(name.to_string()), last.clone()),
+                [] => PathTarget::External(None, name.to_string()),
+                [.., last] => PathTarget::External(Some(name.to_string()), last.clone()),
             },
             _ => {
-                let is_inside = matches!(names[0].as_str(), "crate" | "self" | "super");
-                let above = names.len().checked_sub(2).map(|at| names[at].clone());
+                let is_relative = matches!(names[0].as_str(), "crate" | "self" | "super");
+                let qualifier = names.len().checked_sub(2).map(|at| names[at].clone());
                 let is_type = |name: &String| name.starts_with(char::is_uppercase);
-                match is_inside && above.as_ref().is_none_or(|name| !is_type(name)) {
-                    true => Named::Nothing,
+                match is_relative && qualifier.as_ref().is_none_or(|name| !is_type(name)) {
+                    true => PathTarget::Unresolved,
                     // A primitive type has functions too: `u64::from_le_bytes`.
-                    false => Named::Outside(above, last),
+                    false => PathTarget::External(qualifier, last),
                 }
             }
         }
     }
 
-    fn member_of(&self, base: Ty, rest: &[String]) -> Named {
+    fn member_of(&self, base: Ty, rest: &[String]) -> PathTarget {
         match (rest, &base) {
-            ([], Ty::Local(index, _)) => Named::Struct(*index),
-            ([], _) => Named::Nothing,
+            ([], Ty::Local(index, _)) => PathTarget::Struct(*index),
+            ([], _) => PathTarget::Unresolved,
             ([name], Ty::Local(index, _))
                 if self.tables.types[*index].variants.contains_key(name.as_str()) =>
             {
-                Named::Variant(*index, name.as_str().into())
+                PathTarget::Variant(*index, name.as_str().into())
             }
-            ([name], _) => Named::Member(base, name.clone()),
+            ([name], _) => PathTarget::Member(base, name.clone()),
             ([assoc, rest @ ..], _) => {
                 let inner = self.tables.assoc(&base, assoc, 0);
                 self.member_of(inner, rest)
@@ -119,97 +122,99 @@ impl Walker<'_, '_> {
 
     /// Handles a path that is not called: a function that it names is stored or passed.
     pub(super) fn path_value(&mut self, expr: &ExprPath, kind: CallKind) -> Ty {
-        let at = At { line: path_line(&expr.path), kind };
-        match self.named(expr) {
-            Named::Variable(ty) => {
+        let at = CallInfo { line: path_line(&expr.path), kind };
+        match self.resolve_path(expr) {
+            PathTarget::Variable(ty) => {
                 if let Some(name) = expr.path.get_ident() {
-                    self.variable_used(&text(name));
+                    self.variable_used(&ident_text(name));
                 }
                 ty
             }
-            Named::Function(index) => {
-                self.edge(index, at, None, false);
-                self.function_value(index, &Known::new())
+            PathTarget::Function(index) => {
+                self.record_call(index, at, None, false);
+                self.function_value(index, &Substitutions::new())
             }
-            Named::Member(ty, name) => match self.tables.method(self.module, &ty, &name) {
-                Found::Function(index, _) => {
-                    self.edge(index, at, None, false);
-                    let known = self.known_of(index, &ty);
+            PathTarget::Member(ty, name) => match self.tables.method(self.module, &ty, &name) {
+                MethodResolution::Function(index, _) => {
+                    self.record_call(index, at, None, false);
+                    let known = self.receiver_substitutions(index, &ty);
                     self.function_value(index, &known)
                 }
-                Found::Trait(declared, _) => {
-                    self.dispatch(declared, at);
-                    self.function_value(declared, &self.known_of(declared, &ty))
+                MethodResolution::Trait(declared, _) => {
+                    self.record_trait_call(declared, at);
+                    self.function_value(declared, &self.receiver_substitutions(declared, &ty))
                 }
-                Found::Outside(_) | Found::Unknown => match self.tables.assoc(&ty, &name, 0) {
-                    Ty::Assoc(..) if ty.is_opaque() => Ty::opaque(),
-                    Ty::Assoc(..) => Ty::Unknown,
-                    known => known,
-                },
+                MethodResolution::External(_) | MethodResolution::Unknown => {
+                    match self.tables.assoc(&ty, &name, 0) {
+                        Ty::Assoc(..) if ty.is_opaque() => Ty::opaque(),
+                        Ty::Assoc(..) => Ty::Unknown,
+                        known => known,
+                    }
+                }
             },
-            Named::OfTrait(of, name) => match self.tables.declared(of, &name) {
+            PathTarget::TraitMember(owner, name) => match self.tables.trait_method(owner, &name) {
                 Some(declared) => {
-                    self.dispatch(declared, at);
-                    self.function_value(declared, &Known::new())
+                    self.record_trait_call(declared, at);
+                    self.function_value(declared, &Substitutions::new())
                 }
                 None => Ty::Unknown,
             },
-            Named::Struct(index) => {
-                self.mention(index, "", at.line);
-                let of = &self.tables.types[index];
-                let made = self.tables.type_of(index, &[]);
-                match of.fields.first() {
+            PathTarget::Struct(index) => {
+                self.record_mention(index, "", at.line);
+                let owner = &self.tables.types[index];
+                let ty = self.tables.instantiate(index, &[]);
+                match owner.fields.first() {
                     // A tuple struct's name is its constructor function.
                     Some((first, _)) if &**first == "0" => {
-                        let inputs = of.fields.iter().map(|(_, ty)| ty.clone()).collect();
-                        let signature = Signature { inputs, output: made, is_known: true };
+                        let inputs = owner.fields.iter().map(|(_, ty)| ty.clone()).collect();
+                        let signature = Signature { inputs, output: ty, is_known: true };
                         Ty::Function(Rc::new(signature))
                     }
-                    _ => made,
+                    _ => ty,
                 }
             }
-            Named::Variant(of, variant) => {
-                self.mention(of, &variant, at.line);
-                self.build_step(of, &variant, at.line, usize::MAX);
-                let made = self.tables.type_of(of, &[]);
-                match self.tables.types[of].variants.get(&variant) {
+            PathTarget::Variant(owner, variant) => {
+                self.record_mention(owner, &variant, at.line);
+                self.build_step(owner, &variant, at.line, usize::MAX);
+                let ty = self.tables.instantiate(owner, &[]);
+                match self.tables.types[owner].variants.get(&variant) {
                     Some(fields) if !fields.is_empty() => {
                         let inputs = fields.iter().map(|(_, ty)| ty.clone()).collect();
-                        let signature = Signature { inputs, output: made, is_known: true };
+                        let signature = Signature { inputs, output: ty, is_known: true };
                         Ty::Function(Rc::new(signature))
                     }
-                    _ => made,
+                    _ => ty,
                 }
             }
-            Named::Constant(index) => {
+            PathTarget::Constant(index) => {
                 let (_, _, ty, name) = &self.tables.constants[index];
                 let mention = super::Mention { from: self.function, to: *name, line: at.line };
-                self.noted.mentions.push(mention);
+                self.collected.mentions.push(mention);
                 ty.clone()
             }
-            Named::Outside(None, name) if name == "None" => Ty::option(Ty::Unknown),
-            Named::Outside(above, name) => {
+            PathTarget::External(None, name) if name == "None" => Ty::option(Ty::Unknown),
+            PathTarget::External(qualifier, name) => {
                 if kind == CallKind::Callback {
-                    self.function_argument_step(above.clone(), &name, at.line);
+                    self.function_argument_step(qualifier.clone(), &name, at.line);
                 }
                 // `Some` and `Vec::new` as values are functions.
-                let output = match (&above, name.as_str()) {
+                let output = match (&qualifier, name.as_str()) {
                     (None, "Some") => Ty::option(Ty::Unknown),
-                    (Some(above), "new" | "default") => Ty::foreign(above, [Ty::Unknown]),
+                    (Some(qualifier), "new" | "default") => Ty::foreign(qualifier, [Ty::Unknown]),
                     _ => return Ty::opaque(),
                 };
                 Ty::Function(Rc::new(Signature { inputs: Vec::new(), output, is_known: true }))
             }
-            Named::Nothing => Ty::Unknown,
+            PathTarget::Unresolved => Ty::Unknown,
         }
     }
 
     /// A function as a value.
-    fn function_value(&self, index: usize, known: &Known) -> Ty {
-        let this = &self.tables.functions[index];
+    fn function_value(&self, index: usize, known: &Substitutions) -> Ty {
+        let def = &self.tables.functions[index];
         Ty::Function(Rc::new(Signature {
-            inputs: this.inputs.iter().map(|ty| ty.with(known)).collect(),
-            output: self.tables.normal(&this.output.with(known)),
+            inputs: def.inputs.iter().map(|ty| ty.substitute(known)).collect(),
+            output: self.tables.normalize(&def.output.substitute(known)),
             is_known: true,
         }))
     }

@@ -3,11 +3,11 @@
 use syn::{Member, Pat};
 
 use super::{Walker, line, path_line};
-use crate::input::from_source::collect::text;
+use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::lower::segments;
 use crate::input::from_source::std_types;
-use crate::input::from_source::tables::{Def, Fields, Space};
-use crate::input::from_source::ty::{Known, Ty};
+use crate::input::from_source::tables::{Def, Fields, Namespace};
+use crate::input::from_source::ty::{Substitutions, Ty};
 
 impl Walker<'_, '_> {
     /// Binds the names in `pat`, matched against a value of type `ty`.
@@ -15,13 +15,13 @@ impl Walker<'_, '_> {
         match pat {
             Pat::Ident(pat) => {
                 // The name of a unit struct, variant or constant is not a variable.
-                let name = text(&pat.ident);
+                let name = ident_text(&pat.ident);
                 let path = [name.to_string()];
                 let is_upper = name.starts_with(char::is_uppercase);
                 if is_upper && pat.subpat.is_none() {
-                    match self.tables.resolve(self.module, &path, Space::Value) {
-                        Some((Def::Variant(of, variant), [])) => {
-                            self.mention(of, &variant, line(pat.ident.span()));
+                    match self.tables.resolve(self.module, &path, Namespace::Value) {
+                        Some((Def::Variant(owner, variant), [])) => {
+                            self.record_mention(owner, &variant, line(pat.ident.span()));
                             return;
                         }
                         Some((Def::Constant(_) | Def::Type(_), [])) => return,
@@ -34,8 +34,8 @@ impl Walker<'_, '_> {
                 self.variables.push((name, ty.clone()));
             }
             Pat::Type(pat) => {
-                let written = self.tables.lower(&pat.ty, self.scope());
-                let ty = merge(&written, ty);
+                let annotated = self.tables.lower(&pat.ty, self.scope());
+                let ty = merge_types(&annotated, ty);
                 self.bind(&pat.pat, &ty);
             }
             Pat::Reference(pat) => self.bind(&pat.pat, ty),
@@ -52,17 +52,17 @@ impl Walker<'_, '_> {
             }
             Pat::Tuple(pat) => {
                 let rest = pat.elems.iter().position(|element| matches!(element, Pat::Rest(_)));
-                let parts = self.parts(ty);
+                let parts = self.tuple_fields(ty);
                 for (at, inner) in pat.elems.iter().enumerate() {
                     let at = from_end(at, rest, pat.elems.len(), parts.len());
-                    let ty = parts.get(at).cloned().unwrap_or(unknown_of(ty));
+                    let ty = parts.get(at).cloned().unwrap_or(unknown_part(ty));
                     self.bind(inner, &ty);
                 }
             }
             Pat::Slice(pat) => {
                 let item = match ty {
                     Ty::Unknown => Ty::Unknown,
-                    ty => std_types::item(ty),
+                    ty => std_types::item_type(ty),
                 };
                 for inner in &pat.elems {
                     match inner {
@@ -81,7 +81,7 @@ impl Walker<'_, '_> {
                             let at = from_end(at, rest, pat.elems.len(), fields.len());
                             fields.get(at).map_or(Ty::Unknown, |(_, ty)| ty.clone())
                         }
-                        None => unknown_of(ty),
+                        None => unknown_part(ty),
                     };
                     self.bind(inner, &ty);
                 }
@@ -91,13 +91,13 @@ impl Walker<'_, '_> {
                 let fields = self.fields_of_path(&pat.path, ty, at);
                 for field in &pat.fields {
                     let name = match &field.member {
-                        Member::Named(name) => text(name),
+                        Member::Named(name) => ident_text(name),
                         Member::Unnamed(index) => index.index.to_string().as_str().into(),
                     };
                     let known = fields.as_ref().and_then(|fields| {
                         fields.iter().find(|(known, _)| *known == name).map(|(_, ty)| ty.clone())
                     });
-                    self.bind(&field.pat, &known.unwrap_or(unknown_of(ty)));
+                    self.bind(&field.pat, &known.unwrap_or(unknown_part(ty)));
                 }
             }
             Pat::Path(pat) => {
@@ -114,11 +114,11 @@ impl Walker<'_, '_> {
         }
     }
 
-    fn parts(&self, ty: &Ty) -> Vec<Ty> {
-        match self.tables.normal(ty) {
+    fn tuple_fields(&self, ty: &Ty) -> Vec<Ty> {
+        match self.tables.normalize(ty) {
             Ty::Tuple(parts) => parts.to_vec(),
             Ty::Foreign(name, args) if super::super::lookup::is_wrapper(&name) => {
-                args.first().map(|inner| self.parts(inner)).unwrap_or_default()
+                args.first().map(|inner| self.tuple_fields(inner)).unwrap_or_default()
             }
             _ => Vec::new(),
         }
@@ -129,31 +129,31 @@ impl Walker<'_, '_> {
         let names = segments(path);
         let last = names.last()?.clone();
         // `Some`, `Ok` and `Err` are in the prelude.
-        let of_std = |at: usize| Some(vec![("0".into(), ty.argument(at))]);
+        let std_variant = |at: usize| Some(vec![("0".into(), ty.argument(at))]);
         if names.len() == 1 {
             match (last.as_str(), ty) {
-                ("Some" | "Ok" | "Ready" | "Break", Ty::Foreign(..)) => return of_std(0),
-                ("Err", Ty::Foreign(..)) => return of_std(1),
+                ("Some" | "Ok" | "Ready" | "Break", Ty::Foreign(..)) => return std_variant(0),
+                ("Err", Ty::Foreign(..)) => return std_variant(1),
                 _ => {}
             }
         }
-        let (of, fields) = self.struct_or_variant(&names, at)?;
-        let known: Known = match self.looked_through(ty) {
-            Ty::Local(index, args) if index == of => {
-                self.tables.types[of].params.iter().copied().zip(args.iter().cloned()).collect()
+        let (owner, fields) = self.struct_or_variant(&names, at)?;
+        let known: Substitutions = match self.unwrap_wrappers(ty) {
+            Ty::Local(index, args) if index == owner => {
+                self.tables.types[owner].params.iter().copied().zip(args.iter().cloned()).collect()
             }
-            _ => Known::new(),
+            _ => Substitutions::new(),
         };
-        Some(fields.iter().map(|(name, ty)| (name.clone(), ty.with(&known))).collect())
+        Some(fields.iter().map(|(name, ty)| (name.clone(), ty.substitute(&known))).collect())
     }
 
     /// Returns the type inside any wrappers.
-    pub(super) fn looked_through(&self, ty: &Ty) -> Ty {
+    pub(super) fn unwrap_wrappers(&self, ty: &Ty) -> Ty {
         match ty {
             Ty::Foreign(name, args) if super::super::lookup::is_wrapper(name) => {
-                args.first().map_or(Ty::Unknown, |inner| self.looked_through(inner))
+                args.first().map_or(Ty::Unknown, |inner| self.unwrap_wrappers(inner))
             }
-            Ty::Assoc(..) => self.tables.normal(ty),
+            Ty::Assoc(..) => self.tables.normalize(ty),
             other => other.clone(),
         }
     }
@@ -170,7 +170,7 @@ impl Walker<'_, '_> {
                 [] => Def::Type(*index),
                 [variant, ..] => Def::Variant(*index, variant.as_str().into()),
             },
-            _ => match self.tables.resolve(self.module, names, Space::Type)? {
+            _ => match self.tables.resolve(self.module, names, Namespace::Type)? {
                 (def, []) => def,
                 _ => return None,
             },
@@ -181,11 +181,11 @@ impl Walker<'_, '_> {
                 if let Some(Ty::Local(index, _)) = self.tables.types[index].alias {
                     return Some((index, self.tables.types[index].fields.clone()));
                 }
-                self.mention(index, "", at);
+                self.record_mention(index, "", at);
                 Some((index, self.tables.types[index].fields.clone()))
             }
             Def::Variant(index, variant) => {
-                self.mention(index, &variant, at);
+                self.record_mention(index, &variant, at);
                 Some((index, self.tables.types[index].variants.get(&variant)?.clone()))
             }
             _ => None,
@@ -202,22 +202,22 @@ fn from_end(at: usize, rest: Option<usize>, parts: usize, count: usize) -> usize
 }
 
 /// Returns the type of a component of a value for which only `ty` is known.
-pub(super) fn unknown_of(ty: &Ty) -> Ty {
+pub(super) fn unknown_part(ty: &Ty) -> Ty {
     if !ty.is_unknown() && ty.is_opaque() { Ty::opaque() } else { Ty::Unknown }
 }
 
 /// Fills the gaps in a written type from the inferred one.
-pub(super) fn merge(written: &Ty, found: &Ty) -> Ty {
-    match (written, found) {
+pub(super) fn merge_types(annotated: &Ty, found: &Ty) -> Ty {
+    match (annotated, found) {
         (Ty::Unknown, found) => found.clone(),
         (Ty::Local(a, left), Ty::Local(b, right)) if a == b && left.len() == right.len() => {
-            Ty::Local(*a, left.iter().zip(right.iter()).map(|(a, b)| merge(a, b)).collect())
+            Ty::Local(*a, left.iter().zip(right.iter()).map(|(a, b)| merge_types(a, b)).collect())
         }
         (Ty::Foreign(a, left), Ty::Foreign(b, right)) => {
             if left.len() == 2 && matches!(right.first(), Some(Ty::Tuple(_))) {
                 // A map that pairs are collected into.
-                let Some(Ty::Tuple(pair)) = right.first() else { return written.clone() };
-                let filled = left.iter().zip(pair.iter()).map(|(a, b)| merge(a, b));
+                let Some(Ty::Tuple(pair)) = right.first() else { return annotated.clone() };
+                let filled = left.iter().zip(pair.iter()).map(|(a, b)| merge_types(a, b));
                 return Ty::Foreign(a.clone(), filled.collect());
             }
             if matches!(&**a, "Option" | "Result") && a != b {
@@ -225,20 +225,20 @@ pub(super) fn merge(written: &Ty, found: &Ty) -> Ty {
                 let inner = right.first().map(|item| item.argument(0)).unwrap_or(Ty::Unknown);
                 let inner = Ty::foreign("Vec", [inner]);
                 let filled = left.iter().enumerate().map(|(at, arg)| match at {
-                    0 => merge(arg, &inner),
+                    0 => merge_types(arg, &inner),
                     _ => arg.clone(),
                 });
                 return Ty::Foreign(a.clone(), filled.collect());
             }
             let fill = |(at, arg): (usize, &Ty)| match right.get(at) {
-                Some(found) => merge(arg, found),
+                Some(found) => merge_types(arg, found),
                 None => arg.clone(),
             };
             Ty::Foreign(a.clone(), left.iter().enumerate().map(fill).collect())
         }
         (Ty::Tuple(left), Ty::Tuple(right)) if left.len() == right.len() => {
-            Ty::Tuple(left.iter().zip(right.iter()).map(|(a, b)| merge(a, b)).collect())
+            Ty::Tuple(left.iter().zip(right.iter()).map(|(a, b)| merge_types(a, b)).collect())
         }
-        (written, _) => written.clone(),
+        (annotated, _) => annotated.clone(),
     }
 }

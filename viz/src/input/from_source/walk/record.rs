@@ -5,12 +5,12 @@ use std::rc::Rc;
 use syn::{Expr, ExprMethodCall, Member};
 
 use super::Walker;
-use crate::input::from_source::collect::text;
+use crate::input::from_source::collect::ident_text;
 use crate::input::from_source::naming;
 use crate::input::from_source::outline::{
     Block, BlockKind, Boundary, NameId, Outline, Step, StepContext, StepKind,
 };
-use crate::input::from_source::tables::Space;
+use crate::input::from_source::tables::Namespace;
 use crate::input::from_source::ty::{TraitRef, Ty};
 
 /// Longest chain of fields and calls that is searched for the origin of a receiver.
@@ -134,7 +134,7 @@ impl Walker<'_, '_> {
     pub(super) fn function_argument_step(&mut self, owner: Option<String>, name: &str, line: u32) {
         // A bare name that is not imported is a variable that some macro has bound.
         let is_imported =
-            || self.tables.resolve(self.module, &[name.to_owned()], Space::Value).is_some();
+            || self.tables.resolve(self.module, &[name.to_owned()], Namespace::Value).is_some();
         if owner.is_some() || is_imported() {
             let boundary = Boundary { owner, name: name.to_owned(), ..Boundary::default() };
             self.step(StepKind::Boundary(Box::new(boundary)), line, StepContext::default());
@@ -150,7 +150,7 @@ impl Walker<'_, '_> {
                 TraitRef::Local(..) | TraitRef::Call(_) => None,
             })
         };
-        match &self.looked_through(ty) {
+        match &self.unwrap_wrappers(ty) {
             Ty::Foreign(name, _) => Some(name.to_string()).filter(|name| name != "?"),
             Ty::Local(index, _) => Some(self.tables.types[*index].name.to_string()),
             Ty::Param(index) => first_foreign(&self.tables.params[*index].bounds),
@@ -224,7 +224,7 @@ impl Walker<'_, '_> {
 
     /// Announces a call by path, before its arguments are evaluated.
     pub(super) fn announce_call(&mut self, path: &syn::Path) {
-        let mut names = path.segments.iter().rev().map(|segment| text(&segment.ident));
+        let mut names = path.segments.iter().rev().map(|segment| ident_text(&segment.ident));
         let (name, owner) = (names.next().unwrap_or_default(), names.next());
         self.announce_role(CallRole::new(owner.as_deref(), &name));
     }
@@ -272,7 +272,7 @@ impl Walker<'_, '_> {
                 Expr::Reference(inner) => (None, Some(&*inner.expr)),
                 _ => break,
             };
-            if let Some(ident) = ident.map(text) {
+            if let Some(ident) = ident.map(ident_text) {
                 site.context.is_metric |= naming::is_metric(&ident);
                 site.context.is_on_self |= &*ident == "self";
                 if std::mem::take(&mut is_named) {
@@ -326,7 +326,7 @@ impl Walker<'_, '_> {
         }
         if site.role == CallRole::Send {
             site.sent = types.iter().flat_map(|ty| self.tables.carried_types(ty)).collect();
-            self.noted.outlines.sent.extend(&site.sent);
+            self.collected.outlines.sent.extend(&site.sent);
         }
         self.recorder.last_call = site;
         types

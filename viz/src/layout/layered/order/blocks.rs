@@ -4,8 +4,8 @@
 //! its contents. The items of all blocks share one flat list, because a search builds thousands of
 //! these.
 
+use crate::layout::layered::component::Component;
 use crate::layout::layered::layers::Layers;
-use crate::layout::layered::net::Net;
 
 /// A set of items that sifting moves as a unit.
 #[derive(Clone, Copy, Debug)]
@@ -15,34 +15,35 @@ pub(crate) struct Block {
     pub(crate) first: usize,
     pub(crate) end: usize,
     /// Offset of its first rank in the flat list of all blocks' ranks.
-    pub(crate) ranks: usize,
+    pub(crate) rank_offset: usize,
 }
 
 /// The items of all blocks, grouped by block and then by rank; unordered within a rank.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Items {
+pub(crate) struct BlockItems {
     /// Start offset of each rank of each block, followed by the total length.
     starts: Vec<u32>,
     list: Vec<u32>,
     /// For each item, whether a link leaves its block towards earlier ranks, and towards later
     /// ranks.
-    leaves: Vec<[bool; 2]>,
+    has_outside_segment: Vec<[bool; 2]>,
 }
 
-impl Items {
-    pub(crate) fn of(&self, block: &Block) -> &[u32] {
-        let [from, upto] = [0, block.end - block.first].map(|rank| self.starts[block.ranks + rank]);
-        &self.list[from as usize..upto as usize]
+impl BlockItems {
+    pub(crate) fn in_block(&self, block: &Block) -> &[u32] {
+        let [from, end] =
+            [0, block.end - block.first].map(|rank| self.starts[block.rank_offset + rank]);
+        &self.list[from as usize..end as usize]
     }
 
     /// The items of a block in one of its ranks.
-    pub(crate) fn at(&self, block: &Block, rank: usize) -> &[u32] {
+    pub(crate) fn in_rank(&self, block: &Block, rank: usize) -> &[u32] {
         &self.list[self.range(block, rank)]
     }
 
     /// Returns the index range of a block's items in one of its ranks.
     pub(crate) fn range(&self, block: &Block, rank: usize) -> std::ops::Range<usize> {
-        let start = block.ranks + rank - block.first;
+        let start = block.rank_offset + rank - block.first;
         self.starts[start] as usize..self.starts[start + 1] as usize
     }
 
@@ -52,33 +53,33 @@ impl Items {
     }
 
     /// Whether that item's links leave its block, towards earlier ranks and towards later ones.
-    pub(crate) fn leaves(&self, at: usize) -> [bool; 2] {
-        self.leaves[at]
+    pub(crate) fn has_outside_segment(&self, at: usize) -> [bool; 2] {
+        self.has_outside_segment[at]
     }
 
     /// Lists the items of all blocks and stores each block's offset in it. `block_of` gives each
     /// item's innermost block; blocks from `first_cluster` on are clusters.
     pub(crate) fn from_blocks(
-        net: &Net,
+        component: &Component,
         layers: &Layers,
         blocks: &mut [Block],
         block_of: &[u32],
         first_cluster: usize,
-    ) -> Items {
+    ) -> BlockItems {
         let mut ranks = 0;
         for block in blocks.iter_mut() {
-            block.ranks = ranks;
+            block.rank_offset = ranks;
             ranks += block.end - block.first;
         }
         // The blocks that contain an item, with their clusters and the item's slot in each.
         let slots = |index: usize| {
             let item = &layers.items[index];
             let own = std::iter::once((None, block_of[index] as usize));
-            let around = net.path(item.cluster);
-            let around = around.map(move |cluster| (Some(cluster), first_cluster + cluster));
-            own.chain(around).map(|(cluster, block)| {
+            let ancestors = component.ancestors(item.cluster);
+            let ancestors = ancestors.map(move |cluster| (Some(cluster), first_cluster + cluster));
+            own.chain(ancestors).map(|(cluster, block)| {
                 let block = &blocks[block];
-                (cluster, block.ranks + item.rank - block.first)
+                (cluster, block.rank_offset + item.rank - block.first)
             })
         };
         let mut starts = vec![0u32; ranks + 1];
@@ -88,22 +89,24 @@ impl Items {
         }
         let mut next = starts.clone();
         let count = starts[ranks] as usize;
-        let (mut list, mut leaves) = (vec![0; count], vec![[false; 2]; count]);
+        let (mut list, mut has_outside_segment) = (vec![0; count], vec![[false; 2]; count]);
         for index in 0..layers.items.len() {
-            let links = [&layers.links_in[index], &layers.links_out[index]];
+            let segments = [&layers.segments_in[index], &layers.segments_out[index]];
             for (cluster, slot) in slots(index) {
                 let is_out = |end: usize| match cluster {
-                    Some(cluster) => !net.is_in(layers.items[end].cluster, cluster),
+                    Some(cluster) => !component.is_descendant(layers.items[end].cluster, cluster),
                     None => block_of[end] != block_of[index],
                 };
-                let far = |side: usize, link: &u32| layers.links[*link as usize].ends[side];
+                let neighbour =
+                    |side: usize, segment: &u32| layers.segments[*segment as usize].ends[side];
                 let at = next[slot] as usize;
                 next[slot] += 1;
                 list[at] = index as u32;
-                leaves[at] = [0, 1]
-                    .map(|side| links[side].iter().any(|link| is_out(far(side, link) as usize)));
+                has_outside_segment[at] = [0, 1].map(|side| {
+                    segments[side].iter().any(|segment| is_out(neighbour(side, segment) as usize))
+                });
             }
         }
-        Items { starts, list, leaves }
+        BlockItems { starts, list, has_outside_segment }
     }
 }

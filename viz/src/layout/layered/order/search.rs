@@ -8,18 +8,20 @@
 
 use std::rc::Rc;
 
+use crate::layout::layered::component::Component;
 use crate::layout::layered::layers::Layers;
-use crate::layout::layered::net::Net;
-use crate::layout::layered::order::crossings::{Counter, Gaps};
-use crate::layout::layered::order::fractions;
+use crate::layout::layered::order::crossings::{CrossingCounter, RankGaps};
+use crate::layout::layered::order::relative_positions;
 use crate::layout::layered::order::sift::Sifter;
-use crate::layout::layered::order::starts::{Rule, depth_first, input, previous, wanted};
-use crate::layout::layered::order::swap::Swaps;
+use crate::layout::layered::order::sort_keys::{
+    Heuristic, depth_first_keys, input_order_keys, neighbour_position, previous_layout_keys,
+};
+use crate::layout::layered::order::transpose::Transposer;
 
 /// Work budget of one search, in link visits.
-const WORK: u64 = 500_000;
+const WORK_BUDGET: u64 = 500_000;
 /// Item count above which a graph is large.
-pub(crate) const MANY: usize = 1_000;
+pub(crate) const LARGE_GRAPH_ITEMS: usize = 1_000;
 /// Minimum number of sweeps, regardless of graph size.
 const MIN_SWEEPS: u32 = 5;
 /// Sweeps per start; sifting finds further improvements faster.
@@ -28,30 +30,30 @@ const SWEEPS: u32 = 6;
 const PATIENCE: u32 = 3;
 
 /// Searches for a good ordering of `layers`; returns its cost.
-pub(crate) fn search(net: &Net, layers: &mut Layers, work: &mut u64) -> u64 {
-    let mut search = Search::new(net, layers);
-    let has_previous = net.previous.iter().any(Option::is_some);
+pub(crate) fn search(component: &Component, layers: &mut Layers, work: &mut u64) -> u64 {
+    let mut search = Search::new(component, layers);
+    let has_previous = component.previous.iter().any(Option::is_some);
     if has_previous {
-        let keys = previous(net, layers);
+        let keys = previous_layout_keys(component, layers);
         search.start(layers, &keys);
-        search.improve(layers, Rule::Median, 0);
+        search.improve(layers, Heuristic::Median, 0);
     } else {
         let mut starts = [
-            (input(net, layers), Rule::Mean),
-            (depth_first(layers, true), Rule::Median),
-            (depth_first(layers, false), Rule::Mean),
+            (input_order_keys(component, layers), Heuristic::Barycenter),
+            (depth_first_keys(layers, true), Heuristic::Median),
+            (depth_first_keys(layers, false), Heuristic::Barycenter),
         ];
         // If the budget allows only one start, it should not depend on the input order.
-        if layers.items.len() > MANY {
+        if layers.items.len() > LARGE_GRAPH_ITEMS {
             starts.rotate_left(1);
         }
-        for (index, (keys, rule)) in starts.iter().enumerate() {
+        for (index, (keys, heuristic)) in starts.iter().enumerate() {
             if index > 0 && search.is_done() {
                 break;
             }
             search.start(layers, keys);
-            search.improve(layers, *rule, SWEEPS);
-            if layers.items.len() <= MANY && !search.is_done() {
+            search.improve(layers, *heuristic, SWEEPS);
+            if layers.items.len() <= LARGE_GRAPH_ITEMS && !search.is_done() {
                 search.sift(layers, keys);
             }
         }
@@ -62,10 +64,10 @@ pub(crate) fn search(net: &Net, layers: &mut Layers, work: &mut u64) -> u64 {
 }
 
 pub(crate) struct Search<'a> {
-    net: &'a Net,
-    pub(crate) gaps: Rc<Gaps>,
-    pub(crate) counter: Counter,
-    swaps: Swaps<'a>,
+    net: &'a Component,
+    pub(crate) gaps: Rc<RankGaps>,
+    pub(crate) counter: CrossingCounter,
+    transposer: Transposer<'a>,
     sifter: Option<Sifter<'a>>,
     /// The ordered child clusters of each cluster, and finally of the root.
     siblings: Vec<Vec<usize>>,
@@ -73,23 +75,23 @@ pub(crate) struct Search<'a> {
     pub(crate) work: u64,
     is_flat: bool,
     /// Whether items with equal keys are reversed.
-    turns_equal: bool,
+    reverses_ties: bool,
 }
 
 impl<'a> Search<'a> {
-    pub(crate) fn new(net: &'a Net, layers: &Layers) -> Self {
-        let gaps = Rc::new(Gaps::new(net, layers));
+    pub(crate) fn new(component: &'a Component, layers: &Layers) -> Self {
+        let gaps = Rc::new(RankGaps::new(component, layers));
         Search {
-            net,
-            counter: Counter::new(&gaps),
-            swaps: Swaps::new(net, &gaps),
+            net: component,
+            counter: CrossingCounter::new(&gaps),
+            transposer: Transposer::new(component, &gaps),
             gaps,
             sifter: None,
-            siblings: vec![Vec::new(); net.clusters.len() + 1],
+            siblings: vec![Vec::new(); component.clusters.len() + 1],
             best: None,
             work: 0,
-            is_flat: net.clusters.is_empty(),
-            turns_equal: false,
+            is_flat: component.clusters.is_empty(),
+            reverses_ties: false,
         }
     }
 
@@ -101,12 +103,12 @@ impl<'a> Search<'a> {
     }
 
     fn is_done(&self) -> bool {
-        self.work > WORK || self.best.as_ref().is_some_and(|(cost, _)| *cost == 0)
+        self.work > WORK_BUDGET || self.best.as_ref().is_some_and(|(cost, _)| *cost == 0)
     }
 
     /// Starts from the ordering given by `keys`.
     fn start(&mut self, layers: &mut Layers, keys: &[f64]) {
-        self.turns_equal = false;
+        self.reverses_ties = false;
         self.siblings.iter_mut().for_each(Vec::clear);
         for rank in 0..layers.ranks.len() {
             self.arrange(layers, rank, keys);
@@ -114,33 +116,38 @@ impl<'a> Search<'a> {
     }
 
     /// Runs sweeps and swaps from the current ordering until convergence; keeps the best found.
-    fn improve(&mut self, layers: &mut Layers, rule: Rule, sweeps: u32) {
-        let mut places = layers.places();
-        let mut least = self.judge(layers, &mut places, false);
-        let mut stuck = 0;
+    fn improve(&mut self, layers: &mut Layers, heuristic: Heuristic, sweeps: u32) {
+        let mut positions = layers.positions();
+        let mut best_cost = self.transpose_and_record(layers, &mut positions, false);
+        let mut stale_sweeps = 0;
         for sweep in 0..sweeps {
-            if stuck >= PATIENCE || (sweep >= MIN_SWEEPS && self.is_done()) || least == 0 {
+            if stale_sweeps >= PATIENCE || (sweep >= MIN_SWEEPS && self.is_done()) || best_cost == 0
+            {
                 break;
             }
-            let turns_equal = sweep % 4 >= 2;
-            self.sweep(layers, &mut places, rule, sweep % 2 == 0, turns_equal);
-            let cost = self.judge(layers, &mut places, turns_equal);
-            stuck = if cost < least { 0 } else { stuck + 1 };
-            least = least.min(cost);
+            let reverses_ties = sweep % 4 >= 2;
+            self.sweep(layers, &mut positions, heuristic, sweep % 2 == 0, reverses_ties);
+            let cost = self.transpose_and_record(layers, &mut positions, reverses_ties);
+            stale_sweeps = if cost < best_cost { 0 } else { stale_sweeps + 1 };
+            best_cost = best_cost.min(cost);
         }
     }
 
     /// Runs adjacent swaps until convergence, and keeps the ordering if it is the best so far.
-    pub(crate) fn judge(
+    pub(crate) fn transpose_and_record(
         &mut self,
         layers: &mut Layers,
-        places: &mut [u32],
-        moves_equal: bool,
+        positions: &mut [u32],
+        swaps_ties: bool,
     ) -> u64 {
-        self.work += self.swaps.run(layers, places, (WORK.saturating_sub(self.work), moves_equal));
-        let cost = self.counter.cost(self.net, layers, places, u64::MAX);
-        self.work += layers.links.len() as u64;
-        if self.best.as_ref().is_none_or(|(least, _)| cost < *least) {
+        self.work += self.transposer.run(
+            layers,
+            positions,
+            (WORK_BUDGET.saturating_sub(self.work), swaps_ties),
+        );
+        let cost = self.counter.cost(self.net, layers, positions, u64::MAX);
+        self.work += layers.segments.len() as u64;
+        if self.best.as_ref().is_none_or(|(best_cost, _)| cost < *best_cost) {
             self.best = Some((cost, layers.ranks.clone()));
         }
         cost
@@ -148,22 +155,22 @@ impl<'a> Search<'a> {
 
     /// Sifts whole blocks from the order that `keys` give.
     fn sift(&mut self, layers: &mut Layers, keys: &[f64]) {
-        let mut places = layers.places();
+        let mut positions = layers.positions();
         let mut sifter =
             self.sifter.take().unwrap_or_else(|| Sifter::new(self.net, layers, &self.gaps));
         sifter.work = 0;
-        sifter.start(layers, &mut places, keys);
-        sifter.run(layers, &mut places, WORK.saturating_sub(self.work));
+        sifter.start(layers, &mut positions, keys);
+        sifter.run(layers, &mut positions, WORK_BUDGET.saturating_sub(self.work));
         self.work += sifter.work;
         self.sifter = Some(sifter);
-        self.judge(layers, &mut places, false);
+        self.transpose_and_record(layers, &mut positions, false);
     }
 
     /// Sifts whole blocks from the best order so far.
     fn sift_best(&mut self, layers: &mut Layers) {
         let Some((_, ranks)) = &self.best else { return };
         layers.ranks.clone_from(ranks);
-        let keys = fractions(layers);
+        let keys = relative_positions(layers);
         self.sift(layers, &keys);
     }
 
@@ -171,30 +178,30 @@ impl<'a> Search<'a> {
     fn sweep(
         &mut self,
         layers: &mut Layers,
-        places: &mut [u32],
-        rule: Rule,
+        positions: &mut [u32],
+        heuristic: Heuristic,
         is_forward: bool,
-        turns_equal: bool,
+        reverses_ties: bool,
     ) {
-        self.turns_equal = turns_equal;
+        self.reverses_ties = reverses_ties;
         self.siblings.iter_mut().for_each(Vec::clear);
         let count = layers.ranks.len();
         let mut keys = vec![0.0; layers.items.len()];
-        self.work += layers.links.len() as u64 * 2;
+        self.work += layers.segments.len() as u64 * 2;
         for step in 0..count {
             let rank = if is_forward { step } else { count - 1 - step };
-            let near = if is_forward { rank.checked_sub(1) } else { Some(rank + 1) };
-            let near = near.and_then(|rank| layers.ranks.get(rank));
-            let length = near.map_or(1.0, |rank| rank.len() as f64);
+            let fixed_rank = if is_forward { rank.checked_sub(1) } else { Some(rank + 1) };
+            let fixed_rank = fixed_rank.and_then(|rank| layers.ranks.get(rank));
+            let length = fixed_rank.map_or(1.0, |rank| rank.len() as f64);
             for item in &layers.ranks[rank] {
-                let ahead = wanted(layers, places, *item, rule, is_forward);
+                let target = neighbour_position(layers, positions, *item, heuristic, is_forward);
                 // Without neighbours an item keeps its slot.
-                let key = ahead.map_or(f64::NAN, |at| at / length);
+                let key = target.map_or(f64::NAN, |at| at / length);
                 keys[*item as usize] = key;
             }
             self.arrange(layers, rank, &keys);
-            for (place, item) in layers.ranks[rank].iter().enumerate() {
-                places[*item as usize] = place as u32;
+            for (position, item) in layers.ranks[rank].iter().enumerate() {
+                positions[*item as usize] = position as u32;
             }
         }
     }
@@ -203,7 +210,7 @@ impl<'a> Search<'a> {
     fn arrange(&mut self, layers: &mut Layers, rank: usize, keys: &[f64]) {
         let mut items = std::mem::take(&mut layers.ranks[rank]);
         if self.is_flat {
-            sort_movable(&mut items, |item| keys[*item as usize], self.turns_equal);
+            sort_movable(&mut items, |item| keys[*item as usize], self.reverses_ties);
         } else {
             let mut sorted = Vec::with_capacity(items.len());
             self.arrange_within(layers, None, &items, keys, &mut sorted);
@@ -224,7 +231,7 @@ impl<'a> Search<'a> {
         if items.iter().all(|item| layers.items[*item as usize].cluster == parent) {
             let from = sorted.len();
             sorted.extend_from_slice(items);
-            sort_movable(&mut sorted[from..], |item| keys[*item as usize], self.turns_equal);
+            sort_movable(&mut sorted[from..], |item| keys[*item as usize], self.reverses_ties);
             return;
         }
         let mut units: Vec<Unit> = Vec::new();
@@ -236,19 +243,21 @@ impl<'a> Search<'a> {
                 Some(unit) => {
                     unit.items.push(*item);
                     if !key.is_nan() {
-                        unit.key += key;
-                        unit.keyed += 1.0;
+                        unit.key_sum += key;
+                        unit.key_count += 1.0;
                     }
                 }
                 None if key.is_nan() => {
-                    units.push(Unit { cluster, key: 0.0, keyed: 0.0, items: vec![*item] });
+                    units.push(Unit { cluster, key_sum: 0.0, key_count: 0.0, items: vec![*item] });
                 }
-                None => units.push(Unit { cluster, key, keyed: 1.0, items: vec![*item] }),
+                None => {
+                    units.push(Unit { cluster, key_sum: key, key_count: 1.0, items: vec![*item] })
+                }
             }
         }
         // Without keys the quotient is NaN, as intended.
-        sort_movable(&mut units, |unit| unit.key / unit.keyed, self.turns_equal);
-        self.keep_order(parent, &mut units);
+        sort_movable(&mut units, |unit| unit.key_sum / unit.key_count, self.reverses_ties);
+        self.enforce_cluster_order(parent, &mut units);
         for unit in units {
             match unit.cluster {
                 Some(_) => self.arrange_within(layers, unit.cluster, &unit.items, keys, sorted),
@@ -259,7 +268,7 @@ impl<'a> Search<'a> {
 
     /// Sorts clusters into list order; clusters missing from the list are added at their current
     /// position.
-    fn keep_order(&mut self, parent: Option<usize>, units: &mut [Unit]) {
+    fn enforce_cluster_order(&mut self, parent: Option<usize>, units: &mut [Unit]) {
         let list = &mut self.siblings[parent.unwrap_or(self.net.clusters.len())];
         let slots: Vec<usize> =
             (0..units.len()).filter(|index| units[*index].cluster.is_some()).collect();
@@ -282,7 +291,7 @@ impl<'a> Search<'a> {
         for slot in slots {
             let Some(cluster) = units[slot].cluster else { continue };
             match list.iter().position(|other| *other == cluster) {
-                Some(place) => after = place + 1,
+                Some(position) => after = position + 1,
                 None => {
                     list.insert(after, cluster);
                     after += 1;
@@ -294,16 +303,16 @@ impl<'a> Search<'a> {
     /// For small graphs, runs iterated local search from the best ordering.
     pub(crate) fn kick(&mut self, layers: &mut Layers) {
         let Some((_, ranks)) = &self.best else { return };
-        if layers.items.len() > MANY {
+        if layers.items.len() > LARGE_GRAPH_ITEMS {
             return;
         }
         layers.ranks.clone_from(ranks);
-        let mut places = layers.places();
+        let mut positions = layers.positions();
         let mut sifter = Sifter::new(self.net, layers, &self.gaps);
-        sifter.resume(layers, &mut places);
-        let cost = self.counter.cost(self.net, layers, &places, u64::MAX);
-        sifter.kick(layers, &mut places, cost);
-        self.judge(layers, &mut places, false);
+        sifter.derive_lists(layers, &mut positions);
+        let cost = self.counter.cost(self.net, layers, &positions, u64::MAX);
+        sifter.kick(layers, &mut positions, cost);
+        self.transpose_and_record(layers, &mut positions, false);
     }
 }
 
@@ -312,16 +321,16 @@ impl<'a> Search<'a> {
 struct Unit {
     cluster: Option<usize>,
     /// Sum of the keys of its items, and how many have one.
-    key: f64,
-    keyed: f64,
+    key_sum: f64,
+    key_count: f64,
     items: Vec<u32>,
 }
 
 /// Sorts the elements that have a key; the others keep their slots.
-fn sort_movable<T: Default>(list: &mut [T], key: impl Fn(&T) -> f64, turns_equal: bool) {
+fn sort_movable<T: Default>(list: &mut [T], key: impl Fn(&T) -> f64, reverses_ties: bool) {
     let by_key = |a: &T, b: &T| key(a).total_cmp(&key(b));
     if !list.iter().any(|element| key(element).is_nan()) {
-        if turns_equal {
+        if reverses_ties {
             list.reverse();
         }
         list.sort_by(by_key);
@@ -329,11 +338,11 @@ fn sort_movable<T: Default>(list: &mut [T], key: impl Fn(&T) -> f64, turns_equal
     }
     let slots: Vec<usize> = (0..list.len()).filter(|slot| !key(&list[*slot]).is_nan()).collect();
     let mut movable: Vec<T> = slots.iter().map(|slot| std::mem::take(&mut list[*slot])).collect();
-    if turns_equal {
+    if reverses_ties {
         movable.reverse();
     }
     movable.sort_by(by_key);
-    for (slot, it) in slots.into_iter().zip(movable) {
-        list[slot] = it;
+    for (slot, element) in slots.into_iter().zip(movable) {
+        list[slot] = element;
     }
 }

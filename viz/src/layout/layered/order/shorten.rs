@@ -5,56 +5,58 @@
 
 use std::rc::Rc;
 
+use crate::layout::layered::component::Component;
 use crate::layout::layered::layers::Layers;
-use crate::layout::layered::net::Net;
-use crate::layout::layered::order::crossings::{APART, Counter, Gaps};
-use crate::layout::layered::order::search::MANY;
+use crate::layout::layered::order::crossings::{CROSSING_COST, CrossingCounter, RankGaps};
+use crate::layout::layered::order::search::LARGE_GRAPH_ITEMS;
 use crate::layout::layered::order::sift::Sifter;
 use crate::layout::layered::place::across::Across;
 
 /// Edge length, in points, that costs as much as one crossing: about two nodes.
-const WORTH: f64 = 250.0;
+const LENGTH_PER_CROSSING: f64 = 250.0;
 
 /// Returns the layers with long detours rerouted, or `None` if there are none.
-pub(crate) fn shorten(net: &Net, layers: &Layers, across: &Across) -> Option<Layers> {
+pub(crate) fn shorten(component: &Component, layers: &Layers, across: &Across) -> Option<Layers> {
     // If a previous layout fixes the nodes, keep the edges too. In a large graph nobody traces a
     // single edge.
-    if net.previous.iter().any(Option::is_some) || layers.items.len() > MANY {
+    if component.previous.iter().any(Option::is_some) || layers.items.len() > LARGE_GRAPH_ITEMS {
         return None;
     }
     let at = &across.items;
-    let is_far = |arrow: &usize| {
-        let chain = &layers.chains[*arrow];
+    let has_detour = |edge: &usize| {
+        let chain = &layers.chains[*edge];
         let ends = chain.first().zip(chain.last());
-        way(chain, at) - ends.map_or(0.0, |(first, last)| way(&[*first, *last], at)) > WORTH
+        chain_length(chain, at)
+            - ends.map_or(0.0, |(first, last)| chain_length(&[*first, *last], at))
+            > LENGTH_PER_CROSSING
     };
-    let far: Vec<usize> = (0..layers.chains.len()).filter(is_far).collect();
-    if far.is_empty() {
+    let detoured: Vec<usize> = (0..layers.chains.len()).filter(has_detour).collect();
+    if detoured.is_empty() {
         return None;
     }
     let mut layers = layers.clone();
-    let gaps = Rc::new(Gaps::new(net, &layers));
-    let (mut counter, mut places) = (Counter::new(&gaps), layers.places());
-    let cost = counter.cost(net, &layers, &places, u64::MAX);
-    let mut sifter = Sifter::new(net, &layers, &gaps);
-    sifter.resume(&mut layers, &mut places);
+    let gaps = Rc::new(RankGaps::new(component, &layers));
+    let (mut counter, mut positions) = (CrossingCounter::new(&gaps), layers.positions());
+    let cost = counter.cost(component, &layers, &positions, u64::MAX);
+    let mut sifter = Sifter::new(component, &layers, &gaps);
+    sifter.derive_lists(&mut layers, &mut positions);
     // Block lists cannot express every ordering.
-    if counter.cost(net, &layers, &places, cost) > cost {
+    if counter.cost(component, &layers, &positions, cost) > cost {
         return None;
     }
     let mut at = at.clone();
     let mut has_moved = false;
-    for arrow in far {
-        let chain = layers.chains[arrow].clone();
-        for block in sifter.edge_blocks(&layers, arrow) {
-            has_moved |= sifter.straighten(&mut layers, &mut places, &mut at, (&chain, block));
+    for edge in detoured {
+        let chain = layers.chains[edge].clone();
+        for block in sifter.edge_blocks(&layers, edge) {
+            has_moved |= sifter.straighten(&mut layers, &mut positions, &mut at, (&chain, block));
         }
     }
     has_moved.then_some(layers)
 }
 
 /// Returns the total `across` distance of a chain.
-fn way(chain: &[u32], at: &[f64]) -> f64 {
+fn chain_length(chain: &[u32], at: &[f64]) -> f64 {
     let length = |pair: &[u32]| (at[pair[1] as usize] - at[pair[0] as usize]).abs();
     chain.windows(2).map(length).sum()
 }
@@ -68,45 +70,46 @@ impl Sifter<'_> {
     fn straighten(
         &mut self,
         layers: &mut Layers,
-        places: &mut [u32],
+        positions: &mut [u32],
         at: &mut [f64],
         (chain, (list, block)): (&[u32], (usize, u32)),
     ) -> bool {
-        let Some(home) = self.lists[list].iter().position(|other| *other == block) else {
+        let Some(original) = self.lists[list].iter().position(|other| *other == block) else {
             return false;
         };
-        let items = self.items.of(&self.blocks[block as usize]).to_vec();
+        let items = self.items.in_block(&self.blocks[block as usize]).to_vec();
         let own: Vec<f64> = items.iter().map(|item| at[*item as usize]).collect();
-        let mut best = (way(chain, at), home, own.clone());
-        let mut now = home;
+        let mut best = (chain_length(chain, at), original, own.clone());
+        let mut current = original;
         for is_later in [false, true] {
-            self.carry(layers, places, list, (now, home));
-            now = home;
+            self.move_block(layers, positions, list, (current, original));
+            current = original;
             items.iter().zip(&own).for_each(|(item, own)| at[*item as usize] = *own);
-            let mut saved = 0;
-            while let Some(next) = if is_later { Some(now + 1) } else { now.checked_sub(1) }
+            let mut gain = 0;
+            while let Some(next) = if is_later { Some(current + 1) } else { current.checked_sub(1) }
                 && let Some(passed) = self.lists[list].get(next).copied()
             {
-                saved += self.exchange(layers, places, list, now, next);
-                now = next;
+                gain += self.exchange(layers, positions, list, current, next);
+                current = next;
                 for item in &items {
-                    let edge = self.edge(layers, at, passed, *item, is_later);
-                    at[*item as usize] = edge.unwrap_or(at[*item as usize]);
+                    let bound = self.block_bound(layers, at, passed, *item, is_later);
+                    at[*item as usize] = bound.unwrap_or(at[*item as usize]);
                 }
-                let worth = way(chain, at) - saved as f64 * (WORTH / APART as f64);
-                if worth < best.0 {
-                    best = (worth, now, items.iter().map(|item| at[*item as usize]).collect());
+                let cost = chain_length(chain, at)
+                    - gain as f64 * (LENGTH_PER_CROSSING / CROSSING_COST as f64);
+                if cost < best.0 {
+                    best = (cost, current, items.iter().map(|item| at[*item as usize]).collect());
                 }
             }
         }
-        self.carry(layers, places, list, (now, best.1));
+        self.move_block(layers, positions, list, (current, best.1));
         items.iter().zip(&best.2).for_each(|(item, to)| at[*item as usize] = *to);
-        best.1 != home
+        best.1 != original
     }
 
     /// Returns a block's lower or upper `across` bound in an item's rank; `None` if it has no item
     /// there.
-    fn edge(
+    fn block_bound(
         &self,
         layers: &Layers,
         at: &[f64],
@@ -119,11 +122,11 @@ impl Sifter<'_> {
         if !(block.first..block.end).contains(&rank) {
             return None;
         }
-        let edges = self.items.at(block, rank).iter().map(|index| {
+        let bounds = self.items.in_rank(block, rank).iter().map(|index| {
             let (item, at) = (&layers.items[*index as usize], at[*index as usize]);
             if is_last { at + item.after } else { at - item.before }
         });
-        if is_last { edges.reduce(f64::max) } else { edges.reduce(f64::min) }
+        if is_last { bounds.reduce(f64::max) } else { bounds.reduce(f64::min) }
     }
 }
 
@@ -132,39 +135,39 @@ mod tests {
     use super::*;
     use crate::layout::geometry::{Size, SizedEdge, SizedGraph, SizedNode};
     use crate::layout::layered::frame::Frame;
-    use crate::layout::layered::place::{across, ends};
+    use crate::layout::layered::place::{across, ports};
     use crate::layout::layered::rank::rank;
 
     /// Node 0 calls `count` nodes in one rank, the last five of which call one more node that 0
     /// also calls. Returns whether that edge, initially routed past all of them on the far side,
     /// moves next to the last ones.
-    fn is_led_back(count: usize) -> bool {
+    fn is_shortened(count: usize) -> bool {
         let last = count + 1;
         let sized = SizedNode { size: Size { width: 60.0, height: 60.0 }, ..SizedNode::default() };
-        let arrow = |from: usize, to: usize| SizedEdge { from, to, ..SizedEdge::default() };
-        let mut arrows: Vec<SizedEdge> = (1..last).map(|to| arrow(0, to)).collect();
-        arrows.extend((count - 4..last).map(|from| arrow(from, last)));
-        arrows.push(arrow(0, last));
-        let boxes = vec![sized; count + 2];
-        let graph = SizedGraph { boxes, arrows, ..SizedGraph::default() };
-        let net = &Net::parts(&graph, &Frame::new(&graph))[0];
-        let ranking = rank(net);
-        let mut layers = Layers::new(net, &ranking, &vec![false; net.arrows.len()]);
+        let edge = |from: usize, to: usize| SizedEdge { from, to, ..SizedEdge::default() };
+        let mut edges: Vec<SizedEdge> = (1..last).map(|to| edge(0, to)).collect();
+        edges.extend((count - 4..last).map(|from| edge(from, last)));
+        edges.push(edge(0, last));
+        let nodes = vec![sized; count + 2];
+        let graph = SizedGraph { boxes: nodes, arrows: edges, ..SizedGraph::default() };
+        let component = &Component::split(&graph, &Frame::new(&graph))[0];
+        let ranking = rank(component);
+        let mut layers = Layers::new(component, &ranking, &vec![false; component.edges.len()]);
         // The dummy node is created last; move it to the front.
         layers.ranks[1].rotate_right(1);
-        let offsets = ends::offsets(net, &ranking, &layers);
-        let across = across::place(net, &layers, &offsets, 16.0);
-        let shorter = shorten(net, &layers, &across);
+        let offsets = ports::offsets(component, &ranking, &layers);
+        let across = across::place(component, &layers, &offsets, 16.0);
+        let shorter = shorten(component, &layers, &across);
         shorter.is_some_and(|shorter| shorter.ranks[1].first() != layers.ranks[1].first())
     }
 
     #[test]
     fn a_long_detour_is_shortened() {
-        assert!(is_led_back(12));
+        assert!(is_shortened(12));
     }
 
     #[test]
     fn a_short_detour_is_kept() {
-        assert!(!is_led_back(5));
+        assert!(!is_shortened(5));
     }
 }

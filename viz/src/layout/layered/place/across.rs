@@ -5,8 +5,8 @@
 //! enclose its members and exclude everything else; weights straighten long edges (Gansner et al.
 //! 1993, section 4.2, with cluster borders as additional nodes of the auxiliary graph).
 
-use crate::layout::layered::layers::{ARROW_GAP, Item, Kind, Layers, Link};
-use crate::layout::layered::net::Net;
+use crate::layout::layered::component::Component;
+use crate::layout::layered::layers::{EDGE_GAP, Item, Kind, Layers, Segment};
 use crate::layout::layered::place::relax;
 use crate::layout::layered::simplex::{self, Arc};
 
@@ -19,7 +19,7 @@ const PASS_GAP: f64 = 8.0;
 /// Cost of making a cluster larger across, per point.
 const CLUSTER_WEIGHT: i64 = 3;
 /// Work budget of the network simplex: pivots times nodes.
-const WORK: usize = 400_000_000;
+const WORK_BUDGET: usize = 400_000_000;
 
 /// Coordinates on the `across` axis.
 #[derive(Clone, Debug, Default)]
@@ -32,46 +32,51 @@ pub(crate) struct Across {
 
 impl Across {
     /// Returns the total `across` distance of all links.
-    pub(crate) fn stretch(&self, layers: &Layers, offsets: &[[f64; 2]]) -> f64 {
-        let length = |(link, offset): (&Link, &[f64; 2])| {
-            let [from, to] = [0, 1].map(|end| self.items[link.ends[end] as usize] + offset[end]);
+    pub(crate) fn across_length(&self, layers: &Layers, offsets: &[[f64; 2]]) -> f64 {
+        let length = |(segment, offset): (&Segment, &[f64; 2])| {
+            let [from, to] = [0, 1].map(|end| self.items[segment.ends[end] as usize] + offset[end]);
             (to - from).abs()
         };
-        layers.links.iter().zip(offsets).map(length).sum()
+        layers.segments.iter().zip(offsets).map(length).sum()
     }
 }
 
-/// Assigns `across` coordinates; `box_gap` is the node separation, in points.
-pub(crate) fn place(net: &Net, layers: &Layers, offsets: &[[f64; 2]], box_gap: f64) -> Across {
-    let mut arcs = Arcs { arcs: Vec::new(), net, layers, box_gap };
+/// Assigns `across` coordinates; `node_gap` is the node separation, in points.
+pub(crate) fn place(
+    component: &Component,
+    layers: &Layers,
+    offsets: &[[f64; 2]],
+    node_gap: f64,
+) -> Across {
+    let mut arcs = Constraints { arcs: Vec::new(), net: component, layers, node_gap };
     let items = layers.items.len();
-    arcs.ranks();
+    arcs.add_rank_constraints();
     arcs.clusters();
-    let mut nodes = items + 2 * net.clusters.len();
-    let mut start = relax::start(layers, offsets, &arcs.arcs, nodes);
-    for (index, link) in layers.links.iter().enumerate() {
-        let weight = arcs.weight(link.arrow as usize, link.ends);
+    let mut nodes = items + 2 * component.clusters.len();
+    let mut start = relax::initial_positions(layers, offsets, &arcs.arcs, nodes);
+    for (index, segment) in layers.segments.iter().enumerate() {
+        let weight = arcs.weight(segment.edge as usize, segment.ends);
         if weight == 0 {
             continue;
         }
         let shift = units(offsets[index][0] - offsets[index][1]);
         // An auxiliary node below both endpoints, whose cost is their distance.
-        let below = nodes as u32;
+        let auxiliary = nodes as u32;
         nodes += 1;
-        let least = [(-shift).max(0), shift.max(0)];
-        for (end, least) in link.ends.into_iter().zip(least) {
-            arcs.arcs.push(Arc { from: below, to: end, least, weight });
+        let min_lengths = [(-shift).max(0), shift.max(0)];
+        for (end, min_lengths) in segment.ends.into_iter().zip(min_lengths) {
+            arcs.arcs.push(Arc { from: auxiliary, to: end, min_length: min_lengths, weight });
         }
-        let [a, b] = link.ends.map(|end| start[end as usize]);
-        start.push((a - least[0]).min(b - least[1]));
+        let [a, b] = segment.ends.map(|end| start[end as usize]);
+        start.push((a - min_lengths[0]).min(b - min_lengths[1]));
     }
-    first_of_equals(net, &mut arcs.arcs, &mut start);
+    prefer_smallest_coordinates(component, &mut arcs.arcs, &mut start);
     let nodes = nodes + 1;
-    let places = simplex::solve(nodes, &arcs.arcs, WORK / nodes, Some(start));
-    let at = |node: usize| places[node] as f64 / SCALE;
+    let positions = simplex::solve(nodes, &arcs.arcs, WORK_BUDGET / nodes, Some(start));
+    let at = |node: usize| positions[node] as f64 / SCALE;
     Across {
         items: (0..items).map(at).collect(),
-        clusters: (0..net.clusters.len())
+        clusters: (0..component.clusters.len())
             .map(|cluster| (at(items + 2 * cluster), at(items + 2 * cluster + 1)))
             .collect(),
     }
@@ -80,12 +85,17 @@ pub(crate) fn place(net: &Net, layers: &Layers, offsets: &[[f64; 2]], box_gap: f
 /// Breaks ties in favour of the smallest `across` coordinates: a source node pulls on all nodes
 /// with arcs whose total weight is below any other. Otherwise the pivot sequence would decide, and
 /// the same component could look different in two charts.
-fn first_of_equals(net: &Net, arcs: &mut Vec<Arc>, start: &mut Vec<i64>) {
-    let heavier = net.nodes.len() as i64 + 1;
-    arcs.iter_mut().for_each(|arc| arc.weight *= heavier);
+fn prefer_smallest_coordinates(component: &Component, arcs: &mut Vec<Arc>, start: &mut Vec<i64>) {
+    let scale = component.nodes.len() as i64 + 1;
+    arcs.iter_mut().for_each(|arc| arc.weight *= scale);
     let first = start.len() as u32;
     // Nodes are the first items.
-    arcs.extend((0..net.nodes.len() as u32).map(|to| Arc { from: first, to, least: 0, weight: 1 }));
+    arcs.extend((0..component.nodes.len() as u32).map(|to| Arc {
+        from: first,
+        to,
+        min_length: 0,
+        weight: 1,
+    }));
     start.push(start.iter().copied().min().unwrap_or(0));
 }
 
@@ -94,17 +104,17 @@ fn units(points: f64) -> i64 {
     (points * SCALE).ceil() as i64
 }
 
-struct Arcs<'a> {
+struct Constraints<'a> {
     arcs: Vec<Arc>,
-    net: &'a Net,
+    net: &'a Component,
     layers: &'a Layers,
-    box_gap: f64,
+    node_gap: f64,
 }
 
-impl Arcs<'_> {
-    fn keep(&mut self, from: usize, to: usize, points: f64) {
+impl Constraints<'_> {
+    fn separate(&mut self, from: usize, to: usize, points: f64) {
         let (from, to) = (from as u32, to as u32);
-        self.arcs.push(Arc { from, to, least: units(points), weight: 0 });
+        self.arcs.push(Arc { from, to, min_length: units(points), weight: 0 });
     }
 
     fn border(&self, cluster: usize, is_last: bool) -> usize {
@@ -113,11 +123,11 @@ impl Arcs<'_> {
 
     /// Adds separation constraints between neighbours in each rank, or the cluster borders between
     /// them.
-    fn ranks(&mut self) {
+    fn add_rank_constraints(&mut self) {
         for rank in &self.layers.ranks {
             let mut before: Option<u32> = None;
             for id in rank {
-                self.neighbours(before, *id);
+                self.add_neighbour_constraint(before, *id);
                 before = Some(*id);
             }
             if let Some(last) = before {
@@ -126,7 +136,7 @@ impl Arcs<'_> {
         }
     }
 
-    fn neighbours(&mut self, before: Option<u32>, id: u32) {
+    fn add_neighbour_constraint(&mut self, before: Option<u32>, id: u32) {
         let item = &self.layers.items[id as usize];
         let Some(before) = before else {
             self.open(id, None);
@@ -135,18 +145,18 @@ impl Arcs<'_> {
         let first = &self.layers.items[before as usize];
         if first.cluster == item.cluster {
             let gap = self.gap(first, item);
-            self.keep(before as usize, id as usize, first.after + gap + item.before);
+            self.separate(before as usize, id as usize, first.after + gap + item.before);
             return;
         }
-        let shared = self.net.shared(first.cluster, item.cluster);
+        let shared = self.net.common_ancestor(first.cluster, item.cluster);
         let closed = self.close(before, shared);
         let opened = self.open(id, shared);
-        let (from, edge) = closed.unwrap_or((before as usize, first.after));
+        let (from, bound) = closed.unwrap_or((before as usize, first.after));
         let (to, other) = opened.unwrap_or((id as usize, item.before));
-        let passes = |item: &Item, border: Option<_>| border.is_none() && is_thin(item);
+        let passes = |item: &Item, border: Option<_>| border.is_none() && is_dummy(item);
         let gap =
             if passes(first, closed) || passes(item, opened) { PASS_GAP } else { CLUSTER_GAP };
-        self.keep(from, to, edge + gap + other);
+        self.separate(from, to, bound + gap + other);
     }
 
     /// Constrains the borders of the clusters that end after `id`, up to `outer`; returns the
@@ -155,9 +165,9 @@ impl Arcs<'_> {
         let item = &self.layers.items[id as usize];
         let mut inner = (id as usize, item.after);
         let mut found = None;
-        for cluster in self.net.path(item.cluster).take_while(|at| Some(*at) != outer) {
+        for cluster in self.net.ancestors(item.cluster).take_while(|at| Some(*at) != outer) {
             let border = self.border(cluster, true);
-            self.keep(inner.0, border, inner.1 + self.net.clusters[cluster].pads.after);
+            self.separate(inner.0, border, inner.1 + self.net.clusters[cluster].padding.after);
             inner = (border, 0.0);
             found = Some(inner);
         }
@@ -169,9 +179,9 @@ impl Arcs<'_> {
         let item = &self.layers.items[id as usize];
         let mut inner = (id as usize, item.before);
         let mut found = None;
-        for cluster in self.net.path(item.cluster).take_while(|at| Some(*at) != outer) {
+        for cluster in self.net.ancestors(item.cluster).take_while(|at| Some(*at) != outer) {
             let border = self.border(cluster, false);
-            self.keep(border, inner.0, inner.1 + self.net.clusters[cluster].pads.before);
+            self.separate(border, inner.0, inner.1 + self.net.clusters[cluster].padding.before);
             inner = (border, 0.0);
             found = Some(inner);
         }
@@ -185,13 +195,13 @@ impl Arcs<'_> {
             self.arcs.push(Arc {
                 from: first as u32,
                 to: last as u32,
-                least: units(cluster.pads.least_across),
+                min_length: units(cluster.padding.min_across),
                 weight: CLUSTER_WEIGHT,
             });
-            if cluster.pads.entry > 0.0
+            if cluster.padding.entry > 0.0
                 && let Some(entry) = self.entry(index)
             {
-                self.keep(first, entry as usize, cluster.pads.entry);
+                self.separate(first, entry as usize, cluster.padding.entry);
             }
         }
     }
@@ -200,37 +210,39 @@ impl Arcs<'_> {
     /// previous rank.
     fn entry(&self, cluster: usize) -> Option<u32> {
         let rank = self.layers.ranks.get(self.layers.spans[cluster].first)?;
-        let is_in = |id: u32| self.net.is_in(self.layers.items[id as usize].cluster, cluster);
-        let comes_in = |id: &&u32| {
-            let mut links = self.layers.links_in[**id as usize].iter();
-            is_in(**id) && links.any(|link| !is_in(self.layers.links[*link as usize].ends[0]))
+        let is_in =
+            |id: u32| self.net.is_descendant(self.layers.items[id as usize].cluster, cluster);
+        let is_entered = |id: &&u32| {
+            let mut segments = self.layers.segments_in[**id as usize].iter();
+            is_in(**id)
+                && segments.any(|segment| !is_in(self.layers.segments[*segment as usize].ends[0]))
         };
-        rank.iter().find(comes_in).copied()
+        rank.iter().find(is_entered).copied()
     }
 
     fn gap(&self, a: &Item, b: &Item) -> f64 {
-        match (is_thin(a), is_thin(b)) {
-            (true, true) => ARROW_GAP,
-            (true, false) | (false, true) => PASS_GAP.min(self.box_gap),
-            (false, false) => self.box_gap,
+        match (is_dummy(a), is_dummy(b)) {
+            (true, true) => EDGE_GAP,
+            (true, false) | (false, true) => PASS_GAP.min(self.node_gap),
+            (false, false) => self.node_gap,
         }
     }
 
     /// Returns a link's cost per point of `across` distance. Longer edges are kept straighter.
-    fn weight(&self, arrow: usize, ends: [u32; 2]) -> i64 {
-        let boxes = ends.iter().filter(|end| self.layers.is_box(**end)).count();
-        let straight = match boxes {
+    fn weight(&self, edge: usize, ends: [u32; 2]) -> i64 {
+        let nodes = ends.iter().filter(|end| self.layers.is_node(**end)).count();
+        let straightness = match nodes {
             0 => 8.0,
             1 => 3.0,
             _ => 1.0,
         };
-        let weight = self.net.arrows[arrow].hints.weight.clamp(0.0, 1000.0);
+        let weight = self.net.edges[edge].hints.weight.clamp(0.0, 1000.0);
         // Even a zero-weight edge should stay reasonably straight.
-        ((weight.max(0.1) * straight * 2.0).round() as i64).max(1)
+        ((weight.max(0.1) * straightness * 2.0).round() as i64).max(1)
     }
 }
 
 /// Whether an item is only a dummy node or a placeholder.
-fn is_thin(item: &Item) -> bool {
+fn is_dummy(item: &Item) -> bool {
     matches!(item.kind, Kind::Dummy(_) | Kind::Placeholder)
 }

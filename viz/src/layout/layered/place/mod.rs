@@ -2,5 +2,5 @@
 
 pub(crate) mod across;
 pub(crate) mod along;
-pub(crate) mod ends;
+pub(crate) mod ports;
 pub(crate) mod relax;

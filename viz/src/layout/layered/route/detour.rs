@@ -9,156 +9,168 @@ use std::cmp::Reverse;
 use std::collections::{BinaryHeap, HashMap};
 
 use crate::layout::geometry::{Placed, Point, Rect};
-use crate::layout::layered::frame::{End, Node};
-use crate::layout::layered::layers::LOOP_ROOM;
-use crate::layout::layered::place::ends::meets;
+use crate::layout::layered::frame::{Face, Node};
+use crate::layout::layered::layers::LOOP_SPACE;
+use crate::layout::layered::place::ports::attachment_range;
 use crate::layout::layered::route::grid::{Grid, Obstacle};
 use crate::layout::layered::route::{Scene, inset};
 
 /// Clearance between a detour and obstacles, in points.
-const CLEAR: f64 = 5.0;
+const CLEARANCE: f64 = 5.0;
 /// Length of the straight stub where an edge leaves its node, in points.
 const STUB: f64 = 9.0;
 /// Bend penalty per radian, in points.
-const TURN: f64 = 14.0;
+const BEND_PENALTY: f64 = 14.0;
 /// Number of nearby nodes and clusters whose corners are candidate vertices: few at first, more if
 /// that finds no path.
-const NEAREST: [usize; 2] = [48, 160];
+const CANDIDATE_OBSTACLES: [usize; 2] = [48, 160];
 /// Maximum number of vertices that one search may settle.
-const SETTLED: usize = 3000;
+const MAX_SETTLED: usize = 3000;
 
 /// The detour router for one component.
-pub(crate) struct Detours<'a> {
+pub(crate) struct DetourRouter<'a> {
     scene: &'a Scene<'a>,
-    boxes: Vec<Rect>,
+    nodes: Vec<Rect>,
     clusters: Vec<Rect>,
     grid: Grid,
 }
 
-impl<'a> Detours<'a> {
+impl<'a> DetourRouter<'a> {
     pub(crate) fn new(scene: &'a Scene<'a>, placed: &Placed) -> Self {
-        let mut detours = Detours {
+        let mut router = DetourRouter {
             scene,
-            boxes: placed.boxes.clone(),
+            nodes: placed.boxes.clone(),
             clusters: placed.clusters.clone(),
             grid: Grid::default(),
         };
-        let boxes = (0..detours.boxes.len()).map(Obstacle::Box);
-        let all = boxes.chain((0..detours.clusters.len()).map(Obstacle::Cluster));
+        let nodes = (0..router.nodes.len()).map(Obstacle::Node);
+        let all = nodes.chain((0..router.clusters.len()).map(Obstacle::Cluster));
         // A stub ends at its node, so use the node's rectangle without clearance.
         let rects: Vec<(Obstacle, Rect)> =
-            all.map(|obstacle| (obstacle, detours.rect(obstacle, -0.5))).collect();
-        detours.grid = Grid::new(rects);
-        detours
+            all.map(|obstacle| (obstacle, router.rect(obstacle, -0.5))).collect();
+        router.grid = Grid::new(rects);
+        router
     }
 
-    fn rect(&self, obstacle: Obstacle, room: f64) -> Rect {
+    fn rect(&self, obstacle: Obstacle, margin: f64) -> Rect {
         let rect = match obstacle {
-            Obstacle::Box(index) => &self.boxes[index],
+            Obstacle::Node(index) => &self.nodes[index],
             Obstacle::Cluster(index) => &self.clusters[index],
         };
         Rect {
-            x: rect.x - room,
-            y: rect.y - room,
-            width: rect.width + 2.0 * room,
-            height: rect.height + 2.0 * room,
+            x: rect.x - margin,
+            y: rect.y - margin,
+            width: rect.width + 2.0 * margin,
+            height: rect.height + 2.0 * margin,
         }
     }
 
-    /// Routes the edges in `left`; returns those for which no path was found.
-    pub(crate) fn lead(&self, left: &[usize], placed: &mut Placed) -> Vec<usize> {
-        let mut lost = Vec::new();
+    /// Routes the edges in `unrouted`; returns those for which no path was found.
+    pub(crate) fn route_all(&self, unrouted: &[usize], placed: &mut Placed) -> Vec<usize> {
+        let mut failed = Vec::new();
         let mut loops: HashMap<usize, usize> = HashMap::new();
-        for index in left {
-            let arrow = &self.scene.net.arrows[*index];
-            placed.arrows[*index].points = if arrow.from == arrow.to {
-                let count = loops.entry(arrow.from).or_default();
+        for index in unrouted {
+            let edge = &self.scene.net.edges[*index];
+            placed.arrows[*index].points = if edge.from == edge.to {
+                let count = loops.entry(edge.from).or_default();
                 *count += 1;
                 self.self_loop(*index, *count - 1)
             } else {
                 // If the requested side is blocked, use another rather than cross an obstacle.
-                let found = self.way(*index, true).or_else(|| self.way(*index, false));
+                let found = self.find_path(*index, true).or_else(|| self.find_path(*index, false));
                 found.unwrap_or_else(|| {
-                    lost.push(*index);
+                    failed.push(*index);
                     self.straight(*index)
                 })
             };
         }
-        lost
+        failed
     }
 
     /// Routes a self-loop, below its node or beside its rows.
     fn self_loop(&self, index: usize, before: usize) -> Vec<Point> {
-        let arrow = &self.scene.net.arrows[index];
-        let (rect, node) = (&self.boxes[arrow.from], &self.scene.net.nodes[arrow.from]);
-        if arrow.from_port != arrow.to_port {
-            let at = |port| Point { x: rect.right(), y: rect.y + meets(node, port).0 };
-            let (from, to) = (at(arrow.from_port), at(arrow.to_port));
+        let edge = &self.scene.net.edges[index];
+        let (rect, node) = (&self.nodes[edge.from], &self.scene.net.nodes[edge.from]);
+        if edge.from_port != edge.to_port {
+            let at = |port| Point { x: rect.right(), y: rect.y + attachment_range(node, port).0 };
+            let (from, to) = (at(edge.from_port), at(edge.to_port));
             let out = rect.right() + STUB + 3.0 * before as f64;
             return vec![from, Point { x: out, ..from }, Point { x: out, ..to }, to];
         }
-        let depth = LOOP_ROOM * (before as f64 + 0.75);
-        let wide = (rect.width * 0.5).min(44.0);
+        let depth = LOOP_SPACE * (before as f64 + 0.75);
+        let width = (rect.width * 0.5).min(44.0);
         let (from, to) =
-            (rect.right() - rect.width * 0.15, rect.right() - rect.width * 0.15 - wide);
-        let edge = |x: f64| {
+            (rect.right() - rect.width * 0.15, rect.right() - rect.width * 0.15 - width);
+        let outline_y = |x: f64| {
             let offset = x - rect.center().x;
             rect.bottom() - inset(node.outline, rect.height, rect.width, offset)
         };
         let low = rect.bottom() + depth;
         vec![
-            Point { x: from, y: edge(from) },
+            Point { x: from, y: outline_y(from) },
             Point { x: from, y: low },
             Point { x: to, y: low },
-            Point { x: to, y: edge(to) },
+            Point { x: to, y: outline_y(to) },
         ]
     }
 
     /// Returns an edge's candidate attachments to a node: a border point and the end of its stub.
-    fn gates(&self, node: usize, port: Option<usize>, as_asked: bool) -> Vec<(Point, Point)> {
-        let (rect, sized) = (&self.boxes[node], &self.scene.net.nodes[node]);
-        let mut sides = vec![End::Back, End::Front, End::Before, End::After];
-        let asked = port.and_then(|port| sized.ports[port].side).filter(|_| as_asked);
-        if let Some(asked) = asked {
-            sides = vec![asked];
-        } else if !as_asked {
+    fn attachments(
+        &self,
+        node: usize,
+        port: Option<usize>,
+        uses_requested_side: bool,
+    ) -> Vec<(Point, Point)> {
+        let (rect, sized) = (&self.nodes[node], &self.scene.net.nodes[node]);
+        let mut sides = vec![Face::Back, Face::Front, Face::Before, Face::After];
+        let requested =
+            port.and_then(|port| sized.ports[port].side).filter(|_| uses_requested_side);
+        if let Some(requested) = requested {
+            sides = vec![requested];
+        } else if !uses_requested_side {
             // Use any free side.
-        } else if port.is_some_and(|port| !touches(sized, port)) || sized.anchor.is_some() {
+        } else if port.is_some_and(|port| !spans_node(sized, port)) || sized.anchor.is_some() {
             sides.truncate(2);
         }
-        let stub = if as_asked { STUB } else { 2.5 };
-        sides.into_iter().map(|side| gate(rect, sized, port, side, stub)).collect()
+        let stub = if uses_requested_side { STUB } else { 2.5 };
+        sides.into_iter().map(|side| attachment(rect, sized, port, side, stub)).collect()
     }
 
     /// Returns an edge's cheapest path, between the requested sides or any sides.
-    fn way(&self, index: usize, as_asked: bool) -> Option<Vec<Point>> {
-        let net = self.scene.net;
-        let arrow = &net.arrows[index];
-        let starts = self.gates(arrow.from, arrow.from_port, as_asked);
-        let ends = self.gates(arrow.to, arrow.to_port, as_asked);
-        let mut own: Vec<usize> = net.path(net.nodes[arrow.from].cluster).collect();
-        own.extend(net.path(net.nodes[arrow.to].cluster));
-        let search = Search { detours: self, own };
-        NEAREST.into_iter().find_map(|nearest| search.find(&starts, &ends, nearest))
+    fn find_path(&self, index: usize, uses_requested_side: bool) -> Option<Vec<Point>> {
+        let component = self.scene.net;
+        let edge = &component.edges[index];
+        let starts = self.attachments(edge.from, edge.from_port, uses_requested_side);
+        let ends = self.attachments(edge.to, edge.to_port, uses_requested_side);
+        let mut own: Vec<usize> = component.ancestors(component.nodes[edge.from].cluster).collect();
+        own.extend(component.ancestors(component.nodes[edge.to].cluster));
+        let search = Search { router: self, own };
+        CANDIDATE_OBSTACLES.into_iter().find_map(|nearest| search.find(&starts, &ends, nearest))
     }
 
     /// Returns the straight line between two nodes, ignoring obstacles.
     fn straight(&self, index: usize) -> Vec<Point> {
-        let arrow = &self.scene.net.arrows[index];
-        let (from, to) = (&self.boxes[arrow.from], &self.boxes[arrow.to]);
+        let edge = &self.scene.net.edges[index];
+        let (from, to) = (&self.nodes[edge.from], &self.nodes[edge.to]);
         let middles = (from.center(), to.center());
-        vec![edge(from, middles.0, middles.1), edge(to, middles.1, middles.0)]
+        vec![border_point(from, middles.0, middles.1), border_point(to, middles.1, middles.0)]
     }
 }
 
 /// Whether a port spans the node's full `along` extent, so edges can attach from either side.
-fn touches(node: &Node, port: usize) -> bool {
+fn spans_node(node: &Node, port: usize) -> bool {
     let port = &node.ports[port];
     port.along.0 < 1.0 && port.along.1 > node.along - 1.0 && port.across.0 < 1.0
 }
 
-fn gate(rect: &Rect, node: &Node, port: Option<usize>, side: End, stub: f64) -> (Point, Point) {
-    let across = rect.y + meets(node, port).0;
+fn attachment(
+    rect: &Rect,
+    node: &Node,
+    port: Option<usize>,
+    side: Face,
+    stub: f64,
+) -> (Point, Point) {
+    let across = rect.y + attachment_range(node, port).0;
     let along = port.map_or(rect.center().x, |port| {
         rect.x + f64::midpoint(node.ports[port].along.0, node.ports[port].along.1)
     });
@@ -167,25 +179,25 @@ fn gate(rect: &Rect, node: &Node, port: Option<usize>, side: End, stub: f64) -> 
     let sideways = inset(node.outline, rect.width, rect.height, offset_across);
     let upwards = inset(node.outline, rect.height, rect.width, offset_along);
     let (point, dx, dy) = match side {
-        End::Front => (Point { x: rect.x + sideways, y: across }, -1.0, 0.0),
-        End::Back => (Point { x: rect.right() - sideways, y: across }, 1.0, 0.0),
-        End::Before => (Point { x: along, y: rect.y + upwards }, 0.0, -1.0),
-        End::After => (Point { x: along, y: rect.bottom() - upwards }, 0.0, 1.0),
+        Face::Front => (Point { x: rect.x + sideways, y: across }, -1.0, 0.0),
+        Face::Back => (Point { x: rect.right() - sideways, y: across }, 1.0, 0.0),
+        Face::Before => (Point { x: along, y: rect.y + upwards }, 0.0, -1.0),
+        Face::After => (Point { x: along, y: rect.bottom() - upwards }, 0.0, 1.0),
     };
     (point, Point { x: point.x + dx * stub, y: point.y + dy * stub })
 }
 
 /// Returns where the line from a node's centre to another point exits the node.
-fn edge(rect: &Rect, from: Point, to: Point) -> Point {
+fn border_point(rect: &Rect, from: Point, to: Point) -> Point {
     let (dx, dy) = (to.x - from.x, to.y - from.y);
-    let share = |half: f64, step: f64| if step.abs() > 1e-9 { half / step.abs() } else { 1.0 };
-    let share = share(rect.width / 2.0, dx).min(share(rect.height / 2.0, dy)).min(0.5);
-    Point { x: from.x + dx * share, y: from.y + dy * share }
+    let fraction = |half: f64, step: f64| if step.abs() > 1e-9 { half / step.abs() } else { 1.0 };
+    let fraction = fraction(rect.width / 2.0, dx).min(fraction(rect.height / 2.0, dy)).min(0.5);
+    Point { x: from.x + dx * fraction, y: from.y + dy * fraction }
 }
 
 /// One A* search.
 struct Search<'a> {
-    detours: &'a Detours<'a>,
+    router: &'a DetourRouter<'a>,
     /// Clusters around either endpoint, which the path may cross.
     own: Vec<usize>,
 }
@@ -200,56 +212,57 @@ impl Search<'_> {
     ) -> Option<Vec<Point>> {
         let corners = self.corners(starts, ends, nearest);
         // Vertices: start stubs, end stubs, then corners.
-        let mut places: Vec<Point> = starts.iter().chain(ends).map(|(_, stub)| *stub).collect();
-        places.extend(&corners);
+        let mut vertices: Vec<Point> = starts.iter().chain(ends).map(|(_, stub)| *stub).collect();
+        vertices.extend(&corners);
         let (first_end, first_corner) = (starts.len(), starts.len() + ends.len());
-        let mut cost = vec![f64::INFINITY; places.len()];
-        let mut from: Vec<Option<usize>> = vec![None; places.len()];
+        let mut cost = vec![f64::INFINITY; vertices.len()];
+        let mut from: Vec<Option<usize>> = vec![None; vertices.len()];
         let mut open = BinaryHeap::new();
-        let rest = |at: &Point| {
+        let heuristic = |at: &Point| {
             ends.iter().map(|(_, end)| distance(at, end)).fold(f64::INFINITY, f64::min)
         };
         for (index, (point, stub)) in starts.iter().enumerate() {
             if self.is_free(point, stub) {
                 cost[index] = 0.0;
-                open.push(Reverse((Cost(rest(stub)), index)));
+                open.push(Reverse((Cost(heuristic(stub)), index)));
             }
         }
         let is_open: Vec<bool> = ends.iter().map(|(end, stub)| self.is_free(stub, end)).collect();
         let mut settled = 0;
-        let mut is_done = vec![false; places.len()];
+        let mut is_done = vec![false; vertices.len()];
         while let Some(Reverse((_, at))) = open.pop() {
             if std::mem::replace(&mut is_done[at], true) {
                 continue;
             }
             if (first_end..first_corner).contains(&at) {
-                return Some(unwind(at, &from, &places, starts, &ends[at - first_end]));
+                return Some(reconstruct_path(at, &from, &vertices, starts, &ends[at - first_end]));
             }
             settled += 1;
-            if settled > SETTLED {
+            if settled > MAX_SETTLED {
                 return None;
             }
-            let before = from[at].map_or_else(|| starts[at].0, |before| places[before]);
-            for next in first_end..places.len() {
+            let before = from[at].map_or_else(|| starts[at].0, |before| vertices[before]);
+            for next in first_end..vertices.len() {
                 if is_done[next] {
                     continue;
                 }
                 // Distance alone rules out most vertices.
-                let mut price = cost[at] + distance(&places[at], &places[next]);
-                if price >= cost[next] {
+                let mut tentative = cost[at] + distance(&vertices[at], &vertices[next]);
+                if tentative >= cost[next] {
                     continue;
                 }
-                price += TURN * turn(&before, &places[at], &places[next]);
+                tentative += BEND_PENALTY * bend_angle(&before, &vertices[at], &vertices[next]);
                 if next < first_corner {
                     if !is_open[next - first_end] {
                         continue;
                     }
-                    price += TURN * turn(&places[at], &places[next], &ends[next - first_end].0);
+                    tentative += BEND_PENALTY
+                        * bend_angle(&vertices[at], &vertices[next], &ends[next - first_end].0);
                 }
-                if price < cost[next] && self.is_free(&places[at], &places[next]) {
-                    cost[next] = price;
+                if tentative < cost[next] && self.is_free(&vertices[at], &vertices[next]) {
+                    cost[next] = tentative;
                     from[next] = Some(at);
-                    open.push(Reverse((Cost(price + rest(&places[next])), next)));
+                    open.push(Reverse((Cost(tentative + heuristic(&vertices[next])), next)));
                 }
             }
         }
@@ -266,13 +279,13 @@ impl Search<'_> {
         let (Some((a, _)), Some((b, _))) = (starts.first(), ends.first()) else {
             return Vec::new();
         };
-        let detours = self.detours;
-        let boxes = (0..detours.boxes.len()).map(Obstacle::Box);
-        let clusters = (0..detours.clusters.len()).map(Obstacle::Cluster);
-        let mut near: Vec<(f64, Rect)> = boxes
-            .chain(clusters.filter(|obstacle| self.counts(*obstacle)))
+        let router = self.router;
+        let nodes = (0..router.nodes.len()).map(Obstacle::Node);
+        let clusters = (0..router.clusters.len()).map(Obstacle::Cluster);
+        let mut near: Vec<(f64, Rect)> = nodes
+            .chain(clusters.filter(|obstacle| self.is_obstacle(*obstacle)))
             .map(|obstacle| {
-                let rect = detours.rect(obstacle, CLEAR + 2.0);
+                let rect = router.rect(obstacle, CLEARANCE + 2.0);
                 let middle = rect.center();
                 let far =
                     distance(a, &middle) + distance(b, &middle) - (rect.width + rect.height) / 2.0;
@@ -294,31 +307,31 @@ impl Search<'_> {
             .collect()
     }
 
-    fn counts(&self, obstacle: Obstacle) -> bool {
+    fn is_obstacle(&self, obstacle: Obstacle) -> bool {
         match obstacle {
-            Obstacle::Box(_) => true,
+            Obstacle::Node(_) => true,
             Obstacle::Cluster(index) => !self.own.contains(&index),
         }
     }
 
     /// Whether a segment intersects no obstacle.
     fn is_free(&self, a: &Point, b: &Point) -> bool {
-        self.detours.grid.passes(a, b, |obstacle| self.counts(obstacle))
+        self.router.grid.is_clear(a, b, |obstacle| self.is_obstacle(obstacle))
     }
 }
 
 /// Reconstructs the path from a start to `at`.
-fn unwind(
+fn reconstruct_path(
     at: usize,
     from: &[Option<usize>],
-    places: &[Point],
+    vertices: &[Point],
     starts: &[(Point, Point)],
     end: &(Point, Point),
 ) -> Vec<Point> {
     let mut points = vec![end.0, end.1];
     let mut at = at;
     while let Some(before) = from[at] {
-        points.push(places[before]);
+        points.push(vertices[before]);
         at = before;
     }
     points.push(starts[at].0);
@@ -328,7 +341,9 @@ fn unwind(
     for (index, point) in points.iter().enumerate() {
         let is_end = index == 0 || index + 1 == points.len();
         let straight = !is_end
-            && kept.last().is_some_and(|before| turn(before, point, &points[index + 1]) < 1e-6);
+            && kept
+                .last()
+                .is_some_and(|before| bend_angle(before, point, &points[index + 1]) < 1e-6);
         if !straight {
             kept.push(*point);
         }
@@ -343,7 +358,7 @@ fn distance(a: &Point, b: &Point) -> f64 {
 }
 
 /// Returns the bend angle at `b`, in radians.
-pub(crate) fn turn(a: &Point, b: &Point, c: &Point) -> f64 {
+pub(crate) fn bend_angle(a: &Point, b: &Point, c: &Point) -> f64 {
     let (first, second) = ((b.x - a.x, b.y - a.y), (c.x - b.x, c.y - b.y));
     if first == (0.0, 0.0) || second == (0.0, 0.0) {
         return 0.0;

@@ -5,14 +5,14 @@
 use crate::layout::geometry::{Point, Rect};
 
 /// Minimum cell size, in points.
-const CELL: f64 = 96.0;
+const MIN_CELL_SIZE: f64 = 96.0;
 /// Maximum cells per axis, so that a grid is never much larger than its contents.
-const MAX: f64 = 256.0;
+const MAX_CELLS: f64 = 256.0;
 
 /// An obstacle that a segment must not intersect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Obstacle {
-    Box(usize),
+    Node(usize),
     Cluster(usize),
 }
 
@@ -21,8 +21,8 @@ pub(crate) enum Obstacle {
 pub(crate) struct Grid {
     rects: Vec<(Obstacle, Rect)>,
     /// Indices into `rects`, packed: those of cell `n` are `inside[first[n]..first[n + 1]]`.
-    inside: Vec<u32>,
-    first: Vec<u32>,
+    entries: Vec<u32>,
+    offsets: Vec<u32>,
     origin: Point,
     cell: (f64, f64),
     count: (usize, usize),
@@ -37,7 +37,7 @@ impl Grid {
             return Grid::default();
         };
         let along = |length: f64| {
-            let count = (length / CELL).ceil().clamp(1.0, MAX);
+            let count = (length / MIN_CELL_SIZE).ceil().clamp(1.0, MAX_CELLS);
             ((length / count).max(1.0), count as usize)
         };
         let (width, columns) = along(right - left);
@@ -46,21 +46,21 @@ impl Grid {
             origin: Point { x: left, y: top },
             cell: (width, height),
             count: (columns, rows),
-            first: vec![0; columns * rows + 1],
+            offsets: vec![0; columns * rows + 1],
             ..Grid::default()
         };
         let cells: Vec<Vec<usize>> = rects.iter().map(|(_, rect)| grid.touched(rect)).collect();
         for cell in cells.iter().flatten() {
-            grid.first[cell + 1] += 1;
+            grid.offsets[cell + 1] += 1;
         }
         for cell in 0..columns * rows {
-            grid.first[cell + 1] += grid.first[cell];
+            grid.offsets[cell + 1] += grid.offsets[cell];
         }
-        let mut next = grid.first.clone();
-        grid.inside = vec![0; cells.iter().map(Vec::len).sum()];
+        let mut next = grid.offsets.clone();
+        grid.entries = vec![0; cells.iter().map(Vec::len).sum()];
         for (index, cells) in cells.iter().enumerate() {
             for cell in cells {
-                grid.inside[next[*cell] as usize] = index as u32;
+                grid.entries[next[*cell] as usize] = index as u32;
                 next[*cell] += 1;
             }
         }
@@ -83,8 +83,13 @@ impl Grid {
             .collect()
     }
 
-    /// Whether a segment avoids all obstacles that `counts` accepts.
-    pub(crate) fn passes(&self, a: &Point, b: &Point, counts: impl Fn(Obstacle) -> bool) -> bool {
+    /// Whether a segment avoids all obstacles that `is_obstacle` accepts.
+    pub(crate) fn is_clear(
+        &self,
+        a: &Point,
+        b: &Point,
+        is_obstacle: impl Fn(Obstacle) -> bool,
+    ) -> bool {
         if self.rects.is_empty() {
             return true;
         }
@@ -96,14 +101,14 @@ impl Grid {
             // Clip the segment to this column; there is nothing outside the grid.
             let left = self.origin.x + column as f64 * self.cell.0;
             let from = if column == first { a.y } else { a.y + (left - a.x) * slope };
-            let upto = if column == last { b.y } else { a.y + (left + self.cell.0 - a.x) * slope };
-            for row in self.row(from.min(upto) - 1e-6)..=self.row(from.max(upto) + 1e-6) {
+            let end = if column == last { b.y } else { a.y + (left + self.cell.0 - a.x) * slope };
+            for row in self.row(from.min(end) - 1e-6)..=self.row(from.max(end) + 1e-6) {
                 let cell = column * self.count.1 + row;
-                let range = self.first[cell] as usize..self.first[cell + 1] as usize;
-                for index in &self.inside[range] {
+                let range = self.offsets[cell] as usize..self.offsets[cell + 1] as usize;
+                for index in &self.entries[range] {
                     let (obstacle, rect) = &self.rects[*index as usize];
-                    let is_beside = rect.y >= reach.1 || rect.bottom() <= reach.0;
-                    if !is_beside && meets_line(a, b, rect) && counts(*obstacle) {
+                    let is_disjoint = rect.y >= reach.1 || rect.bottom() <= reach.0;
+                    if !is_disjoint && intersects(a, b, rect) && is_obstacle(*obstacle) {
                         return false;
                     }
                 }
@@ -114,23 +119,23 @@ impl Grid {
 }
 
 /// Whether a line runs through the inside of a rectangle.
-fn meets_line(a: &Point, b: &Point, rect: &Rect) -> bool {
+fn intersects(a: &Point, b: &Point, rect: &Rect) -> bool {
     let (dx, dy) = (b.x - a.x, b.y - a.y);
     let (mut from, mut to) = (0.0f64, 1.0f64);
-    for (slope, room) in [
+    for (slope, space) in [
         (-dx, a.x - rect.x),
         (dx, rect.right() - a.x),
         (-dy, a.y - rect.y),
         (dy, rect.bottom() - a.y),
     ] {
         if slope == 0.0 {
-            if room <= 0.0 {
+            if space <= 0.0 {
                 return false;
             }
         } else if slope < 0.0 {
-            from = from.max(room / slope);
+            from = from.max(space / slope);
         } else {
-            to = to.min(room / slope);
+            to = to.min(space / slope);
         }
     }
     to - from > 1e-9
@@ -144,9 +149,9 @@ mod tests {
     #[test]
     fn grid_matches_brute_force() {
         let mut state = 7u64;
-        let mut draw = |most: f64| {
+        let mut draw = |max: f64| {
             state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            (state >> 11) as f64 / (1u64 << 53) as f64 * most
+            (state >> 11) as f64 / (1u64 << 53) as f64 * max
         };
         let mut sized = |size: f64| Rect {
             x: draw(3000.0),
@@ -155,12 +160,12 @@ mod tests {
             height: draw(size),
         };
         let rects: Vec<_> = (0..60)
-            .map(|index| (Obstacle::Box(index), sized(if index < 3 { 700.0 } else { 60.0 })))
+            .map(|index| (Obstacle::Node(index), sized(if index < 3 { 700.0 } else { 60.0 })))
             .collect();
         let lines: Vec<_> = (0..2000).map(|_| (sized(1.0), sized(1.0))).collect();
         let grid = Grid::new(rects.clone());
-        let counts = |it: Obstacle| it != Obstacle::Box(0);
-        let mut met = 0;
+        let is_obstacle = |obstacle: Obstacle| obstacle != Obstacle::Node(0);
+        let mut hits = 0;
         for (index, (a, b)) in lines.iter().enumerate() {
             let a = Point { x: a.x * 1.4 - 600.0, y: a.y * 1.4 - 180.0 };
             let b = match index % 4 {
@@ -168,10 +173,12 @@ mod tests {
                 1 => Point { x: b.x, y: a.y },
                 _ => Point { x: b.x, y: b.y },
             };
-            let is_free = !rects.iter().any(|(it, rect)| counts(*it) && meets_line(&a, &b, rect));
-            met += usize::from(!is_free);
-            assert_eq!(grid.passes(&a, &b, counts), is_free, "{a:?} to {b:?}");
+            let is_free = !rects
+                .iter()
+                .any(|(obstacle, rect)| is_obstacle(*obstacle) && intersects(&a, &b, rect));
+            hits += usize::from(!is_free);
+            assert_eq!(grid.is_clear(&a, &b, is_obstacle), is_free, "{a:?} to {b:?}");
         }
-        assert!((200..1800).contains(&met), "{met}");
+        assert!((200..1800).contains(&hits), "{hits}");
     }
 }

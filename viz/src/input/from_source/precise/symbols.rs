@@ -7,7 +7,7 @@ use super::index::{Document, Occurrence, ScipIndex};
 use crate::input::from_source::SourceGraph;
 
 /// The correspondence between a source and an index.
-pub(super) struct Places<'a> {
+pub(super) struct SymbolMap<'a> {
     /// Documents of the index that are files of the source, by the name that the source gives them.
     pub(super) documents: Vec<(&'a Document, String)>,
     /// Functions in these files, and those that the index defines.
@@ -17,9 +17,9 @@ pub(super) struct Places<'a> {
     by_function: HashSet<usize>,
 }
 
-impl<'a> Places<'a> {
-    pub(super) fn new(graph: &SourceGraph, index: &'a ScipIndex) -> Places<'a> {
-        let mut places = Places {
+impl<'a> SymbolMap<'a> {
+    pub(super) fn new(graph: &SourceGraph, index: &'a ScipIndex) -> SymbolMap<'a> {
+        let mut symbols = SymbolMap {
             documents: documents(graph, index),
             functions: 0,
             known: 0,
@@ -30,7 +30,7 @@ impl<'a> Places<'a> {
         for (number, function) in graph.functions.iter().enumerate() {
             in_file.entry(&function.file).or_default().push(number);
         }
-        for (document, file) in std::mem::take(&mut places.documents) {
+        for (document, file) in std::mem::take(&mut symbols.documents) {
             let mut at_line: HashMap<u32, Vec<&Occurrence>> = HashMap::new();
             for occurrence in
                 document.occurrences.iter().filter(|occurrence| occurrence.is_definition)
@@ -38,9 +38,9 @@ impl<'a> Places<'a> {
                 at_line.entry(occurrence.start.0 + 1).or_default().push(occurrence);
             }
             for number in in_file.get(file.as_str()).into_iter().flatten() {
-                places.functions += 1;
+                symbols.functions += 1;
                 let function = &graph.functions[*number];
-                let name = own_name(&function.name);
+                let name = short_name(&function.name);
                 let defined = at_line.get_mut(&function.line).and_then(|all| {
                     // Same-named functions on one line are distinguished only by order.
                     let at =
@@ -48,14 +48,14 @@ impl<'a> Places<'a> {
                     Some(all.remove(at))
                 });
                 if let Some(defined) = defined {
-                    places.known += 1;
-                    places.by_symbol.insert(defined.symbol, *number);
-                    places.by_function.insert(*number);
+                    symbols.known += 1;
+                    symbols.by_symbol.insert(defined.symbol, *number);
+                    symbols.by_function.insert(*number);
                 }
             }
-            places.documents.push((document, file));
+            symbols.documents.push((document, file));
         }
-        places
+        symbols
     }
 
     /// Returns the function for a symbol.
@@ -70,20 +70,20 @@ impl<'a> Places<'a> {
 
     /// The functions that implement a method which a trait declares.
     pub(super) fn implementations(&self, graph: &SourceGraph, declared: usize) -> Vec<usize> {
-        let of = &graph.functions[declared];
-        let is_one = |number: &usize| {
+        let declaration = &graph.functions[declared];
+        let is_implementation = |number: &usize| {
             let function = &graph.functions[*number];
             *number != declared
                 && function.has_body
-                && function.of_trait == of.of_trait
-                && own_name(&function.name) == own_name(&of.name)
+                && function.of_trait == declaration.of_trait
+                && short_name(&function.name) == short_name(&declaration.name)
         };
-        (0..graph.functions.len()).filter(is_one).collect()
+        (0..graph.functions.len()).filter(is_implementation).collect()
     }
 }
 
 /// `total` of `Cart::total`.
-pub(super) fn own_name(name: &str) -> &str {
+pub(super) fn short_name(name: &str) -> &str {
     name.rsplit("::").next().unwrap_or(name)
 }
 

@@ -8,18 +8,18 @@ use crate::graph::flow_graph::{EdgeKind, FlowGraph};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::style::{
-    self, BOX_STYLES, CLUSTER_FILLS, CLUSTER_LINE, Color, GROUND, INK, QUIET,
+    self, BACKGROUND, CLUSTER_FILLS, CLUSTER_LINE, Color, NODE_STYLES, SECONDARY_TEXT, TEXT,
 };
 
 /// Returns the `<style>` element, with error colours only if the chart needs them.
 pub(super) fn css(graph: &FlowGraph) -> String {
     let provenances = provenances(graph);
     // Missing elements use the error colours.
-    let is_wrong = |it: &Provenance| {
-        style::provenance_style(*it).is_some_and(|look| look.class == style::WRONG.class)
+    let is_error = |provenance: &Provenance| {
+        style::provenance_style(*provenance).is_some_and(|style| style.class == style::ERROR.class)
     };
-    let has_wrong = graph.has_errors() || graph.has_failures() || provenances.iter().any(is_wrong);
-    let variables = variables(has_wrong, &provenances);
+    let has_errors = graph.has_errors() || graph.has_failures() || provenances.iter().any(is_error);
+    let variables = variables(has_errors, &provenances);
     let list = |dark: bool| {
         let pick = |color: &Color| if dark { color.dark } else { color.light };
         let entries: Vec<String> =
@@ -36,7 +36,7 @@ pub(super) fn css(graph: &FlowGraph) -> String {
         let (class, name) = (style::mark_style(mark).class, style::mark_variable(mark));
         format!(".{class} .shape{{fill:var(--{name}-fill);stroke:var(--{name}-line)}}")
     });
-    for rule in rules(has_wrong).into_iter().chain(marks).chain(more_rules(&provenances)) {
+    for rule in rules(has_errors).into_iter().chain(marks).chain(override_rules(&provenances)) {
         out.push_str(&rule);
         out.push('\n');
     }
@@ -45,31 +45,31 @@ pub(super) fn css(graph: &FlowGraph) -> String {
 }
 
 /// Every colour under the name that a page can override.
-fn variables(has_wrong: bool, provenances: &[Provenance]) -> Vec<(String, Color)> {
+fn variables(has_errors: bool, provenances: &[Provenance]) -> Vec<(String, Color)> {
     let mut all: Vec<(String, Color)> = [
-        ("ground", GROUND),
-        ("ink", INK),
-        ("quiet", QUIET),
+        ("ground", BACKGROUND),
+        ("ink", TEXT),
+        ("quiet", SECONDARY_TEXT),
         ("cluster-line", CLUSTER_LINE),
-        ("call", style::arrow_color(EdgeKind::Call)),
-        ("data", style::arrow_color(EdgeKind::Data)),
+        ("call", style::edge_color(EdgeKind::Call)),
+        ("data", style::edge_color(EdgeKind::Data)),
     ]
     .map(|(name, color)| (name.to_owned(), color))
     .to_vec();
     for (depth, color) in CLUSTER_FILLS.into_iter().enumerate() {
         all.push((format!("cluster{depth}"), color));
     }
-    for look in BOX_STYLES.into_iter().chain(has_wrong.then_some(style::WRONG)) {
-        all.push((format!("{}-fill", look.class), look.fill));
-        all.push((format!("{}-line", look.class), look.line));
+    for style in NODE_STYLES.into_iter().chain(has_errors.then_some(style::ERROR)) {
+        all.push((format!("{}-fill", style.class), style.fill));
+        all.push((format!("{}-line", style.class), style.stroke));
     }
-    for look in style::PROVENANCE_STYLES {
-        let is_used = |it: &Provenance| {
-            style::provenance_style(*it).is_some_and(|used| used.class == look.class)
+    for style in style::PROVENANCE_STYLES {
+        let is_used = |provenance: &Provenance| {
+            style::provenance_style(*provenance).is_some_and(|used| used.class == style.class)
         };
-        if look.class == style::UNDOCUMENTED.class || provenances.iter().any(is_used) {
-            all.push((format!("{}-fill", look.class), look.fill));
-            all.push((format!("{}-line", look.class), look.line));
+        if style.class == style::UNDOCUMENTED.class || provenances.iter().any(is_used) {
+            all.push((format!("{}-fill", style.class), style.fill));
+            all.push((format!("{}-line", style.class), style.stroke));
         }
     }
     for (step, (fill, line)) in SCALE.into_iter().enumerate() {
@@ -81,23 +81,23 @@ fn variables(has_wrong: bool, provenances: &[Provenance]) -> Vec<(String, Color)
 
 /// Returns the distinct provenances in the graph.
 fn provenances(graph: &FlowGraph) -> Vec<Provenance> {
-    let boxes = graph.nodes().map(|(_, it)| it.provenance);
-    let mut found: Vec<_> = boxes.chain(graph.edges().map(|(.., it)| it.provenance)).collect();
+    let nodes = graph.nodes().map(|(_, it)| it.provenance);
+    let mut found: Vec<_> = nodes.chain(graph.edges().map(|(.., it)| it.provenance)).collect();
     found.dedup();
     found
 }
 
 /// Returns the heat and provenance rules, which override the colours of kinds.
-fn more_rules(provenances: &[Provenance]) -> Vec<String> {
+fn override_rules(provenances: &[Provenance]) -> Vec<String> {
     let mut names: Vec<(String, String)> =
         (0..SCALE.len()).map(|step| (format!("heat{step}"), format!("heat{step}"))).collect();
     names.push(("undocumented".to_owned(), "undocumented".to_owned()));
-    for provenance in Provenance::SAID {
-        let look = style::provenance_style(provenance);
-        if let Some(look) = look
+    for provenance in Provenance::ALL_SET {
+        let style = style::provenance_style(provenance);
+        if let Some(style) = style
             .filter(|_| provenance != Provenance::Undocumented && provenances.contains(&provenance))
         {
-            names.push((provenance.class().to_owned(), look.class.to_owned()));
+            names.push((provenance.class().to_owned(), style.class.to_owned()));
         }
     }
     let rule = |(class, name): (String, String)| {
@@ -112,7 +112,7 @@ fn more_rules(provenances: &[Provenance]) -> Vec<String> {
 
 /// Returns the rules that map elements to variables. Labels take the colour of the cluster beneath
 /// them.
-fn rules(has_wrong: bool) -> Vec<String> {
+fn rules(has_errors: bool) -> Vec<String> {
     let mut rules: Vec<String> = [
         ".ground{fill:var(--ground)}",
         ".heading,.box .title{fill:var(--ink)}",
@@ -133,14 +133,14 @@ fn rules(has_wrong: bool) -> Vec<String> {
             ".depth{depth} .ground,.label.on{depth} .behind{{fill:var(--cluster{depth})}}"
         ));
     }
-    for look in BOX_STYLES {
-        let class = look.class;
+    for style in NODE_STYLES {
+        let class = style.class;
         rules.push(format!(
             ".{class} .shape{{fill:var(--{class}-fill);stroke:var(--{class}-line)}}"
         ));
         rules.push(format!(".{class} .rule{{stroke:var(--{class}-line)}}"));
     }
-    if has_wrong {
+    if has_errors {
         // These come last, so that they override the others.
         rules.extend(
             [

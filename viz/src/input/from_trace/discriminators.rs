@@ -12,24 +12,24 @@ use raftlens_tracer::conventions::FUNCTION;
 use raftlens_tracer::model::{Span, TraceSet, Value};
 use raftlens_tracer::operation_names::shape;
 
-use super::places::Places;
+use super::node_map::NodeMap;
 use super::scope::Scope;
 use crate::graph::flow_graph::{EdgeKind, FlowGraph, NodeId};
 
 /// Number of an operation's self-calls that are examined.
-const CALLS_MAX: usize = 2_000;
+const MAX_CALLS: usize = 2_000;
 /// Minimum percentage of calls in which the attribute is present and differs.
-const PERCENT_MIN: usize = 90;
+const MIN_DIFFERING_PERCENT: usize = 90;
 /// Maximum cardinality of a subject attribute.
-const VALUES_MAX: usize = 100;
+const MAX_VALUES: usize = 100;
 /// Maximum percentage of value transitions that may have a reverse transition.
-const PERCENT_BACK_MAX: usize = 10;
+const MAX_REVERSED_PERCENT: usize = 10;
 /// Maximum value length; longer strings are payloads.
-const LENGTH_MAX: usize = 200;
+const MAX_LENGTH: usize = 200;
 
 /// The distinguishing attribute (subject) of each operation name.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Subjects {
+pub(super) struct Discriminators {
     keys: BTreeMap<String, String>,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct Subjects {
 struct Candidate {
     differs: usize,
     /// The distinct (caller value, callee value) transitions.
-    ways: HashSet<(String, String)>,
+    transitions: HashSet<(String, String)>,
 }
 
 impl Candidate {
@@ -46,61 +46,64 @@ impl Candidate {
         if from != to {
             self.differs += 1;
             // Beyond this many, the candidate is rejected anyway.
-            if self.ways.len() <= VALUES_MAX * VALUES_MAX {
-                self.ways.insert((from, to));
+            if self.transitions.len() <= MAX_VALUES * MAX_VALUES {
+                self.transitions.insert((from, to));
             }
         }
     }
 
     /// Returns its cardinality, if it distinguishes `calls` calls.
-    fn values(&self, calls: usize) -> Option<usize> {
-        let values: HashSet<&String> = self.ways.iter().flat_map(|(from, to)| [from, to]).collect();
-        let is_back =
-            |(from, to): &&(String, String)| self.ways.contains(&(to.clone(), from.clone()));
-        let tells = self.differs * 100 >= calls * PERCENT_MIN
-            && (2..=VALUES_MAX).contains(&values.len())
-            && self.ways.iter().filter(is_back).count() * 100 <= self.ways.len() * PERCENT_BACK_MAX;
-        tells.then_some(values.len())
+    fn cardinality(&self, calls: usize) -> Option<usize> {
+        let values: HashSet<&String> =
+            self.transitions.iter().flat_map(|(from, to)| [from, to]).collect();
+        let has_reverse =
+            |(from, to): &&(String, String)| self.transitions.contains(&(to.clone(), from.clone()));
+        let discriminates = self.differs * 100 >= calls * MIN_DIFFERING_PERCENT
+            && (2..=MAX_VALUES).contains(&values.len())
+            && self.transitions.iter().filter(has_reverse).count() * 100
+                <= self.transitions.len() * MAX_REVERSED_PERCENT;
+        discriminates.then_some(values.len())
     }
 }
 
-impl Subjects {
+impl Discriminators {
     /// Looks at the operations that call themselves in `graph`, which was made without subjects.
     pub(super) fn find(
         traces: &TraceSet,
         scope: &Scope<'_>,
-        (graph, places): &(FlowGraph, Places),
-    ) -> Subjects {
+        (graph, node_map): &(FlowGraph, NodeMap),
+    ) -> Discriminators {
         let calls_itself: HashSet<NodeId> = graph
             .edges()
-            .filter(|(_, from, to, arrow)| from == to && arrow.kind == EdgeKind::Call)
+            .filter(|(_, from, to, edge)| from == to && edge.kind == EdgeKind::Call)
             .map(|(_, from, ..)| from)
             .collect();
-        let mut subjects = Subjects::default();
+        let mut discriminators = Discriminators::default();
         if calls_itself.is_empty() {
-            return subjects;
+            return discriminators;
         }
         let mut calls: HashMap<&str, Vec<(&Span, &Span)>> = HashMap::new();
         for index in &scope.spans {
-            let place = places.of_span(*index).filter(|node| calls_itself.contains(node));
+            let node_id = node_map.span_node(*index).filter(|node| calls_itself.contains(node));
             let span = &traces.spans[*index];
             // Function names are authoritative, and functions may really be recursive.
-            if place.is_none() || span.attribute(FUNCTION).is_some() {
+            if node_id.is_none() || span.attribute(FUNCTION).is_some() {
                 continue;
             }
-            let caller = scope.parent_of(span).filter(|parent| places.of_span(*parent) == place);
+            let caller =
+                scope.parent_of(span).filter(|parent| node_map.span_node(*parent) == node_id);
             let Some(caller) = caller.map(|parent| &traces.spans[parent]) else { continue };
             let known = calls.entry(&span.name).or_default();
-            if known.len() < CALLS_MAX {
+            if known.len() < MAX_CALLS {
                 known.push((caller, span));
             }
         }
         for (name, calls) in calls {
-            if let Some(key) = subject(&calls) {
-                subjects.keys.insert(name.to_owned(), key.to_owned());
+            if let Some(key) = best_attribute(&calls) {
+                discriminators.keys.insert(name.to_owned(), key.to_owned());
             }
         }
-        subjects
+        discriminators
     }
 
     /// Whether no operation needs a subject.
@@ -109,7 +112,7 @@ impl Subjects {
     }
 
     /// Returns a span's subject.
-    pub(super) fn of<'a>(&self, span: &'a Span) -> Option<&'a str> {
+    pub(super) fn value<'a>(&self, span: &'a Span) -> Option<&'a str> {
         if self.keys.is_empty() {
             return None;
         }
@@ -117,7 +120,7 @@ impl Subjects {
     }
 
     /// Merges in the subjects found for other spans.
-    pub(super) fn add(&mut self, others: &Subjects) {
+    pub(super) fn add(&mut self, others: &Discriminators) {
         for (name, key) in &others.keys {
             self.keys.entry(name.clone()).or_insert_with(|| key.clone());
         }
@@ -125,30 +128,32 @@ impl Subjects {
 }
 
 /// Returns the attribute that distinguishes callers from callees, if any.
-fn subject<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
+fn best_attribute<'a>(calls: &[(&'a Span, &'a Span)]) -> Option<&'a str> {
     let mut candidates: BTreeMap<&str, Candidate> = BTreeMap::new();
-    for (caller, called) in calls {
-        for attribute in &called.attributes {
+    for (caller, callee) in calls {
+        for attribute in &callee.attributes {
             let (Some(own), Some(other)) = (
-                text(&attribute.value).map(kind_of),
-                caller.attribute(&attribute.key).and_then(text).map(kind_of),
+                text(&attribute.value).map(strip_ids),
+                caller.attribute(&attribute.key).and_then(text).map(strip_ids),
             ) else {
                 continue;
             };
             candidates.entry(&attribute.key).or_default().add(other, own);
         }
     }
-    let telling = candidates.iter().filter_map(|(key, it)| Some((it.values(calls.len())?, *key)));
-    telling.min().map(|(_, key)| key)
+    let discriminating = candidates
+        .iter()
+        .filter_map(|(key, candidate)| Some((candidate.cardinality(calls.len())?, *key)));
+    discriminating.min().map(|(_, key)| key)
 }
 
 /// A text that may be a subject.
 fn text(value: &Value) -> Option<&str> {
-    value.as_str().filter(|text| !text.is_empty() && text.len() <= LENGTH_MAX)
+    value.as_str().filter(|text| !text.is_empty() && text.len() <= MAX_LENGTH)
 }
 
 /// Strips IDs from the text. All values that are only an ID become equal.
-fn kind_of(text: &str) -> String {
+fn strip_ids(text: &str) -> String {
     // After a slash, short numbers are IDs too.
     let path = format!("/{text}");
     shape(&path).unwrap_or(path)

@@ -6,45 +6,46 @@ use raftlens_tracer::conventions::{EVENT_CASE, FLOW, FROM, LINK_KIND, PORT, TITL
 use raftlens_tracer::model::{Link, Span, SpanEvent, TraceSet, Value, find};
 use raftlens_tracer::view::SpanView as _;
 
-use super::places::Places;
+use super::node_map::NodeMap;
 use super::scope::Scope;
 use super::times::{self, Coverage};
 use crate::graph::flow_graph::{EdgeId, EdgeKind, FlowEdge, FlowGraph, NodeId};
 
 /// Adds all edges of the selected spans.
-pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, places: &Places) {
+pub(super) fn add(graph: &mut FlowGraph, traces: &TraceSet, scope: &Scope<'_>, node_map: &NodeMap) {
     let coverage = vec![Coverage::default(); traces.spans.len()];
-    let mut maker = Maker { coverage, index: HashMap::new(), graph, traces, scope, places };
+    let mut builder =
+        EdgeBuilder { coverage, index: HashMap::new(), graph, traces, scope, node_map };
     for index in &scope.spans {
-        let Some(place) = places.of_span(*index) else { continue };
+        let Some(node_id) = node_map.span_node(*index) else { continue };
         let span = &traces.spans[*index];
-        maker.call(span, place);
+        builder.call(span, node_id);
         for link in &span.links {
-            maker.link(span, link, place);
+            builder.link(span, link, node_id);
         }
         for position in 0..span.events.len() {
-            maker.event(*index, position, place);
+            builder.event(*index, position, node_id);
         }
     }
-    times::add(maker.graph, traces, scope, places, &maker.coverage);
+    times::add(builder.graph, traces, scope, node_map, &builder.coverage);
 }
 
 /// The edge builder's inputs and the edges added so far.
-struct Maker<'a> {
+struct EdgeBuilder<'a> {
     graph: &'a mut FlowGraph,
     // A million spans have few distinct edges, so each is created once and looked up by borrowed
     // text.
-    index: HashMap<(NodeId, NodeId, Way<'a>), EdgeId>,
+    index: HashMap<(NodeId, NodeId, EdgeKey<'a>), EdgeId>,
     /// By span index.
     coverage: Vec<Coverage>,
     traces: &'a TraceSet,
     scope: &'a Scope<'a>,
-    places: &'a Places,
+    node_map: &'a NodeMap,
 }
 
-impl<'a> Maker<'a> {
+impl<'a> EdgeBuilder<'a> {
     /// Adds the edge from the parent's node to the span's.
-    fn call(&mut self, span: &'a Span, place: NodeId) {
+    fn call(&mut self, span: &'a Span, node_id: NodeId) {
         if span.parent_span_id.is_none() {
             return;
         }
@@ -53,75 +54,75 @@ impl<'a> Maker<'a> {
             return;
         };
         // A parent outside the selection is omitted on purpose, so it is not counted.
-        let Some(caller) = self.places.of_span(parent) else { return };
-        let arrow = self.record(caller, place, Way::new(EdgeKind::Call), span.duration_ns());
-        self.graph.add_edge_failures(arrow, u64::from(span.has_failed()));
+        let Some(caller) = self.node_map.span_node(parent) else { return };
+        let edge = self.record(caller, node_id, EdgeKey::new(EdgeKind::Call), span.duration_ns());
+        self.graph.add_edge_failures(edge, u64::from(span.has_failed()));
         let parent_span = &self.traces.spans[parent];
         self.coverage[parent].add(parent_span, span);
         if let Some(transit_ns) = times::transit_ns(self.traces, parent_span, span) {
-            self.graph.timings.transits.entry(arrow).or_default().record(transit_ns);
+            self.graph.timings.transits.entry(edge).or_default().record(transit_ns);
         }
     }
 
     /// Adds the edge from the linked span's node to the follower's.
-    fn link(&mut self, span: &'a Span, link: &'a Link, place: NodeId) {
+    fn link(&mut self, span: &'a Span, link: &'a Link, node_id: NodeId) {
         let Some(followed) = self.scope.index_of(link.trace_id, link.span_id) else {
             self.graph.left_out.unknown_links += 1;
             return;
         };
-        let Some(from) = self.places.of_span(followed) else { return };
+        let Some(from) = self.node_map.span_node(followed) else { return };
         let via = find(&link.attributes, LINK_KIND).and_then(Value::as_str);
         let wait = wait_ns(&self.traces.spans[followed], span);
-        self.record(from, place, Way { via, ..Way::new(EdgeKind::Data) }, wait);
+        self.record(from, node_id, EdgeKey { via, ..EdgeKey::new(EdgeKind::Data) }, wait);
     }
 
     /// Adds the edge to an event's node, from the span's function or the node that the event names.
     fn event(&mut self, index: usize, position: usize, function: NodeId) {
-        let Some(place) = self.places.of_event(index, position) else { return };
+        let Some(node_id) = self.node_map.event_node(index, position) else { return };
         let span = &self.traces.spans[index];
         let event = &span.events[position];
         let mut from = function;
         let mut since_ns = span.start_ns;
         if let Some(name) = text(event, FROM) {
             // The same span's own event comes first: `Expired` may exist under several owners.
-            let earlier = (0..position).rev().find(|at| named(&span.events[*at], name));
-            let found = earlier.and_then(|at| self.places.of_event(index, at));
-            match found.or_else(|| self.places.named(name)) {
+            let earlier = (0..position).rev().find(|at| has_title(&span.events[*at], name));
+            let found = earlier.and_then(|at| self.node_map.event_node(index, at));
+            match found.or_else(|| self.node_map.find(name)) {
                 Some(known) => from = known,
                 None => self.graph.left_out.unknown_from += 1,
             }
             since_ns = earlier.map_or(since_ns, |at| span.events[at].time_ns);
         }
-        let way = Way { port: text(event, PORT), ..Way::new(flow_of(event)) };
-        self.record(from, place, way, event.time_ns.saturating_sub(since_ns));
+        let key = EdgeKey { port: text(event, PORT), ..EdgeKey::new(edge_kind(event)) };
+        self.record(from, node_id, key, event.time_ns.saturating_sub(since_ns));
     }
 
     /// Records one traversal of an edge, creating the edge if needed.
-    fn record(&mut self, from: NodeId, to: NodeId, way: Way<'a>, duration_ns: u64) -> EdgeId {
-        let id = *self.index.entry((from, to, way)).or_insert_with(|| {
-            let arrow = FlowEdge {
-                via: way.via.map(str::to_owned),
-                to_port: way.port.map(str::to_owned),
-                ..FlowEdge::new(way.kind)
+    fn record(&mut self, from: NodeId, to: NodeId, key: EdgeKey<'a>, duration_ns: u64) -> EdgeId {
+        let id = *self.index.entry((from, to, key)).or_insert_with(|| {
+            let edge = FlowEdge {
+                via: key.via.map(str::to_owned),
+                to_port: key.port.map(str::to_owned),
+                ..FlowEdge::new(key.kind)
             };
-            self.graph.add_edge(from, to, arrow)
+            self.graph.add_edge(from, to, edge)
         });
-        self.graph.arrow_mut(id).record(duration_ns);
+        self.graph.edge_mut(id).record(duration_ns);
         id
     }
 }
 
 /// The key that distinguishes parallel edges.
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
-struct Way<'a> {
+struct EdgeKey<'a> {
     kind: EdgeKind,
     via: Option<&'a str>,
     port: Option<&'a str>,
 }
 
-impl Way<'_> {
+impl EdgeKey<'_> {
     fn new(kind: EdgeKind) -> Self {
-        Way { kind, via: None, port: None }
+        EdgeKey { kind, via: None, port: None }
     }
 }
 
@@ -134,7 +135,7 @@ fn wait_ns(followed: &Span, follower: &Span) -> u64 {
 }
 
 /// Returns an event's edge kind. A branch defaults to data, because taking it calls nothing.
-fn flow_of(event: &SpanEvent) -> EdgeKind {
+fn edge_kind(event: &SpanEvent) -> EdgeKind {
     match text(event, FLOW) {
         Some("call") => EdgeKind::Call,
         Some("data") => EdgeKind::Data,
@@ -143,7 +144,7 @@ fn flow_of(event: &SpanEvent) -> EdgeKind {
     }
 }
 
-fn named(event: &SpanEvent, title: &str) -> bool {
+fn has_title(event: &SpanEvent, title: &str) -> bool {
     text(event, TITLE) == Some(title)
 }
 

@@ -6,51 +6,51 @@ use std::ops::Range;
 use foldhash::{HashMap, HashSet};
 use raftlens_tracer::Threads;
 use raftlens_tracer::explain::{
-    Asked, ClockPair, Explained as Found, Explainer, Finding, Group, Pattern, Reason, Reasons,
-    RequestLimit, Settings,
+    Asked, ClockPair, Explained, Explainer, Finding, Group, Pattern, Reason, Reasons, RequestLimit,
+    Settings,
 };
 use raftlens_tracer::model::{TraceId, TraceSet};
 use raftlens_tracer::sorting::Order as _;
 
-use super::document::{Answer, BaselineLatency, Culprit, Limit};
+use super::document::{BaselineLatency, Culprit, PageFinding, Threshold};
 use super::overview::Rows;
 
 /// Maximum number of operations whose slow thresholds are reported.
 const MAX_LIMITS: usize = 50;
 
 /// Analysis results for one batch of traces.
-pub(super) struct Explained {
+pub(super) struct Analysis {
     /// Detected clock skew, already corrected in the traces.
     pub(super) clocks: Vec<ClockPair>,
     /// None if there are only reads of a store, each of which has a verdict of its own.
     pub(super) reasons: Option<Reasons>,
     /// The slow thresholds.
-    pub(super) limits: Vec<Limit>,
+    pub(super) thresholds: Vec<Threshold>,
     /// The slow thresholds for reads, and for writes taken from logs.
     pub(super) reads_ns: HashMap<(bool, Asked), u64>,
     /// The slow and failed reads, and the requests of logs.
-    pub(super) judged: Judged,
+    pub(super) flagged: FlaggedRequests,
     /// Requests whose root is an orphan span. The page has one row per trace.
-    pub(super) parts: usize,
+    pub(super) orphans: usize,
 }
 
 /// The reads and logged requests that `raftlens slow` counts as slow or failed.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Judged {
+pub(super) struct FlaggedRequests {
     pub(super) traces: HashSet<TraceId>,
     /// Whether these are all; the analysis keeps only the slowest few thousand of each cause.
     pub(super) is_complete: bool,
 }
 
-impl Judged {
-    fn of(explained: &Found) -> Judged {
-        let mut judged = Judged { traces: HashSet::default(), is_complete: true };
+impl FlaggedRequests {
+    fn from_analysis(explained: &Explained) -> FlaggedRequests {
+        let mut flagged = FlaggedRequests { traces: HashSet::default(), is_complete: true };
         for (_, group) in explained.reads.groups().into_iter().chain(explained.writes.groups()) {
             let traces = group.slowest_traces(usize::MAX);
-            judged.is_complete &= traces.len() == group.count;
-            judged.traces.extend(traces);
+            flagged.is_complete &= traces.len() == group.count;
+            flagged.traces.extend(traces);
         }
-        judged
+        flagged
     }
 }
 
@@ -58,8 +58,8 @@ impl Judged {
 pub(super) fn explain(
     traces: &mut TraceSet,
     period_ns: Option<Range<u64>>,
-    baseline: Option<&Found>,
-) -> Explained {
+    baseline: Option<&Explained>,
+) -> Analysis {
     let mut explainer = explainer();
     explainer.keep_requests();
     period_ns.into_iter().for_each(|period| explainer.explain_only(period));
@@ -70,7 +70,7 @@ pub(super) fn explain(
         None => explained.explain_few(),
     }
     *traces = explained.whole.take().unwrap_or_default();
-    of(&explained)
+    summarize(&explained)
 }
 
 /// The traces are already in memory, so the window may hold them all; it returns them afterwards.
@@ -80,7 +80,7 @@ fn explainer() -> Explainer {
 }
 
 /// Analyzes the traces of a healthy period, to compare others with.
-pub(super) fn baseline(traces: TraceSet) -> Found {
+pub(super) fn baseline(traces: TraceSet) -> Explained {
     let mut explainer = explainer();
     explainer.be_baseline();
     explainer.add(traces);
@@ -90,7 +90,7 @@ pub(super) fn baseline(traces: TraceSet) -> Found {
 }
 
 /// The latency of all requests of a baseline, Raft reads included.
-pub(super) fn latency(baseline: &Found) -> Option<BaselineLatency> {
+pub(super) fn latency(baseline: &Explained) -> Option<BaselineLatency> {
     let mut all = baseline.paths.durations().clone();
     all.merge(baseline.reads.durations());
     all.merge(baseline.writes.durations());
@@ -99,82 +99,82 @@ pub(super) fn latency(baseline: &Found) -> Option<BaselineLatency> {
 }
 
 /// Converts the findings for the page.
-pub(super) fn of(explained: &Found) -> Explained {
+pub(super) fn summarize(explained: &Explained) -> Analysis {
     let has_reads = explained.reads.count() + explained.writes.count() > 0
         || !explained.reads.logs().is_empty();
     let found = explained.paths.reasons();
     // "Nothing sets slow requests apart" must not head a page whose slow reads have verdicts.
     let has_verdicts = explained.reads.judged() + explained.writes.judged() > 0;
-    let has_answer = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
-    let reasons = (!has_reads || has_answer).then(|| found.clone());
-    let (mut limits, reads_ns) = limits_of_reads(explained);
-    limits.extend(reasons.iter().flat_map(limits_of_requests));
-    let parts = explained.paths.without_root();
-    Explained {
+    let has_finding = found.requests > 0 && !(has_verdicts && found.reasons.is_empty());
+    let reasons = (!has_reads || has_finding).then(|| found.clone());
+    let (mut limits, reads_ns) = read_thresholds(explained);
+    limits.extend(reasons.iter().flat_map(request_thresholds));
+    let orphans = explained.paths.without_root();
+    Analysis {
         clocks: explained.clocks.pairs(),
         reasons,
-        limits,
+        thresholds: limits,
         reads_ns,
-        judged: Judged::of(explained),
-        parts,
+        flagged: FlaggedRequests::from_analysis(explained),
+        orphans,
     }
 }
 
-fn limits_of_requests(reasons: &Reasons) -> Vec<Limit> {
-    let limit = |it: &RequestLimit| Limit {
-        what: it.operation.clone(),
-        from: it.limit_ns,
-        median: Some(it.median_ns),
-        slow: Some(it.slow),
-        requests: it.requests,
+fn request_thresholds(reasons: &Reasons) -> Vec<Threshold> {
+    let limit = |limit: &RequestLimit| Threshold {
+        what: limit.operation.clone(),
+        from: limit.limit_ns,
+        median: Some(limit.median_ns),
+        slow: Some(limit.slow),
+        requests: limit.requests,
     };
     // Too few requests give no baseline.
     let known = reasons.limits.iter().filter(|limit| limit.limit_ns < u64::MAX);
     known.take(MAX_LIMITS).map(limit).collect()
 }
 
-fn limits_of_reads(explained: &Found) -> (Vec<Limit>, HashMap<(bool, Asked), u64>) {
+fn read_thresholds(explained: &Explained) -> (Vec<Threshold>, HashMap<(bool, Asked), u64>) {
     let mut limits = Vec::new();
     let mut reads_ns = HashMap::default();
-    for (is_write, of) in [(false, &explained.reads), (true, &explained.writes)] {
+    for (is_write, reads) in [(false, &explained.reads), (true, &explained.writes)] {
         // A store decides by its own threshold what it logs, and all of that is slow.
         let is_logged =
             |group: &Group| group.slowest.iter().any(|slowest| slowest.read.facts.logged.is_some());
-        if of.groups().iter().any(|(_, group)| is_logged(group)) {
+        if reads.groups().iter().any(|(_, group)| is_logged(group)) {
             continue;
         }
-        for it in of.limits().filter(|limit| limit.reads > 0) {
-            let kind = it.asked.as_str();
-            limits.push(Limit {
+        for limit in reads.limits().filter(|limit| limit.reads > 0) {
+            let kind = limit.asked.as_str();
+            limits.push(Threshold {
                 what: if is_write { "writes".to_owned() } else { format!("{kind} reads") },
-                from: it.last_ns,
+                from: limit.last_ns,
                 median: None,
                 slow: None,
-                requests: it.reads,
+                requests: limit.reads,
             });
-            reads_ns.insert((is_write, it.asked), it.last_ns);
+            reads_ns.insert((is_write, limit.asked), limit.last_ns);
         }
     }
     (limits, reads_ns)
 }
 
 /// The findings as the page shows them, with the rows of their requests.
-pub(super) fn answers<'a>(
+pub(super) fn to_page_findings<'a>(
     findings: &'a [Finding],
     rows: &Rows<'_>,
     base_ns: u64,
-) -> Vec<Answer<'a>> {
+) -> Vec<PageFinding<'a>> {
     if findings.is_empty() {
         return Vec::new();
     }
-    let places: HashMap<TraceId, u32> =
+    let row_of: HashMap<TraceId, u32> =
         (0..).zip(&rows.requests).map(|(row, request)| (request.trace_id, row)).collect();
-    let answer = |finding: &'a Finding| {
-        let affected = finding.requests.iter().filter_map(|id| places.get(id).copied());
+    let convert = |finding: &'a Finding| {
+        let affected = finding.requests.iter().filter_map(|id| row_of.get(id).copied());
         let mut affected: Vec<u32> = affected.collect();
         affected.order();
         affected.dedup();
-        let example = finding.examples.iter().find_map(|id| places.get(id).copied());
+        let example = finding.examples.iter().find_map(|id| row_of.get(id).copied());
         let is_stall = finding.pattern == Some(Pattern::Standstill);
         let Reason { what, sentence, .. } = finding.to_reason();
         let size = match finding.is_counted() {
@@ -183,7 +183,7 @@ pub(super) fn answers<'a>(
         };
         let summary =
             [finding.confidence.to_string(), size].into_iter().chain(finding.describe_counts());
-        Answer {
+        PageFinding {
             word: format!("{} {what}", finding.kind.as_str()),
             label: finding.label,
             headline: &finding.headline,
@@ -201,7 +201,7 @@ pub(super) fn answers<'a>(
             rows: delta_encode(&affected),
         }
     };
-    findings.iter().map(answer).collect()
+    findings.iter().map(convert).collect()
 }
 
 /// Delta-encodes sorted numbers, which takes fewer digits.

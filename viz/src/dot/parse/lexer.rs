@@ -7,7 +7,7 @@ use std::borrow::Cow;
 use super::error::DotErrorKind;
 
 /// An error with its byte offset.
-pub(super) type Fault = (usize, DotErrorKind);
+pub(super) type OffsetError = (usize, DotErrorKind);
 
 /// One token.
 #[derive(Clone, Debug, PartialEq)]
@@ -20,38 +20,38 @@ pub(super) enum Token<'a> {
     /// An HTML label without its outer angle brackets.
     Html(&'a str),
     /// `->` or `--`.
-    Arrow(&'static str),
+    EdgeOp(&'static str),
     /// One of `{}[]=;,:@`.
-    Mark(u8),
+    Punct(u8),
     End,
 }
 
 pub(super) struct Lexer<'a> {
     text: &'a str,
-    at: usize,
+    offset: usize,
 }
 
 impl<'a> Lexer<'a> {
     pub(super) fn new(text: &'a str) -> Lexer<'a> {
         let at = if text.starts_with('\u{feff}') { 3 } else { 0 };
-        Lexer { text, at }
+        Lexer { text, offset: at }
     }
 
     /// Returns the next token and its byte offset.
-    pub(super) fn next(&mut self) -> Result<(usize, Token<'a>), Fault> {
-        self.skip_blank()?;
-        let start = self.at;
+    pub(super) fn next(&mut self) -> Result<(usize, Token<'a>), OffsetError> {
+        self.skip_trivia()?;
+        let start = self.offset;
         let bytes = self.text.as_bytes();
         let Some(first) = bytes.get(start).copied() else { return Ok((start, Token::End)) };
         let token = match first {
             b'{' | b'}' | b'[' | b']' | b'=' | b';' | b',' | b':' | b'@' => {
-                self.at += 1;
-                Token::Mark(first)
+                self.offset += 1;
+                Token::Punct(first)
             }
-            b'"' | b'<' => self.joined()?,
+            b'"' | b'<' => self.concatenation()?,
             b'-' => match bytes.get(start + 1) {
-                Some(b'>') => self.arrow("->"),
-                Some(b'-') => self.arrow("--"),
+                Some(b'>') => self.edge_op("->"),
+                Some(b'-') => self.edge_op("--"),
                 Some(b'0'..=b'9' | b'.') => self.word(start)?,
                 _ => return Err((start, DotErrorKind::Character { character: '-' })),
             },
@@ -60,41 +60,41 @@ impl<'a> Lexer<'a> {
         Ok((start, token))
     }
 
-    fn arrow(&mut self, sign: &'static str) -> Token<'a> {
-        self.at += 2;
-        Token::Arrow(sign)
+    fn edge_op(&mut self, operator: &'static str) -> Token<'a> {
+        self.offset += 2;
+        Token::EdgeOp(operator)
     }
 
     /// Skips whitespace and comments.
-    fn skip_blank(&mut self) -> Result<(), Fault> {
+    fn skip_trivia(&mut self) -> Result<(), OffsetError> {
         let bytes = self.text.as_bytes();
         loop {
-            let rest = &bytes[self.at..];
+            let rest = &bytes[self.offset..];
             match rest {
                 // Graphviz skips the rest of the line after `#`, in any column.
                 [b'#', ..] | [b'/', b'/', ..] => self.skip_line(),
                 [b'/', b'*', ..] => {
-                    let end = self.text[self.at + 2..].find("*/").ok_or((
-                        self.at,
+                    let end = self.text[self.offset + 2..].find("*/").ok_or((
+                        self.offset,
                         DotErrorKind::Unterminated { what: "a comment", close: "`*/`" },
                     ))?;
-                    self.at += end + 4;
+                    self.offset += end + 4;
                 }
-                [b' ' | b'\t' | b'\r' | b'\n' | 0x0b | 0x0c, ..] => self.at += 1,
+                [b' ' | b'\t' | b'\r' | b'\n' | 0x0b | 0x0c, ..] => self.offset += 1,
                 // Byte order marks, left by tools that concatenate files.
-                [0xef, 0xbb, 0xbf, ..] => self.at += 3,
+                [0xef, 0xbb, 0xbf, ..] => self.offset += 3,
                 _ => return Ok(()),
             }
         }
     }
 
     fn skip_line(&mut self) {
-        let rest = &self.text[self.at..];
-        self.at += rest.find('\n').unwrap_or(rest.len());
+        let rest = &self.text[self.offset..];
+        self.offset += rest.find('\n').unwrap_or(rest.len());
     }
 
     /// A name, or a number, which ends where its digits end.
-    fn word(&mut self, start: usize) -> Result<Token<'a>, Fault> {
+    fn word(&mut self, start: usize) -> Result<Token<'a>, OffsetError> {
         let bytes = self.text.as_bytes();
         let is_name = |byte: &u8| byte.is_ascii_alphanumeric() || *byte == b'_' || *byte >= 0x80;
         let first = bytes[start];
@@ -107,58 +107,58 @@ impl<'a> Lexer<'a> {
             let character = self.text[start..].chars().next().unwrap_or_default();
             return Err((start, DotErrorKind::Character { character }));
         }
-        self.at = start + length;
-        Ok(Token::Word(&self.text[start..self.at]))
+        self.offset = start + length;
+        Ok(Token::Word(&self.text[start..self.offset]))
     }
 
     /// A string or an HTML label, and those joined to it by `+`.
-    fn joined(&mut self) -> Result<Token<'a>, Fault> {
-        let first = self.one_piece()?;
+    fn concatenation(&mut self) -> Result<Token<'a>, OffsetError> {
+        let first = self.string_or_html()?;
         let mut whole = match first {
             Token::Quoted(text) => text,
             Token::Html(text) => Cow::Borrowed(text),
             other => return Ok(other),
         };
-        let mut is_html = self.text.as_bytes()[self.at - 1] == b'>';
+        let mut is_html = self.text.as_bytes()[self.offset - 1] == b'>';
         loop {
-            let behind = self.at;
-            self.skip_blank()?;
-            if !self.text[self.at..].starts_with('+') {
-                self.at = behind;
+            let saved_offset = self.offset;
+            self.skip_trivia()?;
+            if !self.text[self.offset..].starts_with('+') {
+                self.offset = saved_offset;
                 return Ok(match (is_html, whole) {
                     (true, Cow::Borrowed(text)) => Token::Html(text),
                     (_, text) => Token::Quoted(text),
                 });
             }
-            self.at += 1;
-            self.skip_blank()?;
+            self.offset += 1;
+            self.skip_trivia()?;
             is_html = false;
-            match self.one_piece()? {
+            match self.string_or_html()? {
                 Token::Quoted(more) => whole.to_mut().push_str(&more),
                 Token::Html(more) => whole.to_mut().push_str(more),
                 _ => {
-                    let found = self.text[self.at..].chars().next();
+                    let found = self.text[self.offset..].chars().next();
                     let found =
                         found.map_or("the end of the file".to_owned(), |c| format!("`{c}`"));
                     let expected = "the next piece of the string, in quotes,";
-                    return Err((self.at, DotErrorKind::Unexpected { found, expected }));
+                    return Err((self.offset, DotErrorKind::Unexpected { found, expected }));
                 }
             }
         }
     }
 
     /// One string or HTML label; [`Token::End`] stands for anything else.
-    fn one_piece(&mut self) -> Result<Token<'a>, Fault> {
-        match self.text.as_bytes().get(self.at) {
-            Some(b'"') => Ok(Token::Quoted(self.one_string()?)),
+    fn string_or_html(&mut self) -> Result<Token<'a>, OffsetError> {
+        match self.text.as_bytes().get(self.offset) {
+            Some(b'"') => Ok(Token::Quoted(self.quoted_string()?)),
             Some(b'<') => self.html(),
             _ => Ok(Token::End),
         }
     }
 
     /// Scans a quoted string: `\"` is a quote, and backslash-newline continues the line.
-    fn one_string(&mut self) -> Result<Cow<'a, str>, Fault> {
-        let (text, start) = (self.text, self.at + 1);
+    fn quoted_string(&mut self) -> Result<Cow<'a, str>, OffsetError> {
+        let (text, start) = (self.text, self.offset + 1);
         let bytes = text.as_bytes();
         let mut whole = Cow::Borrowed("");
         let (mut at, mut copied) = (start, start);
@@ -169,12 +169,12 @@ impl<'a> Lexer<'a> {
         loop {
             match &bytes[at.min(bytes.len())..] {
                 [] => {
-                    let fault = DotErrorKind::Unterminated { what: "a string", close: "`\"`" };
-                    return Err((start - 1, fault));
+                    let kind = DotErrorKind::Unterminated { what: "a string", close: "`\"`" };
+                    return Err((start - 1, kind));
                 }
                 [b'"', ..] => {
                     piece(&mut whole, copied, at);
-                    self.at = at + 1;
+                    self.offset = at + 1;
                     return Ok(whole);
                 }
                 [b'\\', b'"', ..] => {
@@ -196,19 +196,19 @@ impl<'a> Lexer<'a> {
     }
 
     /// From `<` to the `>` that matches it, in comments and quotes too, as Graphviz counts them.
-    fn html(&mut self) -> Result<Token<'a>, Fault> {
-        let start = self.at + 1;
+    fn html(&mut self) -> Result<Token<'a>, OffsetError> {
+        let start = self.offset + 1;
         let bytes = self.text.as_bytes();
         let (mut at, mut depth) = (start, 1usize);
         loop {
             match bytes.get(at) {
                 None => {
-                    let fault = DotErrorKind::Unterminated { what: "an HTML label", close: "`>`" };
-                    return Err((start - 1, fault));
+                    let kind = DotErrorKind::Unterminated { what: "an HTML label", close: "`>`" };
+                    return Err((start - 1, kind));
                 }
                 Some(b'<') => depth += 1,
                 Some(b'>') if depth == 1 => {
-                    self.at = at + 1;
+                    self.offset = at + 1;
                     return Ok(Token::Html(&self.text[start..at]));
                 }
                 Some(b'>') => depth -= 1,
@@ -223,9 +223,9 @@ impl<'a> Lexer<'a> {
 fn number_length(bytes: &[u8]) -> usize {
     let digits =
         |from: usize| bytes[from..].iter().take_while(|byte| byte.is_ascii_digit()).count();
-    let sign = usize::from(bytes[0] == b'-');
-    let whole = digits(sign);
-    let mut at = sign + whole;
+    let operator = usize::from(bytes[0] == b'-');
+    let whole = digits(operator);
+    let mut at = operator + whole;
     if bytes.get(at) == Some(&b'.') {
         let part = digits(at + 1);
         if whole + part == 0 {
@@ -233,5 +233,5 @@ fn number_length(bytes: &[u8]) -> usize {
         }
         at += 1 + part;
     }
-    if at == sign { 0 } else { at }
+    if at == operator { 0 } else { at }
 }

@@ -53,13 +53,13 @@ fn depth_and_products_are_bounded() {
 /// A 100 MB file is rejected when it exceeds a limit, before memory runs out.
 #[test]
 fn oversized_graphs_are_rejected() {
-    let boxes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
-    let fault = refused(&format!("digraph {{{boxes}}}")).fault;
-    assert_eq!(fault, DotErrorKind::TooMany { what: "boxes", most: 1_000_000 });
-    let fault = refused(&format!("digraph {{{}}}", "{}".repeat(1_000_001))).fault;
-    assert_eq!(fault, DotErrorKind::TooMany { what: "groups", most: 1_000_000 });
-    let fault = refused(&format!("digraph {{{}}}", "a->b;".repeat(2_000_001))).fault;
-    assert_eq!(fault, DotErrorKind::TooManyArrows { most: 2_000_000 });
+    let nodes: String = (0..=1_000_000).map(|at| format!("a{at};")).collect();
+    let kind = refused(&format!("digraph {{{nodes}}}")).fault;
+    assert_eq!(kind, DotErrorKind::TooMany { what: "boxes", most: 1_000_000 });
+    let kind = refused(&format!("digraph {{{}}}", "{}".repeat(1_000_001))).fault;
+    assert_eq!(kind, DotErrorKind::TooMany { what: "groups", most: 1_000_000 });
+    let kind = refused(&format!("digraph {{{}}}", "a->b;".repeat(2_000_001))).fault;
+    assert_eq!(kind, DotErrorKind::TooManyArrows { most: 2_000_000 });
 }
 
 #[test]

@@ -1,11 +1,11 @@
 //! Converts a DOT document to a chart: cluster titles become owners and ports become fields.
 
 use super::{Chart, ChartEdge, ChartError, ChartNode};
-use crate::dot::read::{Document, Edge, EdgeEnd, Shared, Value};
+use crate::dot::parse::{Document, Edge, EdgeEnd, LayeredAttributes, Value};
 use crate::graph::authored::Cell;
 use crate::graph::flow_graph::{EdgeKind, NodeKind};
 use crate::input::from_dot::clusters::Clusters;
-use crate::input::from_dot::label::{self, Names};
+use crate::input::from_dot::label::{self, Substitutions};
 use crate::input::from_dot::record;
 
 /// A record field with its port name.
@@ -14,39 +14,45 @@ type Field = (Option<String>, String);
 /// The chart that a document describes.
 pub(super) fn chart(document: &Document) -> Result<Chart, ChartError> {
     let root = &document.subgraphs[0];
-    let names = Names { graph: &root.name, ..Names::default() };
+    let names = Substitutions { graph: &root.name, ..Substitutions::default() };
     let name = root.name.to_string();
-    let title = root.get("label").map_or_else(|| name.clone(), |value| line(value, &names));
+    let title = root.get("label").map_or_else(|| name.clone(), |value| single_line(value, &names));
     let mut chart = Chart { name, title, ..Chart::default() };
     let clusters = Clusters::new(document);
     let mut fields = Vec::with_capacity(document.nodes.len());
     for (index, used_ports) in document.used_ports().iter().enumerate() {
-        let (chart_box, rows) = chart_box(document, index, &clusters, used_ports);
-        chart.boxes.push(chart_box);
+        let (node, rows) = chart_node(document, index, &clusters, used_ports);
+        chart.boxes.push(node);
         fields.push(rows);
     }
     for edge in &document.edges {
-        chart.arrows.push(arrow(&chart, edge, &fields)?);
+        chart.arrows.push(convert_edge(&chart, edge, &fields)?);
     }
     Ok(chart)
 }
 
-fn chart_box(
+fn chart_node(
     document: &Document,
     index: usize,
     clusters: &Clusters,
     used_ports: &[&str],
 ) -> (ChartNode, Vec<Field>) {
     let node = &document.nodes[index];
-    let names = Names { node: &node.name, graph: &document.subgraphs[0].name, ..Names::default() };
-    let value = |key: &str| node.attributes.get(key).map(|value| line(value, &names));
+    let names = Substitutions {
+        node: &node.name,
+        graph: &document.subgraphs[0].name,
+        ..Substitutions::default()
+    };
+    let value = |key: &str| node.attributes.get(key).map(|value| single_line(value, &names));
     let title = |subgraph: &usize| {
         let cluster = &document.subgraphs[*subgraph];
         // An inherited title belongs to an enclosing graph.
         let own = cluster.own.iter().find(|(key, _)| &**key == "label");
         let short = cluster.name.strip_prefix("cluster").unwrap_or(&cluster.name);
-        let names = Names { graph: &cluster.name, ..Names::default() };
-        own.map_or(short.trim_start_matches('_').to_owned(), |(_, value)| line(value, &names))
+        let names = Substitutions { graph: &cluster.name, ..Substitutions::default() };
+        own.map_or(short.trim_start_matches('_').to_owned(), |(_, value)| {
+            single_line(value, &names)
+        })
     };
     let class = value("class").unwrap_or_default();
     let classes: Vec<String> = class.split_whitespace().map(str::to_owned).collect();
@@ -55,22 +61,22 @@ fn chart_box(
     if is_record && let Some(label) = node.attributes.get("label") {
         leaves(&record::cells(&label.text, &names, true, used_ports), &mut rows);
     }
-    let shown = match rows.first() {
+    let label = match rows.first() {
         Some((_, title)) => title.clone(),
         None => value("label").unwrap_or_else(|| node.name.to_string()),
     };
     let fields = rows.iter().skip(1).map(|(_, field)| field.clone()).collect();
-    let made = ChartNode {
+    let chart_node = ChartNode {
         name: node.name.to_string(),
         id: value("id").unwrap_or_else(|| node.name.to_string()),
         code: value("code"),
-        title: shown,
-        owner: clusters.chain(document, index).iter().map(title).collect(),
+        title: label,
+        owner: clusters.ancestors(document, index).iter().map(title).collect(),
         kind: kind(&classes, is_record, fields),
         url: value("URL").or_else(|| value("href")),
         classes,
     };
-    (made, rows)
+    (chart_node, rows)
 }
 
 fn leaves(cell: &Cell, rows: &mut Vec<Field>) {
@@ -80,17 +86,21 @@ fn leaves(cell: &Cell, rows: &mut Vec<Field>) {
     cell.grid.iter().for_each(|part| leaves(&part.cell, rows));
 }
 
-fn arrow(chart: &Chart, edge: &Edge, fields: &[Vec<Field>]) -> Result<ChartEdge, ChartError> {
+fn convert_edge(
+    chart: &Chart,
+    edge: &Edge,
+    fields: &[Vec<Field>],
+) -> Result<ChartEdge, ChartError> {
     Ok(ChartEdge {
         from: edge.tail.node,
         to: edge.head.node,
-        kind: arrow_kind(&edge.attributes),
+        kind: edge_kind(&edge.attributes),
         from_port: field(chart, &edge.tail, fields)?,
         to_port: field(chart, &edge.head, fields)?,
     })
 }
 
-fn arrow_kind(attributes: &Shared) -> EdgeKind {
+fn edge_kind(attributes: &LayeredAttributes) -> EdgeKind {
     let has = |key: &str, wanted: &str| {
         let value = attributes.get(key).map_or("", |value| &value.text);
         value.split([',', ' ']).any(|word| word == wanted)
@@ -135,6 +145,6 @@ fn kind(classes: &[String], is_record: bool, fields: Vec<String>) -> NodeKind {
 }
 
 /// Returns a value as one unescaped line.
-fn line(value: &Value, names: &Names<'_>) -> String {
+fn single_line(value: &Value, names: &Substitutions<'_>) -> String {
     label::joined(&label::lines(&value.text, names), " ")
 }

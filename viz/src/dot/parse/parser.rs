@@ -2,20 +2,20 @@
 
 use std::rc::Rc;
 
-use super::document::{Attributes, Document, EdgeEnd, Kind, Value};
+use super::document::{Attributes, DefaultsTarget, Document, EdgeEnd, Value};
 use super::error::DotErrorKind;
-use super::lexer::{Fault, Lexer, Token};
+use super::lexer::{Lexer, OffsetError, Token};
 
 /// Maximum brace nesting depth. Hand-written charts have three or four levels.
 pub(super) const MAX_DEPTH: usize = 500;
 
 /// Reads a whole file.
-pub(super) fn parse(text: &str) -> Result<Document, Fault> {
+pub(super) fn parse(text: &str) -> Result<Document, OffsetError> {
     let mut lexer = Lexer::new(text);
     let (at, token) = lexer.next()?;
-    let mut parser = Parser { lexer, at, token };
+    let mut parser = Parser { lexer, offset: at, token };
     if parser.token == Token::End {
-        return Err((parser.at, DotErrorKind::NoGraph));
+        return Err((parser.offset, DotErrorKind::NoGraph));
     }
     let mut first = parser.graph()?;
     while parser.token != Token::End {
@@ -26,57 +26,57 @@ pub(super) fn parse(text: &str) -> Result<Document, Fault> {
 }
 
 /// One endpoint of an edge statement.
-enum Group {
+enum Endpoint {
     Nodes(Vec<EdgeEnd>),
     Subgraph(usize),
 }
 
 /// The endpoints of an edge statement parsed so far.
 struct Statement {
-    at: usize,
-    ends: Vec<Group>,
+    offset: usize,
+    ends: Vec<Endpoint>,
 }
 
 struct Parser<'a> {
     lexer: Lexer<'a>,
-    at: usize,
+    offset: usize,
     token: Token<'a>,
 }
 
 impl<'a> Parser<'a> {
-    fn advance(&mut self) -> Result<Token<'a>, Fault> {
+    fn advance(&mut self) -> Result<Token<'a>, OffsetError> {
         let (at, next) = self.lexer.next()?;
-        self.at = at;
+        self.offset = at;
         Ok(std::mem::replace(&mut self.token, next))
     }
 
-    fn is_mark(&self, mark: u8) -> bool {
-        self.token == Token::Mark(mark)
+    fn is_punct(&self, punct: u8) -> bool {
+        self.token == Token::Punct(punct)
     }
 
-    /// Consumes `mark` if it is next.
-    fn take(&mut self, mark: u8) -> Result<bool, Fault> {
-        let is_there = self.is_mark(mark);
-        if is_there {
+    /// Consumes `punct` if it is next.
+    fn eat(&mut self, punct: u8) -> Result<bool, OffsetError> {
+        let is_present = self.is_punct(punct);
+        if is_present {
             self.advance()?;
         }
-        Ok(is_there)
+        Ok(is_present)
     }
 
-    fn expect(&mut self, mark: u8, expected: &'static str) -> Result<(), Fault> {
-        if self.take(mark)? { Ok(()) } else { Err(self.unexpected(expected)) }
+    fn expect(&mut self, punct: u8, expected: &'static str) -> Result<(), OffsetError> {
+        if self.eat(punct)? { Ok(()) } else { Err(self.unexpected(expected)) }
     }
 
-    fn unexpected(&self, expected: &'static str) -> Fault {
+    fn unexpected(&self, expected: &'static str) -> OffsetError {
         let found = match &self.token {
-            Token::Word(word) => format!("`{}`", short(word)),
-            Token::Quoted(text) => format!("the string \"{}\"", short(text)),
+            Token::Word(word) => format!("`{}`", truncate(word)),
+            Token::Quoted(text) => format!("the string \"{}\"", truncate(text)),
             Token::Html(_) => "an HTML label".to_owned(),
-            Token::Arrow(sign) => format!("`{sign}`"),
-            Token::Mark(mark) => format!("`{}`", char::from(*mark)),
+            Token::EdgeOp(operator) => format!("`{operator}`"),
+            Token::Punct(punct) => format!("`{}`", char::from(*punct)),
             Token::End => "the end of the file".to_owned(),
         };
-        (self.at, DotErrorKind::Unexpected { found, expected })
+        (self.offset, DotErrorKind::Unexpected { found, expected })
     }
 
     /// Whether the next token is this keyword, ignoring case.
@@ -84,18 +84,18 @@ impl<'a> Parser<'a> {
         matches!(self.token, Token::Word(word) if word.eq_ignore_ascii_case(keyword))
     }
 
-    fn graph(&mut self) -> Result<Document, Fault> {
-        const BEGINNING: &str = "`digraph` or `graph`";
+    fn graph(&mut self) -> Result<Document, OffsetError> {
+        const EXPECTED: &str = "`digraph` or `graph`";
         let is_strict = self.is_keyword("strict");
         if is_strict {
             self.advance()?;
         }
         let is_directed = self.is_keyword("digraph");
         if !is_directed && !self.is_keyword("graph") {
-            return Err(self.unexpected(BEGINNING));
+            return Err(self.unexpected(EXPECTED));
         }
         self.advance()?;
-        let name = self.optional_atom()?.map(|value| value.text);
+        let name = self.optional_id()?.map(|value| value.text);
         let mut document = Document::new(is_strict, is_directed, name);
         self.expect(b'{', "`{`")?;
         self.statements(&mut document)?;
@@ -105,29 +105,29 @@ impl<'a> Parser<'a> {
 
     /// Parses a graph body, including nested subgraphs. It is iterative, so stack use does not
     /// depend on nesting depth.
-    fn statements(&mut self, document: &mut Document) -> Result<(), Fault> {
+    fn statements(&mut self, document: &mut Document) -> Result<(), OffsetError> {
         let mut scope = 0;
-        let mut around: Vec<(usize, Statement)> = Vec::new();
+        let mut enclosing: Vec<(usize, Statement)> = Vec::new();
         loop {
-            let statement = if self.is_mark(b'}') || self.token == Token::End {
-                let Some((outer, mut statement)) = around.pop() else { return Ok(()) };
+            let statement = if self.is_punct(b'}') || self.token == Token::End {
+                let Some((outer, mut statement)) = enclosing.pop() else { return Ok(()) };
                 self.expect(b'}', "a statement or `}`")?;
-                statement.ends.push(Group::Subgraph(scope));
+                statement.ends.push(Endpoint::Subgraph(scope));
                 scope = outer;
                 Some(statement)
             } else {
                 self.statement(document, scope)?
             };
             if let Some(mut statement) = statement {
-                if self.read_ends(document, scope, &mut statement)? {
-                    let group = self.open_group(document, scope, around.len() + 1)?;
-                    around.push((scope, statement));
+                if self.parse_endpoints(document, scope, &mut statement)? {
+                    let group = self.open_subgraph(document, scope, enclosing.len() + 1)?;
+                    enclosing.push((scope, statement));
                     scope = group;
                     continue;
                 }
                 self.end_statement(document, scope, statement)?;
             }
-            self.take(b';')?;
+            self.eat(b';')?;
         }
     }
 
@@ -137,58 +137,64 @@ impl<'a> Parser<'a> {
         &mut self,
         document: &mut Document,
         scope: usize,
-    ) -> Result<Option<Statement>, Fault> {
-        let at = self.at;
-        let kinds = [("graph", Kind::Graph), ("node", Kind::Node), ("edge", Kind::Edge)];
+    ) -> Result<Option<Statement>, OffsetError> {
+        let at = self.offset;
+        let kinds = [
+            ("graph", DefaultsTarget::Graph),
+            ("node", DefaultsTarget::Node),
+            ("edge", DefaultsTarget::Edge),
+        ];
         for (keyword, kind) in kinds {
             if self.is_keyword(keyword) {
                 self.advance()?;
-                if !self.is_mark(b'[') {
+                if !self.is_punct(b'[') {
                     return Err(self.unexpected("`[` with defaults"));
                 }
                 let list = self.attributes()?;
-                document.set_defaults(scope, kind, &list).map_err(|fault| (at, fault))?;
+                document.set_defaults(scope, kind, &list).map_err(|kind| (at, kind))?;
                 return Ok(None);
             }
         }
-        if self.is_group() {
-            return Ok(Some(Statement { at, ends: Vec::new() }));
+        if self.at_subgraph() {
+            return Ok(Some(Statement { offset: at, ends: Vec::new() }));
         }
-        let Some(name) = self.optional_atom()? else {
+        let Some(name) = self.optional_id()? else {
             return Err(self.unexpected("a statement or `}`"));
         };
-        if self.take(b'=')? {
-            let value = self.atom("a value")?;
+        if self.eat(b'=')? {
+            let value = self.id("a value")?;
             let list = vec![(name.text, value)];
-            document.set_defaults(scope, Kind::Graph, &list).map_err(|fault| (at, fault))?;
+            document
+                .set_defaults(scope, DefaultsTarget::Graph, &list)
+                .map_err(|kind| (at, kind))?;
             return Ok(None);
         }
         let nodes = self.nodes(document, scope, name.text)?;
-        Ok(Some(Statement { at, ends: vec![Group::Nodes(nodes)] }))
+        Ok(Some(Statement { offset: at, ends: vec![Endpoint::Nodes(nodes)] }))
     }
 
     /// Parses a statement's endpoints; returns whether it reached a subgraph.
-    fn read_ends(
+    fn parse_endpoints(
         &mut self,
         document: &mut Document,
         scope: usize,
         statement: &mut Statement,
-    ) -> Result<bool, Fault> {
+    ) -> Result<bool, OffsetError> {
         if statement.ends.is_empty() {
             return Ok(true);
         }
-        while let Token::Arrow(found) = self.token {
+        while let Token::EdgeOp(found) = self.token {
             let expected = if document.is_directed { "->" } else { "--" };
             if found != expected {
-                return Err((self.at, DotErrorKind::WrongArrow { found, expected }));
+                return Err((self.offset, DotErrorKind::WrongArrow { found, expected }));
             }
             self.advance()?;
-            if self.is_group() {
+            if self.at_subgraph() {
                 return Ok(true);
             }
-            let name = self.atom("the end of an arrow: a name or a group in braces")?;
+            let name = self.id("the end of an arrow: a name or a group in braces")?;
             let nodes = self.nodes(document, scope, name.text)?;
-            statement.ends.push(Group::Nodes(nodes));
+            statement.ends.push(Endpoint::Nodes(nodes));
         }
         Ok(false)
     }
@@ -199,19 +205,20 @@ impl<'a> Parser<'a> {
         document: &mut Document,
         scope: usize,
         statement: Statement,
-    ) -> Result<(), Fault> {
-        let Statement { at, ends: groups } = statement;
+    ) -> Result<(), OffsetError> {
+        let Statement { offset: at, ends: groups } = statement;
         let list = self.attributes()?;
-        if let [Group::Nodes(nodes)] = groups.as_slice() {
+        if let [Endpoint::Nodes(nodes)] = groups.as_slice() {
             nodes.iter().for_each(|end| document.set_node(end.node, &list));
             return Ok(());
         }
         if groups.len() == 1 {
             return Ok(());
         }
-        let ends: Vec<Vec<EdgeEnd>> = groups.into_iter().map(|of| ends(document, of)).collect();
+        let ends: Vec<Vec<EdgeEnd>> =
+            groups.into_iter().map(|endpoint| ends(document, endpoint)).collect();
         for pair in ends.windows(2) {
-            document.edges(scope, &pair[0], &pair[1], &list).map_err(|fault| (at, fault))?;
+            document.edges(scope, &pair[0], &pair[1], &list).map_err(|kind| (at, kind))?;
         }
         Ok(())
     }
@@ -222,46 +229,46 @@ impl<'a> Parser<'a> {
         document: &mut Document,
         scope: usize,
         name: Rc<str>,
-    ) -> Result<Vec<EdgeEnd>, Fault> {
+    ) -> Result<Vec<EdgeEnd>, OffsetError> {
         let mut ends = Vec::new();
         let mut name = name;
         loop {
             let node = document.node(scope, name);
-            document.check_room().map_err(|fault| (self.at, fault))?;
+            document.check_limits().map_err(|kind| (self.offset, kind))?;
             let mut port: Option<Rc<str>> = None;
-            if self.take(b':')? {
-                let first = self.atom("a port")?.text;
-                port = Some(match self.take(b':')? {
-                    true => format!("{first}:{}", self.atom("a compass point")?.text).into(),
+            if self.eat(b':')? {
+                let first = self.id("a port")?.text;
+                port = Some(match self.eat(b':')? {
+                    true => format!("{first}:{}", self.id("a compass point")?.text).into(),
                     false => first,
                 });
             }
             ends.push(EdgeEnd { node, port });
-            if !self.take(b',')? {
+            if !self.eat(b',')? {
                 return Ok(ends);
             }
-            name = self.atom("the name of a box")?.text;
+            name = self.id("the name of a box")?.text;
         }
     }
 
-    fn is_group(&self) -> bool {
-        self.is_mark(b'{') || self.is_keyword("subgraph")
+    fn at_subgraph(&self) -> bool {
+        self.is_punct(b'{') || self.is_keyword("subgraph")
     }
 
     /// Parses a subgraph up to its first statement.
-    fn open_group(
+    fn open_subgraph(
         &mut self,
         document: &mut Document,
         scope: usize,
         depth: usize,
-    ) -> Result<usize, Fault> {
-        let at = self.at;
+    ) -> Result<usize, OffsetError> {
+        let at = self.offset;
         let mut name = None;
         if self.is_keyword("subgraph") {
             self.advance()?;
-            name = self.optional_atom()?.map(|value| value.text);
+            name = self.optional_id()?.map(|value| value.text);
         }
-        document.check_room().map_err(|fault| (at, fault))?;
+        document.check_limits().map_err(|kind| (at, kind))?;
         if depth > MAX_DEPTH {
             return Err((at, DotErrorKind::TooDeep));
         }
@@ -270,15 +277,15 @@ impl<'a> Parser<'a> {
     }
 
     /// Any number of lists in brackets.
-    fn attributes(&mut self) -> Result<Attributes, Fault> {
+    fn attributes(&mut self) -> Result<Attributes, OffsetError> {
         let mut list = Attributes::new();
-        while self.take(b'[')? {
-            while !self.is_mark(b']') {
-                let name = self.atom("an attribute or `]`")?.text;
+        while self.eat(b'[')? {
+            while !self.is_punct(b']') {
+                let name = self.id("an attribute or `]`")?.text;
                 self.expect(b'=', "`=` and a value")?;
-                list.push((name, self.atom("a value")?));
-                if !self.take(b',')? {
-                    self.take(b';')?;
+                list.push((name, self.id("a value")?));
+                if !self.eat(b',')? {
+                    self.eat(b';')?;
                 }
             }
             self.advance()?;
@@ -286,22 +293,22 @@ impl<'a> Parser<'a> {
         Ok(list)
     }
 
-    fn atom(&mut self, expected: &'static str) -> Result<Value, Fault> {
-        match self.optional_atom()? {
+    fn id(&mut self, expected: &'static str) -> Result<Value, OffsetError> {
+        match self.optional_id()? {
             Some(value) => Ok(value),
             None => Err(self.unexpected(expected)),
         }
     }
 
     /// Parses a name, number, string or HTML label, if one is next. Unquoted keywords do not count.
-    fn optional_atom(&mut self) -> Result<Option<Value>, Fault> {
+    fn optional_id(&mut self) -> Result<Option<Value>, OffsetError> {
         const KEYWORDS: [&str; 6] = ["strict", "graph", "digraph", "subgraph", "node", "edge"];
         match &self.token {
             Token::Word(word) if KEYWORDS.iter().any(|key| word.eq_ignore_ascii_case(key)) => {
                 return Ok(None);
             }
             Token::Word(_) | Token::Quoted(_) | Token::Html(_) => {}
-            Token::Arrow(_) | Token::Mark(_) | Token::End => return Ok(None),
+            Token::EdgeOp(_) | Token::Punct(_) | Token::End => return Ok(None),
         }
         Ok(match self.advance()? {
             Token::Word(text) | Token::Html(text) if text.is_empty() => {
@@ -310,23 +317,23 @@ impl<'a> Parser<'a> {
             Token::Word(word) => Some(Value { text: word.into(), is_html: false }),
             Token::Quoted(text) => Some(Value { text: text.into(), is_html: false }),
             Token::Html(text) => Some(Value { text: text.into(), is_html: true }),
-            Token::Arrow(_) | Token::Mark(_) | Token::End => None,
+            Token::EdgeOp(_) | Token::Punct(_) | Token::End => None,
         })
     }
 }
 
 /// Returns the nodes at one endpoint of an edge statement.
-fn ends(document: &Document, group: Group) -> Vec<EdgeEnd> {
+fn ends(document: &Document, group: Endpoint) -> Vec<EdgeEnd> {
     match group {
-        Group::Nodes(nodes) => nodes,
-        Group::Subgraph(index) => {
+        Endpoint::Nodes(nodes) => nodes,
+        Endpoint::Subgraph(index) => {
             document.members(index).into_iter().map(|node| EdgeEnd { node, port: None }).collect()
         }
     }
 }
 
 /// Truncates text for an error message.
-fn short(text: &str) -> String {
+fn truncate(text: &str) -> String {
     const MAX_LENGTH: usize = 40;
     let line = text.lines().next().unwrap_or("");
     match line.char_indices().nth(MAX_LENGTH) {

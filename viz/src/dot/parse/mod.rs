@@ -8,16 +8,18 @@ mod error;
 mod lexer;
 mod parser;
 
-pub(crate) use document::{Attributes, Document, Edge, EdgeEnd, Shared, Subgraph, Value};
+pub(crate) use document::{
+    Attributes, Document, Edge, EdgeEnd, LayeredAttributes, Subgraph, Value,
+};
 pub use error::{DotError, DotErrorKind};
 
 use super::preprocess::Source;
 
 /// Parses the first graph of `source`; further graphs are validated and counted.
 pub(crate) fn document(source: &Source) -> Result<Document, DotError> {
-    parser::parse(&source.text).map_err(|(at, fault)| {
-        let (file, line, column) = source.place(at);
-        DotError { file, line, column, fault }
+    parser::parse(&source.text).map_err(|(at, kind)| {
+        let (file, line, column) = source.location(at);
+        DotError { file, line, column, fault: kind }
     })
 }
 

@@ -30,12 +30,12 @@ pub(crate) type Attributes = Vec<(Rc<str>, Value)>;
 
 /// An element's own attributes, layered over shared defaults.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Shared {
+pub(crate) struct LayeredAttributes {
     own: Attributes,
     defaults: Rc<Attributes>,
 }
 
-impl Shared {
+impl LayeredAttributes {
     /// Returns the effective value.
     pub(crate) fn get(&self, name: &str) -> Option<&Value> {
         let own = self.own.iter().rev().find(|(key, _)| &**key == name);
@@ -57,7 +57,7 @@ impl Shared {
 #[derive(Clone, Debug)]
 pub(crate) struct Node {
     pub(crate) name: Rc<str>,
-    pub(crate) attributes: Shared,
+    pub(crate) attributes: LayeredAttributes,
 }
 
 /// One end of an edge.
@@ -74,7 +74,7 @@ pub(crate) struct EdgeEnd {
 pub(crate) struct Edge {
     pub(crate) tail: EdgeEnd,
     pub(crate) head: EdgeEnd,
-    pub(crate) attributes: Shared,
+    pub(crate) attributes: LayeredAttributes,
 }
 
 /// A subgraph; the first one is the graph itself.
@@ -91,7 +91,7 @@ pub(crate) struct Subgraph {
     pub(crate) children: Vec<usize>,
     /// Nodes that are named in it directly, in that order.
     pub(crate) nodes: Vec<usize>,
-    known: HashSet<usize>,
+    node_set: HashSet<usize>,
     node_defaults: Rc<Attributes>,
     edge_defaults: Rc<Attributes>,
 }
@@ -104,7 +104,7 @@ impl Subgraph {
 
 /// The target of an attribute statement.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Kind {
+pub(super) enum DefaultsTarget {
     Graph,
     Node,
     Edge,
@@ -122,9 +122,9 @@ pub(crate) struct Document {
     /// Number of graphs after the first in the file.
     pub(crate) more_graphs: u64,
     by_name: HashMap<Rc<str>, usize>,
-    sub_by_name: HashMap<(usize, Rc<str>), usize>,
+    subgraph_by_name: HashMap<(usize, Rc<str>), usize>,
     // Edges that must be unique: all edges of a strict graph, and those with a `key`.
-    single: HashMap<(usize, usize, Rc<str>), usize>,
+    unique_edges: HashMap<(usize, usize, Rc<str>), usize>,
 }
 
 impl Document {
@@ -161,14 +161,14 @@ impl Document {
     pub(super) fn set_defaults(
         &mut self,
         subgraph: usize,
-        kind: Kind,
+        kind: DefaultsTarget,
         list: &Attributes,
     ) -> Result<(), DotErrorKind> {
         let known = &mut self.subgraphs[subgraph];
         let target = match kind {
-            Kind::Graph => &mut known.attributes,
-            Kind::Node => Rc::make_mut(&mut known.node_defaults),
-            Kind::Edge => Rc::make_mut(&mut known.edge_defaults),
+            DefaultsTarget::Graph => &mut known.attributes,
+            DefaultsTarget::Node => Rc::make_mut(&mut known.node_defaults),
+            DefaultsTarget::Edge => Rc::make_mut(&mut known.edge_defaults),
         };
         for (key, value) in list {
             set(target, key, value);
@@ -176,7 +176,7 @@ impl Document {
                 return Err(DotErrorKind::TooManyDefaults { most: MAX_DEFAULTS });
             }
         }
-        if kind == Kind::Graph {
+        if kind == DefaultsTarget::Graph {
             for (key, value) in list {
                 set(&mut known.own, key, value);
             }
@@ -185,7 +185,7 @@ impl Document {
     }
 
     /// Checks the size limits after an insertion.
-    pub(super) fn check_room(&self) -> Result<(), DotErrorKind> {
+    pub(super) fn check_limits(&self) -> Result<(), DotErrorKind> {
         let counts = [("boxes", self.nodes.len()), ("groups", self.subgraphs.len())];
         match counts.into_iter().find(|(_, count)| *count > MAX_NODES) {
             Some((what, _)) => Err(DotErrorKind::TooMany { what, most: MAX_NODES }),
@@ -196,7 +196,7 @@ impl Document {
     /// The subgraph of this name in `parent`, made on its first mention.
     pub(super) fn subgraph(&mut self, parent: usize, name: Option<Rc<str>>) -> usize {
         if let Some(name) = &name
-            && let Some(known) = self.sub_by_name.get(&(parent, name.clone()))
+            && let Some(known) = self.subgraph_by_name.get(&(parent, name.clone()))
         {
             return *known;
         }
@@ -205,19 +205,19 @@ impl Document {
         // The same form of name as Graphviz gives in its output.
         let name = name.unwrap_or_else(|| format!("%{index}").into());
         if !is_anonymous {
-            self.sub_by_name.insert((parent, name.clone()), index);
+            self.subgraph_by_name.insert((parent, name.clone()), index);
         }
-        let above = &self.subgraphs[parent];
-        let made = Subgraph {
+        let enclosing = &self.subgraphs[parent];
+        let subgraph = Subgraph {
             name,
             is_anonymous,
-            attributes: above.attributes.clone(),
+            attributes: enclosing.attributes.clone(),
             parent,
-            node_defaults: above.node_defaults.clone(),
-            edge_defaults: above.edge_defaults.clone(),
+            node_defaults: enclosing.node_defaults.clone(),
+            edge_defaults: enclosing.edge_defaults.clone(),
             ..Subgraph::default()
         };
-        self.subgraphs.push(made);
+        self.subgraphs.push(subgraph);
         self.subgraphs[parent].children.push(index);
         index
     }
@@ -227,12 +227,12 @@ impl Document {
         let nodes = &mut self.nodes;
         let defaults = &self.subgraphs[subgraph].node_defaults;
         let index = *self.by_name.entry(name).or_insert_with_key(|name| {
-            let attributes = Shared { own: Vec::new(), defaults: defaults.clone() };
+            let attributes = LayeredAttributes { own: Vec::new(), defaults: defaults.clone() };
             nodes.push(Node { name: name.clone(), attributes });
             nodes.len() - 1
         });
         let known = &mut self.subgraphs[subgraph];
-        if subgraph != 0 && known.known.insert(index) {
+        if subgraph != 0 && known.node_set.insert(index) {
             known.nodes.push(index);
         }
         index
@@ -282,10 +282,10 @@ impl Document {
                 false => (tail.node.min(head.node), tail.node.max(head.node)),
             };
             let next = self.edges.len();
-            let known = *self.single.entry((ends.0, ends.1, key)).or_insert(next);
+            let known = *self.unique_edges.entry((ends.0, ends.1, key)).or_insert(next);
             if let Some(edge) = self.edges.get_mut(known) {
-                let turned = edge.tail.node != tail.node;
-                let (tail, head) = if turned { (head, tail) } else { (tail, head) };
+                let is_reversed = edge.tail.node != tail.node;
+                let (tail, head) = if is_reversed { (head, tail) } else { (tail, head) };
                 edge.tail.port = tail.port.clone().or(edge.tail.port.take());
                 edge.head.port = head.port.clone().or(edge.head.port.take());
                 for (key, value) in list {
@@ -295,17 +295,17 @@ impl Document {
             }
         }
         let defaults = self.subgraphs[subgraph].edge_defaults.clone();
-        let attributes = Shared { own: list.clone(), defaults };
+        let attributes = LayeredAttributes { own: list.clone(), defaults };
         self.edges.push(Edge { tail: tail.clone(), head: head.clone(), attributes });
     }
 
     /// Returns all nodes of a subgraph and its descendants, in creation order.
     pub(crate) fn members(&self, subgraph: usize) -> BTreeSet<usize> {
         let mut members = BTreeSet::new();
-        let mut open = vec![subgraph];
-        while let Some(next) = open.pop() {
+        let mut stack = vec![subgraph];
+        while let Some(next) = stack.pop() {
             members.extend(&self.subgraphs[next].nodes);
-            open.extend(&self.subgraphs[next].children);
+            stack.extend(&self.subgraphs[next].children);
         }
         members
     }

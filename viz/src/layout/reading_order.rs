@@ -9,7 +9,7 @@ use super::geometry::SizedGraph;
 /// A node or cluster, as a child of some level.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Child {
-    Box(usize),
+    Node(usize),
     Cluster(usize),
 }
 
@@ -22,37 +22,40 @@ pub(crate) struct ReadingOrder {
 
 /// Decides the order of all levels.
 pub(crate) fn reading_order(graph: &SizedGraph) -> ReadingOrder {
-    let discovered = discovery(graph);
+    let discovered = preorder_numbers(graph);
     let mut levels = children(graph);
-    let mut level_arrows: Vec<Vec<(Child, Child)>> = vec![Vec::new(); levels.len()];
-    let partings: Vec<_> =
-        graph.arrows.iter().map(|arrow| parting(graph, arrow.from, arrow.to)).collect();
-    for (level, from, to) in partings.iter().flatten() {
-        level_arrows[*level].push((*from, *to));
+    let mut level_edges: Vec<Vec<(Child, Child)>> = vec![Vec::new(); levels.len()];
+    let divergences: Vec<_> =
+        graph.arrows.iter().map(|edge| diverging_children(graph, edge.from, edge.to)).collect();
+    for (level, from, to) in divergences.iter().flatten() {
+        level_edges[*level].push((*from, *to));
     }
     let first_seen = first_discovered(graph, &discovered);
-    for (level, arrows) in levels.iter_mut().zip(&level_arrows) {
-        level.sort_by_key(|child| first_seen.of(*child));
-        *level = topological(level, arrows);
+    for (level, edges) in levels.iter_mut().zip(&level_edges) {
+        level.sort_by_key(|child| first_seen.get(*child));
+        *level = topological(level, edges);
     }
     ReadingOrder { levels }
 }
 
 /// A number for every node and cluster.
-struct Ranks {
-    boxes: Vec<usize>,
+struct ChildNumbers {
+    nodes: Vec<usize>,
     clusters: Vec<usize>,
 }
 
-impl Ranks {
+impl ChildNumbers {
     fn new(graph: &SizedGraph) -> Self {
         let none = usize::MAX;
-        Ranks { boxes: vec![none; graph.boxes.len()], clusters: vec![none; graph.clusters.len()] }
+        ChildNumbers {
+            nodes: vec![none; graph.boxes.len()],
+            clusters: vec![none; graph.clusters.len()],
+        }
     }
 
-    fn of(&self, child: Child) -> usize {
+    fn get(&self, child: Child) -> usize {
         match child {
-            Child::Box(index) => self.boxes[index],
+            Child::Node(index) => self.nodes[index],
             Child::Cluster(index) => self.clusters[index],
         }
     }
@@ -61,12 +64,12 @@ impl Ranks {
 /// Numbers nodes depth-first from the entry nodes (those without incoming edges), starting with the
 /// one that reaches the most nodes. Input order is unsuitable, because a trace starts with whatever
 /// ran first, often a background task.
-fn discovery(graph: &SizedGraph) -> Vec<usize> {
+fn preorder_numbers(graph: &SizedGraph) -> Vec<usize> {
     let mut next = vec![Vec::new(); graph.boxes.len()];
     let mut has_caller = vec![false; graph.boxes.len()];
-    for arrow in &graph.arrows {
-        next[arrow.from].push(arrow.to);
-        has_caller[arrow.to] |= arrow.from != arrow.to;
+    for edge in &graph.arrows {
+        next[edge.from].push(edge.to);
+        has_caller[edge.to] |= edge.from != edge.to;
     }
     let (mut entries, rest): (Vec<usize>, Vec<usize>) =
         (0..graph.boxes.len()).partition(|index| !has_caller[*index]);
@@ -74,7 +77,7 @@ fn discovery(graph: &SizedGraph) -> Vec<usize> {
         let mut seen = vec![usize::MAX; graph.boxes.len()];
         // The sort is stable, so entries with equal reach stay in insertion order.
         entries.sort_by_cached_key(|entry| {
-            std::cmp::Reverse(walk(&next, *entry, |index| {
+            std::cmp::Reverse(depth_first(&next, *entry, |index| {
                 std::mem::replace(&mut seen[index], *entry) != *entry
             }))
         });
@@ -82,7 +85,7 @@ fn discovery(graph: &SizedGraph) -> Vec<usize> {
     let mut number = vec![usize::MAX; graph.boxes.len()];
     let mut count = 0;
     for start in entries.into_iter().chain(rest) {
-        walk(&next, start, |index| {
+        depth_first(&next, start, |index| {
             let new = number[index] == usize::MAX;
             if new {
                 number[index] = count;
@@ -99,7 +102,7 @@ const MAX_STEPS: usize = 2_000_000;
 
 /// Runs a depth-first search from `start` over the nodes that `enter` reports as new; returns their
 /// number.
-fn walk(next: &[Vec<usize>], start: usize, mut enter: impl FnMut(usize) -> bool) -> usize {
+fn depth_first(next: &[Vec<usize>], start: usize, mut enter: impl FnMut(usize) -> bool) -> usize {
     let mut entered = 0;
     let mut stack = vec![start];
     while let Some(index) = stack.pop() {
@@ -112,9 +115,9 @@ fn walk(next: &[Vec<usize>], start: usize, mut enter: impl FnMut(usize) -> bool)
 }
 
 /// Returns the earliest discovered node inside each child.
-fn first_discovered(graph: &SizedGraph, discovered: &[usize]) -> Ranks {
-    let mut first = Ranks::new(graph);
-    first.boxes.copy_from_slice(discovered);
+fn first_discovered(graph: &SizedGraph, discovered: &[usize]) -> ChildNumbers {
+    let mut first = ChildNumbers::new(graph);
+    first.nodes.copy_from_slice(discovered);
     for (index, number) in discovered.iter().enumerate() {
         for cluster in graph.clusters_of(index) {
             first.clusters[cluster] = first.clusters[cluster].min(*number);
@@ -128,7 +131,7 @@ fn children(graph: &SizedGraph) -> Vec<Vec<Child>> {
     let mut levels = vec![Vec::new(); graph.clusters.len() + 1];
     let level_of = |cluster: Option<usize>| cluster.map_or(0, |cluster| cluster + 1);
     for (index, sized) in graph.boxes.iter().enumerate() {
-        levels[level_of(sized.cluster)].push(Child::Box(index));
+        levels[level_of(sized.cluster)].push(Child::Node(index));
     }
     for (index, cluster) in graph.clusters.iter().enumerate() {
         levels[level_of(cluster.parent)].push(Child::Cluster(index));
@@ -138,55 +141,59 @@ fn children(graph: &SizedGraph) -> Vec<Vec<Child>> {
 
 /// Returns the level at which an edge's endpoints are in different children, and those children;
 /// `None` for a self-loop.
-fn parting(graph: &SizedGraph, from: usize, to: usize) -> Option<(usize, Child, Child)> {
+fn diverging_children(graph: &SizedGraph, from: usize, to: usize) -> Option<(usize, Child, Child)> {
     if from == to {
         return None;
     }
-    let (from_around, to_around) = (graph.clusters_of(from), graph.clusters_of(to));
-    let common =
-        from_around.iter().rev().zip(to_around.iter().rev()).take_while(|(a, b)| a == b).count();
+    let (from_clusters, to_clusters) = (graph.clusters_of(from), graph.clusters_of(to));
+    let common = from_clusters
+        .iter()
+        .rev()
+        .zip(to_clusters.iter().rev())
+        .take_while(|(a, b)| a == b)
+        .count();
     let level =
-        common.checked_sub(1).map_or(0, |depth| from_around[from_around.len() - 1 - depth] + 1);
-    let child = |around: &[usize], index: usize| match around.len().checked_sub(common + 1) {
-        Some(depth) => Child::Cluster(around[depth]),
-        None => Child::Box(index),
+        common.checked_sub(1).map_or(0, |depth| from_clusters[from_clusters.len() - 1 - depth] + 1);
+    let child = |clusters: &[usize], index: usize| match clusters.len().checked_sub(common + 1) {
+        Some(depth) => Child::Cluster(clusters[depth]),
+        None => Child::Node(index),
     };
-    Some((level, child(&from_around, from), child(&to_around, to)))
+    Some((level, child(&from_clusters, from), child(&to_clusters, to)))
 }
 
 /// Sorts `level` topologically, ignoring the back edges of a depth-first search.
 ///
 /// Uses Kahn's algorithm on the remaining edges. Among ready children, the one discovered first
 /// comes next.
-fn topological(level: &[Child], arrows: &[(Child, Child)]) -> Vec<Child> {
+fn topological(level: &[Child], edges: &[(Child, Child)]) -> Vec<Child> {
     let mut sorted = level.to_vec();
     sorted.sort_unstable();
     let position = |child: Child| sorted.binary_search(&child).unwrap_or_default();
     let mut local = vec![0; level.len()];
-    for (place, child) in level.iter().enumerate() {
-        local[position(*child)] = place;
+    for (index, child) in level.iter().enumerate() {
+        local[position(*child)] = index;
     }
     let mut next = vec![Vec::new(); level.len()];
-    for (from, to) in arrows {
+    for (from, to) in edges {
         next[local[position(*from)]].push(local[position(*to)]);
     }
     let finished = finish_times(&next);
-    let mut waiting = vec![0usize; level.len()];
+    let mut in_degree = vec![0usize; level.len()];
     for (from, targets) in next.iter_mut().enumerate() {
         // All edges but back edges lead to a child that finished earlier.
         targets.retain(|to| finished[*to] < finished[from]);
         for to in targets.iter() {
-            waiting[*to] += 1;
+            in_degree[*to] += 1;
         }
     }
     let mut ready: std::collections::BTreeSet<usize> =
-        (0..level.len()).filter(|index| waiting[*index] == 0).collect();
+        (0..level.len()).filter(|index| in_degree[*index] == 0).collect();
     let mut order = Vec::with_capacity(level.len());
     while let Some(index) = ready.pop_first() {
         order.push(level[index]);
         for to in &next[index] {
-            waiting[*to] -= 1;
-            if waiting[*to] == 0 {
+            in_degree[*to] -= 1;
+            if in_degree[*to] == 0 {
                 ready.insert(*to);
             }
         }
@@ -223,20 +230,20 @@ fn finish_times(next: &[Vec<usize>]) -> Vec<usize> {
 
 #[cfg(test)]
 /// Numbers nodes by traversing all levels in order.
-fn places(levels: &[Vec<Child>], boxes: usize) -> Vec<usize> {
-    let mut place = vec![0; boxes];
+fn positions(levels: &[Vec<Child>], nodes: usize) -> Vec<usize> {
+    let mut position = vec![0; nodes];
     let mut count = 0;
     let mut stack: Vec<Child> = levels[0].iter().rev().copied().collect();
     while let Some(child) = stack.pop() {
         match child {
-            Child::Box(index) => {
-                place[index] = count;
+            Child::Node(index) => {
+                position[index] = count;
                 count += 1;
             }
             Child::Cluster(index) => stack.extend(levels[index + 1].iter().rev()),
         }
     }
-    place
+    position
 }
 
 #[cfg(test)]
@@ -246,19 +253,19 @@ mod tests {
 
     fn graph(
         clusters: &[Option<usize>],
-        boxes: &[Option<usize>],
-        arrows: &[(usize, usize)],
+        nodes: &[Option<usize>],
+        edges: &[(usize, usize)],
     ) -> SizedGraph {
         SizedGraph {
             clusters: clusters
                 .iter()
                 .map(|parent| SizedCluster { parent: *parent, ..SizedCluster::default() })
                 .collect(),
-            boxes: boxes
+            boxes: nodes
                 .iter()
                 .map(|cluster| SizedNode { cluster: *cluster, ..SizedNode::default() })
                 .collect(),
-            arrows: arrows
+            arrows: edges
                 .iter()
                 .map(|(from, to)| SizedEdge { from: *from, to: *to, ..SizedEdge::default() })
                 .collect(),
@@ -267,21 +274,21 @@ mod tests {
     }
 
     #[test]
-    fn a_call_back_between_clusters_leaves_the_entry_first() {
+    fn a_back_edge_between_clusters_keeps_the_entry_first() {
         // Nodes 0 and 1 in cluster 0, entry 2 and its callback 3 in cluster 1: 2 -> 0 -> 1 -> 3.
         let graph =
             graph(&[None, None], &[Some(0), Some(0), Some(1), Some(1)], &[(2, 0), (0, 1), (1, 3)]);
         let order = reading_order(&graph);
         assert_eq!(order.levels[0], [Child::Cluster(1), Child::Cluster(0)]);
-        assert_eq!(places(&order.levels, 4), [2, 3, 0, 1]);
+        assert_eq!(positions(&order.levels, 4), [2, 3, 0, 1]);
     }
 
     #[test]
-    fn the_entry_that_leads_to_most_comes_first() {
+    fn the_entry_that_reaches_most_nodes_comes_first() {
         // Node 0 is seen first and leads to 1; the flow that starts at 2 leads to 3, 1 and 4.
         let graph = graph(&[], &[None; 5], &[(0, 1), (2, 3), (3, 1), (3, 4)]);
         let order = reading_order(&graph);
-        assert_eq!(order.levels[0][..2], [Child::Box(2), Child::Box(3)]);
+        assert_eq!(order.levels[0][..2], [Child::Node(2), Child::Node(3)]);
     }
 
     #[test]
@@ -292,18 +299,21 @@ mod tests {
             &[(0, 1), (1, 2), (2, 3), (3, 0), (3, 3), (4, 2), (2, 4), (1, 4)],
         );
         let order = reading_order(&graph);
-        let mut places = places(&order.levels, 5);
-        places.sort_unstable();
-        assert_eq!(places, [0, 1, 2, 3, 4]);
+        let mut positions = positions(&order.levels, 5);
+        positions.sort_unstable();
+        assert_eq!(positions, [0, 1, 2, 3, 4]);
     }
 
     #[test]
     fn a_chain_of_any_length_is_ordered() {
-        let arrows: Vec<(usize, usize)> = (0..50_000).map(|index| (index, index + 1)).collect();
-        let graph = graph(&[], &vec![None; 50_001], &arrows);
+        let edges: Vec<(usize, usize)> = (0..50_000).map(|index| (index, index + 1)).collect();
+        let graph = graph(&[], &vec![None; 50_001], &edges);
         let order = reading_order(&graph);
         assert!(
-            places(&order.levels, 50_001).iter().enumerate().all(|(index, place)| index == *place)
+            positions(&order.levels, 50_001)
+                .iter()
+                .enumerate()
+                .all(|(index, position)| index == *position)
         );
     }
 }

@@ -1,31 +1,31 @@
 //! Renders edges with rounded corners, arrowheads and labels.
 
-use super::Tint;
+use super::Shading;
+use super::arrowheads;
 use super::authored;
-use super::boxes::classes;
-use super::heads;
 use super::ids::Ids;
-use super::markup::{Markup, TextLook, number};
+use super::markup::{Markup, TextStyle, number};
+use super::nodes::classes;
 use crate::graph::authored::AuthoredEdge;
 use crate::graph::describe;
 use crate::graph::failures;
 use crate::graph::flow_graph::{EdgeKind, FlowEdge, FlowGraph, NodeId, Tone};
 use crate::graph::heat::SCALE;
-use crate::graph::source_link::{plain_link, source_link};
-use crate::graph::style::{self, ARROW_LABEL_SIZE, QUIET};
+use crate::graph::source_link::{sanitize_link, source_link};
+use crate::graph::style::{self, EDGE_LABEL_SIZE, SECONDARY_TEXT};
 use crate::graph::text::Line;
 use crate::layout::{Corner, Placed, Point, Rect, corners};
 use crate::output::measure::{LABEL_LINE, Scene, end_labels};
 
 /// Length and half-width of an arrowhead, in points.
-pub(super) const HEAD: (f64, f64) = (8.0, 3.4);
+pub(super) const ARROWHEAD: (f64, f64) = (8.0, 3.4);
 
-const LABEL_LOOK: TextLook =
-    TextLook { class: "measured", size: ARROW_LABEL_SIZE, fill: QUIET.light };
+const LABEL_STYLE: TextStyle =
+    TextStyle { class: "measured", size: EDGE_LABEL_SIZE, fill: SECONDARY_TEXT.light };
 
 /// Text style of failure rates.
-const FAILED_LOOK: TextLook =
-    TextLook { class: "measured failed", size: ARROW_LABEL_SIZE, fill: style::WRONG.line.light };
+const FAILED_STYLE: TextStyle =
+    TextStyle { class: "measured failed", size: EDGE_LABEL_SIZE, fill: style::ERROR.stroke.light };
 
 /// Writes edge lines and arrowheads. Labels come later, above the nodes' shadows.
 pub(super) fn write(
@@ -33,24 +33,24 @@ pub(super) fn write(
     graph: &FlowGraph,
     placed: &Placed,
     (ids, source_url): (&Ids, Option<&str>),
-    tint: &Tint,
+    shading: &Shading,
 ) {
     let shares = style::time_shares(graph);
     let repeats = graph.repeated_calls();
-    for (id, from, to, arrow) in graph.edges() {
+    for (id, from, to, edge) in graph.edges() {
         let points = &placed.arrows[id.index()].points;
-        if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
+        if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
-        let heat = tint.heated.of_arrow(id.index());
-        let faint = tint.not_executed.has_arrow(id) || repeats[id.index()];
-        let more = classes(arrow.tone, arrow.provenance, heat, faint);
-        let class = format!("arrow {}{more}", class(arrow.kind));
-        let ends = [from, to].map(|end| ids.of_box(end.index()));
-        let count = arrow.count.to_string();
-        let times = super::times(&arrow.latency);
+        let heat = shading.heat_map.edge_step(id.index());
+        let faint = shading.not_executed.has_edge(id) || repeats[id.index()];
+        let extra_classes = classes(edge.tone, edge.provenance, heat, faint);
+        let class = format!("arrow {}{extra_classes}", class(edge.kind));
+        let ends = [from, to].map(|end| ids.node(end.index()));
+        let count = edge.count.to_string();
+        let times = super::latency_attributes(&edge.latency);
         let mut attributes = vec![
-            ("id", ids.of_arrow(id.index())),
+            ("id", ids.edge(id.index())),
             ("class", class.as_str()),
             ("role", "graphics-symbol"),
             ("data-from", ends[0]),
@@ -58,32 +58,32 @@ pub(super) fn write(
             ("data-count", &count),
         ];
         attributes.extend(times.iter().map(|(key, value)| (*key, value.as_str())));
-        let seen = arrow.seen.map(|seen| seen.told());
-        attributes.extend(seen.as_deref().map(|seen| ("data-seen", seen)));
+        let views = edge.seen.map(|views| views.view_names());
+        attributes.extend(views.as_deref().map(|views| ("data-seen", views)));
         attributes.extend(faint.then_some(("opacity", "0.45")));
         out.open("g", &attributes);
         // Link to the callee's source, outside the tab order, which covers only nodes.
-        let own = arrow.authored.as_ref().and_then(|author| author.url.as_deref());
+        let own = edge.authored.as_ref().and_then(|authored| authored.url.as_deref());
         let link = match own {
-            Some(url) => plain_link(url),
+            Some(url) => sanitize_link(url),
             None => source_link(graph.node(to), source_url),
         };
         if let Some(link) = &link {
             out.open("a", &[("href", link), ("tabindex", "-1")]);
         }
-        out.element("title", &[], &tooltip(graph, arrow, (from, to)));
+        out.element("title", &[], &tooltip(graph, edge, (from, to)));
         let color = match heat {
             Some(step) => SCALE[step].1.light,
-            None => style::color_of_arrow(arrow).light,
+            None => style::effective_edge_color(edge).light,
         };
-        let dashed = match arrow.provenance {
+        let dashed = match edge.provenance {
             provenance if provenance.is_dashed() => Some("3 3"),
-            _ if arrow.kind == EdgeKind::Data && arrow.tone == Tone::Plain => Some("6 3"),
+            _ if edge.kind == EdgeKind::Data && edge.tone == Tone::Plain => Some("6 3"),
             _ => None,
         };
-        let width = style::width_of(arrow, shares[id.index()]);
-        match &arrow.authored {
-            Some(author) => authored_line(out, points, author, color, width),
+        let width = style::effective_edge_width(edge, shares[id.index()]);
+        match &edge.authored {
+            Some(authored) => authored_line(out, points, authored, color, width),
             None => line(out, points, color, dashed, width),
         }
         if link.is_some() {
@@ -101,19 +101,19 @@ pub(super) fn line(
     dashed: Option<&str>,
     width: f64,
 ) {
-    let (Some(tip), Some(base)) = (points.last(), head_base(points)) else { return };
+    let (Some(tip), Some(base)) = (points.last(), arrowhead_base(points)) else { return };
     // A copy: the head still needs the true tip.
     let mut shaft = points.to_vec();
     if let Some(end) = shaft.last_mut() {
         // The line ends inside the head, so that a thick one does not show beside the tip.
         *end = Point { x: (tip.x + 2.0 * base.x) / 3.0, y: (tip.y + 2.0 * base.y) / 3.0 };
     }
-    let (path, width) = (smooth(points, &shaft), number(width));
+    let (path, width) = (rounded_path(points, &shaft), number(width));
     let mut attributes = vec![("class", "line"), ("d", &path), ("fill", "none")];
     attributes.extend([("stroke", color), ("stroke-width", &width)]);
     attributes.extend(dashed.map(|dashes| ("stroke-dasharray", dashes)));
     out.empty("path", &attributes);
-    let head = head(tip, &base);
+    let head = arrowhead_path(tip, &base);
     out.empty("path", &[("class", "head"), ("d", &head), ("fill", color)]);
 }
 
@@ -121,42 +121,42 @@ pub(super) fn line(
 fn authored_line(
     out: &mut Markup,
     points: &[Point],
-    author: &AuthoredEdge,
+    authored: &AuthoredEdge,
     color: &str,
     width: f64,
 ) {
     let backwards: Vec<Point> = points.iter().rev().copied().collect();
     let mut heads = Vec::new();
     let mut shaft = points.to_vec();
-    if !author.is_headless
-        && let (Some(tip), Some(base)) = (points.last(), head_base(points))
+    if !authored.is_headless
+        && let (Some(tip), Some(base)) = (points.last(), arrowhead_base(points))
     {
-        let drawn = heads::drawn(author.head, tip, &base);
+        let arrowhead = arrowheads::render(authored.head, tip, &base);
         if let Some(end) = shaft.last_mut() {
-            *end = drawn.shaft_end;
+            *end = arrowhead.shaft_end;
         }
-        heads.push(drawn);
+        heads.push(arrowhead);
     }
-    if author.has_tail_head
-        && let (Some(tip), Some(base)) = (points.first(), head_base(&backwards))
+    if authored.has_tail_head
+        && let (Some(tip), Some(base)) = (points.first(), arrowhead_base(&backwards))
     {
-        let drawn = heads::drawn(author.tail, tip, &base);
+        let arrowhead = arrowheads::render(authored.tail, tip, &base);
         if let Some(start) = shaft.first_mut() {
-            *start = drawn.shaft_end;
+            *start = arrowhead.shaft_end;
         }
-        heads.push(drawn);
+        heads.push(arrowhead);
     }
-    let (path, width) = (smooth(points, &shaft), number(width));
-    let style = authored::line_style(&author.look, false);
+    let (path, width) = (rounded_path(points, &shaft), number(width));
+    let style = authored::line_style(&authored.look, false);
     let mut attributes = vec![("class", "line"), ("d", &path), ("fill", "none")];
     attributes.extend([("stroke", color), ("stroke-width", &width), ("style", &style)]);
     out.empty("path", &attributes);
-    let chosen = author.look.line.map(authored::css);
+    let chosen = authored.look.line.map(authored::css);
     for head in heads {
-        let ink = chosen.as_deref().unwrap_or(color);
+        let text_color = chosen.as_deref().unwrap_or(color);
         let style = match (head.is_open, &chosen) {
-            (true, _) => Some(format!("fill:none;stroke:{ink}")),
-            (false, Some(ink)) => Some(format!("fill:{ink}")),
+            (true, _) => Some(format!("fill:none;stroke:{text_color}")),
+            (false, Some(text_color)) => Some(format!("fill:{text_color}")),
             (false, None) => None,
         };
         let mut attributes = vec![("class", "head"), ("d", head.path.as_str()), ("fill", color)];
@@ -166,27 +166,27 @@ fn authored_line(
 }
 
 /// Returns the base of an arrowhead: one head length before the tip, along the last segment.
-fn head_base(points: &[Point]) -> Option<Point> {
+fn arrowhead_base(points: &[Point]) -> Option<Point> {
     let tip = points.last()?;
-    let far = |point: &&Point| (point.x - tip.x).hypot(point.y - tip.y) >= HEAD.0;
+    let far = |point: &&Point| (point.x - tip.x).hypot(point.y - tip.y) >= ARROWHEAD.0;
     // Ignore segments shorter than the arrowhead when finding the direction.
     let before = points.iter().rev().find(far).or_else(|| points.first())?;
     let length = (before.x - tip.x).hypot(before.y - tip.y).max(1e-6);
-    let share = HEAD.0 / length;
+    let share = ARROWHEAD.0 / length;
     Some(Point { x: tip.x + (before.x - tip.x) * share, y: tip.y + (before.y - tip.y) * share })
 }
 
 /// Returns a triangle path. Markers would be shorter, but their IDs collide when charts share a
 /// page.
-pub(super) fn head(tip: &Point, base: &Point) -> String {
-    let (dx, dy) = ((tip.x - base.x) / HEAD.0, (tip.y - base.y) / HEAD.0);
+pub(super) fn arrowhead_path(tip: &Point, base: &Point) -> String {
+    let (dx, dy) = ((tip.x - base.x) / ARROWHEAD.0, (tip.y - base.y) / ARROWHEAD.0);
     let corner = |side: f64| (number(base.x - dy * side), number(base.y + dx * side));
-    let (left, right) = (corner(HEAD.1), corner(-HEAD.1));
+    let (left, right) = (corner(ARROWHEAD.1), corner(-ARROWHEAD.1));
     format!("M{} {}L{} {}L{} {}Z", number(tip.x), number(tip.y), left.0, left.1, right.0, right.1)
 }
 
 /// Returns a path along `shaft`, with the rounded corners of the full route.
-fn smooth(points: &[Point], shaft: &[Point]) -> String {
+fn rounded_path(points: &[Point], shaft: &[Point]) -> String {
     let mut path = String::new();
     let xy = |point: &Point| format!("{} {}", number(point.x), number(point.y));
     let Some((first, rest)) = shaft.split_first() else { return path };
@@ -206,10 +206,10 @@ fn smooth(points: &[Point], shaft: &[Point]) -> String {
 /// Writes the labels, each on a background that matches the colour beneath it.
 pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, placed: &Placed) {
     let (clusters, _) = graph.clusters();
-    let mut taken: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
+    let mut occupied: Vec<Vec<Rect>> = placed.boxes.iter().map(|rect| vec![*rect]).collect();
     let depths: Vec<usize> = clusters.iter().map(|cluster| cluster.path.len() - 1).collect();
-    for (id, from, to, arrow) in graph.edges() {
-        if arrow.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
+    for (id, from, to, edge) in graph.edges() {
+        if edge.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
         write_end_labels(
@@ -217,56 +217,56 @@ pub(super) fn write_labels(out: &mut Markup, graph: &FlowGraph, scene: &Scene, p
             &scene.end_labels[id.index()],
             &placed.arrows[id.index()].points,
             [from, to],
-            &mut taken,
+            &mut occupied,
         );
         let Some(rect) = &placed.arrows[id.index()].label else { continue };
         let depth = depth_at(rect, placed, &depths);
-        let (on, ground) = match depth {
+        let (class, background) = match depth {
             Some(depth) => {
                 let level = depth % style::CLUSTER_FILLS.len();
                 (format!("label on{level}"), style::cluster_fill(depth).light)
             }
-            None => ("label".to_owned(), style::GROUND.light),
+            None => ("label".to_owned(), style::BACKGROUND.light),
         };
-        let (on, look) = match arrow.tone {
-            Tone::Plain => (on, LABEL_LOOK),
+        let (class, style) = match edge.tone {
+            Tone::Plain => (class, LABEL_STYLE),
             Tone::Wrong => {
-                (on + " wrong", TextLook { fill: style::WRONG.line.light, ..LABEL_LOOK })
+                (class + " wrong", TextStyle { fill: style::ERROR.stroke.light, ..LABEL_STYLE })
             }
         };
-        out.open("g", &[("class", &on)]);
-        out.element("title", &[], &tooltip(graph, arrow, (from, to)));
-        out.rect("behind", rect, 3.0, &[("fill", ground), ("fill-opacity", "0.95")]);
+        out.open("g", &[("class", &class)]);
+        out.element("title", &[], &tooltip(graph, edge, (from, to)));
+        out.rect("behind", rect, 3.0, &[("fill", background), ("fill-opacity", "0.95")]);
         let x = rect.center().x;
-        for (row, line) in scene.arrows[id.index()].iter().enumerate() {
+        for (row, line) in scene.edges[id.index()].iter().enumerate() {
             let y = rect.y + 1.5 + LABEL_LINE * (row as f64 + 0.8);
-            let is_failed = failures::is_told_by(&line.text, graph.edge_failures(id));
-            let look = if is_failed { FAILED_LOOK } else { look };
-            out.centered(look, line, Point { x, y });
+            let is_failed = failures::is_failure_line(&line.text, graph.edge_failures(id));
+            let style = if is_failed { FAILED_STYLE } else { style };
+            out.centered(style, line, Point { x, y });
         }
         out.close("g");
     }
 }
 
-/// Writes an edge's tail and head labels; `taken` holds the rectangles to avoid for each node.
+/// Writes an edge's tail and head labels; `occupied` holds the rectangles to avoid for each node.
 fn write_end_labels(
     out: &mut Markup,
     labels: &[Vec<Line>; 2],
     points: &[Point],
     ends: [NodeId; 2],
-    taken: &mut [Vec<Rect>],
+    occupied: &mut [Vec<Rect>],
 ) {
-    let places = [
-        end_labels::place(&labels[0], points.iter(), &taken[ends[0].index()]),
-        end_labels::place(&labels[1], points.iter().rev(), &taken[ends[1].index()]),
+    let rects = [
+        end_labels::place(&labels[0], points.iter(), &occupied[ends[0].index()]),
+        end_labels::place(&labels[1], points.iter().rev(), &occupied[ends[1].index()]),
     ];
-    for ((lines, rect), end) in labels.iter().zip(places).zip(ends) {
+    for ((lines, rect), end) in labels.iter().zip(rects).zip(ends) {
         let Some(rect) = rect else { continue };
-        taken[end.index()].push(rect);
+        occupied[end.index()].push(rect);
         out.open("g", &[("class", "label end")]);
         for (row, line) in lines.iter().enumerate() {
             out.centered(
-                LABEL_LOOK,
+                LABEL_STYLE,
                 line,
                 Point { x: rect.center().x, y: rect.y + LABEL_LINE * (row as f64 + 0.8) },
             );
@@ -292,6 +292,6 @@ fn class(kind: EdgeKind) -> &'static str {
 }
 
 /// Returns the tooltip shared by the line and its label, since either may be hovered.
-fn tooltip(graph: &FlowGraph, arrow: &FlowEdge, (from, to): (NodeId, NodeId)) -> String {
-    describe::arrow(arrow, (graph.node(from), graph.node(to))).join("\n")
+fn tooltip(graph: &FlowGraph, edge: &FlowEdge, (from, to): (NodeId, NodeId)) -> String {
+    describe::edge_tooltip(edge, (graph.node(from), graph.node(to))).join("\n")
 }

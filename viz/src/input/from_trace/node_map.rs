@@ -12,33 +12,33 @@ use raftlens_tracer::model::{ArcStr, Span, SpanEvent, SpanKind, TraceSet, Value,
 use raftlens_tracer::operation_names::{OperationName, shape};
 use raftlens_tracer::view::SpanView as _;
 
+use super::discriminators::Discriminators;
 use super::scope::Scope;
-use super::subjects::Subjects;
 use crate::graph::flow_graph::{FlowGraph, FlowNode, NodeId, NodeKind};
 
 /// Maps spans and events to nodes.
-pub(super) struct Places {
+pub(super) struct NodeMap {
     // By input index; `None` for unselected spans.
-    of_span: Vec<Option<NodeId>>,
+    span_node: Vec<Option<NodeId>>,
     // Drawn events only (case, variable and struct), by span index and event index.
-    of_event: HashMap<(usize, usize), NodeId>,
+    event_node: HashMap<(usize, usize), NodeId>,
     by_identity: HashMap<String, NodeId>,
 }
 
-impl Places {
+impl NodeMap {
     /// Adds a node for every selected span and event, and counts the spans.
     pub(super) fn new(
         graph: &mut FlowGraph,
         traces: &TraceSet,
         scope: &Scope<'_>,
-        subjects: &Subjects,
-    ) -> Places {
-        let mut places = Places {
-            of_span: vec![None; traces.spans.len()],
-            of_event: HashMap::new(),
+        discriminators: &Discriminators,
+    ) -> NodeMap {
+        let mut node_map = NodeMap {
+            span_node: vec![None; traces.spans.len()],
+            event_node: HashMap::new(),
             by_identity: HashMap::new(),
         };
-        places.place_spans(graph, traces, scope, subjects);
+        node_map.add_span_nodes(graph, traces, scope, discriminators);
         // As with spans, there are many events but few nodes, so look each kind up by borrowed
         // text.
         let mut known = HashMap::new();
@@ -51,120 +51,124 @@ impl Places {
                     identity,
                     owner: text(event, OWNER),
                     kind,
-                    inside: places.of_span(*index),
+                    span_node: node_map.span_node(*index),
                 };
-                let place =
-                    *known.entry(event).or_insert_with(|| places.place_event(graph, span, &event));
-                event.count(graph.flow_box_mut(place), span);
-                places.of_event.insert((*index, position), place);
+                let node_id = *known
+                    .entry(event)
+                    .or_insert_with(|| node_map.add_event_node(graph, span, &event));
+                event.count(graph.node_mut(node_id), span);
+                node_map.event_node.insert((*index, position), node_id);
             }
         }
-        places
+        node_map
     }
 
     /// Returns the node of a selected span.
-    pub(super) fn of_span(&self, index: usize) -> Option<NodeId> {
-        self.of_span.get(index).copied().flatten()
+    pub(super) fn span_node(&self, index: usize) -> Option<NodeId> {
+        self.span_node.get(index).copied().flatten()
     }
 
     /// Returns the node of a drawn event.
-    pub(super) fn of_event(&self, span: usize, event: usize) -> Option<NodeId> {
-        self.of_event.get(&(span, event)).copied()
+    pub(super) fn event_node(&self, span: usize, event: usize) -> Option<NodeId> {
+        self.event_node.get(&(span, event)).copied()
     }
 
     /// Returns the first node with this identity.
-    pub(super) fn named(&self, identity: &str) -> Option<NodeId> {
+    pub(super) fn find(&self, identity: &str) -> Option<NodeId> {
         self.by_identity.get(identity).copied()
     }
 
-    fn place_spans(
+    fn add_span_nodes(
         &mut self,
         graph: &mut FlowGraph,
         traces: &TraceSet,
         scope: &Scope<'_>,
-        subjects: &Subjects,
+        discriminators: &Discriminators,
     ) {
-        let names = Names::new(traces, scope, subjects);
-        let mut places: Vec<Option<NodeId>> = vec![None; names.kinds.len()];
-        for (index, kind) in scope.spans.iter().zip(&names.of_span) {
+        let names = SpanNames::new(traces, scope, discriminators);
+        let mut ids: Vec<Option<NodeId>> = vec![None; names.operations.len()];
+        for (index, kind) in scope.spans.iter().zip(&names.span_operations) {
             let span = &traces.spans[*index];
-            let place = *places[*kind as usize].get_or_insert_with(|| {
-                let identity = names.kinds[*kind as usize].as_str();
-                let about = subjects.of(span).is_some().then_some(&*span.name);
-                let place = graph.add_node(box_of(traces, span, identity, about));
-                self.by_identity.entry(identity.to_string()).or_insert(place);
-                place
+            let node_id = *ids[*kind as usize].get_or_insert_with(|| {
+                let identity = names.operations[*kind as usize].as_str();
+                let discriminator = discriminators.value(span).is_some().then_some(&*span.name);
+                let node_id = graph.add_node(span_to_node(traces, span, identity, discriminator));
+                self.by_identity.entry(identity.to_string()).or_insert(node_id);
+                node_id
             });
-            let flow_box = graph.flow_box_mut(place);
-            flow_box.calls += 1;
-            flow_box.latency.record(span.duration_ns());
-            graph.add_failures(place, u64::from(span.has_failed()));
-            self.of_span[*index] = Some(place);
+            let node = graph.node_mut(node_id);
+            node.calls += 1;
+            node.latency.record(span.duration_ns());
+            graph.add_failures(node_id, u64::from(span.has_failed()));
+            self.span_node[*index] = Some(node_id);
         }
     }
 
     /// Returns an event's node, creating it if needed.
-    fn place_event(&mut self, graph: &mut FlowGraph, span: &Span, event: &Event<'_>) -> NodeId {
+    fn add_event_node(&mut self, graph: &mut FlowGraph, span: &Span, event: &Event<'_>) -> NodeId {
         let identity = event.identity;
         let stated = event.owner.map(split_owner);
         // An event without an owner inherits its span's cluster.
-        let inherited = || event.inside.map(|id| graph.node(id).owner.clone());
-        let place = match (stated, self.named(identity)) {
+        let inherited = || event.span_node.map(|id| graph.node(id).owner.clone());
+        let node_id = match (stated, self.find(identity)) {
             (None, Some(known)) => known,
             (stated, _) => {
                 let owner = stated.or_else(inherited).unwrap_or_default();
                 graph.add_node(FlowNode {
                     identity: identity.to_owned(),
-                    title: title_of(identity, &owner),
-                    kind: event.kind.of_box(),
+                    title: node_title(identity, &owner),
+                    kind: event.kind.node_kind(),
                     owner,
                     // The best known location of a value is where it is created.
                     file: span.text(FILE).map(str::to_owned),
-                    line: line_of(span),
+                    line: source_line(span),
                     ..FlowNode::default()
                 })
             }
         };
-        self.by_identity.entry(identity.to_owned()).or_insert(place);
-        place
+        self.by_identity.entry(identity.to_owned()).or_insert(node_id);
+        node_id
     }
 }
 
 /// Normalized span names: names that differ only in IDs are merged.
-struct Names {
-    /// An index into [`Names::kinds`] for each selected span, in order.
-    of_span: Vec<u32>,
-    kinds: Vec<OperationName>,
+struct SpanNames {
+    /// An index into [`SpanNames::operations`] for each selected span, in order.
+    span_operations: Vec<u32>,
+    operations: Vec<OperationName>,
 }
 
 /// The inputs that determine a span's name: resource, owner, own name and subject.
-type Written<'a> = (u32, Option<&'a str>, &'a str, Option<&'a str>);
+type NameKey<'a> = (u32, Option<&'a str>, &'a str, Option<&'a str>);
 
-impl Names {
-    fn new(traces: &TraceSet, scope: &Scope<'_>, subjects: &Subjects) -> Names {
+impl SpanNames {
+    fn new(traces: &TraceSet, scope: &Scope<'_>, discriminators: &Discriminators) -> SpanNames {
         // A trace has a million spans but few functions, so each is processed once.
-        let mut known: HashMap<Written<'_>, u32> = HashMap::new();
+        let mut known: HashMap<NameKey<'_>, u32> = HashMap::new();
         // The same for calls whose own name is only a method.
         let mut called: HashMap<(u32, ArcStr), u32> = HashMap::new();
         // An operation is the same whichever instance of its service it ran on.
         let mut shapes: HashMap<(&str, String), u32> = HashMap::new();
-        let mut names = Names { of_span: Vec::with_capacity(scope.spans.len()), kinds: Vec::new() };
+        let mut names = SpanNames {
+            span_operations: Vec::with_capacity(scope.spans.len()),
+            operations: Vec::new(),
+        };
         for index in &scope.spans {
             let span = &traces.spans[*index];
             let (owner, function) = (span.text(OWNER), span.text(FUNCTION));
             let resource = traces.resources.get(span.resource as usize);
             let service = || resource.and_then(|resource| resource.service_name());
-            let mut kind_of = |identity: &str| {
+            let mut intern = |identity: &str| {
                 let mut add = || {
-                    names.kinds.push(OperationName::new(identity.into()));
-                    names.kinds.len() as u32 - 1
+                    names.operations.push(OperationName::new(identity.into()));
+                    names.operations.len() as u32 - 1
                 };
                 // Function names are not normalized.
                 let shape = if function.is_none() { shape(identity) } else { None };
                 let Some(shape) = shape else { return add() };
-                let of = owner.or_else(service).unwrap_or("");
-                let kind = *shapes.entry((of, shape)).or_insert_with(add);
-                names.kinds[kind as usize].add(identity);
+                let owner_name = owner.or_else(service).unwrap_or("");
+                let kind = *shapes.entry((owner_name, shape)).or_insert_with(add);
+                names.operations[kind as usize].add(identity);
                 kind
             };
             let operation = match function {
@@ -174,18 +178,19 @@ impl Names {
             let kind = match operation.filter(|name| *name != span.name) {
                 Some(operation) => *called
                     .entry((span.resource, operation))
-                    .or_insert_with_key(|(_, operation)| kind_of(operation)),
+                    .or_insert_with_key(|(_, operation)| intern(operation)),
                 None => {
-                    let (identity, about) = (function.unwrap_or(&span.name), subjects.of(span));
-                    *known.entry((span.resource, owner, identity, about)).or_insert_with(|| {
-                        match about {
-                            Some(about) => kind_of(&format!("{identity} {about}")),
-                            None => kind_of(identity),
-                        }
-                    })
+                    let (identity, discriminator) =
+                        (function.unwrap_or(&span.name), discriminators.value(span));
+                    *known.entry((span.resource, owner, identity, discriminator)).or_insert_with(
+                        || match discriminator {
+                            Some(discriminator) => intern(&format!("{identity} {discriminator}")),
+                            None => intern(identity),
+                        },
+                    )
                 }
             };
-            names.of_span.push(kind);
+            names.span_operations.push(kind);
         }
         names
     }
@@ -198,7 +203,7 @@ struct Event<'a> {
     owner: Option<&'a str>,
     kind: EventKind<'a>,
     /// The node of its span.
-    inside: Option<NodeId>,
+    span_node: Option<NodeId>,
 }
 
 /// The node kind of an event.
@@ -212,21 +217,21 @@ enum EventKind<'a> {
 
 impl Event<'_> {
     /// Counts the event in its node.
-    fn count(&self, flow_box: &mut FlowNode, span: &Span) {
+    fn count(&self, node: &mut FlowNode, span: &Span) {
         // A function is counted by its spans; an event that names it is not another call.
-        if flow_box.kind != NodeKind::Function {
-            flow_box.calls += 1;
+        if node.kind != NodeKind::Function {
+            node.calls += 1;
         }
         // A later span may have the source location that the first lacked.
-        if self.owner.is_some() && flow_box.file.is_none() {
-            flow_box.file = span.text(FILE).map(str::to_owned);
-            flow_box.line = line_of(span);
+        if self.owner.is_some() && node.file.is_none() {
+            node.file = span.text(FILE).map(str::to_owned);
+            node.line = source_line(span);
         }
     }
 }
 
 impl EventKind<'_> {
-    fn of_box(self) -> NodeKind {
+    fn node_kind(self) -> NodeKind {
         match self {
             EventKind::Case => NodeKind::Case,
             EventKind::Variable => NodeKind::Variable,
@@ -240,7 +245,7 @@ impl EventKind<'_> {
 }
 
 /// Builds a span's node, without counts. Its subject is appended to a shared name.
-fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowNode {
+fn span_to_node(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) -> FlowNode {
     let service = || {
         let resource = traces.resources.get(span.resource as usize);
         resource.and_then(|resource| resource.service_name()).map(|name| vec![name.to_owned()])
@@ -248,10 +253,10 @@ fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) 
     let owner = span.text(OWNER).map(split_owner).or_else(service).unwrap_or_default();
     // Names of operations (`GET /users::all`) are taken as they are, only functions are shortened.
     let is_function = span.attribute(FUNCTION).is_some();
-    let about = shared.and_then(|name| identity.strip_prefix(name)).map(str::trim_start);
-    let title = match about {
-        Some(about) => about.to_owned(),
-        None if is_function => title_of(identity, &owner),
+    let discriminator = shared.and_then(|name| identity.strip_prefix(name)).map(str::trim_start);
+    let title = match discriminator {
+        Some(discriminator) => discriminator.to_owned(),
+        None if is_function => node_title(identity, &owner),
         None => identity.to_owned(),
     };
     FlowNode {
@@ -259,7 +264,7 @@ fn box_of(traces: &TraceSet, span: &Span, identity: &str, shared: Option<&str>) 
         title,
         owner,
         file: span.text(FILE).map(str::to_owned),
-        line: line_of(span),
+        line: source_line(span),
         ..FlowNode::default()
     }
 }
@@ -271,16 +276,16 @@ fn split_owner(owner: &str) -> Vec<String> {
 
 /// Returns a node's title: the function alone if an enclosing cluster already names its type, else
 /// type and function.
-fn title_of(identity: &str, owner: &[String]) -> String {
+fn node_title(identity: &str, owner: &[String]) -> String {
     let mut parts = identity.rsplit("::").filter(|part| !part.is_empty());
-    let (Some(function), Some(of_type)) = (parts.next(), parts.next()) else {
+    let (Some(function), Some(type_name)) = (parts.next(), parts.next()) else {
         return identity.to_owned();
     };
     // The charts write `RaftKV` where the code says `RaftKv`.
-    if owner.iter().any(|cluster| cluster.eq_ignore_ascii_case(of_type)) {
+    if owner.iter().any(|cluster| cluster.eq_ignore_ascii_case(type_name)) {
         return function.to_owned();
     }
-    format!("{of_type}::{function}")
+    format!("{type_name}::{function}")
 }
 
 fn event_kind(event: &SpanEvent) -> Option<EventKind<'_>> {
@@ -297,7 +302,7 @@ fn text<'a>(event: &'a SpanEvent, key: &str) -> Option<&'a str> {
 }
 
 /// The line, also where a producer wrote its number as text.
-fn line_of(span: &Span) -> Option<u32> {
+fn source_line(span: &Span) -> Option<u32> {
     let value = span.attribute(LINE)?;
     let number = value.as_int().or_else(|| value.as_str().and_then(|text| text.parse().ok()))?;
     u32::try_from(number).ok().filter(|line| *line > 0)

@@ -2,34 +2,36 @@
 
 use raftlens_tracer::sorting::Order as _;
 
-use super::Tint;
+use super::Shading;
 use super::authored;
 use super::ids::Ids;
-use super::markup::{Markup, TextLook, number};
+use super::markup::{Markup, TextStyle, number};
 use crate::graph::describe;
 use crate::graph::failures;
 use crate::graph::flow_graph::{ChartKind, FlowGraph, FlowNode, NodeId, NodeKind, Tone};
 use crate::graph::heat::SCALE;
 use crate::graph::provenance::Provenance;
 use crate::graph::source_link::source_link;
-use crate::graph::style::{self, BoxStyle, INK, NOTE_SIZE, QUIET, TITLE_SIZE};
+use crate::graph::style::{self, NOTE_SIZE, NodeStyle, SECONDARY_TEXT, TEXT, TITLE_SIZE};
 use crate::layout::{Placed, Point, Rect};
 use crate::output::measure::{
-    BoxText, FIELD_ROW, NOTE_LINE, PAD_X, PAD_Y, Scene, TITLE_LINE, head_height,
+    FIELD_ROW, NOTE_LINE, NodeText, PAD_X, PAD_Y, Scene, TITLE_LINE, header_height,
 };
 
 /// Side of the folded corner of a value.
-const FOLD: f64 = 9.0;
+const DOG_EAR: f64 = 9.0;
 
 /// Offset of the second sheet behind a collapsed group, in points.
-const STACKED: f64 = 3.0;
+const STACK_OFFSET: f64 = 3.0;
 
-const TITLE_LOOK: TextLook = TextLook { class: "title", size: TITLE_SIZE, fill: INK.light };
-const NOTE_LOOK: TextLook = TextLook { class: "note", size: NOTE_SIZE, fill: QUIET.light };
+const TITLE_STYLE: TextStyle = TextStyle { class: "title", size: TITLE_SIZE, fill: TEXT.light };
+const NOTE_STYLE: TextStyle =
+    TextStyle { class: "note", size: NOTE_SIZE, fill: SECONDARY_TEXT.light };
 /// Text style of failure rates.
-const FAILED_LOOK: TextLook =
-    TextLook { class: "note failed", size: NOTE_SIZE, fill: style::WRONG.line.light };
-const FIELD_LOOK: TextLook = TextLook { class: "field", size: NOTE_SIZE, fill: QUIET.light };
+const FAILED_STYLE: TextStyle =
+    TextStyle { class: "note failed", size: NOTE_SIZE, fill: style::ERROR.stroke.light };
+const FIELD_STYLE: TextStyle =
+    TextStyle { class: "field", size: NOTE_SIZE, fill: SECONDARY_TEXT.light };
 
 /// Writes all nodes.
 pub(super) fn write(
@@ -37,45 +39,45 @@ pub(super) fn write(
     graph: &FlowGraph,
     scene: &Scene,
     placed: &Placed,
-    (ids, source_url, tint): (&Ids, Option<&str>, &Tint),
+    (ids, source_url, shading): (&Ids, Option<&str>, &Shading),
 ) {
-    for (id, flow_box) in in_reading_order(graph, placed) {
+    for (id, node) in in_reading_order(graph, placed) {
         let index = id.index();
-        if flow_box.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
+        if node.authored.as_ref().is_some_and(|authored| authored.look.is_invisible) {
             continue;
         }
-        let (heat, faint) = (tint.heated.of_box(index), tint.not_executed.has_box(id));
-        let mut look = style::look_of(flow_box);
+        let (heat, faint) = (shading.heat_map.node_step(index), shading.not_executed.has_node(id));
+        let mut style = style::effective_node_style(node);
         if let Some(step) = heat {
-            look = BoxStyle { fill: SCALE[step].0, line: SCALE[step].1, ..look };
+            style = NodeStyle { fill: SCALE[step].0, stroke: SCALE[step].1, ..style };
         }
-        let more = classes(flow_box.tone, flow_box.provenance, heat, faint);
-        let fold = graph.collapsed_group(id);
-        let folded = if fold.is_some() { " fold" } else { "" };
-        let mark = graph.annotations.mark(&flow_box.identity);
+        let extra_classes = classes(node.tone, node.provenance, heat, faint);
+        let group = graph.collapsed_group(id);
+        let group_class = if group.is_some() { " fold" } else { "" };
+        let mark = graph.annotations.mark(&node.identity);
         let marked = mark.map(style::mark_style);
         if let Some(marked) = marked.filter(|_| heat.is_none()) {
-            look = BoxStyle { fill: marked.fill, line: marked.line, ..look };
+            style = NodeStyle { fill: marked.fill, stroke: marked.stroke, ..style };
         }
         let marked = marked.map(|marked| format!(" {}", marked.class)).unwrap_or_default();
-        let class = format!("box {}{folded}{marked}{more}", look.class);
-        let told = told(flow_box);
-        let label = told.first().map_or("", |(_, identity)| identity.as_str());
+        let class = format!("box {}{group_class}{marked}{extra_classes}", style.class);
+        let data = data_attributes(node);
+        let label = data.first().map_or("", |(_, identity)| identity.as_str());
         let mut attributes = vec![
-            ("id", ids.of_box(index)),
+            ("id", ids.node(index)),
             ("class", class.as_str()),
             ("role", "graphics-symbol"),
             ("aria-label", label),
         ];
-        attributes.extend(told.iter().map(|(key, value)| (*key, value.as_str())));
-        let opens = fold.map(|fold| describe::cut(&fold.name));
-        attributes.extend(opens.as_deref().map(|name| ("data-fold", name)));
-        let link = source_link(flow_box, source_url);
+        attributes.extend(data.iter().map(|(key, value)| (*key, value.as_str())));
+        let group_name = group.map(|group| describe::truncate(&group.name));
+        attributes.extend(group_name.as_deref().map(|name| ("data-fold", name)));
+        let link = source_link(node, source_url);
         // A link is already focusable.
         attributes.extend(link.is_none().then_some(("tabindex", "0")));
         attributes.extend(faint.then_some(("opacity", "0.45")));
         attributes.extend(mark.map(style::mark_stroke));
-        if mark.is_none() && flow_box.provenance.is_dashed() {
+        if mark.is_none() && node.provenance.is_dashed() {
             attributes.push(("stroke-dasharray", "3 3"));
         }
         out.open("g", &attributes);
@@ -84,26 +86,27 @@ pub(super) fn write(
             out.open("a", &[("href", link)]);
         }
         // Must be the first child, or viewers show no tooltip.
-        let mut tooltip = describe::flow_box(flow_box);
-        tooltip.extend(fold.into_iter().flat_map(describe::fold));
+        let mut tooltip = describe::node_tooltip(node);
+        tooltip.extend(group.into_iter().flat_map(describe::group_tooltip));
         out.element("title", &[], &tooltip.join("\n"));
-        let what = match flow_box.owner.last() {
-            Some(owner) => format!("{} in {}", look.name, describe::cut(owner)),
-            None => look.name.to_owned(),
+        let description = match node.owner.last() {
+            Some(owner) => format!("{} in {}", style.name, describe::truncate(owner)),
+            None => style.name.to_owned(),
         };
-        out.element("desc", &[], &what);
+        out.element("desc", &[], &description);
         let rect = &placed.boxes[index];
-        let text = &scene.boxes[index];
-        match &flow_box.authored {
-            Some(drawn) => authored::write(out, rect, (drawn, text), look),
+        let text = &scene.nodes[index];
+        match &node.authored {
+            Some(authored) => authored::write(out, rect, (authored, text), style),
             None => {
-                if fold.is_some() {
+                if group.is_some() {
                     // A second sheet behind the first.
-                    let behind = Rect { x: rect.x + STACKED, y: rect.y + STACKED, ..*rect };
-                    shape(out, &behind, &flow_box.kind, look);
+                    let shadow =
+                        Rect { x: rect.x + STACK_OFFSET, y: rect.y + STACK_OFFSET, ..*rect };
+                    shape(out, &shadow, &node.kind, style);
                 }
-                shape(out, rect, &flow_box.kind, look);
-                texts(out, rect, text, flow_box, graph.failures(id), look);
+                shape(out, rect, &node.kind, style);
+                texts(out, rect, text, node, graph.failures(id), style);
             }
         }
         if link.is_some() {
@@ -115,32 +118,32 @@ pub(super) fn write(
 
 /// Returns nodes in reading order: by column, or chronologically. Tab order follows document order.
 fn in_reading_order<'a>(graph: &'a FlowGraph, placed: &Placed) -> Vec<(NodeId, &'a FlowNode)> {
-    let mut boxes: Vec<_> = graph.nodes().collect();
-    boxes.order_by(|(one, _), (other, _)| {
-        let place = |id: &NodeId| {
+    let mut nodes: Vec<_> = graph.nodes().collect();
+    nodes.order_by(|(one, _), (other, _)| {
+        let position = |id: &NodeId| {
             let rect = &placed.boxes[id.index()];
             match graph.reading {
                 ChartKind::Flow => (rect.x, rect.y),
                 ChartKind::Time => (rect.y, rect.x),
             }
         };
-        let (one, other) = (place(one), place(other));
+        let (one, other) = (position(one), position(other));
         one.0.total_cmp(&other.0).then(one.1.total_cmp(&other.1))
     });
-    boxes
+    nodes
 }
 
 /// Returns a node's data attributes, for scripts.
-fn told(flow_box: &FlowNode) -> Vec<(&'static str, String)> {
-    let mut told = vec![("data-identity", describe::cut(&flow_box.identity))];
-    if flow_box.calls > 0 {
-        told.push(("data-calls", flow_box.calls.to_string()));
-        told.extend(super::times(&flow_box.latency));
+fn data_attributes(node: &FlowNode) -> Vec<(&'static str, String)> {
+    let mut data = vec![("data-identity", describe::truncate(&node.identity))];
+    if node.calls > 0 {
+        data.push(("data-calls", node.calls.to_string()));
+        data.extend(super::latency_attributes(&node.latency));
     }
-    told.extend(flow_box.seen.map(|seen| ("data-seen", seen.told())));
-    told.extend(flow_box.file.as_deref().map(|file| ("data-file", describe::cut(file))));
-    told.extend(flow_box.line.map(|line| ("data-line", line.to_string())));
-    told
+    data.extend(node.seen.map(|seen| ("data-seen", seen.view_names())));
+    data.extend(node.file.as_deref().map(|file| ("data-file", describe::truncate(file))));
+    data.extend(node.line.map(|line| ("data-line", line.to_string())));
+    data
 }
 
 /// Returns the CSS classes in addition to that of the node kind.
@@ -167,8 +170,8 @@ pub(super) fn classes(
 }
 
 /// Writes the outline for a node kind.
-pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, look: BoxStyle) {
-    let colors = [("fill", look.fill.light), ("stroke", look.line.light)];
+pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, style: NodeStyle) {
+    let colors = [("fill", style.fill.light), ("stroke", style.stroke.light)];
     match kind {
         NodeKind::Function => out.rect("shape", rect, 5.0, &colors),
         NodeKind::Struct { .. } => out.rect("shape", rect, 0.0, &colors),
@@ -177,13 +180,13 @@ pub(super) fn shape(out: &mut Markup, rect: &Rect, kind: &NodeKind, look: BoxSty
             let dashed = [colors[0], colors[1], ("stroke-dasharray", "4 2")];
             out.rect("shape", rect, (rect.height / 2.0).min(16.0), &dashed);
         }
-        NodeKind::Variable => folded(out, rect, colors),
+        NodeKind::Variable => note_shape(out, rect, colors),
     }
 }
 
 /// A sheet with a folded corner.
-fn folded(out: &mut Markup, rect: &Rect, colors: [(&str, &str); 2]) {
-    let fold = FOLD.min(rect.height / 2.0).min(rect.width / 2.0);
+fn note_shape(out: &mut Markup, rect: &Rect, colors: [(&str, &str); 2]) {
+    let fold = DOG_EAR.min(rect.height / 2.0).min(rect.width / 2.0);
     let [left, top, right, bottom] = [rect.x, rect.y, rect.right(), rect.bottom()].map(number);
     let (inner, lower) = (number(rect.right() - fold), number(rect.y + fold));
     let outline = format!(
@@ -196,42 +199,42 @@ fn folded(out: &mut Markup, rect: &Rect, colors: [(&str, &str); 2]) {
 fn texts(
     out: &mut Markup,
     rect: &Rect,
-    text: &BoxText,
-    flow_box: &FlowNode,
+    text: &NodeText,
+    node: &FlowNode,
     failures: u64,
-    look: BoxStyle,
+    style: NodeStyle,
 ) {
     let middle = rect.center().x;
     let mut y = rect.y + PAD_Y;
     for line in &text.title {
         let baseline = Point { x: middle, y: y + TITLE_LINE * 0.78 };
-        out.centered(TITLE_LOOK, line, baseline);
+        out.centered(TITLE_STYLE, line, baseline);
         y += TITLE_LINE;
     }
     for note in &text.notes {
         let baseline = Point { x: middle, y: y + NOTE_LINE * 0.78 };
-        let is_failed = failures::is_told_by(&note.text, failures);
-        let look = if is_failed { FAILED_LOOK } else { NOTE_LOOK };
-        out.centered(look, note, baseline);
+        let is_failed = failures::is_failure_line(&note.text, failures);
+        let style = if is_failed { FAILED_STYLE } else { NOTE_STYLE };
+        out.centered(style, note, baseline);
         y += NOTE_LINE;
     }
-    if matches!(flow_box.kind, NodeKind::Struct { .. }) {
-        fields(out, rect, text, look);
+    if matches!(node.kind, NodeKind::Struct { .. }) {
+        fields(out, rect, text, style);
     }
 }
 
 /// The rows of a record, each under a thin rule.
-fn fields(out: &mut Markup, rect: &Rect, text: &BoxText, look: BoxStyle) {
-    let mut y = rect.y + head_height(text);
+fn fields(out: &mut Markup, rect: &Rect, text: &NodeText, style: NodeStyle) {
+    let mut y = rect.y + header_height(text);
     for field in &text.fields {
         let rule = format!("M{} {}H{}", number(rect.x), number(y), number(rect.right()));
-        out.empty("path", &[("class", "rule"), ("d", &rule), ("stroke", look.line.light)]);
+        out.empty("path", &[("class", "rule"), ("d", &rule), ("stroke", style.stroke.light)]);
         let baseline = Point { x: rect.x + PAD_X, y: y + FIELD_ROW * 0.68 };
         if field.is_right_to_left() {
             // A right-to-left line starts at the right.
-            out.ending(FIELD_LOOK, field, Point { x: rect.right() - PAD_X, ..baseline });
+            out.right_aligned(FIELD_STYLE, field, Point { x: rect.right() - PAD_X, ..baseline });
         } else {
-            out.text(FIELD_LOOK, field, baseline);
+            out.text(FIELD_STYLE, field, baseline);
         }
         y += FIELD_ROW;
     }

@@ -9,9 +9,9 @@ use raftlens_tracer::reader_view::wait_label;
 use raftlens_tracer::sorting::Order as _;
 use raftlens_tracer::view::SpanView as _;
 
-use super::document::{Bars, OtherSpan, TimelineEvent, TimelineLink, TimelineSpan};
+use super::document::{OtherSpan, TimelineEvent, TimelineLink, TimelineSpan, Waterfall};
 use super::requests::Request;
-use super::values::{shortened, texts};
+use super::values::{texts, truncate};
 
 /// Maximum events shown per span.
 const MAX_EVENTS: usize = 100;
@@ -19,7 +19,7 @@ const MAX_EVENTS: usize = 100;
 const MAX_NAME: usize = 300;
 
 /// A span that another span follows from.
-pub(super) struct Followed<'a> {
+pub(super) struct LinkSource<'a> {
     /// The hand-off kind.
     pub(super) kind: String,
     pub(super) traces: &'a TraceSet,
@@ -29,23 +29,23 @@ pub(super) struct Followed<'a> {
 
 /// Returns the bars of `request` under the span `root`, limited to the longest `max_spans`.
 /// `follows` gives the hand-offs that led to a span.
-pub(super) fn bars<'a>(
+pub(super) fn waterfall<'a>(
     assembly: &Assembly<'_>,
     request: &Request,
     root: usize,
     max_spans: usize,
-    follows: &impl Fn(usize) -> Vec<Followed<'a>>,
-) -> Bars {
+    follows: &impl Fn(usize) -> Vec<LinkSource<'a>>,
+) -> Waterfall {
     let traces = assembly.traces();
-    let order = in_order(assembly, request, root);
-    let (order, left_out) = longest(assembly, order, max_spans);
-    let numbers: HashMap<usize, usize> =
+    let order = preorder(assembly, request, root);
+    let (order, omitted) = keep_longest(assembly, order, max_spans);
+    let rows: HashMap<usize, usize> =
         order.iter().enumerate().map(|(number, span)| (*span, number)).collect();
     let since = |ns: u64| ns as i64 - request.start_ns as i64;
     let mut processes: Vec<u32> = Vec::new();
-    let mut make = |at: &usize| {
+    let mut to_bar = |at: &usize| {
         let span = traces.spans.get(*at)?;
-        let parent = assembly.parent(*at).and_then(|index| numbers.get(&index));
+        let parent = assembly.parent(*at).and_then(|index| rows.get(&index));
         let process = processes.iter().position(|resource| *resource == span.resource);
         if process.is_none() {
             processes.push(span.resource);
@@ -55,7 +55,7 @@ pub(super) fn bars<'a>(
             parent: parent.map_or(-1, |number| *number as i64),
             process: process.unwrap_or(processes.len() - 1),
             service: service(traces, span),
-            name: shortened(&name_of(span), MAX_NAME),
+            name: truncate(&display_name(span), MAX_NAME),
             at: since(span.start_ns),
             took: span.duration_ns(),
             failed: matches!(span.status, Status::Error(_)),
@@ -71,43 +71,47 @@ pub(super) fn bars<'a>(
     };
     let path = critical_path(assembly, root).steps.into_iter();
     let path = path.filter_map(|segment| {
-        Some((*numbers.get(&segment.span)?, since(segment.from_ns), since(segment.to_ns)))
+        Some((*rows.get(&segment.span)?, since(segment.from_ns), since(segment.to_ns)))
     });
-    let spans = order.iter().filter_map(&mut make).collect();
-    let of_process = |at: &u32| {
+    let spans = order.iter().filter_map(&mut to_bar).collect();
+    let process_attributes = |at: &u32| {
         let process = traces.resources.get(*at as usize);
         process.map(|process| texts(&process.attributes)).unwrap_or_default()
     };
-    Bars {
+    Waterfall {
         spans,
-        processes: processes.iter().map(of_process).collect(),
-        left_out,
+        processes: processes.iter().map(process_attributes).collect(),
+        left_out: omitted,
         path: path.collect(),
-        links: links(traces, request, &order, &numbers, follows),
+        links: links(traces, request, &order, &rows, follows),
     }
 }
 
 /// Returns the request's spans, root first and parents before children.
-fn in_order(assembly: &Assembly<'_>, request: &Request, root: usize) -> Vec<usize> {
+fn preorder(assembly: &Assembly<'_>, request: &Request, root: usize) -> Vec<usize> {
     let spans = &assembly.traces().spans;
     let is_own = |at: &usize| spans.get(*at).is_some_and(|span| span.trace_id == request.trace_id);
-    let tops = assembly.tops().iter().copied().filter(|top| is_own(top) && *top != root);
-    let mut open: Vec<usize> = tops.collect();
-    open.reverse();
-    open.push(root);
+    let roots = assembly.tops().iter().copied().filter(|top| is_own(top) && *top != root);
+    let mut stack: Vec<usize> = roots.collect();
+    stack.reverse();
+    stack.push(root);
     let mut order = Vec::new();
     let mut seen = HashSet::new();
-    while let Some(at) = open.pop() {
+    while let Some(at) = stack.pop() {
         if seen.insert(at) {
             order.push(at);
-            open.extend(assembly.children(at).iter().rev());
+            stack.extend(assembly.children(at).iter().rev());
         }
     }
     order
 }
 
 /// Keeps the longest spans and their ancestors; also returns the number omitted.
-fn longest(assembly: &Assembly<'_>, order: Vec<usize>, max_spans: usize) -> (Vec<usize>, usize) {
+fn keep_longest(
+    assembly: &Assembly<'_>,
+    order: Vec<usize>,
+    max_spans: usize,
+) -> (Vec<usize>, usize) {
     if order.len() <= max_spans {
         return (order, 0);
     }
@@ -123,13 +127,13 @@ fn longest(assembly: &Assembly<'_>, order: Vec<usize>, max_spans: usize) -> (Vec
     }
     let all = order.len();
     let shown: Vec<usize> = order.into_iter().filter(|index| kept.contains(index)).collect();
-    let left_out = all - shown.len();
-    (shown, left_out)
+    let omitted = all - shown.len();
+    (shown, omitted)
 }
 
 /// A name that is only a method is replaced by the call's target, as in verdicts and the call
 /// graph.
-fn name_of(span: &Span) -> ArcStr {
+fn display_name(span: &Span) -> ArcStr {
     if span.kind == SpanKind::Client { span.operation() } else { span.name.clone() }
 }
 
@@ -141,7 +145,7 @@ fn wait(span: &Span) -> Option<&'static str> {
 
 fn service(traces: &TraceSet, span: &Span) -> String {
     let resource = traces.resources.get(span.resource as usize);
-    shortened(resource.and_then(|resource| resource.service_name()).unwrap_or(""), MAX_NAME)
+    truncate(resource.and_then(|resource| resource.service_name()).unwrap_or(""), MAX_NAME)
 }
 
 fn attributes(span: &Span) -> Vec<(String, String)> {
@@ -149,7 +153,7 @@ fn attributes(span: &Span) -> Vec<(String, String)> {
     if let Status::Error(message) = &span.status
         && !message.is_empty()
     {
-        attributes.insert(0, ("error".to_owned(), shortened(message, 4_000)));
+        attributes.insert(0, ("error".to_owned(), truncate(message, 4_000)));
     }
     attributes
 }
@@ -157,7 +161,7 @@ fn attributes(span: &Span) -> Vec<(String, String)> {
 fn event(event: &SpanEvent, since: &impl Fn(u64) -> i64) -> TimelineEvent {
     TimelineEvent {
         at: since(event.time_ns),
-        name: shortened(&event.name, MAX_NAME),
+        name: truncate(&event.name, MAX_NAME),
         attributes: texts(&event.attributes),
     }
 }
@@ -166,26 +170,27 @@ fn links<'a>(
     traces: &TraceSet,
     request: &Request,
     order: &[usize],
-    numbers: &HashMap<usize, usize>,
-    follows: &impl Fn(usize) -> Vec<Followed<'a>>,
+    rows: &HashMap<usize, usize>,
+    follows: &impl Fn(usize) -> Vec<LinkSource<'a>>,
 ) -> Vec<TimelineLink> {
     let mut links = Vec::new();
     for (to, at) in order.iter().enumerate() {
-        for it in follows(*at) {
-            let Some(followed) = it.traces.spans.get(it.span) else { continue };
+        for source in follows(*at) {
+            let Some(followed) = source.traces.spans.get(source.span) else { continue };
             let is_own = followed.trace_id == request.trace_id;
-            let from = numbers.get(&it.span).filter(|_| is_own && std::ptr::eq(it.traces, traces));
+            let from =
+                rows.get(&source.span).filter(|_| is_own && std::ptr::eq(source.traces, traces));
             let other = || OtherSpan {
                 trace: followed.trace_id.to_string(),
-                service: service(it.traces, followed),
-                name: shortened(&name_of(followed), MAX_NAME),
+                service: service(source.traces, followed),
+                name: truncate(&display_name(followed), MAX_NAME),
                 at: followed.start_ns as i64 - request.start_ns as i64,
                 took: followed.duration_ns(),
             };
             let other = (!is_own).then(other);
             if from.is_some() || other.is_some() {
                 let from = from.map_or(-1, |number| *number as i64);
-                links.push(TimelineLink { to, kind: it.kind, from, other });
+                links.push(TimelineLink { to, kind: source.kind, from, other });
             }
         }
     }
