@@ -80,11 +80,11 @@ miri: setup
 		exit 0; \
 	fi; \
 	miri() { CARGO_TARGET_DIR="$(CARGO_TARGET_DIR)/miri" MIRIFLAGS=-Zmiri-disable-isolation \
-		$(CARGO) +nightly miri test --locked -p raftlens-tracer --no-default-features "$$@"; }; \
-	miri --features recorder --lib recorder:: && \
-	miri --features recorder --test recording -- flight_recorder::threads_and flight_recorder::calls_without \
+		$(CARGO) +nightly miri test --locked --no-default-features "$$@"; }; \
+	miri -p raftlens-record --features recorder --lib recorder:: && \
+	miri -p raftlens-tracer --features recorder --test recording -- flight_recorder::threads_and flight_recorder::calls_without \
 		flight_recorder::hand_overs flight_recorder::open_traces && \
-	miri --features otel,recorder --test recording -- in_a_tee contexts_come
+	miri -p raftlens-tracer --features otel,recorder --test recording -- in_a_tee contexts_come
 
 ## The flight recorder at full load for ten minutes, and as long real stores whose process is killed at
 ## random moments while regions are split, merged and moved. Then the simulator on fresh seeds.

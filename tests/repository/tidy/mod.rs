@@ -258,6 +258,26 @@ fn a_forbidden_dependency_is_noticed() {
     assert_eq!(plain_model_faults(shared, "[dependencies]\n").len(), 1);
 }
 
+/// Returns the crates that a program compiles for `package` with `features`, without duplicates.
+fn compiled_crates(package: &str, features: &str) -> std::collections::BTreeSet<String> {
+    let output = std::process::Command::new(env!("CARGO"))
+        .args(["tree", "--locked", "--offline", "--edges", "normal,build", "--prefix", "none"])
+        .args(["--no-dedupe", "--package", package, "--features", features])
+        .output()
+        .unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
+}
+
+/// The budget is fastrace's 28 crates. `docs/recording.md` states the current number.
+#[test]
+fn the_flight_recorder_alone_compiles_few_crates_and_no_procedural_macro() {
+    let crates = compiled_crates("raftlens-record", "recorder");
+    assert!(crates.iter().any(|name| name.starts_with("tracing ")), "{crates:#?}");
+    assert!(crates.len() <= 19, "{} crates: {crates:#?}", crates.len());
+    assert!(!crates.iter().any(|name| name.contains("(proc-macro)")), "{crates:#?}");
+}
+
 // --- One place for each heavy library. ---
 
 /// A library that only one place may name: the beginnings of its crates' names, and that place. A protocol

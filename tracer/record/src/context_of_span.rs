@@ -30,7 +30,7 @@ impl TraceContext {
     /// belong to another process. `kind` becomes the link's `link.kind`.
     pub fn link(span: &Span, from: TraceContext, kind: &str) {
         #[cfg(all(feature = "recorder", feature = "otel"))]
-        if recorder::link(span, from, kind) && !recorder::is_layer(span) {
+        if recorder::link(span, from, kind) && !recorder::is_in_registry(span) {
             return;
         }
         #[cfg(all(feature = "recorder", not(feature = "otel")))]
@@ -52,7 +52,7 @@ impl TraceContext {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::follow(span, from, kind) {
             #[cfg(feature = "otel")]
-            if recorder::is_layer(span) {
+            if recorder::is_in_registry(span) {
                 otel::follow(span, from, kind);
             }
             return joined;
@@ -71,7 +71,7 @@ impl TraceContext {
         #[cfg(feature = "recorder")]
         if let Some(joined) = recorder::continue_from(span, parent) {
             #[cfg(feature = "otel")]
-            if recorder::is_layer(span) {
+            if recorder::is_in_registry(span) {
                 otel::continue_from(span, parent);
             }
             return joined;

@@ -30,13 +30,13 @@ impl LevelSwitch {
     }
 
     /// Stores the subscriber that uses this filter.
-    pub(crate) fn remember(&self, dispatch: &Dispatch) {
+    pub(crate) fn register(&self, dispatch: &Dispatch) {
         // Keep the first registration: a global install registers the same subscriber again.
         let _ = self.dispatch.set(dispatch.downgrade());
     }
 
     /// Returns the subscriber that uses this filter.
-    pub(crate) fn dispatch(&self) -> Option<Dispatch> {
+    fn dispatch(&self) -> Option<Dispatch> {
         self.dispatch.get().and_then(WeakDispatch::upgrade)
     }
 

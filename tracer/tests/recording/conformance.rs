@@ -170,6 +170,22 @@ fn compare(program: impl Fn(&Dispatch)) {
     let layered = recorder();
     run(Dispatch::new(tracing_subscriber::registry().with(layered.layer())));
     check("the recorder as a layer", &layered);
+
+    // At `ERROR` every span has a placeholder id. With context activation, OpenTelemetry makes a
+    // re-entered span the parent again, unlike the registry, and the recorder follows its ids.
+    #[cfg(feature = "otel")]
+    for level in [tracing::Level::INFO, tracing::Level::ERROR] {
+        use opentelemetry::trace::TracerProvider as _;
+        let tracer = opentelemetry_sdk::trace::SdkTracerProvider::builder().build().tracer("test");
+        let other = tracing_subscriber::registry()
+            .with(tracing::level_filters::LevelFilter::from_level(level))
+            .with(
+                tracing_opentelemetry::layer().with_tracer(tracer).with_context_activation(false),
+            );
+        let beside_otel = recorder();
+        run(Dispatch::new(beside_otel.tee(other)));
+        check(&format!("the recorder in a tee with OpenTelemetry at {level}"), &beside_otel);
+    }
 }
 
 #[test]

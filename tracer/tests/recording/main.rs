@@ -17,6 +17,8 @@ mod recorder_bursts;
 mod recorder_front_ends;
 #[cfg(feature = "recorder")]
 mod recorder_room;
+#[cfg(all(feature = "otel", feature = "recorder"))]
+mod recorder_with_otel;
 #[cfg(feature = "simulated")]
 mod simulated;
 #[cfg(feature = "otel")]

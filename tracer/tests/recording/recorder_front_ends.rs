@@ -5,9 +5,9 @@ use std::io::BufReader;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use opentelemetry_sdk::trace::{InMemorySpanExporter, SdkTracerProvider, SimpleSpanProcessor};
+use opentelemetry_sdk::trace::{InMemorySpanExporter, SimpleSpanProcessor};
 use raftlens_tracer::format::{Format, read};
-use raftlens_tracer::model::TraceSet;
+use raftlens_tracer::model::{SpanId, TraceId, TraceSet};
 use raftlens_tracer::recorder::{Builder, DumpTo, FlightRecorder, KeptCursor, Reason};
 use raftlens_tracer::{ToExporter, ToProcessor, TraceContext};
 use tracing::level_filters::LevelFilter;
@@ -281,6 +281,72 @@ fn every_process_keeps_its_fragments_of_a_kept_trace() {
 }
 
 #[test]
+fn the_fragments_of_a_linked_trace_are_kept_everywhere() {
+    let (leader, voter) = (selective().build(), selective().build());
+    let round = tracing::subscriber::with_default(leader.clone(), || {
+        let round = TraceContext::of(&info_span!("round")).unwrap();
+        let read = info_span!("read");
+        TraceContext::link(&read, round, "batch");
+        leader.keep(&read);
+        round
+    });
+    tracing::subscriber::with_default(voter.clone(), || {
+        TraceContext::follow(&info_span!("heartbeat"), round, "message");
+    });
+    assert_eq!(names(&leader.kept()), ["read", "round"]);
+    voter.keep_traces(&leader.kept_ids_since(&mut KeptCursor::default(), 10));
+    assert_eq!(names(&voter.kept()), ["heartbeat"]);
+}
+
+/// Returns the context of a caller in another process.
+fn remote(trace: u128) -> TraceContext {
+    TraceContext { trace_id: TraceId(trace), span_id: SpanId(1), flags: 1 }
+}
+
+#[test]
+fn one_trace_id_keeps_a_bounded_number_of_fragments() {
+    let recorder = selective().build();
+    recorder.keep_traces(&[TraceId(7)]);
+    tracing::subscriber::with_default(recorder.clone(), || {
+        for _ in 0..400 {
+            TraceContext::continue_from(&info_span!("request"), remote(7));
+            recorder.poll();
+        }
+    });
+    assert_eq!(recorder.counts().kept_for(Reason::Linked), 256);
+}
+
+#[test]
+fn large_parked_fragments_leave_half_of_the_pool_free() {
+    let recorder = selective().build();
+    tracing::subscriber::with_default(recorder.clone(), || {
+        for trace in 1..=50 {
+            let request = info_span!("request").entered();
+            TraceContext::continue_from(&request, remote(trace));
+            (0..500).for_each(|_| drop(info_span!("query")));
+        }
+    });
+    let memory = recorder.memory();
+    assert!(memory.blocks_in_use <= memory.blocks / 2, "{memory:?}");
+    assert_eq!(recorder.counts().lost(), 0, "{:?}", recorder.counts());
+    recorder.keep_traces(&[TraceId(50)]);
+    assert_eq!(recorder.kept().spans.len(), 501);
+}
+
+#[test]
+fn handoffs_from_a_long_lived_span_do_not_exhaust_the_pool() {
+    let recorder = selective().memory_bytes(4 << 20).build();
+    tracing::subscriber::with_default(recorder.clone(), || {
+        let worker = info_span!("worker");
+        let context = TraceContext::of(&worker).unwrap();
+        for _ in 0..2 * recorder.memory().blocks {
+            TraceContext::follow(&info_span!("job"), context, "mailbox");
+        }
+    });
+    assert_eq!(recorder.counts().lost(), 0, "{:?}", recorder.counts());
+}
+
+#[test]
 fn requests_under_an_accept_loop_are_kept() {
     let hour = Duration::from_secs(3600);
     // With a threshold alone, the first requests fill the loop's own trace.
@@ -302,42 +368,6 @@ fn requests_under_an_accept_loop_are_kept() {
                 recorder.kept_traces().into_iter().filter(|it| it.reasons.has(Reason::Error));
             assert_eq!(kept.map(|trace| trace.spans.len()).collect::<Vec<_>>(), [2; 5]);
         });
-    }
-}
-
-#[test]
-#[cfg_attr(miri, ignore = "OpenTelemetry starts threads and reads the environment")]
-fn beside_opentelemetry_the_layer_uses_the_same_ids() {
-    use opentelemetry::trace::TracerProvider as _;
-    use tracing_opentelemetry::OpenTelemetrySpanExt as _;
-
-    let (recorder, exporter) = (recorder(), InMemorySpanExporter::default());
-    let provider = SdkTracerProvider::builder().with_simple_exporter(exporter.clone()).build();
-    let otel = tracing_opentelemetry::layer().with_tracer(provider.tracer("test"));
-    let subscriber = tracing_subscriber::registry().with(otel).with(recorder.layer());
-    let remote: TraceContext =
-        "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01".parse().unwrap();
-    let sent = tracing::subscriber::with_default(subscriber, || {
-        let request = info_span!("request");
-        assert!(TraceContext::continue_from(&request, remote));
-        let call = request.in_scope(|| info_span!("call"));
-        let job = info_span!("job");
-        job.set_parent(call.context()).unwrap();
-        job.in_scope(|| {});
-        call.in_scope(|| TraceContext::of(&call).unwrap())
-    });
-    let (kept, exported) = (recorder.kept(), exporter.get_finished_spans().unwrap());
-    assert_eq!(names(&kept), ["call", "job", "request"]);
-    for span in &kept.spans {
-        let same = exported.iter().find(|other| other.name == *span.name).unwrap();
-        assert_eq!(span.trace_id, remote.trace_id);
-        assert_eq!(span.trace_id.to_string(), same.span_context.trace_id().to_string());
-        assert_eq!(span.span_id.to_string(), same.span_context.span_id().to_string());
-        assert!(span.links.is_empty());
-        if &*span.name != "job" {
-            assert_eq!(span.parent_span_id.unwrap().to_string(), same.parent_span_id.to_string());
-        }
-        assert_eq!(span.span_id == sent.span_id, &*span.name == "call");
     }
 }
 

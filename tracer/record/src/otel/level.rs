@@ -35,7 +35,7 @@ impl Deref for LevelLayer {
 
 impl<S: Subscriber> Layer<S> for LevelLayer {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.remember(subscriber);
+        self.register(subscriber);
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {

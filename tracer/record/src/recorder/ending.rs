@@ -14,11 +14,15 @@ use crate::recorder::memory::pool::OnEnd;
 use crate::recorder::memory::sync::Ordering;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Recording;
-use crate::recorder::rules::reasons::{Reason, Reasons, SHARED};
+use crate::recorder::rules::parked::BLOCKS_PER_SLOT;
+use crate::recorder::rules::reasons::{ATTACHED_SHIFT, Reason, Reasons, SHARED};
 
 /// Maximum link depth followed from a kept trace: to the ReadIndex round that a read waited for,
 /// and to that round's own dependency.
 const MAX_LINK_DEPTH: u32 = 2;
+/// Maximum number of finished traces attached to an open one, which holds their blocks until it ends.
+/// A worker loop that hands off jobs never does, so further ones are decided on their own.
+const MAX_ATTACHED: u64 = 256;
 
 impl OnEnd for Recording {
     #[inline]
@@ -107,6 +111,11 @@ impl Recording {
         thread::with(|thread| {
             let Ok(place) = self.pool.claim(follows, 0, thread, self) else { return false };
             let other = self.pool.block(place.root);
+            if other.get(HEAD_FLAGS) >> ATTACHED_SHIFT >= MAX_ATTACHED {
+                self.pool.release(place.root, thread, self);
+                return false;
+            }
+            other.word(HEAD_FLAGS).fetch_add(1 << ATTACHED_SHIFT, Ordering::Relaxed);
             if !reasons.is_empty() {
                 other.word(HEAD_FLAGS).fetch_or(reasons.bits(), Ordering::Relaxed);
             }
@@ -138,11 +147,21 @@ impl Recording {
         if !admitted.is_empty() {
             self.keep(root, admitted, MAX_LINK_DEPTH, list);
         } else if block.get(HEAD_FLAGS) & SHARED != 0 || block.get(HEAD_TRACE_LOW) != 0 {
-            if let Some(oldest) = self.parked.put(&self.pool, root) {
-                self.pool.recycle(oldest, list);
-            }
+            self.park(root, list);
         } else {
             self.pool.recycle(root.block(), list);
+        }
+    }
+
+    /// Parks a finished trace, and frees those that it evicts.
+    fn park(&self, root: SpanRef, list: usize) {
+        let roots = std::iter::once(root.block()).chain(self.pool.attached(root.block()));
+        let blocks: usize = roots.map(|root| self.pool.chain(root).count()).sum();
+        let first = self.parked.put(&self.pool, root);
+        let further =
+            (1..blocks.div_ceil(BLOCKS_PER_SLOT)).map(|_| self.parked.advance(&self.pool, 0));
+        for evicted in std::iter::once(first).chain(further).flatten() {
+            self.pool.recycle(evicted, list);
         }
     }
 
@@ -168,7 +187,7 @@ impl Recording {
             return;
         }
         let with_id = |root: SpanRef| (self.trace_id(self.pool.block(root.block()), root), root);
-        let mut fragments: Vec<_> = self.parked.roots().map(with_id).collect();
+        let mut fragments: Vec<_> = self.parked.roots(&self.pool).map(with_id).collect();
         self.kept_ids.retain_kept(&mut fragments);
         let list = thread::with(thread::Thread::number);
         for (_, root) in fragments {

@@ -90,6 +90,7 @@ pub use rules::reasons::{Reason, Reasons};
 pub use rules::shared_ids::KeptCursor;
 
 use self::collect::collector::Collector;
+use self::frontend::lookup::Lookup;
 use self::memory::address::SpanRef;
 use self::recording::Recording;
 use self::rules::kept::trace_set;
@@ -144,7 +145,7 @@ impl FlightRecorder {
     /// Returns the recorder in this thread's default subscriber, if it has one.
     pub fn current() -> Option<FlightRecorder> {
         tracing::dispatcher::get_default(|dispatch| {
-            let as_layer = || Some(&dispatch.downcast_ref::<frontend::layer::Lookup>()?.recorder);
+            let as_layer = || Some(&dispatch.downcast_ref::<Lookup>()?.recorder);
             dispatch.downcast_ref::<FlightRecorder>().or_else(as_layer).cloned()
         })
     }
@@ -254,9 +255,10 @@ impl FlightRecorder {
         })
     }
 
-    /// Returns up to `limit` ids of the traces kept since `cursor`, and advances it. Send them to
-    /// other processes, which pass them to [`keep_traces`](Self::keep_traces), with one cursor for
-    /// each. The latest 4,096 ids are retained, including those received from others.
+    /// Returns up to `limit` ids of the traces kept since `cursor` and of those that they link to, and
+    /// advances it. Send them to other processes, which pass them to
+    /// [`keep_traces`](Self::keep_traces), with one cursor for each. The latest 4,096 ids are
+    /// retained, including those received from others.
     pub fn kept_ids_since(&self, cursor: &mut KeptCursor, limit: usize) -> Vec<TraceId> {
         self.0.recording.kept_ids.since(cursor, limit)
     }
@@ -265,7 +267,8 @@ impl FlightRecorder {
     /// finished or finish later.
     ///
     /// A finished fragment is held until newer ones evict it: the latest 1,024 with the default
-    /// [memory budget](Builder::memory_bytes), and proportionally more with a larger one.
+    /// [memory budget](Builder::memory_bytes), proportionally more with a larger one, and fewer if
+    /// they exceed 8 KiB. At most 256 fragments are kept for one id.
     pub fn keep_traces(&self, ids: &[TraceId]) {
         self.0.recording.kept_ids.extend(ids);
     }
@@ -353,13 +356,11 @@ fn with_recorder<T>(
     act: impl FnOnce(&FlightRecorder, SpanRef) -> T,
 ) -> Option<T> {
     span.with_subscriber(|(id, dispatch)| {
-        if let Some(recorder) = dispatch.downcast_ref::<FlightRecorder>() {
-            // With the recorder as subscriber or in a tee, the span id is the address.
-            return Some(act(recorder, SpanRef::of(id)));
+        if let Some(lookup) = dispatch.downcast_ref::<Lookup>() {
+            return Some(act(&lookup.recorder, lookup.find(dispatch, id)?));
         }
-        let lookup = dispatch.downcast_ref::<frontend::layer::Lookup>()?;
-        let (recorder, address) = lookup.find(dispatch, id)?;
-        Some(act(&recorder, address))
+        // Without a lookup, the span id is the address.
+        Some(act(dispatch.downcast_ref::<FlightRecorder>()?, SpanRef::from_id(id)))
     })
     .flatten()
 }
@@ -367,17 +368,15 @@ fn with_recorder<T>(
 /// Returns the context of a span, if a flight recorder has it.
 pub fn context_of(span: &tracing::Span) -> Option<TraceContext> {
     let own = with_recorder(span, |recorder, address| recorder.0.recording.context_of(address))??;
-    let adopted = span.with_subscriber(|(id, dispatch)| {
-        dispatch.downcast_ref::<frontend::layer::Lookup>()?;
-        crate::otel_ids::otel_context(id, dispatch)
-    });
+    let adopted = span
+        .with_subscriber(|(id, dispatch)| dispatch.downcast_ref::<Lookup>()?.adopt(dispatch, id));
     adopted.flatten().or(Some(own))
 }
 
-/// Whether a span's recorder is a layer, so that other layers may record the span too.
+/// Whether a span is in a registry, so that an OpenTelemetry layer may record it too.
 #[cfg(feature = "otel")]
-pub(crate) fn is_layer(span: &tracing::Span) -> bool {
-    let has_lookup = |dispatch: &tracing::Dispatch| dispatch.is::<frontend::layer::Lookup>();
+pub(crate) fn is_in_registry(span: &tracing::Span) -> bool {
+    let has_lookup = |dispatch: &tracing::Dispatch| dispatch.is::<Lookup>();
     span.with_subscriber(|(_, dispatch)| has_lookup(dispatch)) == Some(true)
 }
 

@@ -19,7 +19,7 @@ use crate::recorder::recording::Recording;
 use crate::recorder::rules::RecentLatencies;
 use crate::recorder::rules::kept::{KeptTrace, Store, trace_set};
 use crate::recorder::rules::reasons::{Reason, Reasons};
-use raftlens_model::{Resource, Span, TraceSet, Value};
+use raftlens_model::{Resource, Span, TraceId, TraceSet, Value};
 
 /// A destination for kept traces, in addition to the recorder's own store.
 pub trait KeptSink: Send + 'static {
@@ -35,6 +35,9 @@ pub trait KeptSink: Send + 'static {
 const OPEN_SCAN_INTERVAL: Duration = Duration::from_millis(100);
 /// Interval between updates of the thresholds and the baseline sampling rate.
 const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
+/// Maximum number of linked trace ids shared per kept trace, so that one span with a link to every
+/// request of a batch cannot displace the ids of other kept traces.
+const MAX_SHARED_LINKS: usize = 16;
 
 /// The state of the collector.
 pub(crate) struct Collector {
@@ -92,10 +95,7 @@ impl Collector {
             self.update(recording, since_update);
         }
         let mut traces = self.collect(recording);
-        let triggers = traces.iter().filter(|trace| trace.reasons != Reasons::of(Reason::Linked));
-        let ids: Vec<_> =
-            triggers.filter_map(|trace| Some(trace.spans.first()?.trace_id)).collect();
-        recording.kept_ids.extend(&ids);
+        recording.kept_ids.extend(&ids_to_share(&traces));
         recording.keep_parked_fragments();
         traces.extend(self.collect(recording));
         if scan_open {
@@ -189,6 +189,21 @@ impl Collector {
             .filter(|trace| trace.spans.first().is_some_and(|root| root.duration_ns() >= least))
             .collect()
     }
+}
+
+/// Returns the ids of the traces that were kept in their own right, and of the traces that they link
+/// to, such as a shared ReadIndex round. Traces that were only linked add none, which ends the chain.
+fn ids_to_share(traces: &[KeptTrace]) -> Vec<TraceId> {
+    let mut ids = Vec::new();
+    for trace in traces.iter().filter(|trace| trace.reasons != Reasons::of(Reason::Linked)) {
+        let own = trace.spans.first().map(|root| root.trace_id);
+        ids.extend(own);
+        let links = trace.spans.iter().flat_map(|span| &span.links);
+        ids.extend(
+            links.map(|link| link.trace_id).filter(|id| Some(*id) != own).take(MAX_SHARED_LINKS),
+        );
+    }
+    ids
 }
 
 /// Takes a snapshot of an unfinished trace.

@@ -19,6 +19,7 @@ use crate::recorder::memory::read_fields;
 use crate::recorder::rules::reasons::Reasons;
 use crate::recorder::ticks::Scale;
 use raftlens_model::conventions::{FILE, LINE, LINK_KIND};
+use raftlens_model::sorting::Order as _;
 use raftlens_model::{ArcStr, Attribute, Link, Span, SpanEvent, SpanId, SpanKind, TraceId, Value};
 
 /// Decodes copied blocks into spans.
@@ -45,7 +46,7 @@ impl Decoder {
         Decoder { mixer, scale, now_ticks, texts: Texts::default() }
     }
 
-    /// The spans of a trace, each after its parent.
+    /// Returns the spans of a trace, root first.
     pub(crate) fn spans(&mut self, copied: &Copied) -> Vec<Span> {
         let trace_id = self.trace_id(copied);
         let mut spans: Vec<Span> = Vec::new();
@@ -233,19 +234,34 @@ impl Decoder {
     }
 }
 
-/// Replaces the recorder's span ids by those adopted from another tracer.
+/// Replaces the recorder's ids by those adopted from another tracer.
 fn use_adopted_ids(spans: &mut [Span]) {
     let is_id = |link: &mut Link| {
         link.attributes.first().and_then(|kind| kind.value.as_str()) == Some(ADOPTED_ID)
     };
-    let mut adopted = HashMap::new();
-    for span in spans.iter_mut() {
-        if let Some(link) = span.links.extract_if(.., is_id).last() {
-            adopted.insert(std::mem::replace(&mut span.span_id, link.span_id), link.span_id);
-        }
+    if !spans.iter_mut().any(|span| span.links.iter_mut().any(is_id)) {
+        return;
     }
-    for parent in spans.iter_mut().filter_map(|span| span.parent_span_id.as_mut()) {
-        *parent = adopted.get(parent).copied().unwrap_or(*parent);
+    // The final ids of each span, by the recorder's span id.
+    let mut final_ids = HashMap::new();
+    // Parents first. In a block, a child may precede a parent that another thread wrote.
+    let mut spans: Vec<&mut Span> = spans.iter_mut().collect();
+    spans.order_by_key(|span| span.start_ns);
+    for span in spans {
+        let own_id = span.span_id;
+        let parent = span.parent_span_id.and_then(|parent| final_ids.get(&parent).copied());
+        let adopted = span.links.extract_if(.., is_id).last();
+        if let Some((trace_id, parent_id)) = parent {
+            (span.trace_id, span.parent_span_id) = (trace_id, Some(parent_id));
+        }
+        if let Some(adopted) = adopted {
+            // `set_parent` has moved the span to another trace, under a parent that is not known.
+            if parent.is_some() && adopted.trace_id != span.trace_id {
+                span.parent_span_id = None;
+            }
+            (span.trace_id, span.span_id) = (adopted.trace_id, adopted.span_id);
+        }
+        final_ids.insert(own_id, (span.trace_id, span.span_id));
     }
 }
 

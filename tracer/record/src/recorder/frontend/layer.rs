@@ -10,14 +10,13 @@ use tracing::dispatcher::Dispatch;
 use tracing::level_filters::LevelFilter;
 use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
-use tracing::{Event, Level, Metadata, Subscriber};
+use tracing::{Event, Metadata, Subscriber};
 use tracing_subscriber::Layer;
 use tracing_subscriber::layer::Context;
 use tracing_subscriber::registry::LookupSpan;
 
-use crate::otel_ids::otel_context;
 use crate::recorder::FlightRecorder;
-use crate::recorder::callsites;
+use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
@@ -26,18 +25,6 @@ use crate::recorder::recording::Parent;
 pub struct RecorderLayer<S> {
     lookup: Lookup,
     registry: PhantomData<fn(S)>,
-}
-
-/// Maps a registry span to its address in the recorder.
-pub(crate) struct Lookup {
-    pub(crate) recorder: FlightRecorder,
-    find: fn(&Dispatch, &Id) -> Option<SpanRef>,
-}
-
-impl Lookup {
-    pub(crate) fn find(&self, dispatch: &Dispatch, id: &Id) -> Option<(FlightRecorder, SpanRef)> {
-        Some((self.recorder.clone(), (self.find)(dispatch, id)?))
-    }
 }
 
 /// The span extension that holds the recorder's address.
@@ -50,12 +37,14 @@ impl FlightRecorder {
     /// The recorder as a layer on a registry.
     ///
     /// Beside a `tracing-opentelemetry` layer, and with the feature `otel`, the recorder uses that
-    /// layer's trace and span ids, and [`TraceContext`](crate::TraceContext) acts on both.
+    /// layer's trace and span ids, and [`TraceContext`](crate::TraceContext) acts on both. Add
+    /// this layer first: the other one discards a span's ids when it sees the span close, so a span
+    /// that was never entered, given a child or asked for its context would keep the recorder's.
     pub fn layer<S>(&self) -> RecorderLayer<S>
     where
         S: Subscriber + for<'a> LookupSpan<'a>,
     {
-        let lookup = Lookup { recorder: self.clone(), find: find_in::<S> };
+        let lookup = Lookup::new(self.clone(), find_in::<S>, find_unadopted_in::<S>);
         RecorderLayer { lookup, registry: PhantomData }
     }
 }
@@ -69,6 +58,16 @@ where
     extensions.get::<Recorded>().map(|recorded| recorded.0)
 }
 
+fn find_unadopted_in<S>(dispatch: &Dispatch, id: &Id) -> Option<SpanRef>
+where
+    S: Subscriber + for<'a> LookupSpan<'a>,
+{
+    let span = dispatch.downcast_ref::<S>()?.span(id)?;
+    let mut extensions = span.extensions_mut();
+    let is_first = extensions.replace(Adopted).is_none();
+    extensions.get_mut::<Recorded>().filter(|_| is_first).map(|recorded| recorded.0)
+}
+
 fn address<S>(context: &Context<'_, S>, id: &Id) -> Option<SpanRef>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
@@ -78,26 +77,12 @@ where
     extensions.get::<Recorded>().map(|recorded| recorded.0)
 }
 
-impl<S: Subscriber + for<'a> LookupSpan<'a>> RecorderLayer<S> {
-    /// Adopts the ids of a `tracing-opentelemetry` layer. Reading them fixes them, so this waits
-    /// until the span has run, when the program can no longer call `set_parent`.
-    fn adopt_ids(&self, id: &Id, address: SpanRef, context: &Context<'_, S>) {
-        let shared = &self.lookup.recorder.0;
-        let Some(ids) = shared.level.dispatch().and_then(|it| otel_context(id, &it)) else {
-            return;
-        };
-        if context.span(id).is_some_and(|span| span.extensions_mut().replace(Adopted).is_none()) {
-            shared.recording.adopt(address, ids);
-        }
-    }
-}
-
 impl<S> Layer<S> for RecorderLayer<S>
 where
     S: Subscriber + for<'a> LookupSpan<'a>,
 {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.lookup.recorder.0.level.remember(subscriber);
+        self.lookup.register(subscriber);
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
@@ -119,11 +104,15 @@ where
             return;
         };
         // Use the nearest recorded ancestor, skipping filtered spans.
-        let parent = span
-            .scope()
-            .skip(1)
-            .find_map(|parent| parent.extensions().get::<Recorded>().map(|recorded| recorded.0));
-        let parent = parent.map_or(Parent::None, Parent::Span);
+        let parent = span.scope().skip(1).find_map(|parent| {
+            let extensions = parent.extensions();
+            let is_adopted = extensions.get::<Adopted>().is_some();
+            extensions.get::<Recorded>().map(|recorded| (parent.id(), recorded.0, is_adopted))
+        });
+        if let Some((parent, _, false)) = &parent {
+            self.lookup.adopt_ids(parent);
+        }
+        let parent = parent.map_or(Parent::None, |(_, parent, _)| Parent::Span(parent));
         let recording = &recorder.0.recording;
         let address = thread::with(|thread| recording.begin_traced(thread, parent, attributes));
         span.extensions_mut().insert(Recorded(address));
@@ -137,7 +126,9 @@ where
 
     fn on_follows_from(&self, id: &Id, follows: &Id, context: Context<'_, S>) {
         let recording = &self.lookup.recorder.0.recording;
-        let from = address(&context, follows).and_then(|follows| recording.context_of(follows));
+        let own = address(&context, follows).and_then(|follows| recording.context_of(follows));
+        let adopted = || self.lookup.adopt(&self.lookup.dispatch()?, follows);
+        let from = own.map(|own| adopted().unwrap_or(own));
         if let (Some(span), Some(from)) = (address(&context, id), from) {
             recording.link_here(span, from, "follows_from");
         }
@@ -145,29 +136,24 @@ where
 
     fn on_event(&self, event: &Event<'_>, context: Context<'_, S>) {
         let recorder = &self.lookup.recorder;
-        let metadata = event.metadata();
         let span = context.event_scope(event).and_then(|mut scope| {
             scope.find_map(|span| span.extensions().get::<Recorded>().map(|recorded| recorded.0))
         });
-        let Some(span) = span.filter(|_| recorder.wants(metadata)) else { return };
-        let recording = &recorder.0.recording;
-        let is_error = *metadata.level() == Level::ERROR && recording.rules.keep_errors;
-        let callsite = callsites::number(metadata);
-        thread::with(|thread| {
-            recording.event(thread, span, (callsite, is_error), |fields| event.record(fields));
-        });
+        if let Some(span) = span.filter(|_| recorder.wants(event.metadata())) {
+            thread::with(|thread| recorder.0.recording.event_in(thread, span, event));
+        }
     }
 
     fn on_exit(&self, id: &Id, context: Context<'_, S>) {
         if let Some(span) = address(&context, id) {
             self.lookup.recorder.0.recording.end(span);
-            self.adopt_ids(id, span, &context);
+            self.lookup.adopt_ids(id);
         }
     }
 
     fn on_close(&self, id: Id, context: Context<'_, S>) {
         if let Some(span) = address(&context, &id) {
-            self.adopt_ids(&id, span, &context);
+            self.lookup.adopt_ids(&id);
             let recording = &self.lookup.recorder.0.recording;
             thread::with(|thread| recording.drop_handle(thread, span));
         }

@@ -2,7 +2,9 @@
 
 pub(crate) mod direct;
 pub(crate) mod layer;
+pub(crate) mod lookup;
 pub(crate) mod subscriber;
 pub(crate) mod tee;
 pub(crate) mod tee_event;
+pub(crate) mod tee_ids;
 pub(crate) mod tee_inner;

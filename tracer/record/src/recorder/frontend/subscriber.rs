@@ -20,7 +20,7 @@ impl Recording {
         let parent = if attributes.is_contextual() {
             self.current(thread)
         } else {
-            attributes.parent().map(SpanRef::of)
+            attributes.parent().map(SpanRef::from_id)
         };
         parent.map_or(Parent::None, Parent::Span)
     }
@@ -30,9 +30,16 @@ impl Recording {
         let span = if event.is_contextual() {
             self.current(thread)
         } else {
-            event.parent().map(SpanRef::of)
+            event.parent().map(SpanRef::from_id)
         };
-        let Some(span) = span else { return };
+        if let Some(span) = span {
+            self.event_in(thread, span, event);
+        }
+    }
+
+    /// Records an event in `span`.
+    #[inline(always)]
+    pub(crate) fn event_in(&self, thread: &Thread, span: SpanRef, event: &Event<'_>) {
         let metadata = event.metadata();
         let is_error = *metadata.level() == Level::ERROR && self.rules.keep_errors;
         let callsite = callsites::number(metadata);
@@ -44,7 +51,7 @@ impl Recording {
 // inlines their callees into each.
 impl Subscriber for FlightRecorder {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.0.level.remember(subscriber);
+        self.0.level.register(subscriber);
     }
 
     fn register_callsite(&self, metadata: &'static Metadata<'static>) -> Interest {
@@ -68,14 +75,14 @@ impl Subscriber for FlightRecorder {
     }
 
     fn record(&self, id: &Id, values: &Record<'_>) {
-        let span = SpanRef::of(id);
+        let span = SpanRef::from_id(id);
         thread::with(|thread| self.0.recording.record(thread, span, values));
     }
 
     fn record_follows_from(&self, id: &Id, follows: &Id) {
         let recording = &self.0.recording;
-        if let Some(from) = recording.context_of(SpanRef::of(follows)) {
-            recording.link_here(SpanRef::of(id), from, "follows_from");
+        if let Some(from) = recording.context_of(SpanRef::from_id(follows)) {
+            recording.link_here(SpanRef::from_id(id), from, "follows_from");
         }
     }
 
@@ -84,20 +91,20 @@ impl Subscriber for FlightRecorder {
     }
 
     fn enter(&self, id: &Id) {
-        thread::with(|thread| self.0.recording.enter(thread, SpanRef::of(id)));
+        thread::with(|thread| self.0.recording.enter(thread, SpanRef::from_id(id)));
     }
 
     fn exit(&self, id: &Id) {
-        thread::with(|thread| self.0.recording.exit(thread, SpanRef::of(id)));
+        thread::with(|thread| self.0.recording.exit(thread, SpanRef::from_id(id)));
     }
 
     fn clone_span(&self, id: &Id) -> Id {
-        self.0.recording.hold(SpanRef::of(id));
+        self.0.recording.hold(SpanRef::from_id(id));
         id.clone()
     }
 
     fn try_close(&self, id: Id) -> bool {
-        thread::with(|thread| self.0.recording.drop_handle(thread, SpanRef::of(&id)))
+        thread::with(|thread| self.0.recording.drop_handle(thread, SpanRef::from_id(&id)))
     }
 
     fn current_span(&self) -> Current {

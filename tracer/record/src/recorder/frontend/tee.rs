@@ -1,14 +1,14 @@
 //! Combines the recorder with another subscriber, such as a terminal or file logger. Each receives
 //! the spans and events that it enables, and the recorder keeps its low overhead.
 //!
-//! The two use different span ids, and `tracing` sees the recorder's. A table maps them for the
-//! spans that the other subscriber enabled, and is skipped while it is empty. During a call into
-//! the other subscriber, ids are its own ([`beside`](crate::recorder::frontend::tee_inner)).
+//! The two use different span ids, which a [table](crate::recorder::frontend::tee_ids) pairs.
+//! Normally `tracing` sees the recorder's, and the table is skipped while the other subscriber has no
+//! span. But `tracing-opentelemetry` looks the id of a `Span` up in its registry, so beside that layer
+//! `tracing` sees the registry's ids, and every span is in the table. During a call into the other
+//! subscriber, ids are [its own](crate::recorder::frontend::tee_inner).
 
 use std::any::TypeId;
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use tracing::dispatcher::Dispatch;
 use tracing::level_filters::LevelFilter;
@@ -16,66 +16,122 @@ use tracing::span::{Attributes, Id, Record};
 use tracing::subscriber::Interest;
 use tracing::{Event, Metadata, Subscriber};
 use tracing_core::span::Current;
+use tracing_subscriber::Registry;
 
+use crate::otel_ids::has_otel_layer;
 use crate::recorder::FlightRecorder;
+use crate::recorder::frontend::lookup::Lookup;
 use crate::recorder::frontend::tee_event::forward_with_parent;
+use crate::recorder::frontend::tee_ids::{Dropped, IdTable, Placeholders, SpanIds};
 use crate::recorder::frontend::tee_inner::OtherSubscriber;
 use crate::recorder::memory::address::{SpanRef, Unrecorded};
 use crate::recorder::memory::thread;
 use crate::recorder::recording::Parent;
 
-/// The number of shards of the id table, to reduce lock contention.
-const TABLES: usize = 16;
-
 /// The recorder and another subscriber; made by [`FlightRecorder::tee`].
 pub struct Tee<S> {
     recorder: FlightRecorder,
     other: OtherSubscriber<S>,
-    /// The other subscriber's span ids, by recorder id.
-    ids: [Mutex<HashMap<u64, Id>>; TABLES],
-    /// The number of spans that the other subscriber has. While it is zero, lookups are skipped.
-    known: AtomicU64,
-    /// Counts spans that the recorder does not have.
+    table: IdTable,
+    /// Present if the other subscriber has a `tracing-opentelemetry` layer.
+    otel: Option<OtelState>,
+    /// Counts spans that the recorder does not have, to give each a distinct address.
     unrecorded: AtomicU64,
 }
 
+/// The additional state of a tee whose span ids are those of the other subscriber's registry.
+struct OtelState {
+    lookup: Lookup,
+    placeholders: Placeholders,
+}
+
 impl FlightRecorder {
-    /// The recorder together with `other`.
+    /// Combines the recorder with `other`. Each has its own level and filter.
     ///
-    /// `other` is hidden from downcasts, so `set_parent` of `tracing-opentelemetry` cannot reach it.
-    /// Beside that crate, use [`layer`](Self::layer).
+    /// If `other` has a layer of `tracing-opentelemetry` 0.34, and with the feature `otel`, the
+    /// recorder uses that layer's trace and span ids, `OpenTelemetrySpanExt` reaches the layer, and
+    /// [`TraceContext`](crate::TraceContext) acts on both. `Span::current()` then prefers a span that
+    /// `other` has enabled. Any other subscriber is hidden from downcasts.
     pub fn tee<S: Subscriber>(&self, other: S) -> Tee<S> {
+        let has_registry = (&other as &dyn Subscriber).is::<Registry>();
+        let otel = (has_registry && has_otel_layer(&other)).then(|| OtelState {
+            lookup: Lookup::new(
+                self.clone(),
+                |dispatch, id| Some(dispatch.downcast_ref::<Tee<S>>()?.table.get(id)?.address),
+                |dispatch, id| dispatch.downcast_ref::<Tee<S>>()?.table.take_unadopted(id),
+            ),
+            placeholders: Placeholders::default(),
+        });
         Tee {
             recorder: self.clone(),
             other: OtherSubscriber::new(other),
-            ids: std::array::from_fn(|_| Mutex::default()),
-            known: AtomicU64::new(0),
+            table: IdTable::default(),
+            otel,
             unrecorded: AtomicU64::new(0),
         }
     }
 }
 
 impl<S: Subscriber> Tee<S> {
-    fn table(&self, id: u64) -> MutexGuard<'_, HashMap<u64, Id>> {
-        // Shard by the block number, in bits 5 to 24 of an id, which varies between spans.
-        let table = (id >> 5) as usize % TABLES;
-        // Nothing that can panic happens under the lock.
-        self.ids[table].lock().unwrap_or_else(PoisonError::into_inner)
+    /// Translates an id that `tracing` sees.
+    #[inline(always)]
+    fn resolve(&self, id: &Id) -> SpanIds {
+        self.table.get(id).unwrap_or_else(|| self.unpaired(id))
     }
 
-    /// Returns the other subscriber's id of a span, if it has the span.
-    fn other_id(&self, id: &Id) -> Option<Id> {
-        // Relaxed suffices: a caller can only have obtained the id after the span was counted.
-        if self.known.load(Ordering::Relaxed) == 0 {
-            return None;
+    /// Translates an id that is not in the table.
+    #[inline(always)]
+    fn unpaired(&self, id: &Id) -> SpanIds {
+        let address = if self.otel.is_some() { SpanRef::NOTHING } else { SpanRef::from_id(id) };
+        SpanIds { address, other: None }
+    }
+
+    /// Returns the other subscriber if this thread is executing it and `id` is its own.
+    #[inline(always)]
+    fn owner_of(&self, id: &Id) -> Option<&S> {
+        self.other.called().filter(|_| match &self.otel {
+            Some(otel) => !otel.placeholders.is_inert(id),
+            None => SpanRef::from_id(id) != SpanRef::NOTHING,
+        })
+    }
+
+    fn placeholders(&self) -> Option<(&Placeholders, &Registry)> {
+        Some((&self.otel.as_ref()?.placeholders, self.other.for_downcast().downcast_ref()?))
+    }
+
+    /// Returns the id of a span that neither side has.
+    fn inert_id(&self, attributes: &Attributes<'_>) -> Id {
+        match self.placeholders() {
+            Some((placeholders, registry)) => placeholders.inert(registry, attributes),
+            None => SpanRef::NOTHING.id(),
         }
-        self.table(id.into_u64()).get(&id.into_u64()).cloned()
+    }
+
+    /// Gives a span its OpenTelemetry ids, if it has any.
+    #[inline(always)]
+    fn adopt_ids(&self, id: &Id) {
+        if let Some(otel) = &self.otel {
+            self.other.call(|_| otel.lookup.adopt_ids(id));
+        }
+    }
+
+    fn new_span_in_recorder(&self, attributes: &Attributes<'_>) -> SpanRef {
+        let recording = &self.recorder.0.recording;
+        thread::with(|thread| {
+            let parent = match attributes.parent() {
+                Some(parent) => Some(self.resolve(parent).address),
+                None if attributes.is_contextual() => recording.current(thread),
+                None => None,
+            };
+            let parent = parent.filter(|parent| !parent.is_filtered());
+            recording.begin_traced(thread, parent.map_or(Parent::None, Parent::Span), attributes)
+        })
     }
 
     /// Creates a span in the other subscriber, translating the parent id.
-    fn new_span_of_other(&self, attributes: &Attributes<'_>) -> Id {
+    fn new_span_in_other(&self, attributes: &Attributes<'_>) -> Id {
         let (metadata, values) = (attributes.metadata(), attributes.values());
-        let parent = attributes.parent().map(|parent| self.other_id(parent));
+        let parent = attributes.parent().map(|parent| self.resolve(parent).other);
         self.other.call(|other| match parent {
             None => other.new_span(attributes),
             Some(Some(parent)) => other.new_span(&Attributes::child_of(parent, metadata, values)),
@@ -83,14 +139,26 @@ impl<S: Subscriber> Tee<S> {
         })
     }
 
-    fn number(&self) -> u64 {
-        self.unrecorded.fetch_add(1, Ordering::Relaxed)
+    /// Adopts the ids of a new span's parent, which the child has fixed. The parent may stay open long.
+    fn adopt_parent_ids(&self, attributes: &Attributes<'_>) {
+        let current = self.other.call(Subscriber::current_span);
+        let contextual = current.id().filter(|_| attributes.is_contextual());
+        if let Some(parent) = attributes.parent().or(contextual) {
+            self.adopt_ids(parent);
+        }
+    }
+
+    fn unrecorded_address(&self, reason: Unrecorded) -> SpanRef {
+        SpanRef::unrecorded(self.unrecorded.fetch_add(1, Ordering::Relaxed), reason)
     }
 }
 
 impl<S: Subscriber> Subscriber for Tee<S> {
     fn on_register_dispatch(&self, subscriber: &Dispatch) {
-        self.recorder.0.level.remember(subscriber);
+        self.recorder.0.level.register(subscriber);
+        if let Some(otel) = &self.otel {
+            otel.lookup.register(subscriber);
+        }
         self.other.call(|other| other.on_register_dispatch(subscriber));
     }
 
@@ -111,48 +179,59 @@ impl<S: Subscriber> Subscriber for Tee<S> {
     fn new_span(&self, attributes: &Attributes<'_>) -> Id {
         if self.other.called().is_some() {
             // The other subscriber created this span itself; forwarding it could recurse forever.
-            return SpanRef::NOTHING.id();
+            return self.inert_id(attributes);
         }
         let metadata = attributes.metadata();
-        let mut address = if self.recorder.wants(metadata) {
-            thread::with(|thread| {
-                let recording = &self.recorder.0.recording;
-                let parent = match recording.parent(thread, attributes) {
-                    Parent::Span(parent) if parent.is_unwanted() => Parent::None,
-                    parent => parent,
-                };
-                recording.begin_traced(thread, parent, attributes)
-            })
-        } else {
-            SpanRef::unrecorded(self.number(), Unrecorded::Unwanted)
+        let mut address = match self.recorder.wants(metadata) {
+            true => self.new_span_in_recorder(attributes),
+            false => self.unrecorded_address(Unrecorded::Filtered),
         };
-        if self.other.wants(metadata) {
+        if !self.other.wants(metadata) {
+            let Some((placeholders, registry)) = self.placeholders() else { return address.id() };
             if address == SpanRef::NOTHING {
-                address = SpanRef::unrecorded(self.number(), Unrecorded::WithoutRoom);
+                return self.inert_id(attributes);
             }
-            let other = self.new_span_of_other(attributes);
-            self.known.fetch_add(1, Ordering::Relaxed);
-            self.table(address.0).insert(address.0, other);
+            let id = placeholders.acquire(registry, attributes, address);
+            self.table.insert(&id, SpanIds { address, other: None });
+            return id;
         }
-        address.id()
+        if address == SpanRef::NOTHING {
+            address = self.unrecorded_address(Unrecorded::NoSpace);
+        }
+        let other = self.new_span_in_other(attributes);
+        let mut id = address.id();
+        if self.otel.is_some() {
+            self.adopt_parent_ids(attributes);
+            id = other.clone();
+        }
+        self.table.insert(&id, SpanIds { address, other: Some(other) });
+        id
     }
 
     fn record(&self, id: &Id, values: &Record<'_>) {
-        if let Some(other) = self.other.owner_of(id) {
+        if let Some(other) = self.owner_of(id) {
             return other.record(id, values);
         }
-        self.recorder.record(id, values);
-        if let Some(id) = self.other_id(id) {
+        let span = self.resolve(id);
+        self.recorder.record(&span.address.id(), values);
+        if let Some(id) = span.other {
             self.other.call(|other| other.record(&id, values));
         }
     }
 
     fn record_follows_from(&self, id: &Id, follows: &Id) {
-        if let Some(other) = self.other.owner_of(id) {
+        if let Some(other) = self.owner_of(id) {
             return other.record_follows_from(id, follows);
         }
-        self.recorder.record_follows_from(id, follows);
-        if let (Some(id), Some(follows)) = (self.other_id(id), self.other_id(follows)) {
+        let (span, source) = (self.resolve(id), self.resolve(follows));
+        let recording = &self.recorder.0.recording;
+        if let Some(own) = recording.context_of(source.address) {
+            let adopted = self.otel.as_ref().and_then(|OtelState { lookup, .. }| {
+                self.other.call(|_| lookup.adopt(&lookup.dispatch()?, follows))
+            });
+            recording.link_here(span.address, adopted.unwrap_or(own), "follows_from");
+        }
+        if let (Some(id), Some(follows)) = (span.other, source.other) {
             self.other.call(|other| other.record_follows_from(&id, &follows));
         }
     }
@@ -168,91 +247,143 @@ impl<S: Subscriber> Subscriber for Tee<S> {
             return;
         }
         let metadata = event.metadata();
+        let parent = event.parent().map(|parent| self.resolve(parent));
         if self.recorder.wants(metadata) {
-            self.recorder.event(event);
+            let recording = &self.recorder.0.recording;
+            match &parent {
+                Some(span) => {
+                    thread::with(|thread| recording.event_in(thread, span.address, event))
+                }
+                None => self.recorder.event(event),
+            }
         }
         if !self.other.wants(metadata) {
             return;
         }
-        let parent = event.parent().map(|parent| self.other_id(parent));
         self.other.call(|other| match parent {
-            Some(parent) => forward_with_parent(event, parent, other),
-            None if other.event_enabled(event) => other.event(event),
-            None => {}
+            // Rebuilding the event would turn its error values into strings.
+            Some(parent) if parent.other.as_ref() != event.parent() => {
+                forward_with_parent(event, parent.other, other);
+            }
+            _ if other.event_enabled(event) => other.event(event),
+            _ => {}
         });
     }
 
     fn enter(&self, id: &Id) {
-        if let Some(other) = self.other.owner_of(id) {
+        if let Some(other) = self.owner_of(id) {
             return other.enter(id);
         }
-        if !SpanRef::of(id).is_unwanted() {
-            self.recorder.enter(id);
+        let span = self.resolve(id);
+        if !span.address.is_filtered() {
+            self.recorder.enter(&span.address.id());
         }
-        if let Some(id) = self.other_id(id) {
+        if let Some(id) = span.other {
             self.other.call(|other| other.enter(&id));
         }
     }
 
     fn exit(&self, id: &Id) {
-        if let Some(other) = self.other.owner_of(id) {
+        if let Some(other) = self.owner_of(id) {
             return other.exit(id);
         }
-        if !SpanRef::of(id).is_unwanted() {
-            self.recorder.exit(id);
+        let span = self.resolve(id);
+        if !span.address.is_filtered() {
+            self.recorder.exit(&span.address.id());
         }
-        if let Some(id) = self.other_id(id) {
+        if let Some(id) = span.other {
             self.other.call(|other| other.exit(&id));
+            self.adopt_ids(&id);
         }
     }
 
     fn clone_span(&self, id: &Id) -> Id {
-        if let Some(other) = self.other.owner_of(id) {
+        if let Some(other) = self.owner_of(id) {
             return other.clone_span(id);
         }
-        if let Some(id) = self.other_id(id) {
+        let span = self.table.clone_handle(id).unwrap_or_else(|| self.unpaired(id));
+        if let Some(id) = span.other {
             self.other.call(|other| other.clone_span(&id));
         }
-        self.recorder.clone_span(id)
+        self.recorder.clone_span(&span.address.id());
+        id.clone()
     }
 
     fn try_close(&self, id: Id) -> bool {
-        if let Some(other) = self.other.owner_of(&id) {
+        if let Some(other) = self.owner_of(&id) {
             return other.try_close(id);
         }
-        if let Some(other_id) = self.other_id(&id)
-            && self.other.call(|other| other.try_close(other_id))
-            && self.table(id.into_u64()).remove(&id.into_u64()).is_some()
-        {
-            self.known.fetch_sub(1, Ordering::Relaxed);
+        let adopt = |span: &SpanIds| span.other.iter().for_each(|id| self.adopt_ids(id));
+        let Some(Dropped { ids: span, was_last }) = self.table.drop_handle(&id, adopt) else {
+            return self.recorder.try_close(self.unpaired(&id).address.id());
+        };
+        match (span.other, &self.otel) {
+            (Some(id), _) => _ = self.other.call(|other| other.try_close(id)),
+            (None, Some(otel)) if was_last => otel.placeholders.release(span.address),
+            (None, _) => {}
         }
-        self.recorder.try_close(id)
+        self.recorder.try_close(span.address.id())
     }
 
     fn current_span(&self) -> Current {
-        match self.other.called() {
-            Some(other) => other.current_span(),
-            None => self.recorder.current_span(),
+        if let Some(other) = self.other.called() {
+            return other.current_span();
         }
+        let Some(otel) = &self.otel else { return self.recorder.current_span() };
+        // `Span::current().context()` must give the context to propagate, even inside a span that
+        // only the recorder has.
+        let in_other = self.other.call(Subscriber::current_span);
+        if in_other.id().is_some() {
+            return in_other;
+        }
+        let in_recorder = self.recorder.current_span().into_inner().and_then(|(id, metadata)| {
+            Some(Current::new(otel.placeholders.get(SpanRef::from_id(&id))?, metadata))
+        });
+        in_recorder.unwrap_or_else(Current::none)
     }
 
-    // SAFETY: the pointers are to `self` and to one of its fields, with the requested types, and
-    // the trait requires the caller to use them only while it borrows the subscriber. The other
-    // subscriber is not exposed, because a caller would use the recorder's ids with it.
+    // SAFETY: the pointers are to `self`, to one of its fields, or come from the same method of the
+    // other subscriber, which is a field too. They have the requested types, and the trait requires
+    // the caller to use them only while it borrows the subscriber. The other subscriber is exposed
+    // only if `tracing` sees its ids.
     #[allow(unsafe_code)]
     unsafe fn downcast_raw(&self, id: TypeId) -> Option<*const ()> {
         if id == TypeId::of::<Self>() {
-            Some(std::ptr::from_ref(self).cast())
-        } else if id == TypeId::of::<FlightRecorder>() {
-            Some(std::ptr::from_ref(&self.recorder).cast())
-        } else {
-            None
+            return Some(std::ptr::from_ref(self).cast());
         }
+        if id == TypeId::of::<FlightRecorder>() {
+            return Some(std::ptr::from_ref(&self.recorder).cast());
+        }
+        let otel = self.otel.as_ref()?;
+        if id == TypeId::of::<Lookup>() {
+            return Some(std::ptr::from_ref(&otel.lookup).cast());
+        }
+        unsafe { self.other.for_downcast().downcast_raw(id) }
     }
 }
 
 impl<S> std::fmt::Debug for Tee<S> {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "Tee({:?})", self.recorder)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use tracing::info_span;
+
+    use super::*;
+
+    #[test]
+    fn the_table_forgets_a_parent_that_its_child_outlives() {
+        let recorder = FlightRecorder::builder().memory_bytes(1 << 18).poll_every(None).build();
+        let dispatch = Dispatch::new(recorder.tee(Registry::default()));
+        let open_spans = || dispatch.downcast_ref::<Tee<Registry>>().unwrap().table.len();
+        tracing::dispatcher::with_default(&dispatch, || {
+            let child = info_span!("parent").in_scope(|| info_span!("child"));
+            drop(child.clone());
+            assert_eq!(open_spans(), 1);
+        });
+        assert_eq!(open_spans(), 0);
     }
 }

@@ -8,12 +8,10 @@
 use std::cell::Cell;
 use std::sync::atomic::{AtomicU8, AtomicU32, Ordering};
 
-use tracing::span::Id;
 use tracing::subscriber::Interest;
 use tracing::{Metadata, Subscriber};
 
 use crate::recorder::callsites::{self, MAX_CALLSITES};
-use crate::recorder::memory::address::SpanRef;
 
 const UNREGISTERED: u8 = 0;
 const NEVER: u8 = 1;
@@ -68,11 +66,9 @@ impl<S: Subscriber> OtherSubscriber<S> {
         (CALLED.get() & self.bit != 0).then_some(&self.subscriber)
     }
 
-    /// Returns the other subscriber if `id` is its own. Spans created inside it have the id
-    /// [`SpanRef::NOTHING`].
-    #[inline(always)]
-    pub(crate) fn owner_of(&self, id: &Id) -> Option<&S> {
-        self.called().filter(|_| SpanRef::of(id) != SpanRef::NOTHING)
+    /// Returns the other subscriber for downcasts, which do not call back into the tee.
+    pub(crate) fn for_downcast(&self) -> &dyn Subscriber {
+        &self.subscriber
     }
 
     /// Whether the other subscriber enables this callsite.

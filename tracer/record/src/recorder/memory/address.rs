@@ -37,13 +37,13 @@ impl SpanRef {
     /// Whether this is a placeholder for a span that was dropped.
     #[inline]
     pub(crate) fn is_nothing(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() != Unrecorded::Unwanted as usize
+        self.block() as usize == MAX_BLOCKS && self.cell() != Unrecorded::Filtered as usize
     }
 
     /// Whether this is a placeholder for a span that was filtered out.
     #[inline]
-    pub(crate) fn is_unwanted(self) -> bool {
-        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Unwanted as usize
+    pub(crate) fn is_filtered(self) -> bool {
+        self.block() as usize == MAX_BLOCKS && self.cell() == Unrecorded::Filtered as usize
     }
 
     #[inline]
@@ -71,7 +71,7 @@ impl SpanRef {
     }
 
     #[inline]
-    pub(crate) fn of(id: &Id) -> Self {
+    pub(crate) fn from_id(id: &Id) -> Self {
         SpanRef(id.into_u64())
     }
 
@@ -101,9 +101,9 @@ impl SpanRef {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Unrecorded {
     /// The level or the filter rejected it.
-    Unwanted = 1,
+    Filtered = 1,
     /// There was no space.
-    WithoutRoom = 2,
+    NoSpace = 2,
 }
 
 /// A keyed, invertible hash from addresses to external ids.

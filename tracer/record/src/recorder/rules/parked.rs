@@ -4,11 +4,20 @@
 //! reads batched with it. Whether to keep such a trace is known only when those finish. A trace
 //! whose context was requested therefore stays in a ring buffer until newer ones evict it. So does a
 //! fragment of another process's trace, which that process may still keep.
+//!
+//! A large trace advances the ring by several slots, so parked traces never hold more than
+//! [`BLOCKS_PER_SLOT`] blocks per slot. Otherwise they could hold the whole pool, after which no trace
+//! would start, and so none would finish and evict them.
 
 use crate::recorder::memory::address::SpanRef;
 use crate::recorder::memory::block::{HEAD_PARKED, HEAD_ROOT};
 use crate::recorder::memory::pool::Pool;
 use crate::recorder::memory::sync::{AtomicU64, Ordering};
+
+/// The number of blocks that one slot of the ring accounts for. With a slot for every eight blocks of
+/// the pool, parked traces hold at most half of it.
+#[cfg(not(loom))]
+pub(crate) const BLOCKS_PER_SLOT: usize = 4;
 
 /// A ring buffer of recently finished traces.
 pub(crate) struct Parked {
@@ -28,17 +37,23 @@ impl Parked {
     /// Parks a finished trace. Returns the root block of the trace that it evicts.
     pub(crate) fn put(&self, pool: &Pool, root: SpanRef) -> Option<u32> {
         pool.block(root.block()).word(HEAD_PARKED).store(root.0, Ordering::Release);
-        let place = self.next.fetch_add(1, Ordering::Relaxed) as usize % self.ring.len();
-        let old = self.ring[place].swap(root.0, Ordering::AcqRel);
+        self.advance(pool, root.0)
+    }
+
+    /// Stores `root` in the next slot, or zero to leave it empty. Returns the root block of the trace
+    /// that this evicts.
+    pub(crate) fn advance(&self, pool: &Pool, root: u64) -> Option<u32> {
+        let slot = self.next.fetch_add(1, Ordering::Relaxed) as usize % self.ring.len();
+        let old = self.ring[slot].swap(root, Ordering::AcqRel);
         (old != 0 && take(pool, SpanRef(old))).then(|| SpanRef(old).block())
     }
 
-    /// Iterates over the roots that may still be parked. A root's header is valid only if
+    /// Iterates over the parked roots. A root's header is valid only if
     /// [`take_trace_of`](Self::take_trace_of) succeeds after it was read.
     #[cfg(not(loom))]
-    pub(crate) fn roots(&self) -> impl Iterator<Item = SpanRef> {
-        let roots = self.ring.iter().map(|root| root.load(Ordering::Acquire));
-        roots.filter(|root| *root != 0).map(SpanRef)
+    pub(crate) fn roots(&self, pool: &Pool) -> impl Iterator<Item = SpanRef> {
+        let roots = self.ring.iter().map(|root| SpanRef(root.load(Ordering::Acquire)));
+        roots.filter(|root| root.0 != 0 && pool.block(root.block()).get(HEAD_PARKED) == root.0)
     }
 
     /// Removes the parked trace that contains `span`, and returns its root block.

@@ -70,6 +70,8 @@ pub struct Reasons(u64);
 /// Flag: the context of one of the trace's spans was requested, so other traces may link to it.
 /// Shares a word with the reasons.
 pub(crate) const SHARED: u64 = 1 << 32;
+/// The bits of that word from this one up count the attached traces.
+pub(crate) const ATTACHED_SHIFT: u32 = 33;
 
 impl Reasons {
     /// Extracts the reasons from a block's flags word.

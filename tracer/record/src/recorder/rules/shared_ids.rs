@@ -6,7 +6,8 @@
 //! fragments of it. Only the collector thread matches fragments against ids, so recording does no
 //! extra work.
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::hash_map::Entry;
+use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -14,6 +15,9 @@ use raftlens_model::TraceId;
 
 /// The number of ids retained: 40 seconds at the default quota of one reason.
 const CAPACITY: usize = 4_096;
+/// Maximum number of fragments kept for one id: far more than a request has in one process. Without a
+/// limit, one slow request of a batch job that sends a single `traceparent` would keep all the others.
+const MAX_FRAGMENTS: u32 = 256;
 
 /// A position in the sequence of kept trace ids; see
 /// [`FlightRecorder::kept_ids_since`](crate::recorder::FlightRecorder::kept_ids_since). The default
@@ -32,7 +36,8 @@ pub(crate) struct KeptIds {
 #[derive(Default)]
 struct Recent {
     order: VecDeque<TraceId>,
-    set: HashSet<TraceId>,
+    /// The number of fragments that each id has kept.
+    fragments: HashMap<TraceId, u32>,
 }
 
 impl KeptIds {
@@ -48,15 +53,14 @@ impl KeptIds {
         }
         let mut recent = self.recent();
         for id in ids {
-            if !recent.set.insert(*id) {
-                continue;
-            }
+            let Entry::Vacant(entry) = recent.fragments.entry(*id) else { continue };
+            entry.insert(0);
             recent.order.push_back(*id);
             self.added.fetch_add(1, Ordering::Relaxed);
             if recent.order.len() > CAPACITY
                 && let Some(oldest) = recent.order.pop_front()
             {
-                recent.set.remove(&oldest);
+                recent.fragments.remove(&oldest);
             }
         }
     }
@@ -78,10 +82,13 @@ impl KeptIds {
         self.added.load(Ordering::Relaxed) == 0
     }
 
-    /// Retains the items whose trace is kept.
-    pub(crate) fn retain_kept<T>(&self, items: &mut Vec<(TraceId, T)>) {
-        let recent = self.recent();
-        items.retain(|(id, _)| recent.set.contains(id));
+    /// Retains the fragments of kept traces, and counts them against [`MAX_FRAGMENTS`].
+    pub(crate) fn retain_kept<T>(&self, fragments: &mut Vec<(TraceId, T)>) {
+        let mut recent = self.recent();
+        fragments.retain(|(id, _)| {
+            let count = recent.fragments.get_mut(id).filter(|count| **count < MAX_FRAGMENTS);
+            count.map(|count| *count += 1).is_some()
+        });
     }
 }
 
@@ -100,6 +107,6 @@ mod tests {
         let flood: Vec<_> = (10..10 + 2 * CAPACITY as u128).map(TraceId).collect();
         ids.extend(&flood);
         assert_eq!(ids.since(&mut cursor, usize::MAX), flood[CAPACITY..]);
-        assert_eq!(ids.recent().set.len(), CAPACITY);
+        assert_eq!(ids.recent().fragments.len(), CAPACITY);
     }
 }
