@@ -30,9 +30,9 @@ type RpcError<E = RaftError<u64>> = RPCError<u64, BasicNode, E>;
 
 #[derive(Serialize, Deserialize)]
 enum Body {
-    Append(AppendEntriesRequest<Types>),
+    Append(AppendEntriesRequest<Types>, String),
     Vote(VoteRequest<u64>),
-    ReadIndex,
+    ReadIndex(String),
     Appended(AppendEntriesResponse<u64>),
     Voted(VoteResponse<u64>),
     Index(Option<u64>),
@@ -57,11 +57,11 @@ impl Rpc {
         Ok(())
     }
 
-    async fn call(&self, peer: u64, request: &Body) -> Result<Body, RpcError> {
+    async fn call(&self, peer: u64, request: Body) -> Result<Body, RpcError> {
         let call = self.next_call.fetch_add(1, Ordering::Relaxed);
         let (respond, response) = oneshot::channel();
         self.calls().insert(call, respond);
-        self.send(peer, call, request).map_err(|error| NetworkError::new(&error))?;
+        self.send(peer, call, &request).map_err(|error| NetworkError::new(&error))?;
         let response = tokio::time::timeout(DELAY * 4, response).await;
         self.calls().remove(&call);
         response.ok().and_then(Result::ok).ok_or_else(|| network_error("no response").into())
@@ -70,12 +70,13 @@ impl Rpc {
     async fn handle(self, raft: Raft, datagram: Vec<u8>) -> Result<()> {
         let (peer, call, body) = serde_json::from_slice(&datagram)?;
         let response = match body {
-            Body::Append(request) => {
-                Body::Appended(self.tracer.append_entries(&raft, request).await?) // raftlens
+            Body::Append(request, header) => {
+                Body::Appended(self.tracer.append_entries(&raft, request, &header).await?) // raftlens
             }
             Body::Vote(request) => Body::Voted(raft.vote(request).await?),
-            Body::ReadIndex => {
-                Body::Index(raft.get_read_log_id().await.ok().and_then(|(read, _)| read.index()))
+            Body::ReadIndex(header) => {
+                let log_ids = self.tracer.get_read_log_id(&raft, &header).await; // raftlens
+                Body::Index(log_ids.ok().and_then(|(read, _)| read.index()))
             }
             response => {
                 // The caller may have timed out.
@@ -108,8 +109,9 @@ impl RaftNetwork<Types> for Peer {
         request: AppendEntriesRequest<Types>,
         _: RPCOption,
     ) -> Result<AppendEntriesResponse<u64>, RpcError> {
-        let (Peer(rpc, peer), request) = (&*self, Body::Append(request));
-        let call = rpc.tracer.append_entries_rpc(*peer, rpc.call(*peer, &request)); // raftlens
+        let Peer(rpc, peer) = &*self;
+        let send = |request, header| rpc.call(*peer, Body::Append(request, header));
+        let call = rpc.tracer.append_entries_rpc(*peer, request, send); // raftlens
         match call.await? {
             Body::Appended(response) => Ok(response),
             _ => Err(network_error("unexpected response").into()),
@@ -121,7 +123,7 @@ impl RaftNetwork<Types> for Peer {
         request: VoteRequest<u64>,
         _: RPCOption,
     ) -> Result<VoteResponse<u64>, RpcError> {
-        match self.0.call(self.1, &Body::Vote(request)).await? {
+        match self.0.call(self.1, Body::Vote(request)).await? {
             Body::Voted(response) => Ok(response),
             _ => Err(network_error("unexpected response").into()),
         }
@@ -142,13 +144,14 @@ async fn read(raft: Raft, rpc: Rpc) -> Option<()> {
     for _ in 0..100 {
         let leader = raft.metrics().borrow().current_leader;
         if let Some(leader) = leader.filter(|leader| *leader != rpc.network.id) {
-            let ask = async {
-                match rpc.call(leader, &Body::ReadIndex).await {
+            let rpc = &rpc;
+            let ask = |header| async move {
+                match rpc.call(leader, Body::ReadIndex(header)).await {
                     Ok(Body::Index(Some(index))) => Ok(index),
                     _ => Err(()),
                 }
             };
-            let index = rpc.tracer.read_index_rpc(&raft, ask).await; // raftlens
+            let index = rpc.tracer.read_index_rpc(&raft, leader, ask).await; // raftlens
             if let Ok(index) = index {
                 return rpc.tracer.wait_applied(&raft, Some(index)).await.ok(); // raftlens
             }
@@ -177,9 +180,10 @@ pub(crate) async fn run(network: Network) -> Result<()> {
         snapshot_policy: SnapshotPolicy::Never,
         ..Config::default()
     };
+    let log = Log::new(tracer.clone(), faults.clone());
+    let machine = StateMachine::new(tracer.clone(), faults);
     let rpc =
         Rpc { network: network.clone(), tracer, calls: Arc::default(), next_call: Arc::default() };
-    let (log, machine) = (Log::new(tracer, faults.clone()), StateMachine::new(faults));
     let raft = Raft::new(id, Arc::new(config.validate()?), rpc.clone(), log, machine).await?;
     if id == 1 {
         raft.initialize(BTreeMap::from([1, 2, 3].map(|id| (id, BasicNode::default())))).await?;

@@ -98,12 +98,13 @@ impl RaftLogStorage<Types> for Log {
 pub(crate) struct StateMachine {
     applied: Option<LogId<u64>>,
     membership: StoredMembership<u64, BasicNode>,
+    tracer: Tracer,
     faults: Injector,
 }
 
 impl StateMachine {
-    pub(crate) fn new(faults: Injector) -> StateMachine {
-        StateMachine { applied: None, membership: StoredMembership::default(), faults }
+    pub(crate) fn new(tracer: Tracer, faults: Injector) -> StateMachine {
+        StateMachine { applied: None, membership: StoredMembership::default(), tracer, faults }
     }
 }
 
@@ -131,6 +132,7 @@ impl RaftStateMachine<Types> for StateMachine {
         I: IntoIterator<Item = Entry<Types>> + Send,
         I::IntoIter: Send,
     {
+        let _applying = self.tracer.apply_span(); // raftlens
         let mut responses = Vec::new();
         for entry in entries {
             if let Some(delay) = self.faults.apply_delay() {
